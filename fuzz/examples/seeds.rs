@@ -1,16 +1,13 @@
-//! Writes the seeds of every target to its corpus: `cargo run -p muster-fuzz --example seeds`.
+//! Adds the seeds of every target to its corpus: `cargo run -p muster-fuzz --example seeds`.
 
-use muster_fuzz::{TARGETS, seeds};
-use std::fs;
-use std::path::Path;
+use muster_fuzz::{TARGETS, corpus, seeds};
 
 fn main() -> std::io::Result<()> {
     for target in TARGETS {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(target.name);
-        fs::create_dir_all(&folder)?;
-        for (number, seed) in seeds::of(target.name).into_iter().enumerate() {
-            fs::write(folder.join(format!("seed-{number:02}")), seed)?;
-        }
+        let mut inputs = corpus::read(&target.corpus())?;
+        let seeds = seeds::of(target.name).into_iter().enumerate();
+        inputs.extend(seeds.map(|(number, seed)| (format!("seed-{number:02}"), seed)));
+        corpus::write(&target.corpus(), &inputs)?;
     }
     Ok(())
 }

@@ -7,6 +7,7 @@
 //!
 //! `README.md` explains the commands and lists the results.
 
+pub mod corpus;
 mod input;
 mod memory;
 pub mod mutations;
@@ -77,9 +78,9 @@ impl Target {
         TARGETS.iter().find(|target| target.name == name)
     }
 
-    /// The folder of the stored inputs.
+    /// The file of the stored inputs.
     pub fn corpus(&self) -> PathBuf {
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(self.name)
+        Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("corpus/{}.hex", self.name))
     }
 
     /// Returns the seeds and the stored inputs.
@@ -88,15 +89,8 @@ impl Target {
     /// Fails if the corpus cannot be read.
     pub fn inputs(&self) -> io::Result<Vec<Vec<u8>>> {
         let mut inputs = seeds::of(self.name);
-        let mut paths = Vec::new();
-        for entry in std::fs::read_dir(self.corpus())? {
-            paths.push(entry?.path());
-        }
-        // sorted, so that a seed of `mutations` gives the same inputs on every machine
-        paths.sort();
-        for path in paths {
-            inputs.push(std::fs::read(path)?);
-        }
+        // sorted by name, so that a seed of `mutations` gives the same inputs on every machine
+        inputs.extend(corpus::read(&self.corpus())?.into_values());
         Ok(inputs)
     }
 

@@ -1,38 +1,27 @@
 //! Runs every target with its seeds and stored inputs, so that fixed errors stay fixed.
 
-use muster_fuzz::{TARGETS, Target, seeds};
+use muster_fuzz::{TARGETS, corpus, seeds};
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::sync::Mutex;
 
-fn corpus() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus")
-}
+/// The tests run one at a time, because memory is counted for the whole process.
+static ALONE: Mutex<()> = Mutex::new(());
 
-fn files(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
-    let mut files: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
-    files.sort();
-    files
-}
-
-// one test for all targets, because memory is counted for the whole process
 #[test]
 fn every_target_accepts_its_seeds_and_its_corpus() {
+    let _alone = ALONE.lock();
     let mut broken = Vec::new();
     for target in TARGETS {
-        let folder = corpus().join(target.name);
-        let mut inputs: Vec<_> = files(&folder)
-            .into_iter()
-            .map(|path| (path.display().to_string(), fs::read(&path).unwrap()))
-            .collect();
-        assert!(!inputs.is_empty(), "{} has a corpus", target.name);
-        let seeds = seeds::of(target.name).into_iter().enumerate();
-        inputs.extend(seeds.map(|(number, seed)| (format!("seed {number} of {}", target.name), seed)));
-        for (name, input) in inputs {
-            if catch_unwind(AssertUnwindSafe(|| target.run(&input))).is_err() {
-                broken.push(format!("{name}; repeat: cargo xtask fuzz {} FILE", target.name));
-            }
+        let fails = |input: &[u8]| catch_unwind(AssertUnwindSafe(|| target.run(input))).is_err();
+        let (name, stored) = (target.name, corpus::read(&target.corpus()).unwrap());
+        assert!(!stored.is_empty(), "{name} has a corpus");
+        for (file, _) in stored.iter().filter(|(_, input)| fails(input)) {
+            broken.push(format!("cargo xtask fuzz {name} target/fuzz/stored/{name}/{file}"));
+        }
+        for (number, _) in seeds::of(name).iter().enumerate().filter(|(_, seed)| fails(seed)) {
+            broken.push(format!("seed {number} of {name}"));
         }
     }
     assert!(broken.is_empty(), "inputs that break a rule: {broken:#?}");
@@ -40,18 +29,19 @@ fn every_target_accepts_its_seeds_and_its_corpus() {
 
 #[test]
 fn every_corpus_belongs_to_a_target_and_is_small() {
+    let _alone = ALONE.lock();
     let mut bytes = 0;
-    for folder in files(&corpus()) {
-        let name = folder.file_name().unwrap().to_str().unwrap().to_owned();
-        let target = Target::named(&name).unwrap_or_else(|| panic!("no target {name}"));
-        for file in files(&folder) {
-            let length = fs::metadata(&file).unwrap().len();
+    for entry in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus")).unwrap() {
+        let file = entry.unwrap().path();
+        let target = TARGETS.iter().find(|target| target.corpus() == file);
+        let target = target.unwrap_or_else(|| panic!("{} is not the corpus of a target", file.display()));
+        for (name, input) in corpus::read(&file).unwrap() {
             assert!(
-                length <= target.input_bytes_max as u64,
-                "{} is too long to be run",
+                input.len() <= target.input_bytes_max,
+                "{name} in {} is too long to be run",
                 file.display()
             );
-            bytes += length;
+            bytes += input.len();
         }
     }
     assert!(

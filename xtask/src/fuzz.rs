@@ -2,11 +2,13 @@
 //!
 //! The program in `fuzz/` contains all targets and libFuzzer. `fuzz/instrument` makes rustc add libFuzzer's counters to our own
 //! crates. This needs a C++ compiler and no other tool. `--jobs` targets run at a time, each on its corpus. Inputs that reach
-//! new code are kept below `target/fuzz`. `--minimize` copies the ones that matter into the repository.
+//! new code are kept below `target/fuzz`. `--minimize` packs the ones that matter into the repository.
+
+mod stored;
 
 use crate::cargo::cargo;
 use crate::root;
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use clap::Parser;
 use std::collections::VecDeque;
 use std::fs;
@@ -14,16 +16,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 use std::time::Instant;
+use stored::Stored;
 
 /// An input that takes longer is a failure.
 const HANGS_AFTER_SECONDS: u32 = 20;
 /// Includes the tables and the corpus of libFuzzer. Each target has a smaller limit of its own.
 const MEMORY_MIB_MAX: u32 = 2_048;
-/// The size of a target's corpus in the repository. The smallest inputs are kept. All targets together take some hundred kB, and
-/// `cargo test` replays them in seconds.
-const CORPUS_BYTES_MAX: u64 = 16 * 1_024;
-/// The names of inputs that found a bug begin with this. They are never removed.
-const FOUND: &str = "found-";
 const SHOWN_BYTES_MAX: usize = 400;
 
 /// Runs all targets, or one
@@ -43,9 +41,12 @@ struct Arguments {
     /// Targets that run at the same time
     #[arg(long, default_value_t = 2)]
     jobs: usize,
-    /// Replace fuzz/corpus by the fewest inputs that reach the same code; keeps the files called found-…
+    /// Replace fuzz/corpus by the fewest inputs that reach the same code; keeps the inputs called found-…
     #[arg(long)]
     minimize: bool,
+    /// Only add the one file to the corpus of the target, as found-NAME
+    #[arg(long, value_name = "NAME", conflicts_with = "minimize")]
+    keep: Option<String>,
 }
 
 /// How long targets run.
@@ -122,6 +123,12 @@ struct Outcome {
 pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     let arguments = Arguments::parse_from(arguments);
     ensure!(arguments.jobs > 0, "--jobs must be above 0");
+    if let Some(name) = &arguments.keep {
+        let (Some(target), [file]) = (&arguments.target, arguments.files.as_slice()) else {
+            bail!("--keep needs a target and one file");
+        };
+        return Stored::of(&root(), target).keep(name, &root().join(file));
+    }
     let time = match arguments.total_seconds {
         Some(seconds) => Time::Shared { seconds },
         None => Time::Each {
@@ -198,16 +205,14 @@ impl Fuzzer {
         command
     }
 
-    fn corpus(target: &Target) -> PathBuf {
-        root().join("fuzz/corpus").join(&target.name)
-    }
-
     /// The folder for inputs that reach new code.
     fn grown(&self, target: &Target) -> PathBuf {
         self.folder.join("corpus").join(&target.name)
     }
 
     fn repeat(&self, target: &Target, files: &[String]) -> anyhow::Result<()> {
+        // The files may be stored inputs.
+        Stored::of(&root(), &target.name).unpack()?;
         let status = self.command(target).args(files).status().context(target.name.clone())?;
         ensure!(status.success(), "{} failed", target.name);
         println!("{} passed", target.name);
@@ -263,7 +268,7 @@ impl Fuzzer {
         let status = self
             .command(target)
             .args([format!("-max_total_time={seconds}"), "-print_final_stats=1".to_owned()])
-            .args([grown, Self::corpus(target)])
+            .args([&grown, Stored::of(&root(), &target.name).unpack()?])
             .stdout(Stdio::from(log.try_clone()?))
             .stderr(Stdio::from(log))
             .status()?;
@@ -279,18 +284,18 @@ impl Fuzzer {
     /// Replaces the corpus in the repository. libFuzzer's merge takes the smallest inputs first and keeps each that reaches new
     /// code.
     fn minimize(&self, target: &Target) -> anyhow::Result<()> {
-        let (corpus, grown) = (Self::corpus(target), self.grown(target));
+        let (stored, grown) = (Stored::of(&root(), &target.name), self.grown(target));
         let merged = self.folder.join("merged").join(&target.name);
         if merged.exists() {
             fs::remove_dir_all(&merged)?;
         }
-        for folder in [&merged, &grown, &corpus] {
+        for folder in [&merged, &grown] {
             fs::create_dir_all(folder)?;
         }
         let output = self
             .command(target)
             .arg("-merge=1")
-            .args([&merged, &corpus, &grown])
+            .args([&merged, stored.unpack()?, &grown])
             .output()?;
         ensure!(
             output.status.success(),
@@ -298,29 +303,7 @@ impl Fuzzer {
             target.name,
             String::from_utf8_lossy(&output.stderr)
         );
-        let mut inputs = Vec::new();
-        for entry in fs::read_dir(&merged)? {
-            let entry = entry?;
-            inputs.push((entry.metadata()?.len(), entry.path()));
-        }
-        inputs.sort();
-        let found = inputs.len();
-        let mut room = CORPUS_BYTES_MAX;
-        inputs.retain(|(bytes, _)| {
-            let fits = *bytes <= room;
-            room -= if fits { *bytes } else { 0 };
-            fits
-        });
-        forget_all_but_found(&corpus)?;
-        for (_, path) in &inputs {
-            fs::copy(path, corpus.join(path.file_name().context("an input has a name")?))?;
-        }
-        let bytes = CORPUS_BYTES_MAX - room;
-        println!(
-            "{:16} {:>5} inputs of {found}, {bytes} bytes",
-            target.name,
-            inputs.len()
-        );
+        println!("{:16} {}", target.name, stored.pack(&merged)?);
         Ok(())
     }
 }
@@ -370,16 +353,6 @@ impl Outcome {
         );
         self.failure
     }
-}
-
-fn forget_all_but_found(corpus: &Path) -> anyhow::Result<()> {
-    for entry in fs::read_dir(corpus)? {
-        let entry = entry?;
-        if !entry.file_name().to_string_lossy().starts_with(FOUND) {
-            fs::remove_file(entry.path())?;
-        }
-    }
-    Ok(())
 }
 
 /// Describes a failure: the message, the input, and the command that repeats it.
@@ -447,22 +420,6 @@ mod tests {
             assert!((170..=late).contains(&end), "{targets} targets end after {end} s");
         }
         assert_eq!(Time::Each { seconds: 60 }.share(1_000, 3, 2), 60);
-    }
-
-    #[test]
-    fn inputs_that_found_a_bug_stay_in_a_minimized_corpus() {
-        let corpus = std::env::temp_dir().join(format!("muster-xtask-corpus-{}", std::process::id()));
-        fs::create_dir_all(&corpus).unwrap();
-        for name in ["found-length", "seed-00", "0a1b"] {
-            fs::write(corpus.join(name), name).unwrap();
-        }
-        forget_all_but_found(&corpus).unwrap();
-        let left: Vec<_> = fs::read_dir(&corpus)
-            .unwrap()
-            .map(|entry| entry.unwrap().file_name())
-            .collect();
-        fs::remove_dir_all(&corpus).unwrap();
-        assert_eq!(left, ["found-length"]);
     }
 
     #[test]
