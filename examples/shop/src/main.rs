@@ -2,7 +2,7 @@
 //! `orders`. One instance of `stock` is overloaded, and one of `prices` is slow. The table shows that they get hardly
 //! any calls.
 //!
-//! Start the registry first: `cargo run --release -- dev`. Then `cargo run --release -p muster-shop`.
+//! Start the registry first: `cargo run -- dev`. Then `cargo run -p muster-shop`.
 #![allow(clippy::print_stdout, reason = "a program for the terminal")]
 
 mod api;
@@ -107,7 +107,7 @@ where
     }
     let registration = connect(servers, service)?.register(service, instance).await;
     Ok(Running {
-        registration: registration.context("is the registry running? Start it with: cargo run --release -- dev")?,
+        registration: registration.context("is the registry running? Start it with: cargo run -- dev")?,
         address: address.to_string(),
         trouble,
     })

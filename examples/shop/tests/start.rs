@@ -11,5 +11,5 @@ fn without_a_registry_the_shop_says_how_to_start_one() {
         .unwrap();
     let error = String::from_utf8(shop.stderr).unwrap();
     assert!(!shop.status.success());
-    assert!(error.contains("cargo run --release -- dev"), "{error}");
+    assert!(error.contains("cargo run -- dev"), "{error}");
 }
