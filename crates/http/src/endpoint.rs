@@ -4,6 +4,7 @@ use crate::call::Call;
 use crate::failure::Failure;
 use crate::reply::Reply;
 use crate::state::AppState;
+use crate::unsupported::Unsupported;
 use futures_util::future::BoxFuture;
 use hyper::Method;
 use hyper::header::HeaderMap;
@@ -116,6 +117,8 @@ pub(crate) struct Endpoint {
     pub(crate) handler: Handler,
     pub(crate) summary: &'static str,
     parameters: &'static [&'static [Parameter]],
+    /// What Nacos does instead at this method and path if a parameter or header selects it, and muster does not offer.
+    pub(crate) unsupported: &'static [Unsupported],
     pub(crate) answer: Answer,
     /// Statuses of failures beyond those that follow from the method, the parameters and the handler.
     pub(crate) failures: &'static [u16],
@@ -148,6 +151,7 @@ impl Endpoint {
             handler,
             summary: "",
             parameters: &[],
+            unsupported: &[],
             answer: Answer::None,
             failures: &[],
             responses: &[],
@@ -202,6 +206,12 @@ impl Endpoint {
     /// The parameters, in groups that several endpoints share.
     pub(crate) const fn takes(mut self, parameters: &'static [&'static [Parameter]]) -> Self {
         self.parameters = parameters;
+        self
+    }
+
+    /// Requests that select one of these operations are answered with 501.
+    pub(crate) const fn refuses(mut self, unsupported: &'static [Unsupported]) -> Self {
+        self.unsupported = unsupported;
         self
     }
 

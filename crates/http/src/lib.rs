@@ -58,6 +58,7 @@ mod subscriber_counts;
 mod subscribers;
 #[cfg(test)]
 mod tests;
+mod unsupported;
 mod v1;
 mod v2;
 mod v3;

@@ -16,6 +16,7 @@ use crate::reply::{CONTENT_SECURITY, Reply, ReplyBody, outcome_of};
 use crate::router::{Router, Target, Template};
 use crate::sender::{Sender, identify};
 use crate::state::AppState;
+use crate::unsupported;
 use bytes::Bytes;
 use hyper::body::Incoming;
 use hyper::header;
@@ -237,6 +238,7 @@ impl HttpService {
             last_token: request.last_token,
         };
         let context = identify(state, endpoint, &sender).await?;
+        unsupported::refuse(endpoint.unsupported, &form, &head.headers)?;
         if endpoint.is_of_eureka() {
             state.load_eureka().await?;
         }

@@ -29,6 +29,7 @@ mod services;
 mod subscribers;
 mod tls;
 mod traces;
+mod unsupported;
 mod v2_bad_input;
 mod v2_instances;
 mod v2_operators;

@@ -1,14 +1,15 @@
 //! The table of the endpoints of the configuration store.
 
 use super::parameters::{DRAFT, SEARCH, V1, V2, V3};
-use super::v1::{EXPORT, LISTENING, WAIT_MAX};
+use super::v1::{LISTENING, WAIT_MAX};
 use super::{v1, v2_v3};
 use crate::endpoint::Answer::{Json, Result, Text};
 use crate::endpoint::Handler::{NotOffered, Sync};
 use crate::endpoint::{ADMIN_READ, ADMIN_WRITE, Endpoint, READ, WRITE, future};
 use crate::schema::{count, object, page, see, text, truth};
+use crate::unsupported::Unsupported;
 use crate::v2::parameters::{PAGE, PAGE_SIZE_100};
-use muster_wire::NO_BETA;
+use muster_wire::{NO_BETA, NO_ENCRYPTION, NO_TAG};
 use serde_json::json;
 
 const HISTORY: &str = "only the newest state of a configuration is kept";
@@ -16,6 +17,32 @@ const LISTENERS: &str = "who listens to a configuration is not shown";
 const QUOTAS: &str = "the limits are settings of the nodes";
 const METADATA: &str = "publish the configuration again to change its description or tags";
 const BATCH: &str = "remove configurations one by one";
+const EXPORT: &str = "configurations are not exported or imported as files";
+const CLONE: &str = "to copy a configuration, publish it under the new name";
+const GRAY: &str = "configurations for some clients only (gray releases) are not supported";
+
+const OTHER_READS: &[Unsupported] = &[
+    Unsupported::flag("beta", NO_BETA),
+    Unsupported::flag("export", EXPORT),
+    Unsupported::flag("exportV2", EXPORT),
+];
+// Nacos reads some of the following only in v1, or only as a header. All versions refuse all of them, because no sender of one wants to
+// change the main content.
+const OTHER_PUBLISHES: &[Unsupported] = &[
+    Unsupported::header("betaIps", NO_BETA),
+    Unsupported::parameter("betaIps", NO_BETA),
+    Unsupported::parameter("tag", NO_TAG),
+    Unsupported::parameter("grayName", GRAY),
+    Unsupported::parameter("encryptedDataKey", NO_ENCRYPTION),
+    Unsupported::flag("import", EXPORT),
+    Unsupported::flag("clone", CLONE),
+];
+const OTHER_REMOVALS: &[Unsupported] = &[
+    Unsupported::flag("beta", NO_BETA),
+    Unsupported::parameter("tag", NO_TAG),
+    Unsupported::parameter("grayName", GRAY),
+    Unsupported::parameter("delType", BATCH),
+];
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint::get("/v1/cs/configs", READ, future!(v1::get))
@@ -25,17 +52,19 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         )
         .takes(&[V1])
         .answers(Text(text))
-        .fails_with(&[404, 501]),
+        .fails_with(&[404])
+        .refuses(OTHER_READS),
     Endpoint::post("/v1/cs/configs", WRITE, future!(v1::publish))
         .named("config_publish", "Publishes a configuration")
         .takes(&[V1, DRAFT])
         .answers(Json(truth))
-        .fails_with(&[409, 501]),
+        .fails_with(&[409])
+        .refuses(OTHER_PUBLISHES),
     Endpoint::delete("/v1/cs/configs", WRITE, future!(v1::remove))
         .named("config_remove", "Removes a configuration")
         .takes(&[V1])
         .answers(Json(truth))
-        .fails_with(&[501]),
+        .refuses(OTHER_REMOVALS),
     Endpoint::post("/v1/cs/configs/listener", READ, future!(v1::listen))
         .named(
             "config_listen",
@@ -56,12 +85,13 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         .named("v2_config_publish", "Publishes a configuration")
         .takes(&[V2, DRAFT])
         .answers(Result(truth))
-        .fails_with(&[409, 501]),
+        .fails_with(&[409])
+        .refuses(OTHER_PUBLISHES),
     Endpoint::delete("/v2/cs/config", WRITE, future!(v2_v3::v2_remove))
         .named("v2_config_remove", "Removes a configuration")
         .takes(&[V2])
         .answers(Result(truth))
-        .fails_with(&[501]),
+        .refuses(OTHER_REMOVALS),
     Endpoint::get("/v2/cs/history/list", READ, NotOffered(HISTORY)).named("config_disabled", "Lists earlier states"),
     Endpoint::get("/v3/client/cs/config", READ, Sync(v2_v3::client_get))
         .named("v3_client_config", "Returns a configuration")
@@ -88,12 +118,13 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         .named("v3_config_publish", "Publishes a configuration")
         .takes(&[V3, DRAFT])
         .answers(Result(truth))
-        .fails_with(&[409, 501]),
+        .fails_with(&[409])
+        .refuses(OTHER_PUBLISHES),
     Endpoint::delete("/v3/admin/cs/config", WRITE, future!(v2_v3::v3_remove))
         .named("v3_config_remove", "Removes a configuration")
         .takes(&[V3])
         .answers(Result(truth))
-        .fails_with(&[501]),
+        .refuses(OTHER_REMOVALS),
     Endpoint::get("/v3/admin/cs/config/list", READ, future!(v2_v3::admin_list))
         .named("v3_config_list", "Lists configurations")
         .takes(&[SEARCH, &[PAGE, PAGE_SIZE_100]])

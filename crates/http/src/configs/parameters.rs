@@ -1,10 +1,9 @@
 //! The parameters that describe a configuration. Their names differ between the versions of the API.
 
 use crate::call::Call;
-use crate::failure::Failure;
 use muster_config::Search;
 use muster_model::{ConfigDraft, ConfigKey, NamespaceId};
-use muster_wire::{Form, NO_BETA, NO_ENCRYPTION, NO_TAG, Parameter, Refusal, config_key};
+use muster_wire::{Form, Parameter, Refusal, config_key};
 
 const DATA_ID: Parameter = Parameter::text("dataId", "id of the configuration in its group").required();
 const NAMESPACE: Parameter = Parameter::text("namespaceId", "namespace of the configuration").or("public");
@@ -46,17 +45,7 @@ const V2_V3_TAGS: &str = "configTags";
 pub(super) const DRAFT: &[Parameter] = &[CONTENT, FORMAT, APP, DESCRIPTION, TAGS];
 
 /// Reads [`DRAFT`].
-pub(super) fn draft(call: &Call<'_>) -> Result<ConfigDraft, Failure> {
-    refuse_tag(&call.form)?;
-    if call.form.optional("encryptedDataKey").is_some() {
-        return Err(Failure::NotOffered(NO_ENCRYPTION));
-    }
-    if call
-        .header("betaIps")
-        .is_some_and(|addresses| !addresses.trim().is_empty())
-    {
-        return Err(Failure::NotOffered(NO_BETA));
-    }
+pub(super) fn draft(call: &Call<'_>) -> Result<ConfigDraft, Refusal> {
     let text = |parameter: &Parameter| Ok::<_, Refusal>(parameter.read(&call.form)?.map(str::to_owned));
     Ok(ConfigDraft {
         content: CONTENT.value(&call.form)?.to_owned(),
@@ -65,14 +54,6 @@ pub(super) fn draft(call: &Call<'_>) -> Result<ConfigDraft, Failure> {
         description: text(&DESCRIPTION)?,
         tags: text(&TAGS)?.or_else(|| call.form.optional(V2_V3_TAGS).map(str::to_owned)),
     })
-}
-
-/// Refuses a request for the configuration of some clients only.
-pub(super) fn refuse_tag(form: &Form<'_>) -> Result<(), Failure> {
-    match form.optional("tag") {
-        Some(_) => Err(Failure::NotOffered(NO_TAG)),
-        None => Ok(()),
-    }
 }
 
 /// The MD5 of the content that a publish may replace. `None` for any.

@@ -1,6 +1,6 @@
 //! `/v1/cs/configs`, and the long polls of 1.x clients.
 
-use super::parameters::{V1, draft, key, refuse_tag, replaces, search};
+use super::parameters::{V1, draft, key, replaces, search};
 use crate::call::Call;
 use crate::failure::Failure;
 use crate::reply::Reply;
@@ -11,11 +11,9 @@ use hyper::header::{HeaderName, HeaderValue};
 use muster_config::Entry;
 use muster_model::{ConfigKey, NamespaceId};
 use muster_wire::v3::Page;
-use muster_wire::{NO_BETA, Parameter, changed_configs, listening_configs};
+use muster_wire::{Parameter, changed_configs, listening_configs};
 use serde_json::{Value, json};
 use std::time::Duration;
-
-pub(super) const EXPORT: &str = "configurations are not exported or imported as files";
 
 /// Answered this much earlier than the client gives up, as in Nacos.
 const ANSWER_AHEAD: Duration = Duration::from_millis(500);
@@ -33,26 +31,24 @@ pub(super) const LISTENING: Parameter = Parameter::text(
 /// Returns the content of a configuration, or with `search` a page of configurations.
 pub(super) async fn get(call: &Call<'_>) -> Result<Reply, Failure> {
     let form = &call.form;
-    if form.is_true("beta") {
-        return Err(Failure::NotOffered(NO_BETA));
-    }
-    if form.is_true("export") || form.is_true("exportV2") {
-        return Err(Failure::NotOffered(EXPORT));
-    }
     if form.optional("search").is_some() {
         return Ok(Reply::json(&page(call, ROWS_MAX, row).await?));
     }
     let key = key(V1, form)?;
-    // No configuration is for some clients only, so there is none with a tag.
-    let found = match refuse_tag(form) {
-        Ok(()) => call.configs()?.query(&call.context, &key)?,
-        Err(_) => None,
-    };
     if form.optional("show") == Some("all") {
+        let found = call.configs()?.query(&call.context, &key)?;
         // Nacos answers nothing if there is none.
         return Ok(found.map_or_else(|| Reply::empty(StatusCode::OK), |entry| Reply::json(&row(&key, &entry))));
     }
-    Ok(content(found.ok_or_else(not_found)?))
+    Ok(content(find_by_tag(call, &key)?))
+}
+
+/// Finds a configuration for the reads that take a `tag`. No configuration is for some clients only, so there is none with a tag.
+pub(super) fn find_by_tag(call: &Call<'_>, key: &ConfigKey) -> Result<Entry, Failure> {
+    let found = call.configs()?.query(&call.context, key)?;
+    found
+        .filter(|_| call.form.optional("tag").is_none())
+        .ok_or_else(not_found)
 }
 
 pub(super) fn not_found() -> Failure {
@@ -110,7 +106,6 @@ pub(super) async fn publish(call: &Call<'_>) -> Result<Reply, Failure> {
 }
 
 pub(super) async fn remove(call: &Call<'_>) -> Result<Reply, Failure> {
-    refuse_tag(&call.form)?;
     let key = key(V1, &call.form)?;
     call.configs()?.remove(&call.context, &key).await?;
     Ok(Reply::json(&true))

@@ -1,7 +1,7 @@
 //! `/v2/cs/config`, `/v3/client/cs/config` and `/v3/admin/cs/config`.
 
-use super::parameters::{V2, V3, draft, key, refuse_tag, replaces};
-use super::v1::{not_found, page};
+use super::parameters::{V2, V3, draft, key, replaces};
+use super::v1::{find_by_tag, not_found, page};
 use crate::call::Call;
 use crate::failure::Failure;
 use crate::reply::Reply;
@@ -12,12 +12,9 @@ use muster_model::ConfigKey;
 use muster_wire::Parameter;
 use serde_json::{Value, json};
 
-fn find(call: &Call<'_>, names: &[Parameter]) -> Result<(ConfigKey, Entry), Failure> {
-    let key = key(names, &call.form)?;
-    let found = match refuse_tag(&call.form) {
-        Ok(()) => call.configs()?.query(&call.context, &key)?,
-        Err(_) => None,
-    };
+fn v3_find(call: &Call<'_>) -> Result<(ConfigKey, Entry), Failure> {
+    let key = key(V3, &call.form)?;
+    let found = call.configs()?.query(&call.context, &key)?;
     Ok((key, found.ok_or_else(not_found)?))
 }
 
@@ -30,14 +27,13 @@ async fn publish(call: &Call<'_>, names: &[Parameter]) -> Result<Reply, Failure>
 }
 
 async fn remove(call: &Call<'_>, names: &[Parameter]) -> Result<Reply, Failure> {
-    refuse_tag(&call.form)?;
     let key = key(names, &call.form)?;
     call.configs()?.remove(&call.context, &key).await?;
     Ok(result::success(&true))
 }
 
 pub(super) fn v2_get(call: &Call<'_>) -> Result<Reply, Failure> {
-    Ok(result::success(&find(call, V2)?.1.content))
+    Ok(result::success(&find_by_tag(call, &key(V2, &call.form)?)?.content))
 }
 
 pub(super) async fn v2_publish(call: &Call<'_>) -> Result<Reply, Failure> {
@@ -58,7 +54,7 @@ pub(super) async fn v3_remove(call: &Call<'_>) -> Result<Reply, Failure> {
 
 /// Returns a configuration as clients without a full SDK read it.
 pub(super) fn client_get(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (_, entry) = find(call, V3)?;
+    let (_, entry) = v3_find(call)?;
     Ok(result::success(&json!({
         "resultCode": 200,
         "errorCode": 0,
@@ -73,7 +69,7 @@ pub(super) fn client_get(call: &Call<'_>) -> Result<Reply, Failure> {
 
 /// Returns a configuration as operators read it.
 pub(super) fn admin_get(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (key, entry) = find(call, V3)?;
+    let (key, entry) = v3_find(call)?;
     let mut detail = row(&key, &entry);
     detail["content"] = json!(entry.content);
     detail["desc"] = json!(entry.description);

@@ -28,6 +28,12 @@ pub(super) fn responses(
         .iter()
         .map(|(status, described)| (*status, special(*status, *described, dialect)))
         .collect();
+    if !endpoint.unsupported.is_empty() {
+        let selectors: Vec<String> = endpoint.unsupported.iter().map(ToString::to_string).collect();
+        let mut refused = response(501, dialect.refusal);
+        refused["description"] = json!(format!("Not offered with {}.", selectors.join(", ")));
+        responses.push((501, refused));
+    }
     for status in statuses(endpoint) {
         if responses.iter().all(|(known, _)| *known != status) {
             responses.push((status, usual(status)));

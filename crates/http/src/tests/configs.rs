@@ -165,14 +165,3 @@ async fn a_search_returns_pages_and_shows_contents_only_in_v1() {
     );
     assert!(page["pageItems"][0].get("content").is_none());
 }
-
-#[tokio::test]
-async fn unsupported_features_are_refused_by_name_and_change_nothing() {
-    let rig = Rig::open().await;
-    for more in ["tag=x", "encryptedDataKey=x"] {
-        let refused = rig.call("POST", &format!("{CONFIG}&content=x&{more}")).await;
-        assert_eq!(refused.status, 501, "{more}");
-        assert!(refused.body.contains("not supported"), "{}", refused.body);
-    }
-    rig.call("GET", CONFIG).await.is(404, "config data not exist");
-}

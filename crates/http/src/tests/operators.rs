@@ -183,7 +183,6 @@ async fn switches_are_shown_set_and_refused_by_name() {
         ("entry=nonsense&value=1", "nonsense"),
         ("entry=distro&value=maybe", "distro"),
         ("entry=defaultCacheMillis&value=1", "defaultCacheMillis"),
-        ("entry=pushEnabled&value=true&debug=true", "debug"),
         (
             "entry=pushEnabled&value=true&debug=maybe",
             "Invalid boolean value [maybe]",
@@ -317,6 +316,6 @@ async fn push_state_counts_pushes_and_refuses_a_reset() {
     assert_eq!(state, json!({"succeed": 0, "total": 0, "ratio": 0.0, "reset": false}));
     assert_eq!(
         rig.call("GET", "/v1/ns/operator/push/state?reset=true").await.status,
-        400
+        501
     );
 }

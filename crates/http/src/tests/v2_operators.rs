@@ -29,10 +29,6 @@ async fn switches_are_shown_set_and_refused_by_name() {
             );
             assert!(body["data"].as_str().unwrap().contains(entry), "{body}");
         }
-        let local = rig
-            .call("PUT", &format!("{path}?entry=check&value=false&debug=true"))
-            .await;
-        assert_eq!((local.status, &local.json()["code"]), (400, &json!(20_002)));
     }
     assert_eq!(
         rig.data("/v3/admin/ns/ops/switches").await["pushJavaVersion"],

@@ -249,6 +249,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
     .named("switch_update", "Sets a switch on every node")
     .also_at(&["/v1/ns/ops/switches"])
     .takes(&[&[ENTRY, VALUE]])
+    .refuses(operator::LOCAL_SWITCH)
     .answers(OK)
     .while_closed(),
     Endpoint::put(
@@ -268,6 +269,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint::any("/v1/ns/operator/push/state", ADMIN_READ, Sync(operator::push_state))
         .named("push_state", "Counts pushes")
         .also_at(&["/v1/ns/ops/push/state"])
+        .refuses(operator::PUSH_RESET)
         .answers(Json(|| {
             object([
                 ("succeed", count()),

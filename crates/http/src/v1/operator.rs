@@ -3,6 +3,7 @@
 use crate::call::Call;
 use crate::failure::Failure;
 use crate::reply::Reply;
+use crate::unsupported::Unsupported;
 use crate::v1::cluster::members;
 use muster_naming::Switches;
 use serde_json::json;
@@ -103,14 +104,15 @@ pub(crate) async fn set_switch(call: &Call<'_>, entry: &str, value: &str, ok: Re
 }
 
 /// Switches belong to the cluster, not to a node.
-pub(crate) const NO_LOCAL_SWITCHES: &str = "debug=true, a switch of this node alone, is not supported";
+pub(crate) const LOCAL_SWITCH: &[Unsupported] = &[Unsupported::flag(
+    "debug",
+    "debug=true, a switch of this node alone, is not supported",
+)];
 
 pub(crate) async fn update_switch(call: &Call<'_>) -> Result<Reply, Failure> {
     let entry = call.form.declared("entry")?;
     let value = call.form.declared("value")?;
-    if call.form.strict_flag("debug")?.unwrap_or(false) {
-        return Err(muster_wire::Refusal::Text(NO_LOCAL_SWITCHES.to_owned()).into());
-    }
+    call.form.strict_flag("debug")?;
     set_switch(call, entry, value, Reply::ok()).await
 }
 
@@ -130,12 +132,13 @@ pub(crate) fn servers(call: &Call<'_>) -> Result<Reply, Failure> {
     Ok(Reply::json(&json!({ "servers": servers })))
 }
 
-/// Counts the pushes of this node since its start. `reset` is refused, because others may read the same counters.
+/// Others may read the same counters.
+pub(crate) const PUSH_RESET: &[Unsupported] = &[Unsupported::flag("reset", "reset=true is not supported")];
+
+/// Counts the pushes of this node since its start.
 pub(crate) fn push_state(call: &Call<'_>) -> Result<Reply, Failure> {
     call.form.strict_flag("detail")?;
-    if call.form.strict_flag("reset")?.unwrap_or(false) {
-        return Err(muster_wire::Refusal::Text("reset=true is not supported".to_owned()).into());
-    }
+    call.form.strict_flag("reset")?;
     let counts = call.naming.push().counts();
     let total = counts.acked + counts.failed;
     let ratio = if total == 0 {

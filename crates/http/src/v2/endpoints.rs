@@ -6,7 +6,7 @@ use crate::endpoint::Handler::{Always, NotOffered, Sync};
 use crate::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, Endpoint, PUBLIC, READ, WRITE, future};
 use crate::result;
 use crate::schema::{cluster_names, count, just, list, object, one_of, or_null, said, see, see_response, text, truth};
-use crate::v1::operator::set_log_level;
+use crate::v1::operator::{LOCAL_SWITCH, set_log_level};
 use crate::v2::not_offered::*;
 use crate::v2::parameters::*;
 use crate::v2::{catalog, clients, cluster, console, health, instance, metadata, namespaces, operator, service};
@@ -140,6 +140,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
     .named("v2_switch_update", "Sets a switch on every node")
     .also_at(&["/v2/ns/ops/switches"])
     .takes(&[&[ENTRY, VALUE, DEBUG]])
+    .refuses(LOCAL_SWITCH)
     .answers(OK)
     .while_closed(),
     Endpoint::get("/v2/ns/operator/metrics", AUTHENTICATED, Sync(operator::metrics))

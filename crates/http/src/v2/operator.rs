@@ -4,9 +4,8 @@ use crate::call::Call;
 use crate::failure::Failure;
 use crate::reply::Reply;
 use crate::result;
-use crate::v1::operator::{NO_LOCAL_SWITCHES, connections, set_switch, status, switch_object};
+use crate::v1::operator::{connections, set_switch, status, switch_object};
 use crate::v2::parameters::{DEBUG, ENTRY, ONLY_STATUS, VALUE};
-use muster_wire::Refusal;
 use serde_json::json;
 
 pub(crate) fn switches(call: &Call<'_>) -> Result<Reply, Failure> {
@@ -16,9 +15,7 @@ pub(crate) fn switches(call: &Call<'_>) -> Result<Reply, Failure> {
 pub(crate) async fn update_switch(call: &Call<'_>) -> Result<Reply, Failure> {
     let form = &call.form;
     let (entry, value) = (ENTRY.value(form)?, VALUE.value(form)?);
-    if DEBUG.truth(form)?.unwrap_or(false) {
-        return Err(Refusal::Text(NO_LOCAL_SWITCHES.to_owned()).into());
-    }
+    DEBUG.truth(form)?;
     set_switch(call, entry, value, result::ok()).await
 }
 

@@ -5,7 +5,7 @@ use crate::endpoint::Handler::{Always, NotOffered, Sync};
 use crate::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, Endpoint, PUBLIC, READ, WRITE, future};
 use crate::schema::{any_of, cluster_names, just, list, map, one_of, or_null, page, said, see, text, truth};
 use crate::v1::health::known_checkers;
-use crate::v1::operator::set_log_level;
+use crate::v1::operator::{LOCAL_SWITCH, set_log_level};
 use crate::v1::service::SELECTOR_TYPES;
 use crate::v2::not_offered::*;
 use crate::v2::parameters::*;
@@ -168,6 +168,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
     )
     .named("v3_switch_update", "Sets a switch on every node")
     .takes(&[&[ENTRY, VALUE, DEBUG]])
+    .refuses(LOCAL_SWITCH)
     .answers(OK)
     .while_closed(),
     Endpoint::get("/v3/admin/ns/ops/metrics", AUTHENTICATED, Sync(v2::operator::metrics))
