@@ -240,7 +240,7 @@ def check(folder):
     for disk in disks:
         disk.mkdir()
     run("kubectl", "apply", "-f", "-", text="".join(DISK.format(number=number, path=path) for number, path in enumerate(disks)))
-    # As in "Install the nodes in Kubernetes" of docs/runbook.md.
+    # As in "Install the nodes in Kubernetes" of docs/install.md.
     key = ["create", "secret", "generic", "muster-cluster-key", "--from-file=cluster.key=/dev/stdin"]
     run("kubectl", *key, text=run("./muster", "key", "new"))
     chart = ["muster", CHART, "--set", "image=localhost/muster,storage.class=local"]

@@ -153,7 +153,7 @@ spec:
               esac
               exec muster server --id "$id"
           env:
-            # Clients have to log in. "Install the nodes in Kubernetes" in docs/runbook.md shows how to create the first administrator.
+            # Clients have to log in. "Install the nodes in Kubernetes" in docs/install.md shows how to create the first administrator.
             # For a running fleet, begin with the value observe.
             - { name: MUSTER_ACCESS__MODE, value: enforced }
             - { name: MUSTER_DATA_DIR, value: /var/lib/muster }

@@ -5,7 +5,7 @@
 //! (`tests/mutations.rs`). Typical rules: a value that is written and read again is the same, a refused input changes nothing,
 //! synced data still exists. For every target, memory is limited by [`Target::memory_bytes`].
 //!
-//! `README.md` explains the commands and lists the results.
+//! `README.md` explains the commands.
 
 pub mod corpus;
 mod input;

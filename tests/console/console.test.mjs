@@ -694,7 +694,7 @@ test('screenshots of all pages are written', async t => {
 }, { skip: !SCREENSHOTS && 'SCREENSHOTS names no folder' })
 
 test('figures of pages with 10,000 services are printed', async t => {
-  // As rows of the table in benches/README.md.
+  // As rows of a table in Markdown.
   const record = (what, result, goal) => t.diagnostic(`| ${what} | ${result} | ${goal} |`)
   const register = (name, more = '') => `/v1/ns/instance?namespaceId=many&serviceName=${name}&ip=10.8.0.1&port=80&metadata=${LASTING}${more}`
   let registered = 0

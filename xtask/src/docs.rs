@@ -1,20 +1,26 @@
-//! `cargo xtask docs`: writes the generated pages in `docs/`.
+//! `cargo xtask docs`: writes the generated pages in `docs/`, and checks all pages.
 
 use crate::cargo::build;
-use crate::{metrics_page, root};
+use crate::{api_pages, manual, metrics_page, openapi, root};
 use anyhow::{Context, ensure};
+use std::path::Path;
 use std::process::Command;
 
 /// Writes the pages. With `check` it only tells which of them are out of date.
 ///
 /// # Errors
-/// Fails if a page is out of date (`check`), or if it cannot be made.
+/// Fails if a page is out of date (`check`), if it cannot be made, or if [`manual::check`] fails.
 pub(crate) fn run(check: bool) -> anyhow::Result<()> {
+    let program = build("dev", &["muster"])?.join("muster");
+    let document = openapi::document(&program)?;
     let pages = [
-        ("docs/config.md", config_page()?),
+        ("docs/http-api.md", api_pages::nacos(&document)),
+        ("docs/admin-api.md", api_pages::admin(&document)),
+        ("docs/config.md", config_page(&program)?),
         ("docs/metrics.md", metrics_page::page(&root().join("crates"))?),
     ];
-    write(&pages, check, "cargo xtask docs")
+    write(&pages, check, "cargo xtask docs")?;
+    manual::check(&root(), &pages.map(|(path, _)| path))
 }
 
 /// Writes the files whose content differs. With `check` it fails instead and names `command`, which writes them.
@@ -37,8 +43,7 @@ pub(crate) fn write(files: &[(&str, String)], check: bool, command: &str) -> any
 }
 
 /// The program describes its settings itself.
-fn config_page() -> anyhow::Result<String> {
-    let program = build("dev", &["muster"])?.join("muster");
+fn config_page(program: &Path) -> anyhow::Result<String> {
     let output = Command::new(program)
         .arg("config-page")
         .output()

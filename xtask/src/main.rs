@@ -4,6 +4,7 @@
 //! repeats it.
 #![allow(clippy::print_stdout, reason = "a program for the terminal")]
 
+mod api_pages;
 mod cargo;
 mod compat;
 mod console;
@@ -13,6 +14,7 @@ mod docs;
 mod fuzz;
 mod histories;
 mod layers;
+mod manual;
 mod metrics_page;
 mod modules;
 mod mutate;
@@ -41,8 +43,9 @@ Single checks:
   layers                    fails if a crate uses one that is not below it, or if files of a crate use each other in a cycle
   layers --modules [CRATE]  only checks the files, of one crate or all
   deny                      checks licences and security advisories of the dependencies
-  docs [--check]            writes docs/config.md and docs/metrics.md; with --check it fails if they are out of date
-  proto [--check]           the same for the Rust code of the messages in proto/
+  docs [--check]            writes the references in docs/, and checks the links and the length of all pages;
+                            with --check it fails if a reference is out of date
+  proto [--check]           writes or checks the Rust code of the messages in proto/
 
 Tests with real processes:
   cluster [--release] [ARGS]  runs the tests in tests/cluster; passes ARGS to them

@@ -7,13 +7,14 @@
     reason = "a program for the terminal that waits for other programs, in real time"
 )]
 
-use crate::compat::nodes::{Nodes, Plan};
+use crate::compat::nodes::{Nodes, Plan, get};
 use crate::compat::server;
 use crate::root;
 use anyhow::{Context, Result, bail, ensure};
 use clap::Parser;
+use serde_json::Value;
 use std::net::{Ipv4Addr, SocketAddrV4, TcpListener, UdpSocket};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Compares the HTTP API with its OpenAPI document
@@ -43,14 +44,8 @@ pub(crate) fn run(arguments: &[String]) -> Result<()> {
         None => server(options.release)?,
     };
     let folder = root().join("tests/openapi");
-    let plan = Plan {
-        name: "node",
-        listen: vec![free_address()?],
-        skew_s: &[],
-        arguments: Vec::new(),
-    };
     let cache = folder.join(".cache");
-    let mut nodes = Nodes::start(&bin, plan, &cache)?;
+    let mut nodes = start_node(&bin, &cache)?;
     let phases = if options.coverage {
         "examples,coverage,fuzzing"
     } else {
@@ -73,6 +68,29 @@ pub(crate) fn run(arguments: &[String]) -> Result<()> {
         log.display()
     );
     Ok(())
+}
+
+/// Returns the OpenAPI document that a node of the program `bin` serves.
+///
+/// # Errors
+/// Fails if the node does not start, or answers something else.
+pub(crate) fn document(bin: &Path) -> Result<Value> {
+    let nodes = start_node(bin, &root().join("target/openapi-document"))?;
+    let answer = get(&nodes.addresses[0], "/nacos/openapi.json")?;
+    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or((&answer, ""));
+    ensure!(head.starts_with("HTTP/1.1 200"), "openapi.json: {head}");
+    serde_json::from_str(body).context("openapi.json")
+}
+
+/// Starts one node with its data and its log below `cache`.
+fn start_node(bin: &Path, cache: &Path) -> Result<Nodes> {
+    let plan = Plan {
+        name: "node",
+        listen: vec![free_address()?],
+        skew_s: &[],
+        arguments: Vec::new(),
+    };
+    Nodes::start(bin, plan, cache)
 }
 
 /// Returns a free address whose ports for gRPC (+ 1000) and for the members (+ 1001) are free as well. They are below Linux's range for

@@ -14,7 +14,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 /// jemalloc returns memory to the system after a flood of requests, and the allocator of glibc does not. After 10,000
-/// connections at each port, the process had 150 MiB with jemalloc and 474 MiB with glibc (tests/overload/README.md).
+/// connections at each port, the process had 150 MiB with jemalloc and 474 MiB with glibc (`cargo xtask overload connections`).
 /// `deploy/build.sh` sets the feature.
 #[cfg(all(unix, feature = "jemalloc"))]
 #[global_allocator]

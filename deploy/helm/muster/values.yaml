@@ -32,7 +32,7 @@ access: enforced
 #   MUSTER_NAMING__METADATA_CHARS_MAX: 4096
 settings: {}
 
-# CPU and memory of each node, in the format of Kubernetes. docs/scale.md shows how much a node needs.
+# CPU and memory of each node, in the format of Kubernetes. docs/performance.md shows how much a node needs.
 resources: {}
 
 # More fields of the pods, such as imagePullSecrets, nodeSelector, tolerations and priorityClassName.

@@ -1,7 +1,6 @@
 //! Many clients at once: while nodes restart, and next to clients that hang.
 //!
 //! `cargo xtask cluster --release --ignored crowds::` runs them with the numbers of clients at which other registries failed.
-//! `docs/nacos-issues.md` describes these failures.
 
 use anyhow::{Context, ensure};
 use muster_cluster::{Beating, metric};
@@ -17,7 +16,7 @@ use tokio::time::Instant;
 const SOON: Duration = Duration::from_secs(30);
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
-// P7 in `docs/nacos-issues.md`
+// Clients that do not read
 
 /// `stuck` connections subscribe and then read nothing, not even the frames of HTTP/2.
 async fn connections_that_never_read(stuck: usize, changes: usize) -> anyhow::Result<()> {
@@ -89,7 +88,7 @@ async fn a_thousand_connections_that_never_read_cost_a_bounded_memory_and_slow_n
     connections_that_never_read(1_000, 600).await.unwrap();
 }
 
-// P5 in `docs/nacos-issues.md`
+// Lists while the nodes restart
 
 /// The instances that every list must contain, and the results of the checks.
 struct Watched {
@@ -309,7 +308,7 @@ async fn while_three_nodes_are_restarted_in_turn_no_subscriber_sees_fewer_than_t
     rolling_restart(100, 100, Duration::from_secs(10)).await.unwrap();
 }
 
-// H3 in `docs/nacos-issues.md`
+// Clients that register again after all nodes were killed
 
 /// A client with one instance. When its connection ends, it connects again, and registers again some time later, like the redo
 /// task of Java clients. Returns when it was registered again, and the new connection.

@@ -1,5 +1,4 @@
-//! Changes that operators make to instances and services. `docs/nacos-issues.md` describes the issues of Nacos that some of these
-//! tests cover.
+//! Changes that operators make to instances and services.
 
 use anyhow::{Context, ensure};
 use muster_cluster::{GONE_WITHIN, metric};
@@ -28,7 +27,6 @@ async fn put(cluster: &Cluster, node: u64, path: &str, parameters: &[(&str, &str
         .map(drop)
 }
 
-/// H2 in `docs/nacos-issues.md`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_protected_service_looks_healthy_on_every_wire_and_as_it_is_to_operators() {
     let cluster = cluster(3).await.unwrap();

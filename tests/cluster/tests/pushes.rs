@@ -1,5 +1,4 @@
-//! Pushes to subscribers that cannot be reached, or with wrong clocks, and pushes that must not be sent. `docs/nacos-issues.md`
-//! describes the issues of Nacos that these tests cover.
+//! Pushes to subscribers that cannot be reached, or with wrong clocks, and pushes that must not be sent.
 
 use anyhow::{Context, ensure};
 use muster_cluster::metric;
@@ -50,7 +49,7 @@ async fn register(cluster: &Cluster, node: u64, spec: &Spec) -> anyhow::Result<(
     cluster.v1(node).register(spec).await?.ok().map(drop)
 }
 
-/// P1 in `docs/nacos-issues.md`. The subscriber is on its own host, whose kernel silently drops all UDP packets.
+/// The subscriber is on its own host, whose kernel silently drops all UDP packets.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_subscriber_whose_datagrams_are_dropped_learns_a_change_within_three_seconds_and_slows_nobody() {
     if let Some(why) = namespaces_missing() {
@@ -168,7 +167,7 @@ async fn nothing_in_flight(cluster: &Cluster) -> anyhow::Result<()> {
     .await
 }
 
-/// P3 in `docs/nacos-issues.md`. Java and Go send the token as a string, Node sends it as a floating-point number.
+/// Java and Go send the token as a string, Node sends it as a floating-point number.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_ack_of_every_shape_ends_the_delivery() {
     let cluster = cluster(1).await.unwrap();
@@ -285,7 +284,7 @@ impl Ear {
     }
 }
 
-/// P6 in `docs/nacos-issues.md`. The registrations are sent by HTTP to every node and over a connection, and some as beats.
+/// The registrations are sent by HTTP to every node and over a connection, and some as beats.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_thousand_equal_registrations_push_nothing() {
     let cluster = cluster(3).await.unwrap();
@@ -488,7 +487,6 @@ async fn skewed_cluster() -> anyhow::Result<Cluster> {
 const ROUNDS: u16 = 4;
 const WRITES: usize = 80;
 
-/// P4 in `docs/nacos-issues.md`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn with_skewed_clocks_and_a_network_that_reorders_and_doubles_a_java_client_ends_with_the_last_write() {
     if faketime().is_none() {

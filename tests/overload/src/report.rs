@@ -86,7 +86,7 @@ impl Report {
         json!({"scene": self.scene, "held": self.is_kept(), "holds": holds, "figures": figures, "repeat": self.repeat})
     }
 
-    /// A row of the table in the README.
+    /// A row of a table in Markdown.
     pub(crate) fn markdown(&self) -> String {
         let figures: Vec<_> = self
             .figures

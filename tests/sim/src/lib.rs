@@ -11,7 +11,7 @@
 //! - [`nemesis`]: causes faults
 //! - [`facts`] and [`invariants`]: what happened, and what must hold
 //!
-//! `README.md` describes the limits of the simulation and the bugs that it found.
+//! `README.md` describes the commands and the limits of the simulation.
 
 pub mod clients;
 pub mod facts;

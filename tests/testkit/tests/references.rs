@@ -1,17 +1,8 @@
 //! Checks names and texts that refer to other parts of the workspace: the tests that `docs/` names, the log lines that tests look for,
 //! and the errors that the console translates.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-
-/// The pairs `crate::test` that stand in backticks in `page`.
-fn named(page: &str) -> Vec<(&str, &str)> {
-    let plain = |text: &str| !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-    let tokens = page.split('`').skip(1).step_by(2);
-    let pairs = tokens.filter_map(|token| token.split_once("::"));
-    pairs.filter(|(owner, test)| plain(owner) && plain(test)).collect()
-}
 
 fn sources(folder: &Path, into: &mut String) {
     for entry in fs::read_dir(folder).into_iter().flatten() {
@@ -24,39 +15,27 @@ fn sources(folder: &Path, into: &mut String) {
     }
 }
 
-/// The tests that a page in `docs/` names and that do not exist. Fails when the page names `at_least` tests or fewer.
-fn missing(page: &str, at_least: usize) -> Vec<String> {
+/// `cargo xtask cluster FILTER` succeeds if the filter selects no test.
+#[test]
+fn every_guarantee_has_a_command_and_its_filter_selects_tests() {
     let root = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let page = fs::read_to_string(root.join("docs").join(page)).unwrap();
-    // fenced blocks hold commands; their backticks come in threes and would shift the pairs
-    let prose: String = page.split("```").step_by(2).collect();
-    let named = named(&prose);
-    assert!(named.len() > at_least, "the page names {} tests", named.len());
-    let mut texts: BTreeMap<&str, String> = BTreeMap::new();
-    let missing = named.into_iter().filter(|(owner, test)| {
-        let text = texts.entry(owner).or_insert_with(|| {
-            let mut text = String::new();
-            for place in ["crates", "tests"] {
-                for part in ["src", "tests"] {
-                    sources(&root.join(place).join(owner).join(part), &mut text);
-                }
-            }
-            text
-        });
-        !text.contains(&format!("fn {test}("))
-    });
-    missing.map(|(owner, test)| format!("{owner}::{test}")).collect()
-}
-
-#[test]
-fn every_test_that_the_guarantees_name_exists() {
-    assert_eq!(missing("guarantees.md", 100), [""; 0]);
-}
-
-#[test]
-fn every_test_that_the_pages_of_issues_name_exists() {
-    assert_eq!(missing("nacos-issues.md", 25), [""; 0]);
-    assert_eq!(missing("known-issues.md", 25), [""; 0]);
+    let page = fs::read_to_string(root.join("docs/guarantees.md")).unwrap();
+    let mut tests = String::new();
+    sources(&root.join("tests/cluster/tests"), &mut tests);
+    let guarantees: Vec<_> = page.split("\n## G").skip(1).collect();
+    assert!(guarantees.len() >= 13);
+    for guarantee in guarantees {
+        let (_, rest) = guarantee.split_once("\nTest: `cargo ").expect(guarantee);
+        let command = rest.split('`').next().unwrap();
+        let Some(filter) = command.strip_prefix("xtask cluster ") else {
+            continue;
+        };
+        let selects = |line: &str| match filter.strip_suffix("::") {
+            Some(module) => line == format!("mod {module};"),
+            None => line.starts_with("async fn ") && line.contains(filter),
+        };
+        assert!(tests.lines().any(selects), "{command}");
+    }
 }
 
 /// The sources of all crates of the product.

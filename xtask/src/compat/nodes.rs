@@ -275,7 +275,7 @@ fn faketime() -> Result<PathBuf> {
 }
 
 /// Sends a GET request and returns the whole response as text.
-pub(super) fn get(address: &str, path: &str) -> std::io::Result<String> {
+pub(crate) fn get(address: &str, path: &str) -> std::io::Result<String> {
     let mut stream = TcpStream::connect(address)?;
     stream.set_read_timeout(Some(Duration::from_secs(5)))?;
     write!(
@@ -283,6 +283,6 @@ pub(super) fn get(address: &str, path: &str) -> std::io::Result<String> {
         "GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n"
     )?;
     let mut answer = Vec::new();
-    stream.take(1 << 20).read_to_end(&mut answer)?;
+    stream.take(16 << 20).read_to_end(&mut answer)?;
     Ok(String::from_utf8_lossy(&answer).into_owned())
 }

@@ -1,4 +1,4 @@
-#![doc = include_str!("../../../../docs/admin-api.md")]
+//! The admin API: calls for operators and tools that are specific to muster.
 
 mod changes;
 mod cluster;

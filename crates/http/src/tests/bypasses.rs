@@ -1,7 +1,5 @@
 //! Known bypasses of the access control of service registries. Each test sends the requests of one bypass. They must be refused
 //! and change nothing.
-//!
-//! `docs/guarantees.md` lists the others, which concern gRPC, a whole node or several nodes.
 
 use super::access::{ask, bearer, examples, furnished, method, not_refused};
 use super::rig::{Answer, Rig, read_answer};

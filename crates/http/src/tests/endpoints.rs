@@ -5,7 +5,7 @@ use super::bad_input::state;
 use super::bypasses::head_status;
 use super::rig::{Answer as Got, Rig, read_answer};
 use crate::endpoint::{Endpoint, Handler, Verb};
-use crate::{auth, configs, v1, v2, v3};
+use crate::{configs, v1, v2, v3};
 use muster_model::Kind;
 use muster_wire::{Parameter, ParameterKind, ParameterPlace};
 use tokio::io::AsyncWriteExt;
@@ -163,41 +163,6 @@ fn every_endpoint_has_a_description() {
             );
         }
     }
-}
-
-/// Returns the row for an endpoint in `docs/http-api.md`.
-fn row(endpoint: &Endpoint) -> String {
-    let verb = match endpoint.verb {
-        Verb::Any => "any",
-        _ => method(endpoint),
-    };
-    let paths: Vec<String> = endpoint.paths().map(|path| format!("`{verb} {path}`")).collect();
-    let parameters: Vec<String> = endpoint
-        .parameters()
-        .map(|parameter| match parameter.default {
-            _ if parameter.required => format!("**{}**", parameter.name),
-            Some(default) => format!("{}={default}", parameter.name),
-            None => parameter.name.to_owned(),
-        })
-        .collect();
-    let last = match endpoint.handler {
-        Handler::NotOffered(why) => why.to_owned(),
-        _ => parameters.join(", "),
-    };
-    let (paths, access) = (paths.join(", "), endpoint.access);
-    format!("| {paths} | {} | {access} | {last} |", endpoint.summary)
-}
-
-#[test]
-fn the_documentation_lists_every_endpoint() {
-    let page = include_str!("../../../../docs/http-api.md");
-    let accounts = auth::ENDPOINTS.iter().filter(|one| !one.path.starts_with("/v3/admin/"));
-    let missing: Vec<String> = nacos()
-        .chain(accounts)
-        .map(row)
-        .filter(|row| !page.contains(row.as_str()))
-        .collect();
-    assert!(missing.is_empty(), "docs/http-api.md lacks:\n{}", missing.join("\n"));
 }
 
 /// Returns a valid value of the parameter, for an instance that is not registered.

@@ -1,4 +1,4 @@
-//! A client that has polled an empty list for a long time: P8 in `docs/nacos-issues.md`.
+//! A client that has polled an empty list for a long time.
 
 use super::*;
 use crate::testing::{Parts, instance, service};

@@ -349,7 +349,7 @@ section! {
 }
 
 section! {
-    /// A server of yours that gets the changes of instances. See the [admin API](admin-api.md#webhook). Use the same on all nodes.
+    /// A server of yours that gets the changes of instances. See [events](events.md#webhook). Use the same on all nodes.
     WebhookSettings {
         /// A file with the URL of the server, such as `https://hooks.example/muster`. It is in a file because such a URL is often a
         /// secret. Unset: nothing is sent.
