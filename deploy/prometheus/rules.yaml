@@ -58,6 +58,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "the disk of {{ $labels.instance }} is almost full; with a majority of such nodes, persistent writes are refused"
+      - alert: MusterDataDiverged
+        expr: muster_raft_diverged_states > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} had other data than the cluster and has reloaded; check which writes are lost"
       - alert: MusterCheckpointFails
         expr: increase(muster_persistent_checkpoint_failures_total[10m]) > 0
         labels: { severity: warning }

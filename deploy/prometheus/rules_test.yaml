@@ -91,6 +91,22 @@ tests:
             exp_annotations:
               summary: "the disk of a is almost full; with a majority of such nodes, persistent writes are refused"
 
+  - name: data that was kept aside fires until it is deleted
+    interval: 15s
+    input_series:
+      - series: muster_raft_diverged_states{job="registry", instance="a"}
+        values: 0x4 1x40 0x40
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: MusterDataDiverged
+        exp_alerts:
+          - exp_labels: { severity: critical, job: registry, instance: a }
+            exp_annotations:
+              summary: "a had other data than the cluster and has reloaded; check which writes are lost"
+      - eval_time: 15m
+        alertname: MusterDataDiverged
+        exp_alerts: []
+
   - name: instances that are held fire at once, and once for a cluster
     interval: 15s
     input_series:

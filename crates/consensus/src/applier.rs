@@ -2,6 +2,7 @@
 
 use crate::applied_index::AppliedIndex;
 use crate::log_store::blocking;
+use crate::state_guard::StateGuard;
 use crate::state_machine::{self, Applied, Frozen, StateMachine};
 use crate::types::{Command, LogId, SnapshotMeta, StoredMembership, Types};
 use crate::wire;
@@ -27,10 +28,15 @@ pub(crate) struct Applier {
     /// The last applied membership.
     membership: StoredMembership,
     applied_index: AppliedIndex,
+    guard: Arc<StateGuard>,
 }
 
 impl Applier {
-    pub(crate) fn new(machine: Arc<dyn StateMachine>, snapshots: Arc<Snapshots>) -> io::Result<Self> {
+    pub(crate) fn new(
+        machine: Arc<dyn StateMachine>,
+        snapshots: Arc<Snapshots>,
+        guard: Arc<StateGuard>,
+    ) -> io::Result<Self> {
         let membership = match machine.applied() {
             Some(applied) => wire::decode_membership(applied.note)?,
             None => StoredMembership::default(),
@@ -41,6 +47,7 @@ impl Applier {
             snapshots,
             membership,
             applied_index,
+            guard,
         })
     }
 
@@ -138,6 +145,7 @@ impl RaftStateMachine<Types> for Applier {
                     answers.len()
                 )));
             }
+            self.guard.set_applied(wire::position(&last));
             self.applied_index.advance(last.index);
             let mut answers = answers.into_iter();
             for (is_command, responder) in waiting {
@@ -175,6 +183,7 @@ impl RaftStateMachine<Types> for Applier {
         })
         .await?;
         self.membership = membership;
+        self.guard.set_applied(wire::position(id));
         self.applied_index.advance(id.index);
         Ok(())
     }

@@ -29,7 +29,8 @@ pub(crate) async fn run(node: Arc<Node>) {
     }
 }
 
-/// Purges the log if it is too large. Writes a snapshot first if the last one is too old for that.
+/// Purges the log if it is too large, or if a member must not get its entries. Writes a snapshot first if the last one is too old
+/// for that.
 ///
 /// openraft itself limits only the number of entries.
 async fn limit_log(node: &Node, free: Free) {
@@ -37,10 +38,11 @@ async fn limit_log(node: &Node, free: Free) {
         Free::Enough => node.config.log_bytes_max,
         Free::Low | Free::Critical => node.config.log_bytes_max.min(LOW_DISK_LOG_BYTES),
     };
-    if node.log.excess(bytes_max).is_none() {
-        return;
-    }
-    let Some(upto) = node.log.excess(bytes_max / KEPT_SHARE) else {
+    let excess = node
+        .log
+        .excess(bytes_max)
+        .and_then(|_| node.log.excess(bytes_max / KEPT_SHARE));
+    let Some(upto) = excess.max(node.pending_purge()) else {
         return;
     };
     let status = node.current_status();

@@ -7,7 +7,7 @@
 //! A member that has left the group also sets its log aside when it starts again.
 
 use crate::config::{Config, StartError};
-use crate::node::FatalError;
+use crate::fatal::FatalError;
 use muster_storage::{Disk, Identity, IdentityError, LogConfig, LogError, RaftLog, Snapshots};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -132,7 +132,7 @@ fn open_log(disk: &Arc<dyn Disk>, config: &Config, fatal: &FatalError) -> Result
     RaftLog::open(log_config, disk.clone(), Box::new(move |reason| fatal.set(reason)))
 }
 
-/// Makes the next start set the log aside, because this member does not belong to the group any more.
+/// Makes the next start set the log aside, because this member has left the group or has diverged from it.
 pub(crate) fn discard_log_later(disk: &dyn Disk, folder: &Path) -> io::Result<()> {
     let Some(identity) = Identity::load(disk, folder).map_err(io::Error::other)? else {
         return Ok(());

@@ -75,6 +75,35 @@ impl Consensus {
         self.node.read_barrier(deadline).await
     }
 
+    /// Compares the state of this member with those of the others, and returns whether it may serve. It may if too few of
+    /// them answer. Takes at most a second.
+    pub async fn check_state(&self) -> bool {
+        self.node.check_state().await;
+        let status = self.status();
+        !status.disputed && status.fatal.is_none()
+    }
+
+    /// Whether this member has stopped because of something that the next start heals.
+    pub fn reloads(&self) -> bool {
+        self.node.fatal.reloads()
+    }
+
+    /// Call this between the stop and the next start of a member that [`reloads`](Consensus::reloads). If its state has diverged,
+    /// keeps the state in a file, and makes the next start get all data from the others.
+    ///
+    /// # Errors
+    /// The disk fails or is full. The member has kept its log.
+    pub async fn prepare_reload(&self) -> std::io::Result<()> {
+        if let Some(path) = self.node.guard.keep_aside(self.node.clock.wall_ms()).await? {
+            tracing::error!(
+                file = %path.display(),
+                "the different data is kept aside, and may contain writes that the cluster has lost; see \"A node had different \
+                 data\" in the runbook"
+            );
+        }
+        Ok(())
+    }
+
     /// Adds a member. It starts as a learner and becomes a voter when it has caught up. If the member exists with other
     /// addresses, changes them.
     ///

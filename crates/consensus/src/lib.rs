@@ -41,6 +41,12 @@
 //! exists, the member does not take part at once, because it may have lost its disk together with the votes that it has
 //! given. It asks the leader to remove it and to add it again. See `bootstrap.rs` for the cases. A member whose log is
 //! damaged sets it aside and does the same (`files.rs`).
+//!
+//! # When states differ
+//!
+//! Members compare a hash of their states (`state_check.rs`), and check each message of the leader against what they have
+//! applied. A member that has diverged stops, keeps its state in `diverged/`, and joins as if its log were damaged
+//! (`state_guard.rs`).
 
 mod applied_index;
 mod applier;
@@ -49,11 +55,14 @@ mod bootstrap;
 mod config;
 mod disk_space;
 mod disk_task;
+mod divergence;
 mod error;
+mod fatal;
 mod files;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod handle;
+mod hash_history;
 mod leader_tracker;
 mod log_store;
 mod membership_change;
@@ -65,6 +74,8 @@ mod raft;
 mod raft_server;
 mod requests;
 mod start;
+mod state_check;
+mod state_guard;
 mod state_machine;
 mod status;
 mod status_task;
@@ -79,6 +90,7 @@ pub use config::{Config, StartError};
 pub use error::{MemberChangeError, ProposeError};
 pub use files::Files;
 pub use handle::{Committed, Consensus};
+pub use hash_history::HashHistory;
 pub use muster_storage::Sync;
 pub use state_machine::{Applied, Entry, Frozen, StateMachine};
 pub use status::{RaftMember, Role, Status};

@@ -17,6 +17,8 @@ use tokio::sync::MutexGuard;
 const CAUGHT_UP_ENTRIES: u64 = 1_000;
 /// How long a new member may take to start.
 const PROBE_WITHIN: Duration = Duration::from_secs(10);
+/// How long a member that is added again waits for a snapshot to be written.
+const PURGE_WITHIN: Duration = Duration::from_secs(5);
 /// Pause between two attempts to reach a new member.
 const PROBE_EVERY: Duration = Duration::from_millis(100);
 /// Interval between two checks of a condition.
@@ -167,6 +169,9 @@ impl Node {
         if let Err(failed) = self.take_out(node.id, deadline).await {
             return failed;
         }
+        // The member may have diverged. Then it needs a snapshot instead of the log.
+        let until = deadline.min(self.clock.now() + PURGE_WITHIN);
+        self.wait_until(until, |_| self.pending_purge().is_none()).await;
         let change = ChangeMembers::AddNodes(BTreeMap::from([(node.id, Peer::from(&node))]));
         done(node.id, self.change_membership(change, true, deadline).await)
     }

@@ -34,6 +34,15 @@ metric!(pub DISK_LOW: IntGauge = register_int_gauge!(
     "muster_raft_disk_low",
     "1 if this member refuses persistent writes because its disk is almost full, otherwise 0."
 ));
+metric!(pub DIVERGED_STATES: IntGauge = register_int_gauge!(
+    "muster_raft_diverged_states",
+    "Files in raft/diverged: states that this member has kept aside because they differed from that of the cluster."
+));
+metric!(pub STATE_CHECKS: IntCounterVec = register_int_counter_vec!(
+    "muster_raft_state_checks_total",
+    "Comparisons of the replicated state with that of the other members, by outcome.",
+    &["outcome"]
+));
 metric!(pub PROPOSALS: IntCounterVec = register_int_counter_vec!(
     "muster_raft_proposals_total",
     "Commands that were proposed at this member, by outcome.",
@@ -58,6 +67,7 @@ pub fn register() {
         &APPLIED,
         &UNSYNCED,
         &DISK_LOW,
+        &DIVERGED_STATES,
     ] {
         LazyLock::force(gauge);
     }
@@ -71,6 +81,9 @@ pub fn register() {
         "stopped",
     ] {
         PROPOSALS.with_label_values(&[outcome]);
+    }
+    for outcome in ["confirmed", "unknown", "different"] {
+        STATE_CHECKS.with_label_values(&[outcome]);
     }
     for counter in [&FORWARDED, &NOT_SHOWN_HERE] {
         LazyLock::force(counter);

@@ -5,8 +5,10 @@ use crate::batcher::{Proposal, ask};
 use crate::config::Config;
 use crate::disk_space::DiskSpace;
 use crate::error::ProposeError;
+use crate::fatal::FatalError;
 use crate::leader_tracker::LeaderTracker;
 use crate::raft::{Raft, current};
+use crate::state_guard::StateGuard;
 use crate::status::{Role, Status};
 use crate::wire::{Operation, Outcome};
 use muster_model::MemberId;
@@ -18,9 +20,9 @@ use openraft::errors::{LinearizableReadError, RaftError};
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
-use tokio::sync::{Notify, Semaphore, mpsc, watch};
+use tokio::sync::{Semaphore, mpsc, watch};
 
 /// First pause before a retry.
 pub(crate) const BACK_OFF_MIN: Duration = Duration::from_millis(5);
@@ -54,32 +56,15 @@ pub(crate) struct Node {
     pub(crate) lost_log: bool,
     /// Whether the group has removed this member. The membership check sets it.
     pub(crate) is_removed: AtomicBool,
+    pub(crate) guard: Arc<StateGuard>,
+    /// Whether other members have another state, and no majority has decided yet.
+    pub(crate) is_disputed: AtomicBool,
+    /// The log is purged at least up to this index, because members have different states there. 0 if they do not.
+    pub(crate) purge_through: AtomicU64,
     pub(crate) fatal: FatalError,
     /// Begins when this member leaves the group. From then on, it does not add itself any more.
     pub(crate) leaving: Shutdown,
     pub(crate) ending: Shutdown,
-}
-
-/// The first error that stopped this member. Clones share it.
-#[derive(Clone, Default)]
-pub(crate) struct FatalError {
-    reason: Arc<Mutex<Option<String>>>,
-    changed: Arc<Notify>,
-}
-
-impl FatalError {
-    pub(crate) fn set(&self, reason: String) {
-        self.reason.lock().get_or_insert(reason);
-        self.changed.notify_one();
-    }
-
-    fn get(&self) -> Option<String> {
-        self.reason.lock().clone()
-    }
-
-    pub(crate) async fn changed(&self) {
-        self.changed.notified().await;
-    }
 }
 
 impl Node {
@@ -90,6 +75,8 @@ impl Node {
     pub(crate) fn current_status(&self) -> Status {
         let metrics = current(&self.raft);
         let mut status = Status::new(&metrics, self.leader.leader_of(&metrics), self.fatal.get());
+        status.disputed = self.is_disputed.load(Ordering::Acquire);
+        status.diverged_states = self.guard.kept();
         if self.is_removed.load(Ordering::Acquire) {
             let local = self.local();
             status.members.retain(|known| known.member.id != local);
@@ -114,6 +101,12 @@ impl Node {
             return Err(ProposeError::Stopped("it is stopping".into()));
         }
         Ok(())
+    }
+
+    /// Returns [`Node::purge_through`] if the log still contains that entry.
+    pub(crate) fn pending_purge(&self) -> Option<u64> {
+        let through = self.purge_through.load(Ordering::Acquire);
+        (through > self.log.state().purged.map_or(0, |purged| purged.index)).then_some(through)
     }
 
     pub(crate) fn waited(&self, since: Instant) -> Duration {

@@ -2,11 +2,13 @@
 
 use crate::applier::to_raft;
 use crate::disk_space::{DiskSpace, Free};
+use crate::fatal::FatalError;
 use crate::leader_tracker::LeaderTracker;
 use crate::log_store::blocking;
 use crate::network::CHUNK_BYTES;
 use crate::node::Node;
 use crate::raft::{Raft, current, is_alone};
+use crate::state_guard::StateGuard;
 use crate::term_limit::TermLimit;
 use crate::types::{Types, Vote};
 use crate::wire::{
@@ -14,7 +16,7 @@ use crate::wire::{
     TransferRequestMessage, TransferResponseMessage, VoteRequestMessage, VoteResponseMessage,
 };
 use muster_model::MemberId;
-use muster_storage::{SnapshotFile, SnapshotReceiver, Snapshots};
+use muster_storage::{Position, RaftLog, SnapshotFile, SnapshotReceiver, Snapshots};
 use muster_transport::{HandlerError, Route, Transport};
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
 use parking_lot::Mutex;
@@ -31,6 +33,9 @@ pub(crate) struct RaftServer {
     terms: TermLimit,
     space: Arc<DiskSpace>,
     snapshots: Arc<Snapshots>,
+    log: Arc<RaftLog>,
+    guard: Arc<StateGuard>,
+    fatal: FatalError,
     /// See [`Node::catches_up`].
     catches_up: Arc<AtomicBool>,
     /// The snapshot that is being received, with the number of its transfer. `None` while a chunk is written.
@@ -45,6 +50,9 @@ impl RaftServer {
             terms: TermLimit::new(node.log.clone()),
             space: node.space.clone(),
             snapshots,
+            log: node.log.clone(),
+            guard: node.guard.clone(),
+            fatal: node.fatal.clone(),
             catches_up: node.catches_up.clone(),
             receiving: Mutex::default(),
         }
@@ -84,6 +92,9 @@ impl RaftServer {
 
     /// Checks the vote of a request. The member that sends it must be the leader or the candidate that the vote names.
     fn check(&self, from: MemberId, vote: &Vote) -> Result<(), HandlerError> {
+        if self.fatal.reloads() {
+            return Err(HandlerError::NotReady);
+        }
         if vote.leader_id.node_id != from.0 {
             return Err(failed(format!(
                 "member {from} sent a vote of member {}",
@@ -105,12 +116,29 @@ impl RaftServer {
         Err(failed("this member is the only voter of its own cluster"))
     }
 
+    /// Checks that the entries of a leader fit what this member has applied. Those of an old leader need not: openraft refuses it.
+    fn check_history(&self, vote: &Vote, entries: impl Iterator<Item = Position>) -> Result<(), HandlerError> {
+        // Read before the vote, which is then at least as new as the leader that has committed this entry.
+        let Some(applied) = self.guard.applied() else {
+            return Ok(());
+        };
+        let newest = self.log.state().vote.map(|own| (own.term, own.leader));
+        let newest = newest.max(Some((applied.term, applied.leader)));
+        let is_old = Some((vote.leader_id.term, vote.leader_id.node_id)) < newest;
+        if is_old || self.guard.accepts(applied, entries) {
+            return Ok(());
+        }
+        Err(HandlerError::NotReady)
+    }
+
     async fn append(
         self: Arc<Self>,
         from: MemberId,
         request: AppendEntriesRequest<Types>,
     ) -> Result<AppendResponseMessage, HandlerError> {
         self.check(from, &request.vote)?;
+        let ids = request.entries.iter().map(|entry| &entry.log_id);
+        self.check_history(&request.vote, request.prev_log_id.iter().chain(ids).map(wire::position))?;
         let free = self.space.free();
         if free == Free::Critical && !request.entries.is_empty() {
             return Err(failed("the disk is almost full"));
@@ -174,6 +202,7 @@ impl RaftServer {
             return Ok(SnapshotResponseMessage { vote: None });
         };
         tracing::info!(bytes = file.length(), position = ?file.meta.position, "snapshot received");
+        self.check_history(&vote, file.meta.position.into_iter())?;
         let snapshot = to_raft(file).map_err(failed)?;
         let response = self.raft.install_full_snapshot(vote, snapshot).await.map_err(failed)?;
         Ok(SnapshotResponseMessage {

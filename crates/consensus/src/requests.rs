@@ -82,6 +82,7 @@ impl Node {
                 self.uninitialized_founder(from, hello.founders_hash);
                 Outcome::Hello(self.hello())
             }
+            Operation::CompareState(theirs) => self.compare_state(theirs, deadline).await,
             Operation::Readmit(readmit) if !leads && !readmit.forwarded => {
                 self.forward_readmit(readmit, deadline).await
             }

@@ -12,17 +12,18 @@ use crate::network::Network;
 use crate::node::Node;
 use crate::raft::{Raft, current, is_alone};
 use crate::requests::RequestHandler;
+use crate::state_guard::StateGuard;
 use crate::state_machine::StateMachine;
 use crate::status::Status;
 use crate::term_limit::TermLimit;
-use crate::{bootstrap, disk_task, metrics, status_task};
+use crate::{bootstrap, disk_task, metrics, state_check, status_task};
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
 use muster_storage::Sync;
 use muster_transport::{Route, Transport};
 use openraft::async_runtime::watch::WatchReceiver;
 use parking_lot::Mutex;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use tokio::sync::{Semaphore, mpsc, watch};
 
 impl Consensus {
@@ -68,7 +69,8 @@ impl Consensus {
                     .into(),
             ));
         }
-        let applier = Applier::new(machine, snapshots.clone()).map_err(&io_error)?;
+        let guard = StateGuard::open(machine.clone(), disk.clone(), config.data_dir.clone(), fatal.clone()).await;
+        let applier = Applier::new(machine, snapshots.clone(), guard.clone()).map_err(&io_error)?;
         applier.ensure_snapshot(&log).await.map_err(io_error)?;
         let applied_index = applier.applied_index();
         let space = DiskSpace::new(disk.clone(), config.data_dir.clone(), config.disk_reserve_bytes);
@@ -121,6 +123,9 @@ impl Consensus {
             is_removed: AtomicBool::new(false),
             catches_up: Arc::new(AtomicBool::new(catches_up)),
             lost_log: identity.lost_log,
+            guard,
+            is_disputed: AtomicBool::new(false),
+            purge_through: AtomicU64::new(0),
             fatal,
             leaving: Shutdown::new(),
             ending: Shutdown::new(),
@@ -135,6 +140,7 @@ impl Consensus {
         spawn_batcher(&node, waiting, tasks);
         tasks.spawn("raft-status", TaskKind::Critical, status_task::run(node.clone()));
         tasks.spawn("raft-disk", TaskKind::Critical, disk_task::run(node.clone()));
+        tasks.spawn("raft-state-check", TaskKind::Critical, state_check::run(node.clone()));
         let joining = bootstrap::run(node.clone(), snapshots, identity, is_empty);
         tasks.spawn("raft-bootstrap", TaskKind::Critical, joining);
         Ok(Self { node })

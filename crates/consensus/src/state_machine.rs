@@ -38,6 +38,10 @@ pub trait StateMachine: Send + Sync + 'static {
     /// The state machine cannot continue. A command that cannot be carried out is not an error: the response says so.
     fn apply(&self, entries: Vec<Entry>, applied: Applied) -> io::Result<Vec<Bytes>>;
 
+    /// Returns a hash of the state as it was after the entry at `index`; `None` if that is not known. Equal states have equal
+    /// hashes, on every member and in every version. See [`HashHistory`](crate::HashHistory).
+    fn hash_at(&self, index: u64) -> Option<u64>;
+
     /// Returns a consistent view of the current state, which another thread writes later. Must be fast.
     fn freeze(&self) -> Box<dyn Frozen>;
 

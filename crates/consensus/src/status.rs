@@ -47,6 +47,10 @@ pub struct Status {
     pub members: Vec<RaftMember>,
     /// Whether this member belongs to a group, and has got all data that the group had when it joined.
     pub initialized: bool,
+    /// Whether this member must not serve, because other members have another state and no majority has decided yet.
+    pub disputed: bool,
+    /// The number of states that this member has kept aside before it reloaded, and that no operator has deleted yet.
+    pub diverged_states: usize,
     /// The error that stopped this member.
     pub fatal: Option<String>,
 }
@@ -98,6 +102,8 @@ impl Status {
                 .map(|acked| acked.elapsed()),
             initialized: !members.is_empty(),
             members,
+            disputed: false,
+            diverged_states: 0,
             fatal: stopped.flatten().or(fatal),
         }
     }

@@ -1,7 +1,9 @@
 //! Runs the tests that openraft has for storage, and tests that nothing is confirmed before its sync.
 
 use crate::applier::Applier;
+use crate::fatal::FatalError;
 use crate::log_store::LogStore;
+use crate::state_guard::StateGuard;
 use crate::testing::Journal;
 use crate::types::{Command, Entry, Types, log_id, vote};
 use muster_storage::testing::FaultyDisk;
@@ -23,8 +25,10 @@ impl StoreBuilder<Types, LogStore, Applier> for Builder {
             ..LogConfig::new("/log".into())
         };
         let log = RaftLog::open(config, disk.clone(), Box::new(|_| {})).unwrap();
-        let snapshots = Arc::new(Snapshots::open(disk, "/snapshots".into()).unwrap());
-        let applier = Applier::new(Arc::new(Journal::new()), snapshots).unwrap();
+        let snapshots = Arc::new(Snapshots::open(disk.clone(), "/snapshots".into()).unwrap());
+        let journal = Arc::new(Journal::new());
+        let guard = StateGuard::open(journal.clone(), disk, "/".into(), FatalError::default()).await;
+        let applier = Applier::new(journal, snapshots, guard).unwrap();
         Ok(((), LogStore::new(Arc::new(log)), applier))
     }
 }

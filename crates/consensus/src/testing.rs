@@ -1,8 +1,10 @@
 //! A state machine in memory for tests.
 
+use crate::hash_history::HashHistory;
 use crate::state_machine::{Applied, Entry, Frozen, StateMachine};
 use bytes::Bytes;
 use parking_lot::Mutex;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Read, Write};
 use std::sync::Arc;
 
@@ -17,6 +19,19 @@ struct Content {
     /// Number of restored snapshots.
     restored: usize,
     fails: bool,
+    /// Commands are answered, but not stored.
+    skips: bool,
+    hash: u64,
+    hashes: HashHistory,
+}
+
+impl Content {
+    fn push(&mut self, command: Bytes) {
+        let mut hasher = DefaultHasher::new();
+        (self.hash, &command).hash(&mut hasher);
+        self.hash = hasher.finish();
+        self.commands.push(command);
+    }
 }
 
 impl Journal {
@@ -31,6 +46,11 @@ impl Journal {
     /// Returns how often the state was replaced by a snapshot.
     pub fn restored(&self) -> usize {
         self.0.lock().restored
+    }
+
+    /// Makes `apply` skip all commands, as a program that does not know them might.
+    pub fn skip(&self, skips: bool) {
+        self.0.lock().skips = skips;
     }
 
     /// Makes all later calls of `apply` fail.
@@ -55,16 +75,26 @@ impl StateMachine for Journal {
                 .as_ref()
                 .is_none_or(|before| before.position < applied.position)
         );
-        content.applied = Some(applied);
         let answers = entries
             .into_iter()
             .map(|entry| {
                 let answer = format!("{}:{}", entry.index, content.commands.len());
-                content.commands.push(entry.command);
+                if !content.skips {
+                    content.push(entry.command);
+                }
+                let hash = content.hash;
+                content.hashes.record(entry.index, hash);
                 answer.into()
             })
             .collect();
+        let hash = content.hash;
+        content.hashes.record(applied.position.index, hash);
+        content.applied = Some(applied);
         Ok(answers)
+    }
+
+    fn hash_at(&self, index: u64) -> Option<u64> {
+        self.0.lock().hashes.at(index)
     }
 
     fn freeze(&self) -> Box<dyn Frozen> {
@@ -83,7 +113,9 @@ impl StateMachine for Journal {
             rest = &after[length..];
         }
         let mut content = self.0.lock();
-        content.commands = commands;
+        (content.commands, content.hash) = (Vec::new(), 0);
+        commands.into_iter().for_each(|command| content.push(command));
+        content.hashes = HashHistory::starting_at(applied.position.index, content.hash);
         content.applied = Some(applied);
         content.restored += 1;
         Ok(())

@@ -47,6 +47,14 @@ const REASONS: &[(&str, &str)] = &[
     ("times from before the clock", "列表中仍有时钟校正之前的时间"),
     ("belongs to no raft group yet", "尚未加入 Raft 组"),
     ("not a member of the cluster any more", "已不是集群成员"),
+    (
+        "other members hold different data",
+        "与其他成员的数据不一致，正在等待多数成员确认",
+    ),
+    (
+        "had different data and has reloaded",
+        "该节点曾与集群数据不一致，已重新加载；留存的数据中可能有丢失的写入",
+    ),
     ("raft has stopped", "Raft 已停止"),
     ("overriddenServerStatus is", "系统开关已更改节点状态"),
     ("no raft leader", "没有 Leader，无法进行持久化写入"),

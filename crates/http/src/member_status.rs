@@ -148,6 +148,8 @@ mod tests {
             quorum_silent: None,
             members: vec![raft(1, true), raft(2, true), raft(3, false)],
             initialized: true,
+            disputed: false,
+            diverged_states: 0,
             fatal: None,
         }
     }

@@ -236,6 +236,9 @@ impl Naming {
         if status.initialized && self.was_removed(&status) {
             not_ready.push("this node is not a member of the cluster any more".to_owned());
         }
+        if status.disputed {
+            not_ready.push("other members hold different data, and no majority agrees yet".to_owned());
+        }
         if let Some(fatal) = &status.fatal {
             not_ready.push(format!("raft has stopped: {fatal}"));
         }
@@ -252,6 +255,11 @@ impl Naming {
             reasons.push(format!(
                 "{behind} committed writes are not applied yet: the lists of persistent instances are out of date"
             ));
+        }
+        if status.diverged_states > 0 {
+            reasons.push(
+                "this node had different data and has reloaded: raft/diverged may contain lost writes".to_owned(),
+            );
         }
         Readiness {
             ready,

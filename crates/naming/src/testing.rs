@@ -398,6 +398,8 @@ fn leader_of_one(id: MemberId) -> Status {
             matched_index: None,
         }],
         initialized: true,
+        disputed: false,
+        diverged_states: 0,
         fatal: None,
     }
 }

@@ -1,5 +1,6 @@
 //! A sorted collection of instances that is cheap to copy.
 
+use crate::state_hash::{self, Sum};
 use muster_model::{Instance, InstanceKey};
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -21,6 +22,7 @@ pub struct Instances {
     /// Each chunk has at least one instance.
     chunks: Vec<Arc<Chunk>>,
     len: usize,
+    hash: Sum,
 }
 
 impl Instances {
@@ -59,15 +61,28 @@ impl Instances {
             .filter(|instance| other.get(&instance.key) != Some(instance))
     }
 
+    pub(crate) fn hash(&self) -> Sum {
+        self.hash
+    }
+
     /// Adds an instance, or replaces the one with the same key.
     pub(crate) fn insert(&mut self, instance: Arc<Instance>) {
+        self.hash += state_hash::of_instance(&instance);
+        self.place(instance);
+    }
+
+    /// Stores an instance that `hash` contains already.
+    fn place(&mut self, instance: Arc<Instance>) {
         let index = self.chunk_of(&instance.key);
         if self.chunks.is_empty() {
             self.chunks.push(Arc::default());
         }
         let chunk = Arc::make_mut(&mut self.chunks[index]);
         match position(chunk, &instance.key) {
-            Ok(found) => chunk[found] = instance,
+            Ok(found) => {
+                self.hash -= state_hash::of_instance(&chunk[found]);
+                chunk[found] = instance;
+            }
             Err(free) => {
                 chunk.insert(free, instance);
                 self.len += 1;
@@ -85,12 +100,12 @@ impl Instances {
             return;
         };
         let chunk = Arc::make_mut(&mut self.chunks[index]);
-        chunk.remove(found);
+        self.hash -= state_hash::of_instance(&chunk.remove(found));
         self.len -= 1;
         if chunk.is_empty() || (chunk.len() < CHUNK_MIN && self.chunks.len() > 1) {
             let rest = self.chunks.remove(index);
             self.len -= rest.len();
-            self.extend(rest.iter().cloned());
+            rest.iter().for_each(|instance| self.place(instance.clone()));
         }
     }
 
@@ -165,6 +180,7 @@ mod tests {
             }
             for (instances, model) in [(&instances, &model), (&earlier.0, &earlier.1)] {
                 prop_assert_eq!(instances.len(), model.len());
+                prop_assert_eq!(instances.hash, model.values().map(|one| state_hash::of_instance(one)).sum());
                 prop_assert!(instances.values().eq(model.values()));
                 prop_assert!(model.iter().all(|(key, one)| instances.get(key) == Some(one)));
                 prop_assert!(instances.chunks.iter().all(|chunk| !chunk.is_empty() && chunk.len() <= CHUNK_MAX));

@@ -5,6 +5,7 @@
 //! other write has come in between.
 
 use crate::record::{DecodeError, present};
+use crate::state_hash::{self, Sum};
 use bytes::Bytes;
 use prost::Message;
 use rpds::RedBlackTreeMapSync;
@@ -83,6 +84,7 @@ pub(crate) enum NotWritten {
 pub(crate) struct KeyValues {
     values: RedBlackTreeMapSync<Arc<str>, KeyValue>,
     bytes: u64,
+    hash: Sum,
 }
 
 impl KeyValues {
@@ -92,6 +94,10 @@ impl KeyValues {
 
     pub(crate) fn len(&self) -> usize {
         self.values.size()
+    }
+
+    pub(crate) fn hash(&self) -> Sum {
+        self.hash
     }
 
     /// Returns all keys that start with `prefix`, sorted.
@@ -133,6 +139,7 @@ impl KeyValues {
     pub(crate) fn insert(&mut self, key: Arc<str>, value: KeyValue) {
         self.remove(&key);
         self.bytes += bytes_of(&key, &value);
+        self.hash += state_hash::of_key_value(&key, &value);
         self.values.insert_mut(key, value);
     }
 
@@ -141,6 +148,7 @@ impl KeyValues {
             return false;
         };
         self.bytes -= bytes_of(key, held);
+        self.hash -= state_hash::of_key_value(key, held);
         self.values.remove_mut(key)
     }
 }

@@ -30,9 +30,11 @@ mod proposer;
 mod record;
 mod rules;
 mod saved;
+mod saved_diff;
 mod service;
 mod snapshot;
 mod state;
+mod state_hash;
 mod store;
 #[doc(hidden)]
 pub mod testing;
@@ -46,5 +48,6 @@ pub use handle::{Config, Persistent};
 pub use instances::Instances;
 pub use key_values::{Condition, KEY_BYTES_MAX, KeyValue, Transaction, VALUE_BYTES_MAX, Write};
 pub use saved::{SavedState, Summary};
+pub use saved_diff::Difference;
 pub use service::PersistentService;
 pub use store::KeysChanged;

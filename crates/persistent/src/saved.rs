@@ -26,7 +26,7 @@ const TRANSACTION_BYTES: usize = 256 * 1024;
 /// The replicated state at one position of the log: services, persistent instances, switches, and the records of other crates,
 /// such as users and configurations.
 #[derive(Clone)]
-pub struct SavedState(ReplicatedState);
+pub struct SavedState(pub(crate) ReplicatedState);
 
 /// What a saved state contains.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -41,11 +41,14 @@ pub struct Summary {
 }
 
 impl SavedState {
-    /// Reads a saved state and checks it completely.
+    /// Reads a saved state and checks it completely. A state that a diverged member has kept aside is not compressed.
     ///
     /// # Errors
     /// It is damaged, incomplete or of a later version.
-    pub fn read(bytes: &[u8]) -> io::Result<Self> {
+    pub fn read(mut bytes: &[u8]) -> io::Result<Self> {
+        if bytes.starts_with(snapshot::MAGIC) {
+            return snapshot::read(&mut bytes).map(Self);
+        }
         let decompressed = GzDecoder::new(bytes).take(STATE_BYTES_MAX);
         snapshot::read(&mut BufReader::new(decompressed)).map(Self)
     }

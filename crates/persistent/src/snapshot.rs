@@ -23,7 +23,7 @@ use prost::Message;
 use std::io::{self, Read, Write};
 use std::sync::Arc;
 
-const MAGIC: &[u8; 8] = b"MUSTERPS";
+pub(crate) const MAGIC: &[u8; 8] = b"MUSTERPS";
 const VERSION: u16 = 1;
 
 const HEAD: u8 = 1;

@@ -2,6 +2,7 @@
 
 use crate::PersistentService;
 use crate::key_values::KeyValues;
+use crate::state_hash::{self, Sum};
 use crate::window::Window;
 use muster_model::{ServiceKey, Stamp};
 use std::collections::{BTreeMap, HashMap};
@@ -26,6 +27,7 @@ pub(crate) struct ReplicatedState {
     pub(crate) stamp: Stamp,
     services: u64,
     instances: u64,
+    services_hash: Sum,
 }
 
 impl Default for ReplicatedState {
@@ -38,6 +40,7 @@ impl Default for ReplicatedState {
             stamp: Stamp::default(),
             services: 0,
             instances: 0,
+            services_hash: Sum::default(),
         }
     }
 }
@@ -53,6 +56,11 @@ impl ReplicatedState {
 
     pub(crate) fn instances_count(&self) -> u64 {
         self.instances
+    }
+
+    /// Returns the hash that members compare.
+    pub(crate) fn hash(&self) -> u64 {
+        (self.services_hash + self.key_values.hash() + state_hash::of_switches(&self.switches)).0
     }
 
     /// Returns all services, in no particular order.
@@ -71,12 +79,17 @@ impl ReplicatedState {
     pub(crate) fn change<T>(&mut self, key: &ServiceKey, change: impl FnOnce(&mut PersistentService) -> T) -> T {
         let shard = Arc::make_mut(&mut self.shards[shard_of(key)]);
         let services_before = shard.len();
-        let service = Arc::make_mut(shard.entry(key.clone()).or_default());
+        let held = shard
+            .entry(key.clone())
+            .and_modify(|held| self.services_hash -= state_hash::of_service(key, held));
+        let service = Arc::make_mut(held.or_default());
         let instances_before = service.instances.len();
         let answer = change(service);
         self.instances = self.instances + service.instances.len() as u64 - instances_before as u64;
         if service.is_unused() {
             shard.remove(key);
+        } else {
+            self.services_hash += state_hash::of_service(key, service);
         }
         self.services = self.services + shard.len() as u64 - services_before as u64;
         answer
@@ -86,6 +99,7 @@ impl ReplicatedState {
         let shard = Arc::make_mut(&mut self.shards[shard_of(key)]);
         if let Some(service) = shard.remove(key) {
             self.services -= 1;
+            self.services_hash -= state_hash::of_service(key, &service);
             self.instances -= service.instances.len() as u64;
         }
     }
@@ -94,6 +108,7 @@ impl ReplicatedState {
     pub(crate) fn insert(&mut self, key: ServiceKey, service: PersistentService) {
         self.remove(&key);
         self.services += 1;
+        self.services_hash += state_hash::of_service(&key, &service);
         self.instances += service.instances.len() as u64;
         let shard = Arc::make_mut(&mut self.shards[shard_of(&key)]);
         shard.insert(key, Arc::new(service));
@@ -106,6 +121,7 @@ impl PartialEq for ReplicatedState {
             && self.key_values == other.key_values
             && self.window == other.window
             && self.stamp == other.stamp
+            && self.services_hash == other.services_hash
             && self.sorted() == other.sorted()
     }
 }

@@ -11,7 +11,7 @@ use crate::snapshot;
 use crate::state::ReplicatedState;
 use arc_swap::ArcSwap;
 use bytes::Bytes;
-use muster_consensus::{Applied, Entry, Frozen, StateMachine};
+use muster_consensus::{Applied, Entry, Frozen, HashHistory, StateMachine};
 use muster_model::{ChangeId, ChangeSink, ServiceKey, Trace};
 use muster_runtime::HybridClock;
 use parking_lot::Mutex;
@@ -53,6 +53,7 @@ struct Writer {
     state: ReplicatedState,
     applied: Option<Applied>,
     dirty: DirtySet,
+    hashes: HashHistory,
 }
 
 /// What a checkpoint has to write.
@@ -78,6 +79,7 @@ impl Store {
             keys_changed: broadcast::Sender::new(KEY_CHANGES_MAX),
             writer: Mutex::new(Writer {
                 dirty: DirtySet::since(&state),
+                hashes: HashHistory::starting_at(applied.as_ref().map_or(0, |it| it.position.index), state.hash()),
                 state: ReplicatedState::default(),
                 applied,
             }),
@@ -219,11 +221,18 @@ impl StateMachine for Store {
         let mut touched = Touched::default();
         let responses = {
             let mut writer = self.writer.lock();
-            let Writer { state, dirty, .. } = &mut *writer;
+            let Writer {
+                state, dirty, hashes, ..
+            } = &mut *writer;
             let responses = entries
                 .iter()
-                .map(|entry| self.apply_entry(state, entry, &mut touched))
+                .map(|entry| {
+                    let response = self.apply_entry(state, entry, &mut touched);
+                    hashes.record(entry.index, state.hash());
+                    response
+                })
                 .collect();
+            hashes.record(applied.position.index, state.hash());
             touched.services.keys().for_each(|key| self.publish_service(state, key));
             if touched.switches {
                 self.switches.store(state.switches.clone());
@@ -252,6 +261,10 @@ impl StateMachine for Store {
         Ok(responses)
     }
 
+    fn hash_at(&self, index: u64) -> Option<u64> {
+        self.writer.lock().hashes.at(index)
+    }
+
     fn freeze(&self) -> Box<dyn Frozen> {
         let writer = self.writer.lock();
         Box::new(FrozenStore {
@@ -272,6 +285,7 @@ impl StateMachine for Store {
             let mut writer = self.writer.lock();
             let changed = self.publish(&writer.state, &state);
             self.publish_keys(&state, KeysChanged::All);
+            writer.hashes = HashHistory::starting_at(applied.position.index, state.hash());
             writer.state = state;
             writer.applied = Some(applied);
             writer.dirty.mark_everything();

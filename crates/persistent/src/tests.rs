@@ -1,4 +1,5 @@
 mod checkpoints;
+mod comparisons;
 mod fixture;
 mod frozen_bytes;
 mod model;

@@ -143,7 +143,8 @@ impl Core {
 
     /// Waits until this node has all instances (G7, G8): it has copied the ephemeral ones from a peer and applied all
     /// committed changes. If there is no leader for `leader_wait`, it continues with the persistent instances on its
-    /// disk, because ephemeral instances need no leader. A node that belongs to no group keeps waiting.
+    /// disk, because ephemeral instances need no leader. A node that belongs to no group keeps waiting, and so does
+    /// one whose state differs from that of the others (G14).
     pub async fn loaded(&self, leader_wait: Duration) {
         let mut loading = self.ephemeral.loading();
         let mut logged = String::new();
@@ -167,14 +168,17 @@ impl Core {
             match self.persistent.read_barrier(now + BARRIER_TIMEOUT).await {
                 Ok(index) => {
                     tracing::info!(index, "caught up with the leader");
-                    return;
+                    break;
                 }
                 Err(error) if now >= give_up && self.knows_its_group_and_no_leader() => {
                     tracing::warn!(%error, "no leader, using the persistent instances on disk");
-                    return;
+                    break;
                 }
                 Err(_) => tokio::time::sleep(Duration::from_millis(20)).await,
             }
+        }
+        while !self.consensus.check_state().await {
+            tokio::time::sleep(BARRIER_TIMEOUT).await;
         }
     }
 

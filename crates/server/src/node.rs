@@ -35,11 +35,19 @@ const LEAVE_FILE: &str = "leave";
 /// How long a node tries to leave the cluster.
 const LEAVE_WITHIN: Duration = Duration::from_secs(10);
 
+/// What the process does after its node has stopped.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Ended {
+    Exit,
+    /// The node has found a fault that the next start heals.
+    Restart,
+}
+
 /// Runs a node until `stop` resolves, and then stops it gracefully.
 ///
 /// # Errors
 /// The node cannot start, or a required part has failed.
-pub(crate) async fn run(settings: Settings, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
+pub(crate) async fn run(settings: Settings, stop: impl Future<Output = ()>) -> anyhow::Result<Ended> {
     let node = Node::start(&settings).await?;
     let mut deadlines = deadlines(&settings);
     let ended = tokio::select! {
@@ -49,6 +57,18 @@ pub(crate) async fn run(settings: Settings, stop: impl Future<Output = ()>) -> a
         }
         failed = node.core.fails() => Err(failed),
     };
+    if let Err(failed) = &ended
+        && node.core.consensus.reloads()
+    {
+        tracing::error!(
+            error = format!("{failed:#}"),
+            "this node stops serving, and reloads its data"
+        );
+        run_steps(steps(&node, deadlines)).await;
+        let prepared = node.core.consensus.prepare_reload().await;
+        prepared.context("cannot keep the data of this node aside")?;
+        return Ok(Ended::Restart);
+    }
     systemd::notify("STOPPING=1");
     if let Err(failed) = &ended {
         tracing::error!(error = format!("{failed:#}"), "a required part has failed");
@@ -58,7 +78,7 @@ pub(crate) async fn run(settings: Settings, stop: impl Future<Output = ()>) -> a
     }
     let late = run_steps(steps(&node, deadlines)).await;
     tracing::info!(late = late.len(), "stopped");
-    ended
+    ended.map(|()| Ended::Exit)
 }
 
 fn deadlines(settings: &Settings) -> Deadlines {

@@ -1,5 +1,6 @@
 //! `muster server`: reads the flags, runs a node, and stops it after a signal.
 
+use crate::node::Ended;
 use crate::reload::Reload;
 use crate::settings::{Layers, LoadError, Settings, print_effective};
 use crate::signals::StopRequests;
@@ -10,7 +11,10 @@ use muster_runtime::Clock;
 use muster_sdk::Connector;
 use muster_telemetry::Exporters;
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::io;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 
 /// The exit code after the second request to stop, the same as after SIGINT.
@@ -143,6 +147,8 @@ pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
         std::io::stdout().write_all(print_effective(&settings, &layers).as_bytes())?;
         return Ok(());
     }
+    // Later, a package upgrade may have replaced the file, and the system then reports another path.
+    let program = std::env::current_exe();
     let clock = Clock::system();
     let connector = Connector::new(settings.tracing_tls().as_ref()).context("tracing.authority")?;
     let started = muster_telemetry::start(connector, &settings.tracing()?, move || clock.wall_us());
@@ -161,7 +167,18 @@ pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
     if let Some(exporters) = exporters {
         exporters.finish(LAST_TRACES_WITHIN).await;
     }
-    ended
+    match ended? {
+        Ended::Exit => Ok(()),
+        Ended::Restart => {
+            Err(program.map_or_else(|error| error, |program| restart(&program))).context("cannot start again")
+        }
+    }
+}
+
+/// Replaces this process by a new one with the same id and arguments, so that a node heals with any supervisor and without
+/// one. Returns only if that fails.
+fn restart(program: &Path) -> io::Error {
+    Command::new(program).args(std::env::args_os().skip(1)).exec()
 }
 
 async fn export(exporters: Option<&mut Exporters<Connector>>) {
@@ -171,11 +188,13 @@ async fn export(exporters: Option<&mut Exporters<Connector>>) {
     }
 }
 
-async fn run_until_stopped(settings: Settings, end_with_stdin: bool) -> anyhow::Result<()> {
+async fn run_until_stopped(settings: Settings, end_with_stdin: bool) -> anyhow::Result<Ended> {
     let (requests, counting) = StopRequests::listen(end_with_stdin)?;
-    let (first, second) = (requests.clone(), requests);
+    let (first, second) = (requests.clone(), requests.clone());
     tokio::select! {
-        ended = node::run(settings, async move { first.wait_for(1).await }) => ended,
+        ended = node::run(settings, async move { first.wait_for(1).await }) => {
+            ended.map(|next| if requests.is_requested() { Ended::Exit } else { next })
+        }
         () = async move { second.wait_for(2).await } => {
             tracing::warn!("second request to stop, exiting at once");
             std::process::exit(EXIT_INTERRUPTED);

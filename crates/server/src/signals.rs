@@ -40,6 +40,10 @@ impl StopRequests {
         Ok((Self(requests), listening))
     }
 
+    pub(crate) fn is_requested(&self) -> bool {
+        *self.0.borrow() > 0
+    }
+
     /// Waits for the request with this number, from 1.
     pub(crate) async fn wait_for(&self, number: u32) {
         let mut requests = self.0.clone();

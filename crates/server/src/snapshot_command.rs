@@ -1,4 +1,4 @@
-//! `muster snapshot`: saves, shows and restores the replicated state of a cluster.
+//! `muster snapshot`: saves, shows, compares and restores the replicated state of a cluster.
 //!
 //! It is not part of `muster_cli`, because it reads the stored format of the state.
 
@@ -6,7 +6,7 @@ use crate::sealed::{SealKey, is_sealed};
 use anyhow::{Context, bail};
 use clap::Subcommand;
 use muster_cli::{Connection, Format, past_time};
-use muster_persistent::{SavedState, Summary};
+use muster_persistent::{Difference, SavedState, Summary};
 use muster_runtime::Clock;
 use muster_sdk::answers::Restored;
 use std::fs::{File, OpenOptions};
@@ -36,6 +36,14 @@ pub enum SnapshotCommand {
         #[arg(long, value_name = "FILE")]
         key: Option<PathBuf>,
     },
+    /// List what a saved file has and the running cluster lacks or has with other content
+    Diff {
+        /// The saved file, or a file in raft/diverged of a node
+        file: PathBuf,
+        /// The key, if the file is encrypted
+        #[arg(long, value_name = "FILE")]
+        key: Option<PathBuf>,
+    },
     /// Write a saved file into a new, empty cluster of any size
     Restore {
         /// The saved file
@@ -46,6 +54,9 @@ pub enum SnapshotCommand {
         /// Also if the cluster has services. Those of the same name are replaced, and the others stay
         #[arg(long)]
         overwrite: bool,
+        /// Add only the services, instances, namespaces and configurations that the cluster lacks, and replace nothing
+        #[arg(long, conflicts_with = "overwrite")]
+        only_missing: bool,
     },
 }
 
@@ -80,11 +91,30 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
             print(&summary, format)
         }
         SnapshotCommand::Inspect { file, key } => print(&read_file(&file, key.as_deref())?.summary(), format),
-        SnapshotCommand::Restore { file, key, overwrite } => {
+        SnapshotCommand::Diff { file, key } => {
             let saved = read_file(&file, key.as_deref())?;
+            print_differences(&saved.differences(&state_of(connection).await?), format)
+        }
+        SnapshotCommand::Restore {
+            file,
+            key,
+            overwrite,
+            only_missing,
+        } => {
+            let mut saved = read_file(&file, key.as_deref())?;
+            if only_missing {
+                saved = saved.missing_in(&state_of(connection).await?);
+            }
+            let overwrite = overwrite || only_missing;
             let restored = connection.client()?.restore(saved.write()?.into(), overwrite).await?;
             if format == Format::Json {
                 return print_json(&restored);
+            }
+            if only_missing {
+                let (instances, records) = (restored.instances, restored.records.values().sum::<u64>());
+                let added =
+                    format!("added {instances} persistent instances and {records} configurations or namespaces");
+                return Ok(writeln!(io::stdout(), "{added}")?);
             }
             writeln!(
                 io::stdout(),
@@ -96,6 +126,33 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
             Ok(())
         }
     }
+}
+
+async fn state_of(connection: &Connection) -> anyhow::Result<SavedState> {
+    read(connection.client()?.snapshot(true).await?.to_vec(), None)
+}
+
+fn print_differences(differences: &[Difference], format: Format) -> anyhow::Result<()> {
+    let mut output = io::stdout();
+    let in_cluster = |it: &Difference| if it.is_missing { "missing" } else { "different" };
+    if format == Format::Json {
+        let row = |it: &Difference| serde_json::json!({"kind": it.kind, "name": it.name, "in_cluster": in_cluster(it)});
+        let rows: serde_json::Value = differences.iter().map(row).collect();
+        return Ok(writeln!(output, "{rows:#}")?);
+    }
+    for it in differences {
+        writeln!(
+            output,
+            "{:9}  {:8}  {}",
+            in_cluster(it),
+            it.kind,
+            it.name.escape_debug()
+        )?;
+    }
+    if differences.is_empty() {
+        writeln!(output, "the cluster has everything that is in the file")?;
+    }
+    Ok(())
 }
 
 fn read_file(path: &Path, key: Option<&Path>) -> anyhow::Result<SavedState> {

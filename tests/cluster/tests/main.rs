@@ -8,6 +8,7 @@ mod convergence;
 mod crowds;
 mod cuts;
 mod disks;
+mod divergence;
 mod hostile;
 mod kills;
 mod late;

@@ -21,5 +21,5 @@ pub(crate) use raft::{
 };
 pub(crate) use request::{
     Commands, CommittedMessage, Hello, HelloResponse, MemberMessage, MembersMessage, Operation, Outcome, Readmit,
-    Request, Response,
+    Request, Response, StateHash,
 };

@@ -9,7 +9,7 @@ pub(crate) struct Request {
     /// How long the caller waits for the response.
     #[prost(uint64, tag = "1")]
     pub(crate) within_ms: u64,
-    #[prost(oneof = "Operation", tags = "2, 3, 4, 5, 6, 7, 8, 9, 10")]
+    #[prost(oneof = "Operation", tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 30")]
     pub(crate) operation: Option<Operation>,
 }
 
@@ -39,6 +39,17 @@ pub(crate) enum Operation {
     /// operator may have removed it.
     #[prost(message, tag = "10")]
     MoveMember(NodeMessage),
+    /// Tells any member the hash of the caller's state, and asks for its hash at the same index.
+    #[prost(message, tag = "30")]
+    CompareState(StateHash),
+}
+
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(crate) struct StateHash {
+    #[prost(uint64, tag = "1")]
+    pub(crate) index: u64,
+    #[prost(fixed64, tag = "2")]
+    pub(crate) hash: u64,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -87,7 +98,7 @@ pub(crate) struct Response {
 
 #[derive(Clone, PartialEq, Message)]
 struct ResultMessage {
-    #[prost(oneof = "Outcome", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10")]
+    #[prost(oneof = "Outcome", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 30")]
     outcome: Option<Outcome>,
 }
 
@@ -120,6 +131,9 @@ pub(crate) enum Outcome {
     /// Not done, because the disks of these members are almost full.
     #[prost(message, tag = "10")]
     DiskFull(MembersMessage),
+    /// The result of [`Operation::CompareState`].
+    #[prost(fixed64, tag = "30")]
+    StateHash(u64),
 }
 
 #[derive(Clone, PartialEq, Message)]

@@ -211,6 +211,16 @@ impl Cluster {
         .await;
     }
 
+    /// Waits until all running nodes have applied the longest log.
+    pub(crate) async fn settled(&self) {
+        let last = self.nodes.keys().map(|id| self.status(*id).last_log_index).max();
+        let has_all = |id: &u64| Some(self.status(*id).applied_index) >= last;
+        eventually("all entries applied", || async {
+            self.nodes.keys().all(has_all).then_some(())
+        })
+        .await;
+    }
+
     pub(crate) async fn voters(&self, id: u64, expected: &[u64]) {
         eventually("these voters", || async {
             let voters: Vec<_> = self

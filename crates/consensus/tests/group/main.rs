@@ -4,6 +4,7 @@ mod bootstrap;
 mod cluster;
 mod damaged_logs;
 mod disks;
+mod divergence;
 mod hostile;
 mod leaders;
 mod membership;

@@ -108,7 +108,7 @@ async fn a_failed_state_machine_stops_the_member_and_the_status_has_the_reason()
     let stopped = tokio::time::timeout(SOON, watch.wait_for(|status| status.fatal.is_some())).await;
     let status = stopped.expect("watchers are told").unwrap().clone();
     assert_eq!(status.role, Role::Stopped);
-    assert!(status.fatal.unwrap().contains("journal is torn"));
+    assert!(status.fatal.as_ref().unwrap().contains("journal is torn"), "{status:?}");
     assert!(matches!(
         cluster.propose(1, "b").await,
         Err(ProposeError::Stopped(_) | ProposeError::NoLeader { .. })

@@ -114,7 +114,12 @@ async fn readiness_says_what_is_missing() {
         status.fatal = Some("disk".to_owned());
     });
     assert!(!bed.naming.readiness().ready);
-    bed.set_status(|status| status.fatal = None);
+    bed.set_status(|status| (status.fatal, status.disputed) = (None, true));
+    let readiness = bed.naming.readiness();
+    assert!(!readiness.ready && readiness.reasons[0].contains("different data"));
+    bed.set_status(|status| (status.disputed, status.diverged_states) = (false, 1));
+    let readiness = bed.naming.readiness();
+    assert!(readiness.ready && readiness.reasons[0].contains("raft/diverged"));
 
     let context = bed.context();
     bed.naming

@@ -163,6 +163,13 @@ fn of_node(id: u64, Told { status, metrics }: &Told, now_seconds: u64) -> Vec<St
         format!("the disk of member {id} is almost full, so it refuses persistent writes: free some space"),
     );
     add(
+        metric("muster_raft_diverged_states") > 0.0,
+        format!(
+            "member {id} had other data than the cluster and has reloaded, so writes may be lost: see \"A node had different data\" \
+             in the runbook"
+        ),
+    );
+    add(
         metric("muster_raft_unsynced") > 0.0,
         format!("member {id} does not sync its log, so that a power loss loses data: remove the setting raft.sync"),
     );
@@ -282,6 +289,10 @@ mod tests {
             (
                 with(Box::new(metric("muster_raft_disk_low", 1.0))),
                 "the disk of member 2",
+            ),
+            (
+                with(Box::new(metric("muster_raft_diverged_states", 1.0))),
+                "member 2 had other data than the cluster",
             ),
             (
                 with(Box::new(metric("muster_raft_unsynced", 1.0))),

@@ -1,0 +1,191 @@
+//! Stops a member whose state has diverged, and keeps that state aside before the member reloads.
+
+use crate::divergence::contradicts;
+use crate::fatal::FatalError;
+use crate::files::discard_log_later;
+use crate::log_store::blocking;
+use crate::metrics;
+use crate::state_machine::{Frozen, StateMachine};
+use muster_storage::{Disk, DiskFile, Position};
+use parking_lot::Mutex;
+use std::io::{self, BufWriter, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+/// The folder for diverged states, below the folder of Raft.
+const FOLDER: &str = "diverged";
+const DRAFT: &str = "draft";
+/// The largest number of states in [`FOLDER`]. One more replaces the second oldest: the oldest is the only one that is certain to
+/// show the first fault.
+const KEPT_MAX: usize = 5;
+
+pub(crate) struct StateGuard {
+    machine: Arc<dyn StateMachine>,
+    disk: Arc<dyn Disk>,
+    data_dir: PathBuf,
+    fatal: FatalError,
+    /// The last applied entry. The state machine knows it too, but is locked while it applies entries.
+    applied: Mutex<Option<Position>>,
+    /// The state at the moment when the divergence was noticed.
+    diverged: Mutex<Option<Box<dyn Frozen>>>,
+    kept: AtomicUsize,
+}
+
+impl StateGuard {
+    pub(crate) async fn open(
+        machine: Arc<dyn StateMachine>,
+        disk: Arc<dyn Disk>,
+        data_dir: PathBuf,
+        fatal: FatalError,
+    ) -> Arc<Self> {
+        let guard = Self {
+            applied: Mutex::new(machine.applied().map(|applied| applied.position)),
+            machine,
+            disk,
+            data_dir,
+            fatal,
+            diverged: Mutex::default(),
+            kept: AtomicUsize::new(usize::MAX),
+        };
+        guard.count_kept().await;
+        Arc::new(guard)
+    }
+
+    pub(crate) fn applied(&self) -> Option<Position> {
+        *self.applied.lock()
+    }
+
+    pub(crate) fn set_applied(&self, position: Position) {
+        *self.applied.lock() = Some(position);
+    }
+
+    pub(crate) fn hash_at(&self, index: u64) -> Option<u64> {
+        self.machine.hash_at(index)
+    }
+
+    /// Checks entries of the current leader against `applied`. Returns `false` if this member has diverged.
+    ///
+    /// openraft does not check this. It takes an entry with a committed index for one that it has already.
+    pub(crate) fn accepts(&self, applied: Position, mut leaders: impl Iterator<Item = Position>) -> bool {
+        let Some(other) = leaders.find(|entry| contradicts(applied, *entry)) else {
+            return true;
+        };
+        self.diverge(&format!(
+            "the leader has entry {} of term {}, but this member has applied entry {} of term {}",
+            other.index, other.term, applied.index, applied.term
+        ));
+        false
+    }
+
+    /// Stops this member, so that it reloads its state from the others.
+    pub(crate) fn diverge(&self, evidence: &str) {
+        let mut diverged = self.diverged.lock();
+        if diverged.is_none() && self.fatal.get().is_none() {
+            *diverged = Some(self.machine.freeze());
+            let reason = format!("the data of this member differs from that of the cluster: {evidence}");
+            self.fatal.reload(reason);
+        }
+    }
+
+    /// If the state has diverged, writes it to a file, and makes the next start reload everything from the others. Returns
+    /// the file. After an error or a crash, the next start notices the divergence again.
+    pub(crate) async fn keep_aside(&self, wall_ms: u64) -> io::Result<Option<PathBuf>> {
+        let Some(state) = self.diverged.lock().take() else {
+            return Ok(None);
+        };
+        let (disk, data_dir) = (self.disk.clone(), self.data_dir.clone());
+        blocking(move || {
+            let path = write_state(&*disk, &data_dir.join(FOLDER), state, wall_ms)?;
+            discard_log_later(&*disk, &data_dir)?;
+            Ok(Some(path))
+        })
+        .await
+    }
+
+    /// The number of diverged states that an operator has not deleted yet.
+    pub(crate) fn kept(&self) -> usize {
+        self.kept.load(Ordering::Relaxed)
+    }
+
+    /// Updates [`StateGuard::kept`]. While a member runs, the number can only fall.
+    pub(crate) async fn count_kept(&self) {
+        if self.kept() == 0 {
+            return;
+        }
+        let (disk, folder) = (self.disk.clone(), self.data_dir.join(FOLDER));
+        // A folder that cannot be read needs an operator, too.
+        let kept = blocking(move || kept_in(&*disk, &folder))
+            .await
+            .map_or(1, |names| names.len());
+        self.kept.store(kept, Ordering::Relaxed);
+        metrics::DIVERGED_STATES.set(kept as i64);
+    }
+}
+
+/// Returns the names of the states in `folder`, the oldest first.
+fn kept_in(disk: &dyn Disk, folder: &Path) -> io::Result<Vec<String>> {
+    let mut names = disk.list(folder)?;
+    names.retain(|name| name.ends_with(".snapshot"));
+    Ok(names)
+}
+
+fn write_state(disk: &dyn Disk, folder: &Path, state: Box<dyn Frozen>, wall_ms: u64) -> io::Result<PathBuf> {
+    disk.create_folder(folder)?;
+    let (draft, path) = (folder.join(DRAFT), folder.join(format!("{wall_ms}.snapshot")));
+    if disk.list(folder)?.iter().any(|name| name == DRAFT) {
+        disk.remove(&draft)?;
+    }
+    let file = disk.create(&draft)?;
+    let mut writer = BufWriter::new(Appender {
+        file: &*file,
+        offset: 0,
+    });
+    let written = state.write_to(&mut writer).and_then(|()| writer.flush());
+    if let Err(error) = written.and_then(|()| file.sync()) {
+        // The draft may have filled the disk.
+        return disk.remove(&draft).and(Err(error));
+    }
+    let earlier = kept_in(disk, folder)?;
+    if earlier.len() >= KEPT_MAX {
+        disk.remove(&folder.join(&earlier[1]))?;
+    }
+    disk.rename(&draft, &path)?;
+    disk.sync_folder(folder)?;
+    Ok(path)
+}
+
+struct Appender<'a> {
+    file: &'a dyn DiskFile,
+    offset: u64,
+}
+
+impl Write for Appender<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.file.write_at(self.offset, bytes)?;
+        self.offset += bytes.len() as u64;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::Journal;
+    use muster_storage::testing::FaultyDisk;
+
+    #[test]
+    fn the_first_and_the_latest_diverged_states_are_kept() {
+        let (disk, folder) = (FaultyDisk::new(1), Path::new("/raft/diverged"));
+        for wall_ms in 1..=7 {
+            write_state(&disk, folder, Journal::new().freeze(), wall_ms).unwrap();
+        }
+        disk.lose_power();
+        let kept = kept_in(&disk.mount(), folder).unwrap();
+        assert_eq!(kept, [1, 4, 5, 6, 7].map(|wall_ms| format!("{wall_ms}.snapshot")));
+    }
+}

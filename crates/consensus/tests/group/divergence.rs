@@ -1,0 +1,126 @@
+//! Members whose states differ at the same index (G14).
+
+use crate::cluster::{Cluster, eventually};
+use std::fs;
+use std::path::Path;
+
+/// Makes the members skip one command that the others apply.
+async fn skip_at(cluster: &Cluster, skipping: &[u64], command: &str) {
+    cluster.settled().await;
+    skipping.iter().for_each(|id| cluster.nodes[id].journal.skip(true));
+    cluster.propose(cluster.leader().await, command).await.unwrap();
+    cluster.settled().await;
+    skipping.iter().for_each(|id| cluster.nodes[id].journal.skip(false));
+}
+
+/// Waits until the member has noticed its divergence, and starts it again as a node does. Returns the state that it kept aside.
+async fn reload(cluster: &mut Cluster, id: u64) -> String {
+    eventually("the member stops", || async {
+        cluster.node(id).reloads().then_some(())
+    })
+    .await;
+    let stopped = cluster.node(id).clone();
+    cluster.crash(id).await;
+    stopped.prepare_reload().await.unwrap();
+    drop(stopped);
+    cluster.start(id).await;
+    assert_eq!(cluster.status(id).diverged_states, 1);
+    let mut kept = fs::read_dir(cluster.data_dir(id).join("diverged")).unwrap();
+    String::from_utf8_lossy(&fs::read(kept.next().unwrap().unwrap().path()).unwrap()).into_owned()
+}
+
+fn copy(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        match entry.path().is_dir() {
+            true => copy(&entry.path(), &to.join(entry.file_name())),
+            false => drop(fs::copy(entry.path(), to.join(entry.file_name())).unwrap()),
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_with_another_state_keeps_it_aside_and_reloads() {
+    let mut cluster = Cluster::started(3).await;
+    cluster.propose(1, "first").await.unwrap();
+    let follower = cluster.follower().await;
+    skip_at(&cluster, &[follower], "skipped").await;
+    let kept = reload(&mut cluster, follower).await;
+    assert!(kept.contains("first") && !kept.contains("skipped"), "{kept}");
+    cluster.holds(follower, &["first", "skipped"]).await;
+    cluster.voters(follower, &[1, 2, 3]).await;
+    assert!(cluster.node(follower).check_state().await);
+
+    fs::remove_dir_all(cluster.data_dir(follower).join("diverged")).unwrap();
+    let is_forgotten = || async { (cluster.status(follower).diverged_states == 0).then_some(()) };
+    eventually("the deleted state is not reported", is_forgotten).await;
+    cluster.stop().await;
+}
+
+/// Old programs have skipped an entry that the leader knew. The entry is still in the logs, so a replay would differ again.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_differs_from_the_majority_gets_a_snapshot_and_not_the_log() {
+    let mut cluster = Cluster::started(3).await;
+    cluster.propose(1, "first").await.unwrap();
+    let leader = cluster.leader().await;
+    let others: Vec<_> = (1..=3).filter(|id| *id != leader).collect();
+    skip_at(&cluster, &others, "only here").await;
+    assert!(reload(&mut cluster, leader).await.contains("only here"));
+    cluster.voters(leader, &[1, 2, 3]).await;
+    cluster.propose(leader, "last").await.unwrap();
+    for id in 1..=3 {
+        cluster.holds(id, &["first", "last"]).await;
+    }
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_that_differs_without_a_majority_waits_with_its_data_until_one_decides() {
+    let mut cluster = Cluster::started(3).await;
+    let absent = cluster.follower().await;
+    cluster.crash(absent).await;
+    let follower = cluster.follower().await;
+    skip_at(&cluster, &[follower], "skipped").await;
+    eventually("a dispute", || async {
+        cluster.status(follower).disputed.then_some(())
+    })
+    .await;
+    assert!(!cluster.node(follower).check_state().await && !cluster.node(follower).reloads());
+    cluster.propose(cluster.leader().await, "it still votes").await.unwrap();
+
+    cluster.start(absent).await;
+    reload(&mut cluster, follower).await;
+    cluster.holds(follower, &["skipped", "it still votes"]).await;
+    cluster.stop().await;
+}
+
+/// The disk of one member goes back in time, as after the restore of a virtual machine.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_notices_at_once_that_the_leader_lacks_what_it_has_applied() {
+    let mut cluster = Cluster::started(3).await;
+    cluster.propose(1, "first").await.unwrap();
+    cluster.settled().await;
+    let old_leader = cluster.leader().await;
+    let [behind, reverted] = [1, 2].map(|step| (old_leader + step - 1) % 3 + 1);
+    let backup = cluster.folder.path().join("backup");
+    cluster.crash(behind).await;
+    cluster.crash(reverted).await;
+    copy(&cluster.data_dir(reverted), &backup);
+    cluster.start(reverted).await;
+    for _ in 0..10 {
+        cluster.propose(old_leader, "lost").await.unwrap();
+    }
+    cluster.crash(reverted).await;
+    cluster.crash(old_leader).await;
+    fs::remove_dir_all(cluster.data_dir(reverted)).unwrap();
+    fs::rename(&backup, cluster.data_dir(reverted)).unwrap();
+    cluster.start(behind).await;
+    cluster.start(reverted).await;
+    cluster.propose(behind, "second").await.unwrap();
+
+    // The others have not reached its index, so the hashes cannot be compared.
+    cluster.start(old_leader).await;
+    assert!(reload(&mut cluster, old_leader).await.contains("lost"));
+    cluster.holds(old_leader, &["first", "second"]).await;
+    cluster.stop().await;
+}

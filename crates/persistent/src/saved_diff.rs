@@ -1,0 +1,81 @@
+//! Compares two saved states, so that an operator can get writes back that only one of them has.
+
+use crate::state::ReplicatedState;
+use crate::{PersistentService, SavedState};
+use std::sync::Arc;
+
+/// A record that the other state lacks, or has with other content.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Difference {
+    /// `service`, `instance`, `switch`, or `record` for the key-value table.
+    pub kind: &'static str,
+    pub name: String,
+    pub is_missing: bool,
+}
+
+impl SavedState {
+    /// Returns the records of this state that `other` lacks or has with other content. They name no content, which can be secret.
+    pub fn differences(&self, other: &Self) -> Vec<Difference> {
+        let (Self(own), Self(other)) = (self, other);
+        let mut found = Vec::new();
+        let mut add = |kind, name: &dyn ToString, is_equal: Option<bool>| {
+            found.extend((is_equal != Some(true)).then(|| Difference {
+                kind,
+                name: name.to_string(),
+                is_missing: is_equal.is_none(),
+            }));
+        };
+        for (key, service) in own.sorted() {
+            let held = other.service(key);
+            add("service", key, held.map(|held| held.settings == service.settings));
+            for instance in service.instances.values() {
+                let held = held.and_then(|held| held.instances.get(&instance.key));
+                let name = format_args!("{key} {}", instance.key);
+                add("instance", &name, held.map(|held| held == instance));
+            }
+        }
+        for (entry, value) in own.switches.iter() {
+            add("switch", entry, other.switches.get(entry).map(|held| held == value));
+        }
+        for (key, record) in own.key_values.starting_with("") {
+            add(
+                "record",
+                key,
+                other.key_values.get(key).map(|held| held.value == record.value),
+            );
+        }
+        found
+    }
+
+    /// Returns what `other` lacks. Restoring it replaces nothing. It has no switches and no records of access control: a
+    /// deleted user or a revoked permission must not come back.
+    pub fn missing_in(&self, other: &Self) -> Self {
+        let (Self(own), Self(other)) = (self, other);
+        let mut missing = ReplicatedState::default();
+        missing.stamp = own.stamp;
+        for (key, service) in own.services() {
+            let Some(held) = other.service(key) else {
+                missing.insert(key.clone(), (**service).clone());
+                continue;
+            };
+            let instances = service
+                .instances
+                .values()
+                .filter(|it| !held.instances.contains_key(&it.key));
+            let lacking = PersistentService {
+                created: held.created,
+                settings: Arc::clone(&held.settings),
+                instances: instances.cloned().collect(),
+            };
+            if !lacking.instances.is_empty() {
+                missing.insert(key.clone(), lacking);
+            }
+        }
+        for (key, record) in own.key_values.starting_with("") {
+            if !key.starts_with("auth/") && other.key_values.get(key).is_none() {
+                missing.key_values.insert(key.clone(), record.clone());
+            }
+        }
+        Self(missing)
+    }
+}
