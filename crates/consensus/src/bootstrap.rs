@@ -129,7 +129,7 @@ async fn join(node: &Node, identity: &mut Identity, server: RaftServer) -> bool 
     let mut is_new = false;
     let mut logged_at = node.clock.now();
     loop {
-        let answers = ask_founders(node, &others, founders_hash).await;
+        let answers = say_hello(node, &others, founders_hash).await;
         let known = Known {
             is_founder,
             joins: node.config.joins,
@@ -213,8 +213,8 @@ fn save(node: &Node, identity: &mut Identity, rejoining: bool) -> bool {
     }
 }
 
-/// Asks the other founders whether they know of a group. Returns the answers that arrive in time.
-async fn ask_founders(node: &Node, others: &[MemberId], founders_hash: u64) -> Vec<(u64, HelloResponse)> {
+/// Asks other members whether they know of a group. Returns the answers that arrive in time.
+pub(crate) async fn say_hello(node: &Node, others: &[MemberId], founders_hash: u64) -> Vec<(u64, HelloResponse)> {
     let deadline = node.clock.now() + HELLO_WITHIN;
     let asked = others.iter().map(|other| async move {
         let hello = Operation::Hello(Hello { founders_hash });
@@ -331,7 +331,7 @@ async fn keep_record(node: &Node, mut identity: Identity) {
 }
 
 /// Whether this member has everything that was committed before this call, and so the newest membership.
-async fn has_caught_up(node: &Node) -> bool {
+pub(crate) async fn has_caught_up(node: &Node) -> bool {
     // Do not wait for a leader: a removed member hears none.
     node.leader.leader().is_some() && node.read_barrier(node.clock.now() + CAUGHT_UP_WITHIN).await.is_ok()
 }
@@ -360,6 +360,7 @@ mod tests {
         let answer = HelloResponse {
             founders_hash: 9,
             has_history,
+            log_end: None,
         };
         (member, answer)
     }

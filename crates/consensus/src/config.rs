@@ -82,6 +82,8 @@ impl Config {
             // A member that restarts needs only these entries, and not a whole snapshot.
             max_in_snapshot_log_to_keep: keep,
             replication_lag_threshold: self.snapshot_every_entries + keep + 1_000,
+            // A follower that has lost the end of its log gets it again. `doubt.rs` keeps its votes safe meanwhile.
+            allow_log_reversion: Some(true),
             enable_pre_vote: Some(true),
             // `start` allows elections when it knows whether this member catches up.
             enable_elect: false,

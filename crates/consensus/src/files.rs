@@ -104,7 +104,7 @@ impl Files {
 fn check_identity(disk: &dyn Disk, identity: Identity, config: &Config) -> Result<(), StartError> {
     let log_folder = log_folder(&config.data_dir);
     let names = disk.list(&log_folder).map_err(io_error(&log_folder))?;
-    let error = if names.is_empty() && !identity.lost_log && !identity.discards_log {
+    let error = if !names.iter().any(|name| name.ends_with(".log")) && !identity.lost_log && !identity.discards_log {
         IdentityError::LogMissing {
             member: identity.member,
         }

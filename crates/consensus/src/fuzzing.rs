@@ -142,6 +142,7 @@ pub fn samples() -> Vec<(u8, Bytes)> {
             wire::encode(&Response::new([Outcome::Hello(HelloResponse {
                 founders_hash: 5,
                 has_history: true,
+                log_end: None,
             })])),
         ),
         (10, wire::encode_membership(&stored)),

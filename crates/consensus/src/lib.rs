@@ -34,6 +34,8 @@
 //! After a restart the member loads the state machine's own checkpoint or the snapshot, and applies the rest of the
 //! log.
 //!
+//! A member that may have lost the end of its log keeps the rest, and restricts its votes until it has caught up (`doubt.rs`).
+//!
 //! # How a cluster starts
 //!
 //! All first members get the same list, [`Config::founders`]. A member with an empty folder asks the others whether
@@ -56,6 +58,8 @@ mod config;
 mod disk_space;
 mod disk_task;
 mod divergence;
+mod doubt;
+mod doubt_task;
 mod error;
 mod fatal;
 mod files;

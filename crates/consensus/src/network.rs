@@ -1,6 +1,7 @@
 //! The calls that openraft makes to other members.
 
 use crate::disk_space::DiskSpace;
+use crate::doubt::VoteGuard;
 use crate::term_limit::TermLimit;
 use crate::types::{Types, Vote};
 use crate::wire::{
@@ -35,6 +36,7 @@ pub(crate) const INSTALL_WITHIN: Duration = Duration::from_secs(60);
 pub(crate) struct Network {
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) terms: TermLimit,
+    pub(crate) votes: Arc<VoteGuard>,
     pub(crate) space: Arc<DiskSpace>,
     /// Smallest timeout for an append: the receiver has to sync its disk.
     pub(crate) append_within: Duration,
@@ -43,6 +45,7 @@ pub(crate) struct Network {
 pub(crate) struct Connection {
     transport: Arc<dyn Transport>,
     terms: TermLimit,
+    votes: Arc<VoteGuard>,
     space: Arc<DiskSpace>,
     to: MemberId,
     append_within: Duration,
@@ -55,6 +58,7 @@ impl RaftNetworkFactory<Types> for Network {
         Connection {
             transport: self.transport.clone(),
             terms: self.terms.clone(),
+            votes: self.votes.clone(),
             space: self.space.clone(),
             to: MemberId(target),
             append_within: self.append_within,
@@ -91,6 +95,7 @@ impl Connection {
         request: &VoteRequest<Types>,
         within: Duration,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        self.votes.check_own(request).map_err(unreachable)?;
         let body = wire::encode(&VoteRequestMessage::from(request));
         let message: VoteResponseMessage = self.call(route, RPCTypes::Vote, body, within).await?;
         let response = VoteResponse::try_from(message).map_err(unreachable)?;

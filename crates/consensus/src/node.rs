@@ -4,6 +4,7 @@ use crate::applied_index::AppliedIndex;
 use crate::batcher::{Proposal, ask};
 use crate::config::Config;
 use crate::disk_space::DiskSpace;
+use crate::doubt::VoteGuard;
 use crate::error::ProposeError;
 use crate::fatal::FatalError;
 use crate::leader_tracker::LeaderTracker;
@@ -35,6 +36,7 @@ pub(crate) struct Node {
     pub(crate) raft: Raft,
     pub(crate) leader: Arc<LeaderTracker>,
     pub(crate) log: Arc<RaftLog>,
+    pub(crate) votes: Arc<VoteGuard>,
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) space: Arc<DiskSpace>,
     /// The queue of the batcher. A sender must hold one of `proposal_permits`. Proposals whose callers have stopped waiting

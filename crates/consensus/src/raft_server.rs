@@ -2,6 +2,7 @@
 
 use crate::applier::to_raft;
 use crate::disk_space::{DiskSpace, Free};
+use crate::doubt::VoteGuard;
 use crate::fatal::FatalError;
 use crate::leader_tracker::LeaderTracker;
 use crate::log_store::blocking;
@@ -31,6 +32,7 @@ pub(crate) struct RaftServer {
     raft: Raft,
     leader: Arc<LeaderTracker>,
     terms: TermLimit,
+    votes: Arc<VoteGuard>,
     space: Arc<DiskSpace>,
     snapshots: Arc<Snapshots>,
     log: Arc<RaftLog>,
@@ -48,6 +50,7 @@ impl RaftServer {
             raft: node.raft.clone(),
             leader: node.leader.clone(),
             terms: TermLimit::new(node.log.clone()),
+            votes: node.votes.clone(),
             space: node.space.clone(),
             snapshots,
             log: node.log.clone(),
@@ -158,6 +161,7 @@ impl RaftServer {
         request: VoteRequest<Types>,
     ) -> Result<VoteResponseMessage, HandlerError> {
         self.check(from, &request.vote)?;
+        self.votes.check_other(&request).map_err(failed)?;
         Ok(self.raft.vote(request).await.map_err(failed)?.into())
     }
 
@@ -167,6 +171,7 @@ impl RaftServer {
         request: VoteRequest<Types>,
     ) -> Result<VoteResponseMessage, HandlerError> {
         self.check(from, &request.vote)?;
+        self.votes.check_other(&request).map_err(failed)?;
         Ok(self.raft.pre_vote(request).await.map_err(failed)?.into())
     }
 

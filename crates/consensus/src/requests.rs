@@ -114,7 +114,7 @@ impl Node {
         }
     }
 
-    /// Records that `founder` knows of no group. Only such members send [`Operation::Hello`].
+    /// Records that `founder` knows of no group. Only such members send the hash of their founders.
     fn uninitialized_founder(&self, founder: MemberId, hash: u64) {
         let founders = &self.config.founders;
         if hash == self.config.founders_hash() && founders.iter().any(|member| member.id == founder) {
@@ -126,11 +126,17 @@ impl Node {
         let log = self.log.state();
         // The bootstrap writes entry 0 in term 0. Only an elected leader writes more.
         let has_history = self.lost_log
+            || self
+                .log
+                .doubt()
+                .and_then(|doubt| doubt.lost)
+                .is_some_and(|lost| lost.index > 0)
             || log.last.is_some_and(|last| last.index > 0)
             || log.vote.is_some_and(|vote| vote.committed && vote.term > 0);
         HelloResponse {
             founders_hash: self.config.founders_hash(),
             has_history,
+            log_end: Some(self.votes.log_end()),
         }
     }
 }

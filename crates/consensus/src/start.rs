@@ -4,10 +4,11 @@ use crate::applier::Applier;
 use crate::batcher::{Batcher, Proposal};
 use crate::config::{Config, StartError};
 use crate::disk_space::DiskSpace;
+use crate::doubt::VoteGuard;
 use crate::files::{Files, refused};
 use crate::handle::Consensus;
 use crate::leader_tracker::LeaderTracker;
-use crate::log_store::LogStore;
+use crate::log_store::{LogStore, blocking};
 use crate::network::Network;
 use crate::node::Node;
 use crate::raft::{Raft, current, is_alone};
@@ -16,7 +17,7 @@ use crate::state_guard::StateGuard;
 use crate::state_machine::StateMachine;
 use crate::status::Status;
 use crate::term_limit::TermLimit;
-use crate::{bootstrap, disk_task, metrics, state_check, status_task};
+use crate::{bootstrap, disk_task, doubt_task, metrics, state_check, status_task};
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
 use muster_storage::Sync;
 use muster_transport::{Route, Transport};
@@ -69,6 +70,13 @@ impl Consensus {
                     .into(),
             ));
         }
+        let in_snapshot = snapshots.newest().and_then(|file| file.meta.position);
+        if machine.applied().map(|applied| applied.position).max(in_snapshot) > log.state().last {
+            // The log did not reach the disk in time, or it was cut off.
+            let log = log.clone();
+            blocking(move || log.begin_doubt()).await.map_err(&io_error)?;
+        }
+        let votes = Arc::new(VoteGuard::new(log.clone()));
         let guard = StateGuard::open(machine.clone(), disk.clone(), config.data_dir.clone(), fatal.clone()).await;
         let applier = Applier::new(machine, snapshots.clone(), guard.clone()).map_err(&io_error)?;
         applier.ensure_snapshot(&log).await.map_err(io_error)?;
@@ -78,6 +86,7 @@ impl Consensus {
         let network = Network {
             transport: transport.clone(),
             terms: TermLimit::new(log.clone()),
+            votes: votes.clone(),
             space: space.clone(),
             append_within: config.election_min,
         };
@@ -111,6 +120,7 @@ impl Consensus {
             raft,
             leader: Arc::new(leader),
             log,
+            votes,
             disk,
             space,
             proposals,
@@ -141,6 +151,7 @@ impl Consensus {
         tasks.spawn("raft-status", TaskKind::Critical, status_task::run(node.clone()));
         tasks.spawn("raft-disk", TaskKind::Critical, disk_task::run(node.clone()));
         tasks.spawn("raft-state-check", TaskKind::Critical, state_check::run(node.clone()));
+        tasks.spawn("raft-doubt", TaskKind::Critical, doubt_task::run(node.clone()));
         let joining = bootstrap::run(node.clone(), snapshots, identity, is_empty);
         tasks.spawn("raft-bootstrap", TaskKind::Critical, joining);
         Ok(Self { node })

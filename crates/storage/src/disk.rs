@@ -224,6 +224,20 @@ impl Disk for RealDisk {
     }
 }
 
+/// Writes the file `name` in `folder`, syncs it and returns it. After a crash the folder holds the old file or the new one.
+pub(crate) fn replace_file(disk: &dyn Disk, folder: &Path, name: &str, bytes: &[u8]) -> io::Result<Arc<dyn DiskFile>> {
+    let draft = format!("{name}.draft");
+    if disk.list(folder)?.contains(&draft) {
+        disk.remove(&folder.join(&draft))?;
+    }
+    let file = disk.create(&folder.join(&draft))?;
+    file.write_at(0, bytes)?;
+    file.sync()?;
+    disk.rename(&folder.join(&draft), &folder.join(name))?;
+    disk.sync_folder(folder)?;
+    Ok(file)
+}
+
 /// Locks a file as long as the returned value exists. Creates it if it is missing.
 pub(crate) fn lock_file(path: &Path) -> Result<File, TryLockError> {
     let opened = OpenOptions::new().create(true).truncate(false).write(true).open(path);

@@ -3,13 +3,12 @@
 //! The file `identity` beside the log holds the id of the member and a random marker of the folder. A member that
 //! starts with the folder of another member, or without its log, could vote twice in one term. So it refuses to start.
 
-use crate::disk::Disk;
+use crate::disk::{Disk, replace_file};
 use crate::random_id::random_id;
 use std::io;
 use std::path::Path;
 
 const FILE: &str = "identity";
-const DRAFT: &str = "identity.draft";
 const MAGIC: &[u8; 8] = b"MUSTERID";
 const VERSION: u8 = 1;
 /// Magic, version, member, marker, flags, crc.
@@ -112,14 +111,7 @@ impl Identity {
                 | flag(self.incomplete, INCOMPLETE),
         );
         bytes.extend_from_slice(&crc32fast::hash(&bytes).to_le_bytes());
-        if disk.list(folder)?.iter().any(|name| name == DRAFT) {
-            disk.remove(&folder.join(DRAFT))?;
-        }
-        let file = disk.create(&folder.join(DRAFT))?;
-        file.write_at(0, &bytes)?;
-        file.sync()?;
-        disk.rename(&folder.join(DRAFT), &folder.join(FILE))?;
-        disk.sync_folder(folder)
+        replace_file(disk, folder, FILE, &bytes).map(drop)
     }
 
     /// Checks that the folder belongs to `member`. If it belongs to nobody, stores a new identity. Returns the

@@ -3,26 +3,43 @@
 use crate::disk::{Disk, DiskFile, Space};
 use crate::log::{LogError, LogState, recover_state};
 use crate::snapshots::damaged_snapshots;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// A disk on which every change succeeds and does nothing.
-struct Untouched(Arc<dyn Disk>);
+/// A view of a disk for a trial run. It remembers created, renamed and removed files in memory, and drops all writes.
+pub struct DryRunDisk {
+    disk: Arc<dyn Disk>,
+    /// `None` for a removed file.
+    changed: Mutex<BTreeMap<PathBuf, Option<Arc<dyn DiskFile>>>>,
+}
 
-struct UntouchedFile(Arc<dyn DiskFile>);
+/// A file that drops all writes. `None` for a created file, which stays empty.
+struct DryRunFile(Option<Arc<dyn DiskFile>>);
 
-impl DiskFile for UntouchedFile {
+impl DryRunDisk {
+    pub fn new(disk: Arc<dyn Disk>) -> Self {
+        Self {
+            disk,
+            changed: Mutex::default(),
+        }
+    }
+}
+
+impl DiskFile for DryRunFile {
     fn write_at(&self, _: u64, _: &[u8]) -> io::Result<()> {
         Ok(())
     }
 
     fn read_at(&self, offset: u64, buffer: &mut [u8]) -> io::Result<()> {
-        self.0.read_at(offset, buffer)
+        let file = self.0.as_ref().ok_or(io::ErrorKind::UnexpectedEof)?;
+        file.read_at(offset, buffer)
     }
 
     fn length(&self) -> io::Result<u64> {
-        self.0.length()
+        self.0.as_ref().map_or(Ok(0), |file| file.length())
     }
 
     fn set_length(&self, _: u64) -> io::Result<()> {
@@ -34,25 +51,42 @@ impl DiskFile for UntouchedFile {
     }
 }
 
-impl Disk for Untouched {
-    fn create(&self, _: &Path) -> io::Result<Arc<dyn DiskFile>> {
-        Err(io::ErrorKind::Unsupported.into())
+impl Disk for DryRunDisk {
+    fn create(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
+        let file: Arc<dyn DiskFile> = Arc::new(DryRunFile(None));
+        self.changed.lock().insert(path.to_owned(), Some(file.clone()));
+        Ok(file)
     }
 
     fn open(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
-        Ok(Arc::new(UntouchedFile(self.0.open(path)?)))
+        match self.changed.lock().get(path) {
+            Some(changed) => changed.clone().ok_or_else(|| io::ErrorKind::NotFound.into()),
+            None => Ok(Arc::new(DryRunFile(Some(self.disk.open(path)?)))),
+        }
     }
 
     fn list(&self, folder: &Path) -> io::Result<Vec<String>> {
-        self.0.list(folder)
+        let mut names: BTreeSet<String> = self.disk.list(folder)?.into_iter().collect();
+        let changed = self.changed.lock();
+        for (path, file) in changed.iter().filter(|(path, _)| path.parent() == Some(folder)) {
+            let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+            match file {
+                Some(_) => names.insert(name),
+                None => names.remove(&name),
+            };
+        }
+        Ok(names.into_iter().collect())
     }
 
-    fn remove(&self, _: &Path) -> io::Result<()> {
+    fn remove(&self, path: &Path) -> io::Result<()> {
+        self.changed.lock().insert(path.to_owned(), None);
         Ok(())
     }
 
-    fn rename(&self, _: &Path, _: &Path) -> io::Result<()> {
-        Ok(())
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        let file = self.open(from)?;
+        self.changed.lock().insert(to.to_owned(), Some(file));
+        self.remove(from)
     }
 
     fn create_folder(&self, _: &Path) -> io::Result<()> {
@@ -64,7 +98,7 @@ impl Disk for Untouched {
     }
 
     fn space(&self, folder: &Path) -> io::Result<Space> {
-        self.0.space(folder)
+        self.disk.space(folder)
     }
 }
 
@@ -73,7 +107,7 @@ impl Disk for Untouched {
 /// # Errors
 /// [`LogError::Damaged`] for any damage except an incomplete last write, and disk errors.
 pub fn inspect_log(disk: Arc<dyn Disk>, folder: &Path) -> Result<LogState, LogError> {
-    recover_state(&Untouched(disk), folder)
+    recover_state(&DryRunDisk::new(disk), folder)
 }
 
 /// Returns the snapshots in `folder` that a start would ignore because they are damaged.
@@ -81,7 +115,7 @@ pub fn inspect_log(disk: Arc<dyn Disk>, folder: &Path) -> Result<LogState, LogEr
 /// # Errors
 /// Disk errors.
 pub fn inspect_snapshots(disk: Arc<dyn Disk>, folder: &Path) -> io::Result<Vec<PathBuf>> {
-    damaged_snapshots(&Untouched(disk), folder)
+    damaged_snapshots(&DryRunDisk::new(disk), folder)
 }
 
 #[cfg(test)]

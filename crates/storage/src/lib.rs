@@ -3,6 +3,7 @@
 //! | type | file below the data folder | content |
 //! | --- | --- | --- |
 //! | [`RaftLog`] | `raft/log/*.log` | entries, vote, truncations and purges as one stream of records |
+//! | [`Doubt`] | `raft/log/synced`, `raft/log/doubt` | how far the log was synced, and whether its end is lost |
 //! | [`Snapshots`] | `raft/snapshots/*.snap` | the whole replicated state at one position of the log |
 //! | [`Identity`] | `raft/identity` | the member that this folder belongs to |
 //! | [`SledTables`] | `state/` | a checkpoint of the replicated state, so that a start replays only the newest entries |
@@ -12,7 +13,7 @@
 //! before a snapshot is deleted. A checkpoint may be lost at any time, because the snapshot and the log contain
 //! everything that is in it.
 //!
-//! The first three reach the disk through [`Disk`], the last one through [`Tables`]. [`testing::FaultyDisk`] implements
+//! All but the last reach the disk through [`Disk`], the last one through [`Tables`]. [`testing::FaultyDisk`] implements
 //! both for tests: it loses what was not synced, writes only a part, runs full, fails to sync, and loses power.
 //!
 //! This crate does not depend on openraft. Positions, votes and entries are plain values of its own.
@@ -32,8 +33,8 @@ pub mod testing;
 pub use data_folder::prepare_data_folder;
 pub use disk::{Disk, DiskFile, RealDisk, Space};
 pub use identity::{Identity, IdentityError};
-pub use inspect::{inspect_log, inspect_snapshots};
-pub use log::{Done, LogConfig, LogEntry, LogError, LogState, OnFatal, Position, RaftLog, Reading, Sync, Vote};
+pub use inspect::{DryRunDisk, inspect_log, inspect_snapshots};
+pub use log::{Done, Doubt, LogConfig, LogEntry, LogError, LogState, OnFatal, Position, RaftLog, Reading, Sync, Vote};
 pub use random_id::random_id;
 pub use sled_table::SledTables;
 pub use snapshots::{SnapshotFile, SnapshotMeta, SnapshotReader, SnapshotReceiver, SnapshotWriter, Snapshots};

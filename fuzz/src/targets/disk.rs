@@ -107,7 +107,8 @@ fn goes_on(disk: &FaultyDisk, log: RaftLog) {
 
 fn files(disk: &FaultyDisk) -> Vec<PathBuf> {
     let names = disk.list(Path::new(FOLDER)).expect("a disk that works");
-    names.iter().map(|name| Path::new(FOLDER).join(name)).collect()
+    let segments = names.iter().filter(|name| name.ends_with(".log"));
+    segments.map(|name| Path::new(FOLDER).join(name)).collect()
 }
 
 /// The input: segments as pieces. If the first byte is zero, the rest describes valid records. Otherwise it is used unchanged.

@@ -1,6 +1,6 @@
 //! Requests to the leader, and the questions of a member that starts.
 
-use super::log::NodeMessage;
+use super::log::{LogIdMessage, NodeMessage};
 use bytes::Bytes;
 use prost::{Message, Oneof};
 
@@ -25,7 +25,8 @@ pub(crate) enum Operation {
     RemoveMember(MemberMessage),
     #[prost(message, tag = "6")]
     TransferLeader(MemberMessage),
-    /// Asks any member whether it knows of a group. Sent by a member with an empty folder.
+    /// Asks any member whether it knows of a group. Sent by a member with an empty folder, and with the hash 0 by
+    /// one whose log end is in doubt.
     #[prost(message, tag = "7")]
     Hello(Hello),
     /// Asks to be removed and added again if the caller is a member. Sent by a member with an empty folder, because it
@@ -151,6 +152,18 @@ pub(crate) struct HelloResponse {
     /// The group exists: a leader has written to the log of this member.
     #[prost(bool, tag = "2")]
     pub(crate) has_history: bool,
+    /// Members of version 0.1 do not send it.
+    #[prost(message, optional, tag = "40")]
+    pub(crate) log_end: Option<LogEnd>,
+}
+
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(crate) struct LogEnd {
+    #[prost(message, optional, tag = "1")]
+    pub(crate) last: Option<LogIdMessage>,
+    /// The log has certainly lost later entries.
+    #[prost(bool, tag = "2")]
+    pub(crate) is_short: bool,
 }
 
 impl Response {

@@ -146,6 +146,15 @@ impl Cluster {
         assert!(node.tasks.ended_within(SOON).await, "tasks of {id} go on");
     }
 
+    /// Removes all nodes from the network at once, so that there is no further election, and stops them.
+    pub(crate) async fn crash_all(&mut self) {
+        let ids: Vec<_> = self.nodes.keys().copied().collect();
+        ids.iter().for_each(|id| self.network.leave(MemberId(*id)));
+        for id in ids {
+            self.crash(id).await;
+        }
+    }
+
     pub(crate) fn node(&self, id: u64) -> &Consensus {
         &self.nodes[&id].consensus
     }

@@ -7,6 +7,7 @@ mod disks;
 mod divergence;
 mod hostile;
 mod leaders;
+mod lost_ends;
 mod membership;
 mod restarts;
 mod state_ahead_of_log;

@@ -107,12 +107,7 @@ mod tests {
             "{problems:?}"
         );
         std::fs::remove_dir_all(aside).unwrap();
-        let segment = std::fs::read_dir(raft.join("log"))
-            .unwrap()
-            .next()
-            .unwrap()
-            .unwrap()
-            .path();
+        let segment = raft.join("log/00000000000000000001.log");
         let damaged = vec![1; 1_000];
         std::fs::write(&segment, &damaged).unwrap();
         let problems = of_files(examine(folder.path()).unwrap());

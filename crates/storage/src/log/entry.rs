@@ -10,8 +10,8 @@ pub struct Position {
     pub index: u64,
 }
 
-/// The vote of this member in a term.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The vote of this member in a term. A later vote is greater.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Vote {
     pub term: u64,
     pub leader: u64,

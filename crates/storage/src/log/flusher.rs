@@ -5,6 +5,7 @@
 
 use super::config::{LogConfig, Sync};
 use super::entry::{Position, Vote};
+use super::marks::Mark;
 use super::memtable::MemTable;
 use super::queue::{Batch, Job, Queue};
 use super::record::Encoder;
@@ -47,6 +48,10 @@ pub(super) struct Flusher {
     /// The last written vote and purge. The head of the next segment repeats them. The memtable is ahead of them.
     vote: Option<Vote>,
     purged: Option<Position>,
+    /// The last written entry.
+    last: Option<Position>,
+    /// The file that says how far the log is synced.
+    mark: Option<Arc<dyn DiskFile>>,
     /// Number of purges and truncations that are on the disk. Compared with [`MemTable::removals`].
     removals: u64,
     /// Whether segments may hold no entry any more.
@@ -66,6 +71,8 @@ impl Flusher {
         Self {
             vote: state.vote,
             purged: state.purged,
+            last: state.last,
+            mark: None,
             config,
             disk,
             memtable,
@@ -78,9 +85,27 @@ impl Flusher {
         }
     }
 
+    /// Creates the first segment of this start, and then the mark. Until then, the old mark can be the only copy of the vote.
+    pub(super) fn begin(&mut self, number: u64) -> io::Result<()> {
+        self.begin_segment(number)?;
+        self.mark = Some(self.written().store_synced(&*self.disk, &self.config.folder)?);
+        Ok(())
+    }
+
+    fn written(&self) -> Mark {
+        Mark {
+            vote: self.vote,
+            last: self.last,
+        }
+    }
+
+    fn mark(&self) -> &dyn DiskFile {
+        self.mark.as_deref().expect("it is created before the flusher starts")
+    }
+
     /// Creates segment `number`. Its head repeats the vote and the purge, because older segments may be deleted. The
     /// head is synced before the first record follows.
-    pub(super) fn begin_segment(&mut self, number: u64) -> io::Result<()> {
+    fn begin_segment(&mut self, number: u64) -> io::Result<()> {
         let path = self.config.folder.join(segment_name(number));
         let id = random_id();
         let mut head = Vec::new();
@@ -177,16 +202,21 @@ impl Flusher {
                             length: (encoder.buffer.len() - start) as u32,
                         };
                         places.push((entry.position, place));
+                        self.last = Some(entry.position);
                     }
                 }
                 Job::Vote { vote, .. } => {
                     encoder.vote(*vote);
                     self.vote = Some(*vote);
                 }
-                Job::Truncate { after } => encoder.truncate(*after),
+                Job::Truncate { after, last } => {
+                    encoder.truncate(*after);
+                    self.last = *last;
+                }
                 Job::Purge { upto } => {
                     encoder.purge(*upto);
                     self.purged = self.purged.max(Some(*upto));
+                    self.last = self.last.max(self.purged);
                 }
                 Job::Flush { .. } => {}
             }
@@ -200,7 +230,7 @@ impl Flusher {
         Ok(places)
     }
 
-    /// Syncs, if a job waits for it.
+    /// Syncs, if a job waits for it, and updates the mark.
     fn sync(&mut self, batch: &Batch) -> io::Result<()> {
         if batch.jobs.is_empty() || self.config.sync == Sync::Never {
             return Ok(());
@@ -213,7 +243,7 @@ impl Flusher {
         active.file.sync()?;
         timer.observe_duration();
         active.synced = active.length;
-        Ok(())
+        self.mark().write_at(0, &self.written().encode())
     }
 
     /// Reports the result to the caller of each job.
@@ -298,6 +328,8 @@ impl Flusher {
                 self.removal_due = false;
                 return Ok(());
             };
+            // An old mark can name a truncated entry of this segment, which would then look lost.
+            self.mark().sync()?;
             self.disk.remove(&segment.path)?;
             self.disk.sync_folder(&self.config.folder)?;
         }

@@ -13,10 +13,12 @@
 //! 3. After a crash the log holds a prefix of what was queued. The prefix contains everything that was reported as
 //!    done.
 //! 4. After the first disk error nothing more is written or reported as done. All later calls fail with that error.
+//! 5. A start that removes the end of the log, or finds less than was synced, reports a [`Doubt`].
 
 mod config;
 mod entry;
 mod flusher;
+mod marks;
 mod memtable;
 mod queue;
 mod record;
@@ -28,6 +30,7 @@ mod tests;
 pub use config::{LogConfig, Sync};
 pub use entry::{LogEntry, LogState, Position, Vote};
 pub use flusher::OnFatal;
+pub use marks::Doubt;
 pub use queue::Done;
 pub use recover::LogError;
 
@@ -39,14 +42,13 @@ use parking_lot::Mutex;
 use queue::{Job, Queue};
 use std::io;
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
 /// Returns the state of the log in `folder`, as [`RaftLog::open`] recovers it.
 pub(crate) fn recover_state(disk: &dyn Disk, folder: &Path) -> Result<LogState, LogError> {
-    let (memtable, _) = recover::recover(disk, folder, 0)?;
-    Ok(memtable.state())
+    Ok(recover::recover(disk, folder, 0)?.memtable.state())
 }
 
 /// The result of [`RaftLog::read`].
@@ -73,6 +75,9 @@ pub struct RaftLog {
     /// Locked for a few lines only. The flusher locks it after each write.
     memtable: Arc<Mutex<MemTable>>,
     queue: Arc<Queue>,
+    doubt: Mutex<Option<Doubt>>,
+    disk: Arc<dyn Disk>,
+    folder: PathBuf,
     /// `None` once closed, and if the flusher is a task.
     thread: Mutex<Option<JoinHandle<()>>>,
 }
@@ -84,11 +89,12 @@ impl RaftLog {
     /// [`LogError::Damaged`] for any damage except an incomplete last write.
     pub fn open(config: LogConfig, disk: Arc<dyn Disk>, on_fatal: OnFatal) -> Result<Self, LogError> {
         disk.create_folder(&config.folder)?;
-        let (memtable, number) = recover::recover(&*disk, &config.folder, config.cache_bytes)?;
-        let memtable = Arc::new(Mutex::new(memtable));
+        let folder = config.folder.clone();
+        let recovered = recover::recover(&*disk, &folder, config.cache_bytes)?;
+        let memtable = Arc::new(Mutex::new(recovered.memtable));
         let queue = Arc::new(Queue::new(config.queue_bytes));
-        let mut flusher = Flusher::new(config, disk, memtable.clone(), queue.clone(), on_fatal);
-        flusher.begin_segment(number)?;
+        let mut flusher = Flusher::new(config, disk.clone(), memtable.clone(), queue.clone(), on_fatal);
+        flusher.begin(recovered.next_segment)?;
         let thread = if muster_runtime::keeps_to_one_thread() {
             let flushing = flusher.run_as_task();
             Tasks::new(Shutdown::new()).spawn("raft-log", TaskKind::Contained, flushing);
@@ -100,12 +106,38 @@ impl RaftLog {
         Ok(Self {
             memtable,
             queue,
+            doubt: Mutex::new(recovered.doubt),
+            disk,
+            folder,
             thread: Mutex::new(thread),
         })
     }
 
     pub fn state(&self) -> LogState {
         self.memtable.lock().state()
+    }
+
+    pub fn doubt(&self) -> Option<Doubt> {
+        *self.doubt.lock()
+    }
+
+    /// Puts the end of the log in doubt, because another file shows that it may be lost. Blocks.
+    ///
+    /// # Errors
+    /// Disk errors.
+    pub fn begin_doubt(&self) -> io::Result<()> {
+        let doubt = *self.doubt.lock().get_or_insert_default();
+        doubt.store(&*self.disk, &self.folder)
+    }
+
+    /// Ends the doubt. Everything that the log may have lost must be on the disk again. Blocks.
+    ///
+    /// # Errors
+    /// Disk errors.
+    pub fn end_doubt(&self) -> io::Result<()> {
+        Doubt::remove(&*self.disk, &self.folder)?;
+        *self.doubt.lock() = None;
+        Ok(())
     }
 
     /// Appends entries that follow the last one. They can be read at once. Calls `done` when they are on the disk.
@@ -167,12 +199,13 @@ impl RaftLog {
     /// An earlier disk error.
     pub fn truncate_after(&self, after: Option<u64>) -> io::Result<()> {
         self.queue.check()?;
-        {
+        let last = {
             let mut memtable = self.memtable.lock();
             memtable.truncate_after(after);
             memtable.removals += 1;
-        }
-        self.queue.push(Job::Truncate { after });
+            memtable.state().last
+        };
+        self.queue.push(Job::Truncate { after, last });
         Ok(())
     }
 

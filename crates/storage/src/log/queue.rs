@@ -16,11 +16,25 @@ const BATCH_BYTES_MAX: usize = 8 << 20;
 pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
 
 pub(super) enum Job {
-    Append { entries: Vec<LogEntry>, done: Done },
-    Vote { vote: Vote, done: Done },
-    Truncate { after: Option<u64> },
-    Purge { upto: Position },
-    Flush { done: Done },
+    Append {
+        entries: Vec<LogEntry>,
+        done: Done,
+    },
+    Vote {
+        vote: Vote,
+        done: Done,
+    },
+    /// `last` is the last entry that remains.
+    Truncate {
+        after: Option<u64>,
+        last: Option<Position>,
+    },
+    Purge {
+        upto: Position,
+    },
+    Flush {
+        done: Done,
+    },
 }
 
 impl Job {

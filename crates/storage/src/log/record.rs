@@ -29,6 +29,8 @@ const PURGE: u8 = 5;
 const COMMITTED: u8 = 6;
 /// Kind and one number.
 const BATCH_LENGTH: u32 = 9;
+/// Kind and a position.
+const COMMITTED_LENGTH: u32 = 25;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Record {
@@ -152,17 +154,14 @@ pub(super) fn decode_header(bytes: &[u8]) -> Option<u64> {
     (&body[..8] == MAGIC && crc == crc32fast::hash(body).to_le_bytes()).then(|| number(body, 8))?
 }
 
-/// Searches `bytes` for batch records at every offset, and returns the highest synced mark.
-pub(super) fn highest_synced_mark(segment_id: u64, bytes: &Bytes) -> Option<u64> {
-    let whole = FRAME_BYTES + BATCH_LENGTH as usize;
-    let prefix = BATCH_LENGTH.to_le_bytes();
-    (0..bytes.len().saturating_sub(whole - 1))
-        .filter(|at| bytes[*at..].starts_with(&prefix) && bytes[at + FRAME_BYTES] == BATCH)
-        .filter_map(|at| match decode(segment_id, &bytes.slice(at..at + whole)) {
-            Some((Record::Batch { synced_to }, _)) => Some(synced_to),
-            _ => None,
-        })
-        .max()
+/// Searches `bytes` at every offset for batch records and committed positions. They can follow a damaged record.
+pub(super) fn find_marks(segment_id: u64, bytes: &Bytes) -> impl Iterator<Item = Record> {
+    let starts = move |at: usize, length: u32, kind| {
+        bytes[at..].starts_with(&length.to_le_bytes()) && bytes[at + FRAME_BYTES] == kind
+    };
+    (0..bytes.len().saturating_sub(FRAME_BYTES))
+        .filter(move |at| starts(*at, BATCH_LENGTH, BATCH) || starts(*at, COMMITTED_LENGTH, COMMITTED))
+        .filter_map(move |at| Some(decode(segment_id, &bytes.slice(at..))?.0))
 }
 
 fn checksum(segment_id: u64, length: u32, content: &[u8]) -> u32 {
@@ -212,7 +211,7 @@ mod tests {
             let bytes = Bytes::from(bytes);
             let _ = decode(1, &bytes);
             let _ = decode_header(&bytes);
-            let _ = highest_synced_mark(1, &bytes);
+            let _ = find_marks(1, &bytes).count();
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Reads the segments when the log is opened.
 
-use super::entry::LogEntry;
+use super::entry::{LogEntry, Position};
+use super::marks::{Doubt, Mark};
 use super::memtable::MemTable;
 use super::record::{self, HEADER_BYTES, Record};
 use super::segment::{Place, Segment, segment_name, segment_numbers};
@@ -22,35 +23,79 @@ pub enum LogError {
     Io(#[from] io::Error),
 }
 
-/// Reads all segments in `folder`. Cuts an incomplete last write off the last one. Returns the number for the next
-/// segment, too.
-pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) -> Result<(MemTable, u64), LogError> {
-    let mut numbers = segment_numbers(disk, folder)?;
-    if let Some(last) = numbers.last().copied()
-        && remove_if_empty(disk, &folder.join(segment_name(last)))?
-    {
-        numbers.pop();
-    }
-    if let Some(gap) = numbers.windows(2).find(|pair| pair[0] + 1 != pair[1]) {
-        return Err(damaged(folder.join(segment_name(gap[0] + 1)), 0, "the file is missing"));
-    }
-    let mut memtable = MemTable::new(cache_bytes_max);
-    for number in &numbers {
-        let is_last = Some(number) == numbers.last();
-        replay(
-            disk,
-            folder.join(segment_name(*number)),
-            *number,
-            is_last,
-            &mut memtable,
-        )?;
-    }
-    check(folder, &mut memtable)?;
-    Ok((memtable, numbers.last().map_or(1, |last| last + 1)))
+/// What [`recover`] has found.
+pub(super) struct Recovered {
+    pub(super) memtable: MemTable,
+    pub(super) doubt: Option<Doubt>,
+    pub(super) next_segment: u64,
 }
 
-/// Removes a segment without a complete header, which a crash during its creation leaves. It never held a record.
-fn remove_if_empty(disk: &dyn Disk, path: &Path) -> Result<bool, LogError> {
+/// The result of reading the segments.
+struct Replayed {
+    memtable: MemTable,
+    /// The highest position in any entry or purge, even if a truncation follows.
+    reached: Option<Position>,
+    /// The last segment with the length of its valid records, if other bytes follow them.
+    torn: Option<(Segment, u64)>,
+}
+
+/// Reads all segments in `folder`. Cuts an incomplete last write off the last one, after the doubt about it is on the disk.
+pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) -> Result<Recovered, LogError> {
+    let path = |number| folder.join(segment_name(number));
+    let mut numbers = segment_numbers(disk, folder)?;
+    let unfinished = match numbers.last() {
+        Some(last) if is_unfinished(disk, &path(*last))? => numbers.pop(),
+        _ => None,
+    };
+    if let Some(gap) = numbers.windows(2).find(|pair| pair[0] + 1 != pair[1]) {
+        return Err(damaged(path(gap[0] + 1), 0, "the file is missing"));
+    }
+    let mut replayed = Replayed {
+        memtable: MemTable::new(cache_bytes_max),
+        reached: None,
+        torn: None,
+    };
+    for number in &numbers {
+        let is_last = Some(number) == numbers.last();
+        replay(disk, path(*number), *number, is_last, &mut replayed)?;
+    }
+    let Replayed {
+        mut memtable,
+        reached,
+        torn,
+    } = replayed;
+    check_start(folder, &memtable)?;
+
+    let synced = Mark::load_synced(disk, folder)?;
+    let lost = synced.last.max(memtable.committed).filter(|it| Some(*it) > reached);
+    memtable.vote = memtable.vote.max(synced.vote);
+    memtable.committed = memtable.committed.min(memtable.state().last);
+    let is_cut = (torn.is_some() || unfinished.is_some()) && !memtable.state().is_pristine();
+    let mut doubt = Doubt::load(disk, folder)?;
+    if is_cut || lost.is_some() {
+        let doubt = doubt.get_or_insert_default();
+        doubt.lost = doubt.lost.max(lost);
+        doubt.store(disk, folder)?;
+    }
+
+    if let Some(number) = unfinished {
+        disk.remove(&path(number))?;
+    }
+    if let Some((segment, valid)) = torn {
+        let bytes = segment.file.length()? - valid;
+        tracing::warn!(segment = %segment.path.display(), offset = valid, bytes, "removed an incomplete last write");
+        segment.file.set_length(valid)?;
+        segment.file.sync()?;
+    }
+    Ok(Recovered {
+        memtable,
+        doubt,
+        next_segment: numbers.last().map_or(1, |last| last + 1),
+    })
+}
+
+/// Whether a segment lacks a complete header, as after a crash during its creation.
+fn is_unfinished(disk: &dyn Disk, path: &Path) -> Result<bool, LogError> {
     let file = disk.open(path)?;
     let length = file.length()?;
     let mut header = [0; HEADER_BYTES];
@@ -63,11 +108,11 @@ fn remove_if_empty(disk: &dyn Disk, path: &Path) -> Result<bool, LogError> {
     if length > HEAD_BYTES_MAX {
         return Err(damaged(path.to_owned(), 0, "the header is damaged"));
     }
-    disk.remove(path)?;
     Ok(true)
 }
 
-fn replay(disk: &dyn Disk, path: PathBuf, number: u64, is_last: bool, memtable: &mut MemTable) -> Result<(), LogError> {
+fn replay(disk: &dyn Disk, path: PathBuf, number: u64, is_last: bool, replayed: &mut Replayed) -> Result<(), LogError> {
+    let memtable = &mut replayed.memtable;
     let file = disk.open(&path)?;
     let mut bytes = vec![0; file.length()? as usize];
     file.read_at(0, &mut bytes)?;
@@ -86,31 +131,29 @@ fn replay(disk: &dyn Disk, path: PathBuf, number: u64, is_last: bool, memtable: 
             length: length as u32,
         };
         apply(found, place, memtable).map_err(|reason| damaged(path.clone(), at as u64, reason))?;
+        replayed.reached = replayed.reached.max(memtable.state().last);
         at += length;
     }
-    if at < bytes.len() {
-        if !is_last {
-            return Err(damaged(
-                path,
-                at as u64,
-                "a record is damaged, and later segments exist",
-            ));
+    let (rest, valid) = (bytes.slice(at..), at as u64);
+    if !rest.is_empty() && !is_last {
+        return Err(damaged(path, valid, "a record is damaged, and later segments exist"));
+    }
+    for mark in record::find_marks(id, &rest) {
+        match mark {
+            Record::Batch { synced_to } if synced_to > valid => {
+                let reason = "a record is damaged that was synced before later records";
+                return Err(damaged(path, valid, reason));
+            }
+            Record::Committed(upto) => memtable.committed = memtable.committed.max(Some(upto)),
+            _ => {}
         }
-        if record::highest_synced_mark(id, &bytes.slice(at..)).is_some_and(|mark| mark > at as u64) {
-            return Err(damaged(
-                path,
-                at as u64,
-                "a record is damaged that was synced before later records",
-            ));
-        }
-        let lost = bytes.len() - at;
-        tracing::warn!(segment = %path.display(), offset = at, bytes = lost, "removed an incomplete last write");
-        file.set_length(at as u64)?;
     }
     // After a crash of the process these bytes may be only in the memory of the kernel. From here on they count as
     // stored.
     file.sync()?;
-    memtable.segments.insert(number, Segment { id, path, file });
+    let segment = Segment { id, path, file };
+    replayed.torn = (!rest.is_empty()).then(|| (segment.clone(), valid));
+    memtable.segments.insert(number, segment);
     Ok(())
 }
 
@@ -136,8 +179,8 @@ fn apply(found: Record, place: Place, memtable: &mut MemTable) -> Result<(), &'s
     Ok(())
 }
 
-/// Checks the log as a whole.
-fn check(folder: &Path, memtable: &mut MemTable) -> Result<(), LogError> {
+/// Checks that the first entry follows the last purged one.
+fn check_start(folder: &Path, memtable: &MemTable) -> Result<(), LogError> {
     let expected = memtable.purged.map_or(0, |purged| purged.index + 1);
     if let Some(first) = memtable.first_index()
         && first != expected
@@ -149,9 +192,6 @@ fn check(folder: &Path, memtable: &mut MemTable) -> Result<(), LogError> {
             reason,
         });
     }
-    // The committed position is not synced, so its entry may be lost.
-    let last = memtable.state().last;
-    memtable.committed = memtable.committed.min(last);
     Ok(())
 }
 

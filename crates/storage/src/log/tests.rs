@@ -1,5 +1,6 @@
 //! Tests of the log with disk faults.
 
+mod doubt;
 mod power_loss;
 
 use super::segment::segment_name;
@@ -144,7 +145,8 @@ fn read(log: &RaftLog, range: Range<u64>) -> Vec<LogEntry> {
 
 fn files(disk: &FaultyDisk) -> Vec<PathBuf> {
     let names = disk.list(Path::new(FOLDER)).unwrap();
-    names.iter().map(|name| Path::new(FOLDER).join(name)).collect()
+    let segments = names.iter().filter(|name| name.ends_with(".log"));
+    segments.map(|name| Path::new(FOLDER).join(name)).collect()
 }
 
 fn what_was_appended_is_there_after_a_restart() {

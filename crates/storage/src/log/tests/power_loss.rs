@@ -115,6 +115,7 @@ proptest! {
                 states[acked..].contains(&found),
                 "found {found:?}, acknowledged {:?}", states[acked]
             );
+            prop_assert_eq!(log.doubt().and_then(|doubt| doubt.lost), None, "a power loss looks like damage");
             model = found;
         }
     }

@@ -1,0 +1,163 @@
+//! Which candidates a member may support while the end of its log is in [`Doubt`].
+//!
+//! Raft keeps an acknowledged write because each member votes only for a candidate whose log is as long as its own. A member
+//! that has lost the end of its log would vote for shorter ones. So it supports no candidate, not even itself, until it knows
+//! how long the log of a candidate must be:
+//!
+//! | this member knows | the log of a candidate must reach |
+//! | --- | --- |
+//! | all other voters have answered | the longest of their logs: what none of them has is gone |
+//! | it has waited for a leader | the entry that it has certainly lost, if there is one |
+//! | it has waited, and a majority has certainly lost entries | at most the longest log of those that answer |
+//!
+//! A power failure alone loses nothing that was synced, so a majority elects a leader after the wait. A member whose synced
+//! entries were damaged waits for a member that has them, without a time limit. `doubt_task.rs` asks the others, and ends the
+//! doubt. The approach is that of "Protocol-Aware Recovery for Consensus-Based Storage" (Alagappan and others, FAST 2018).
+
+use crate::types::Types;
+use crate::wire::{self, LogEnd};
+use muster_storage::{Doubt, Position, RaftLog};
+use openraft::raft::VoteRequest;
+use parking_lot::Mutex;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// What the log of a candidate must reach. A smaller value asks for less.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Required {
+    Entry(Option<Position>),
+    /// No log is known to be long enough.
+    Unknown,
+}
+
+/// What a member in doubt has learned from the other voters.
+pub(crate) struct Survey {
+    /// The number of the other voters.
+    pub(crate) asked: usize,
+    pub(crate) answers: Vec<LogEnd>,
+    /// Whether the time to wait for the missing answers is over.
+    pub(crate) has_waited: bool,
+}
+
+/// Applies the table of this module.
+pub(crate) fn required(doubt: Doubt, survey: &Survey) -> Required {
+    let ends = survey.answers.iter().filter_map(|end| end.last);
+    let longest = ends.map(|last| wire::position(&last.into())).max();
+    let short = 1 + survey.answers.iter().filter(|end| end.is_short).count();
+    let have_all_answered = survey.answers.len() == survey.asked;
+    match (have_all_answered, survey.has_waited) {
+        (false, false) => Required::Unknown,
+        (true, false) => Required::Entry(longest),
+        (false, true) if short * 2 <= survey.asked + 1 => Required::Entry(doubt.lost),
+        (_, true) => Required::Entry(longest.min(doubt.lost)),
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("this member may have lost the end of its log, and the candidate may lack it too")]
+pub(crate) struct InDoubt;
+
+/// Checks the requests for votes that this member sends and receives.
+pub(crate) struct VoteGuard {
+    log: Arc<RaftLog>,
+    /// Counts only during a doubt.
+    required: Mutex<Required>,
+    is_asked: AtomicBool,
+}
+
+impl VoteGuard {
+    pub(crate) fn new(log: Arc<RaftLog>) -> Self {
+        Self {
+            log,
+            required: Mutex::new(Required::Unknown),
+            is_asked: AtomicBool::new(false),
+        }
+    }
+
+    /// Checks whether this member may stand for election.
+    pub(crate) fn check_own(&self, request: &VoteRequest<Types>) -> Result<(), InDoubt> {
+        let offered = Required::Entry(request.last_log_id.as_ref().map(wire::position));
+        if self.log.doubt().is_some() && offered < *self.required.lock() {
+            return Err(InDoubt);
+        }
+        Ok(())
+    }
+
+    /// Checks whether this member may vote for another one.
+    pub(crate) fn check_other(&self, request: &VoteRequest<Types>) -> Result<(), InDoubt> {
+        self.is_asked.store(true, Ordering::Relaxed);
+        self.check_own(request)
+    }
+
+    /// Whether another member has asked for the vote of this one.
+    pub(crate) fn is_asked(&self) -> bool {
+        self.is_asked.load(Ordering::Relaxed)
+    }
+
+    /// Asks for less from now on, and never for more: a log that was long enough stays so. Returns the earlier value.
+    pub(crate) fn relax(&self, to: Required) -> Required {
+        let mut required = self.required.lock();
+        let before = *required;
+        *required = before.min(to);
+        before
+    }
+
+    /// Returns what this member answers to one in doubt.
+    pub(crate) fn log_end(&self) -> LogEnd {
+        let last = self.log.state().last;
+        LogEnd {
+            last: last.map(|last| (&wire::log_id(last)).into()),
+            is_short: self.log.doubt().is_some_and(|doubt| doubt.lost > last),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(index: u64) -> Position {
+        Position {
+            term: 1,
+            leader: 1,
+            index,
+        }
+    }
+
+    /// `answers` are the last index of a member, and whether it has lost later ones.
+    fn decide(lost: Option<u64>, asked: usize, answers: &[(u64, bool)], has_waited: bool) -> Required {
+        let end = |&(last, is_short): &(u64, bool)| LogEnd {
+            last: Some((&wire::log_id(at(last))).into()),
+            is_short,
+        };
+        let survey = Survey {
+            asked,
+            answers: answers.iter().map(end).collect(),
+            has_waited,
+        };
+        required(Doubt { lost: lost.map(at) }, &survey)
+    }
+
+    #[test]
+    fn when_all_voters_answer_the_longest_log_is_required_at_once() {
+        for lost in [None, Some(5), Some(9)] {
+            let decided = decide(lost, 2, &[(3, false), (7, true)], false);
+            assert_eq!(decided, Required::Entry(Some(at(7))));
+        }
+        assert_eq!(decide(Some(9), 0, &[], false), Required::Entry(None));
+    }
+
+    #[test]
+    fn a_torn_write_blocks_votes_only_until_the_wait_is_over() {
+        assert_eq!(decide(None, 2, &[(3, false)], false), Required::Unknown);
+        assert_eq!(decide(None, 2, &[(3, false)], true), Required::Entry(None));
+    }
+
+    #[test]
+    fn a_lost_entry_stays_required_unless_a_majority_has_lost_entries() {
+        let lost = Required::Entry(Some(at(9)));
+        assert_eq!(decide(Some(9), 2, &[(3, false)], true), lost);
+        assert_eq!(decide(Some(9), 4, &[(3, true), (4, false)], true), lost);
+        assert_eq!(decide(Some(9), 2, &[(3, true)], true), Required::Entry(Some(at(3))));
+    }
+}

@@ -1,0 +1,95 @@
+//! Asks the other voters for the ends of their logs while that of this member is in doubt, and ends the doubt when this member
+//! has caught up with a leader. `doubt.rs` has the rules.
+
+use crate::bootstrap::{has_caught_up, say_hello};
+use crate::doubt::{Required, Survey, required};
+use crate::log_store::{blocking, flushed};
+use crate::node::Node;
+use crate::raft::current;
+use muster_model::MemberId;
+use muster_storage::Doubt;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+const ASK_EVERY: Duration = Duration::from_millis(200);
+/// This member waits for missing voters for this many of the longest election timeouts, 10 s by default. The time begins when
+/// it hears another member, because it cannot take part in an election before.
+const WAIT_ELECTIONS: u32 = 10;
+/// Interval between log lines about missing voters.
+const LOG_EVERY: Duration = Duration::from_secs(10);
+
+pub(crate) async fn run(node: Arc<Node>) {
+    let Some(doubt) = node.log.doubt() else { return };
+    tracing::warn!(
+        last = ?node.log.state().last,
+        lost = ?doubt.lost,
+        "the end of the raft log is in doubt; this member votes only for a member that has what it may have lost"
+    );
+    tokio::select! {
+        biased;
+        () = ask_voters(&node, doubt) => {}
+        ended = end_doubt(&node) => match ended {
+            Ok(()) => tracing::info!("the end of the raft log is no longer in doubt"),
+            Err(error) => node.fatal.set(format!("cannot write the raft log: {error}")),
+        },
+        () = node.ending.begun() => {}
+    }
+}
+
+/// Never returns.
+async fn ask_voters(node: &Node, doubt: Doubt) {
+    let mut heard_at = None;
+    let mut logged_at = node.clock.now();
+    loop {
+        let mut others = other_voters(node);
+        // With the hash of the founders, this member would say that it knows of no group.
+        let answers = say_hello(node, &others, 0).await;
+        if !answers.is_empty() || node.votes.is_asked() {
+            heard_at.get_or_insert(node.clock.now());
+        }
+        let survey = Survey {
+            asked: others.len(),
+            answers: answers.iter().filter_map(|(_, answer)| answer.log_end).collect(),
+            has_waited: heard_at.is_some_and(|at| node.waited(at) >= node.config.election_max * WAIT_ELECTIONS),
+        };
+        let (now, lost) = (required(doubt, &survey), Required::Entry(doubt.lost));
+        let before = node.votes.relax(now);
+        if now < lost && before >= lost {
+            tracing::error!(
+                lost = ?doubt.lost,
+                "no member that answers has the last entries of this raft log; acknowledged writes may be lost: check the disk"
+            );
+        }
+        if node.waited(logged_at) >= LOG_EVERY && node.leader.leader().is_none() {
+            logged_at = node.clock.now();
+            others.retain(|id| answers.iter().all(|(answered, _)| *answered != id.0));
+            tracing::warn!(
+                members = ?others.iter().map(|id| id.0).collect::<Vec<_>>(),
+                "the end of the raft log is in doubt, and these members may have the only copy of it; start them"
+            );
+        }
+        tokio::time::sleep(ASK_EVERY).await;
+    }
+}
+
+/// Returns the other founders if the log has lost the membership too.
+fn other_voters(node: &Node) -> Vec<MemberId> {
+    let metrics = current(&node.raft);
+    let mut voters: Vec<_> = metrics.membership_config.voter_ids().map(MemberId).collect();
+    if voters.is_empty() {
+        voters.extend(node.config.founders.iter().map(|member| member.id));
+    }
+    voters.retain(|id| *id != node.local());
+    voters
+}
+
+async fn end_doubt(node: &Node) -> io::Result<()> {
+    // The leader may still count a lost entry that is not committed yet.
+    while !has_caught_up(node).await || node.votes.log_end().is_short {
+        tokio::time::sleep(ASK_EVERY).await;
+    }
+    flushed(|done| node.log.flush(done)).await?;
+    let log = node.log.clone();
+    blocking(move || log.end_doubt()).await
+}

@@ -1,0 +1,150 @@
+//! Members that have lost the end of their log.
+
+use crate::cluster::{Cluster, eventually};
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// Longer than a member in doubt waits for a missing voter, and an election.
+const PAST_THE_WAIT: Duration = Duration::from_secs(14);
+const LAST: &str = "the last write";
+
+/// Changes the segment that contains [`LAST`]. `edit` gets the offset of the command.
+fn edit_log(cluster: &Cluster, id: u64, edit: fn(&mut Vec<u8>, usize)) {
+    let files = fs::read_dir(cluster.data_dir(id).join("log")).unwrap();
+    let mut found = files.filter_map(|file| {
+        let path = file.unwrap().path();
+        let bytes = fs::read(&path).unwrap();
+        let at = bytes.windows(LAST.len()).position(|part| part == LAST.as_bytes())?;
+        Some((path, bytes, at))
+    });
+    let (path, mut bytes, at) = found.next().unwrap();
+    edit(&mut bytes, at);
+    fs::write(path, bytes).unwrap();
+}
+
+/// Flips a bit in the last command of a member that was killed before it wrote anything else.
+fn flip(bytes: &mut Vec<u8>, at: usize) {
+    bytes.truncate(at + LAST.len());
+    bytes[at] ^= 1;
+}
+
+/// Cuts the log between two records, so that nothing in it is damaged. A record has 34 bytes before its command.
+fn cut(bytes: &mut Vec<u8>, at: usize) {
+    bytes.truncate(at - 34);
+}
+
+/// Adds a write that a power failure has torn.
+fn tear(bytes: &mut Vec<u8>, _: usize) {
+    bytes.extend_from_slice(&[9, 0, 0, 0, 7]);
+}
+
+fn doubt_file(cluster: &Cluster, id: u64) -> PathBuf {
+    cluster.data_dir(id).join("log/doubt")
+}
+
+async fn doubt_ends(cluster: &Cluster, id: u64) {
+    eventually("the doubt ends", || async {
+        (!doubt_file(cluster, id).exists()).then_some(())
+    })
+    .await;
+}
+
+/// Returns a stopped cluster in which every member has both writes.
+async fn stopped(size: u64) -> Cluster {
+    let mut cluster = Cluster::started(size).await;
+    cluster.propose(1, "first").await.unwrap();
+    cluster.propose(1, LAST).await.unwrap();
+    for id in 1..=size {
+        cluster.holds(id, &["first", LAST]).await;
+    }
+    cluster.crash_all().await;
+    cluster
+}
+
+/// Only members 1 and 3 have the last write, and member 3 loses it.
+async fn waits_for_the_member_with_the_write(damage: fn(&mut Vec<u8>, usize)) {
+    let mut cluster = Cluster::started(3).await;
+    cluster.propose(1, "first").await.unwrap();
+    cluster.holds(2, &["first"]).await;
+    cluster.crash(2).await;
+    cluster.leader().await;
+    cluster.propose(1, LAST).await.unwrap();
+    cluster.crash_all().await;
+    edit_log(&cluster, 3, damage);
+
+    // After this start, the segments show no damage any more.
+    cluster.start(3).await;
+    cluster.crash(3).await;
+    cluster.start(2).await;
+    cluster.start(3).await;
+    tokio::time::sleep(PAST_THE_WAIT).await;
+    assert_eq!((cluster.status(2).leader, cluster.status(3).leader), (None, None));
+
+    cluster.start(1).await;
+    for id in 1..=3 {
+        cluster.holds(id, &["first", LAST]).await;
+    }
+    doubt_ends(&cluster, 3).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_that_has_lost_an_acknowledged_write_elects_no_leader_that_lacks_it() {
+    tokio::join!(
+        waits_for_the_member_with_the_write(flip),
+        waits_for_the_member_with_the_write(cut)
+    );
+}
+
+async fn majority_starts(damage: fn(&mut Vec<u8>, usize), expected: &[&str]) {
+    let mut cluster = stopped(3).await;
+    for id in 1..=2 {
+        edit_log(&cluster, id, damage);
+        cluster.start(id).await;
+        assert!(doubt_file(&cluster, id).exists());
+    }
+    cluster.propose(1, "after").await.unwrap();
+    for id in 1..=2 {
+        cluster.holds(id, expected).await;
+        doubt_ends(&cluster, id).await;
+    }
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_majority_starts_when_the_last_write_of_each_member_is_torn() {
+    // In the second case, the disks have reported a sync that they had not done.
+    tokio::join!(
+        majority_starts(tear, &["first", LAST, "after"]),
+        majority_starts(cut, &["first", "after"])
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_only_member_starts_without_the_end_of_its_log() {
+    let mut cluster = stopped(1).await;
+    edit_log(&cluster, 1, flip);
+    cluster.start(1).await;
+    cluster.propose(1, "after").await.unwrap();
+    cluster.holds(1, &["first", "after"]).await;
+    doubt_ends(&cluster, 1).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_sends_a_follower_again_what_the_follower_has_acknowledged_and_lost() {
+    let mut cluster = Cluster::started(3).await;
+    cluster.propose(1, LAST).await.unwrap();
+    let follower = cluster.follower().await;
+    for damage in [cut, |bytes: &mut Vec<u8>, _| bytes.clear()] {
+        cluster.holds(follower, &[LAST]).await;
+        cluster.crash(follower).await;
+        edit_log(&cluster, follower, damage);
+        cluster.start(follower).await;
+        cluster.holds(follower, &[LAST]).await;
+        doubt_ends(&cluster, follower).await;
+    }
+    assert!((1..=3).all(|id| cluster.status(id).fatal.is_none()));
+    cluster.stop().await;
+}
