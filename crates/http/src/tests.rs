@@ -22,6 +22,7 @@ mod oauth;
 mod oauth_users;
 mod operators;
 mod pages;
+mod recorded;
 pub(super) mod rig;
 mod scripts;
 mod sdk_shapes;
