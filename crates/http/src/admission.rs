@@ -10,7 +10,7 @@ use crate::origins;
 use crate::result::Code;
 use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt;
-use hyper::body::{Body, Incoming};
+use hyper::body::Body;
 use hyper::header::{self, HeaderMap, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, StatusCode, Version};
@@ -60,15 +60,15 @@ impl Limits {
         }
     }
 
-    pub(crate) fn open(&self, peer: SocketAddr) -> ClientConnection {
+    pub(crate) fn open(&self, peer: SocketAddr) -> Arc<ClientConnection> {
         HTTP_CONNECTIONS.inc();
-        ClientConnection {
+        Arc::new(ClientConnection {
             peer,
             open: self.connections.open(peer.ip()),
             request_bytes: RequestBytes::new(self.request_bytes.clone(), peer.ip()),
             request_rate: self.request_rate.clone(),
             last_token: LastToken::default(),
-        }
+        })
     }
 }
 
@@ -80,18 +80,19 @@ impl Drop for ClientConnection {
 }
 
 impl ClientConnection {
-    /// Checks a request and reads its body.
+    /// Checks a request and reads its body. `is_page` says that the endpoint belongs to the console.
     pub(crate) async fn admit(
         &self,
         endpoint: Option<&Endpoint>,
+        is_page: bool,
         head: &Parts,
-        body: Incoming,
+        body: impl Body<Data = Bytes> + Unpin,
         config: &Config,
     ) -> Result<Bytes, NotAdmitted> {
         if !has_one_host(head) {
             return Err(refused(StatusCode::BAD_REQUEST, "host", HOST));
         }
-        let may_send = origins::may_send(head, endpoint, config);
+        let may_send = origins::may_send(head, endpoint, is_page, config);
         // Probes of load balancers and supervisors are answered whatever other clients do.
         if !endpoint.is_some_and(|endpoint| matches!(endpoint.handler, Handler::Always(_))) {
             // Without its beats, an instance that is alive would leave the list. Without answers to their checks, clients would take
@@ -125,7 +126,12 @@ impl ClientConnection {
     }
 
     /// Reads a body that can hold a form. Other bodies are ignored, as Nacos does.
-    async fn read_form(&self, head: &Parts, body: Incoming, bytes_max: usize) -> Result<Bytes, NotAdmitted> {
+    async fn read_form(
+        &self,
+        head: &Parts,
+        body: impl Body<Data = Bytes> + Unpin,
+        bytes_max: usize,
+    ) -> Result<Bytes, NotAdmitted> {
         let is_none = matches!(head.method, Method::GET | Method::HEAD) || !may_be_form(&head.headers);
         if is_none && body.size_hint().lower() <= bytes_max as u64 {
             return Ok(Bytes::new());
@@ -133,7 +139,7 @@ impl ClientConnection {
         self.read_body(body, bytes_max).await
     }
 
-    async fn read_body(&self, body: Incoming, bytes_max: usize) -> Result<Bytes, NotAdmitted> {
+    async fn read_body(&self, body: impl Body<Data = Bytes> + Unpin, bytes_max: usize) -> Result<Bytes, NotAdmitted> {
         if body.size_hint().lower() > bytes_max as u64 {
             return Err(NotAdmitted::Malformed(Rejection::BodyTooLarge { bytes_max }));
         }
@@ -150,7 +156,7 @@ impl ClientConnection {
 }
 
 /// Copies the parts of a body together, because each part keeps the buffer that it was received in.
-async fn collect(mut body: Incoming, bytes_max: usize) -> Result<Bytes, Rejection> {
+async fn collect(mut body: impl Body<Data = Bytes> + Unpin, bytes_max: usize) -> Result<Bytes, Rejection> {
     let (mut first, mut all) = (Bytes::new(), BytesMut::new());
     while let Some(frame) = body.frame().await {
         let Ok(data) = frame.map_err(|_| Rejection::BodyIncomplete)?.into_data() else {

@@ -72,7 +72,7 @@ pub(crate) async fn run(
 
 async fn serve(
     stream: TcpStream,
-    client: ClientConnection,
+    client: Arc<ClientConnection>,
     service: Arc<HttpService>,
     mut stage: watch::Receiver<Stage>,
 ) {
@@ -93,7 +93,7 @@ async fn serve(
 
 async fn serve_requests(
     stream: tls::Stream,
-    client: &ClientConnection,
+    client: &Arc<ClientConnection>,
     service: Arc<HttpService>,
     stage: watch::Receiver<Stage>,
 ) {

@@ -1,4 +1,4 @@
-//! The format of errors. It depends on the path: each version of Nacos's API has its own, and so have OAuth2, Eureka and Zipkin.
+//! The format of errors. Each version of Nacos's API has its own, and so have OAuth2, Eureka and Zipkin.
 
 use crate::failure::Failure;
 use crate::reply::Reply;
@@ -18,15 +18,6 @@ pub(crate) struct Dialect {
     pub(crate) refusal: FailureBody,
     /// What `reject` answers, for the OpenAPI document.
     pub(crate) rejection: FailureBody,
-}
-
-/// The dialect of a path: the first one whose start fits.
-///
-/// # Panics
-/// None fits. The last start has to be empty.
-pub(crate) fn find(dialects: &'static [(&'static str, Dialect)], path: &str) -> &'static Dialect {
-    let found = dialects.iter().find(|(start, _)| path.starts_with(start));
-    &found.expect("the last start is empty").1
 }
 
 /// Why a request reached no handler.

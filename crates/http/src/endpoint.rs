@@ -107,7 +107,7 @@ pub(crate) enum Described {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Endpoint {
     pub(crate) verb: Verb,
-    /// Below the prefix. `{name}` as a whole segment is a parameter.
+    /// Without the prefix. `{name}` as a whole segment is a parameter.
     pub(crate) path: &'static str,
     /// Further paths of the same endpoint.
     pub(crate) aliases: &'static [&'static str],
@@ -138,6 +138,7 @@ pub(crate) struct Endpoint {
     pub(crate) is_unlimited: bool,
     /// Clients in [`Config::span_networks`](crate::Config::span_networks) need no login.
     pub(crate) takes_spans: bool,
+    pub(crate) is_shortcut: bool,
 }
 
 impl Endpoint {
@@ -163,6 +164,7 @@ impl Endpoint {
             timeout: None,
             is_unlimited: false,
             takes_spans: false,
+            is_shortcut: false,
         }
     }
 
@@ -266,6 +268,13 @@ impl Endpoint {
         self
     }
 
+    /// Finds the endpoint without the router, which saves its boxed futures and bodies (ADR 010). Every request is compared with
+    /// each of these endpoints, so only the most frequent calls are marked. The path has no parameters.
+    pub(crate) const fn shortcut(mut self) -> Self {
+        self.is_shortcut = true;
+        self
+    }
+
     pub(crate) const fn within(mut self, timeout: Duration) -> Self {
         self.timeout = Some(timeout);
         self
@@ -278,43 +287,6 @@ impl Endpoint {
     /// The path and its aliases.
     pub(crate) fn paths(&self) -> impl Iterator<Item = &'static str> {
         std::iter::once(self.path).chain(self.aliases.iter().copied())
-    }
-
-    /// Whether requests are refused while the node does not serve: it may have lost or not yet loaded what they ask for.
-    pub(crate) fn needs_serving(&self) -> bool {
-        const PREFIXES: [&str; 9] = [
-            "/eureka",
-            "/v1/ns/",
-            "/v2/ns/",
-            "/v3/client/ns/",
-            "/v3/admin/ns/",
-            "/v1/cs/",
-            "/v2/cs/",
-            "/v3/client/cs/",
-            "/v3/admin/cs/",
-        ];
-        !self.while_closed && PREFIXES.iter().any(|prefix| self.path.starts_with(prefix))
-    }
-
-    /// Whether Nacos has this endpoint, too.
-    pub(crate) fn is_of_nacos(&self) -> bool {
-        const PREFIXES: [&str; 3] = ["/v1/", "/v2/", "/v3/"];
-        let is_versioned = PREFIXES.iter().any(|prefix| self.path.starts_with(prefix));
-        is_versioned && !self.path.starts_with("/v3/admin/muster/") && !self.takes_spans
-    }
-
-    /// Whether it is one of health, metrics, OAuth2, the OpenAPI document, Eureka's API, Zipkin's and OpenTelemetry's `/v1/traces`.
-    pub(crate) fn is_at_root(&self) -> bool {
-        self.takes_spans || !self.path.starts_with("/v") && !self.is_page()
-    }
-
-    pub(crate) fn is_of_eureka(&self) -> bool {
-        self.path.starts_with("/eureka")
-    }
-
-    /// Whether it belongs to the web console.
-    pub(crate) fn is_page(&self) -> bool {
-        self.path.starts_with("/ui")
     }
 
     pub(crate) fn is_offered(&self) -> bool {

@@ -3,6 +3,7 @@
 //! The crate `eureka` implements the protocol. This module only routes requests to it. The endpoints are not in the OpenAPI
 //! document: the clients exist already, and OpenAPI cannot describe all forms of the protocol.
 
+use crate::api::{Api, Login};
 use crate::call::Call;
 use crate::dialect::{Asked, Dialect, FailureBody};
 use crate::endpoint::Handler::{NotOffered, Sync};
@@ -17,12 +18,21 @@ use muster_naming::Error;
 use std::borrow::Cow;
 
 /// The start of all paths.
-pub(crate) const ROOT: &str = "/eureka";
+const ROOT: &str = "/eureka";
 
 const NO_SERVERS: &str = "this node does not replicate with Eureka servers: the setting eureka.peers is empty";
 const NO_SCALING_GROUPS: &str = "muster does not know Amazon's scaling groups";
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
+pub(crate) fn api() -> Api {
+    Api::new(ENDPOINTS, DIALECT, Login::Basic)
+        .at_root()
+        .needs_serving()
+        .claims(&[ROOT])
+        .rewrites(plain_path)
+        .prepares(|state| Box::pin(async { state.load_eureka().await.map(drop) }))
+}
+
+static ENDPOINTS: &[Endpoint] = &[
     Endpoint::get("/eureka/apps", READ, future!(applications)).named("eureka_apps", "Lists all applications"),
     Endpoint::get("/eureka/apps/delta", READ, future!(changes)).named("eureka_delta", "Lists what has changed"),
     Endpoint::get("/eureka/apps/{app}", READ, Sync(application))
@@ -76,7 +86,7 @@ const EMPTY: FailureBody = FailureBody {
 };
 
 /// Failures have no body. Java's client reads any body of a heartbeat's answer as an instance, and fails.
-pub(crate) const DIALECT: Dialect = Dialect {
+const DIALECT: Dialect = Dialect {
     refuse: |failure, _| Reply::empty(status(&failure)),
     reject: |rejection, _| Reply::empty(rejection.status()),
     deny,
@@ -113,7 +123,7 @@ fn deny(_: &str, _: &Asked<'_>) -> Reply {
 
 /// Returns the path in the form of the rows above. Clients also send `/eureka/v2`, double slashes and a slash at the end, and ids
 /// may contain slashes.
-pub(crate) fn plain_path(path: &str) -> Cow<'_, str> {
+fn plain_path(path: &str) -> Cow<'_, str> {
     let Some(below) = path
         .strip_prefix(ROOT)
         .filter(|below| below.is_empty() || below.starts_with('/'))

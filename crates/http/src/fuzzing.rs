@@ -1,9 +1,10 @@
 //! The HTTP server on a connection in memory, for the fuzz targets.
 
-use crate::Config;
 use crate::connections::HEAD_BYTES_MAX;
 use crate::metrics::HTTP_PANICS;
 use crate::service::HttpService;
+use crate::state::AppState;
+use crate::{Config, apis, openapi};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
@@ -12,6 +13,7 @@ use muster_naming::Naming;
 use muster_runtime::{Clock, SourceShare};
 use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -41,7 +43,8 @@ impl FuzzedHttp {
             set_log_level: |_, _| Ok(()),
             tls: None,
         };
-        let service = HttpService::new(config, clock);
+        let state = Arc::new(AppState::new(config, clock, openapi::describe));
+        let service = HttpService::new(state, apis::all(true));
         let _ = service.state.naming.set(naming);
         Self(service)
     }

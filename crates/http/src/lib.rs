@@ -4,16 +4,19 @@
 //! permission, handler, parameters and answer. To add an endpoint, write a row and a function `fn(&Call) -> Result<Reply, Failure>`.
 //!
 //! - [`server`] binds the listener, [`connections`] serves each connection.
-//! - [`service`] takes a request: it finds the row through [`router`], calls the handler, and counts.
+//! - [`api`] groups the rows, and says which credentials count and which format errors have. [`apis`] lists all groups.
+//! - [`service`] routes a request with axum. [`guard`] checks its permission, calls the handler, and counts.
 //! - [`admission`] checks the request before, and reads its body. [`origins`] says which web pages may send it.
 //! - [`listings`] runs the requests that read many services, one after the other.
 //! - A handler reads the parameters, makes one call to `naming` and encodes the answer.
-//! - [`dialect`] defines the format of errors. The start of the path decides which one.
+//! - [`dialect`] defines the format of errors.
 //! - [`console`] has the pages for people.
 //! - [`openapi`] describes all endpoints from the same rows.
 
 mod admin;
 mod admission;
+mod api;
+mod apis;
 mod ask_members;
 mod auth;
 mod call;
@@ -27,12 +30,12 @@ mod dialect;
 mod document;
 mod drains;
 mod endpoint;
-mod endpoints;
 mod eureka;
 mod failed_checks;
 mod failure;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
+mod guard;
 mod last_hour;
 mod latest_edits;
 mod listings;
@@ -46,7 +49,6 @@ mod peer_counts;
 mod recent_changes;
 mod reply;
 mod result;
-mod router;
 mod schema;
 mod sender;
 mod server;

@@ -43,9 +43,9 @@ impl Page {
 }
 
 /// Whether the page that sends this request may do so. `endpoint` is `None` for a path that does not exist.
-pub(crate) fn may_send(head: &Parts, endpoint: Option<&Endpoint>, config: &Config) -> bool {
+pub(crate) fn may_send(head: &Parts, endpoint: Option<&Endpoint>, is_page: bool, config: &Config) -> bool {
     let only_reads = matches!(head.method, Method::GET | Method::HEAD);
-    if endpoint.is_some_and(Endpoint::is_page) {
+    if is_page {
         return only_reads || is_console(&head.headers, config);
     }
     let is_for_operators = endpoint.is_some_and(|endpoint| matches!(endpoint.access, Access::Admin(_)));

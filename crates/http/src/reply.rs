@@ -1,9 +1,9 @@
 //! Responses of handlers.
 
+use axum::body::Body;
 use bytes::Bytes;
 use futures_util::stream::{BoxStream, StreamExt};
-use http_body_util::{Either, Full, StreamBody};
-use hyper::body::Frame;
+use http_body_util::{Either, Full};
 use hyper::header::{self, HeaderName, HeaderValue};
 use hyper::{Response, StatusCode};
 use muster_eureka::Answer;
@@ -33,8 +33,8 @@ pub(crate) fn start_of(text: &str, bytes_max: usize) -> &str {
     &text[..end]
 }
 
-/// The body of a response: complete, or a stream.
-pub(crate) type ReplyBody = Either<Full<Bytes>, StreamBody<BoxStream<'static, Result<Frame<Bytes>, Infallible>>>>;
+/// The body of a response. A complete one needs no box.
+pub(crate) type ReplyBody = Either<Full<Bytes>, Body>;
 
 /// Parts of a response that are produced after its head was sent.
 pub(crate) struct Events(BoxStream<'static, Bytes>);
@@ -186,7 +186,7 @@ impl Reply {
     pub(crate) fn into_http(self) -> Response<ReplyBody> {
         let body = match self.events {
             None => Either::Left(Full::new(self.body)),
-            Some(Events(events)) => Either::Right(StreamBody::new(events.map(|part| Ok(Frame::data(part))).boxed())),
+            Some(Events(events)) => Either::Right(Body::from_stream(events.map(Ok::<_, Infallible>))),
         };
         let mut response = Response::new(body);
         *response.status_mut() = self.status;

@@ -1,5 +1,6 @@
 //! Authenticates the sender of a request, and checks whether it may use the endpoint.
 
+use crate::api::Login;
 use crate::endpoint::Endpoint;
 use crate::failure::Failure;
 use crate::state::AppState;
@@ -29,11 +30,16 @@ pub(crate) struct Sender<'r> {
 }
 
 /// Returns the context of a request that may use `endpoint`. Permissions for services are checked by `naming`.
-pub(crate) async fn identify(state: &AppState, endpoint: &Endpoint, sender: &Sender<'_>) -> Result<Context, Failure> {
+pub(crate) async fn identify(
+    state: &AppState,
+    login: Login,
+    endpoint: &Endpoint,
+    sender: &Sender<'_>,
+) -> Result<Context, Failure> {
     let deadline = sender.received + endpoint.timeout.unwrap_or(state.config.write_timeout);
     let access = needed(state, endpoint, sender);
     let context = Context {
-        caller: caller(state, endpoint, access, sender, deadline).await?,
+        caller: caller(state, login, endpoint, access, sender, deadline).await?,
         access,
         source: sender.peer.ip(),
         received: sender.received,
@@ -58,6 +64,7 @@ fn needed(state: &AppState, endpoint: &Endpoint, sender: &Sender<'_>) -> Access 
 
 async fn caller(
     state: &AppState,
+    login: Login,
     endpoint: &Endpoint,
     access: Access,
     sender: &Sender<'_>,
@@ -73,10 +80,10 @@ async fn caller(
         };
     };
     let headers = sender.headers;
-    let basic = if endpoint.is_at_root() { basic(headers) } else { None };
+    let basic = if login == Login::Basic { basic(headers) } else { None };
     let credentials = match &basic {
         Some((user, password)) => Credentials::Password { user, password },
-        None => credentials(endpoint, headers, sender.form),
+        None => credentials(login, endpoint, headers, sender.form),
     };
     if let Some(caller) = auth.known_caller(sender.last_token, credentials) {
         return Ok(caller);
@@ -92,17 +99,15 @@ async fn caller(
     })
 }
 
-/// Finds the credentials where Nacos's clients send them: in the header `Authorization`, in the header or parameter `accessToken`,
-/// or in the parameters `username` and `password`.
-fn credentials<'r>(endpoint: &Endpoint, headers: &'r HeaderMap, form: &'r Form<'_>) -> Credentials<'r> {
+/// Finds the credentials that `login` accepts, except those of `Authorization: Basic`.
+fn credentials<'r>(login: Login, endpoint: &Endpoint, headers: &'r HeaderMap, form: &'r Form<'_>) -> Credentials<'r> {
     if let Some(token) = bearer(headers) {
         return Credentials::Token(token);
     }
-    if endpoint.is_page() {
-        return session_token(headers).map_or(Credentials::None, Credentials::Token);
-    }
-    if !endpoint.is_of_nacos() {
-        return Credentials::None;
+    match login {
+        Login::Session => return session_token(headers).map_or(Credentials::None, Credentials::Token),
+        Login::Bearer | Login::Basic => return Credentials::None,
+        Login::Nacos => {}
     }
     if let Some(token) = access_token(headers, form) {
         return Credentials::Token(token);

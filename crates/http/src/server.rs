@@ -1,12 +1,13 @@
 //! The HTTP server, and the handle to a running one.
 
 use crate::admin::Webhook;
+use crate::api::Api;
 use crate::config::Config;
 use crate::connections;
 use crate::metrics;
 use crate::service::HttpService;
 use crate::state::AppState;
-use crate::{change_progress, failed_checks, recent_changes, subscriber_counts, subscribers};
+use crate::{apis, change_progress, failed_checks, openapi, recent_changes, subscriber_counts, subscribers};
 use bytes::Bytes;
 use muster_auth::Auth;
 use muster_config::Store;
@@ -35,6 +36,11 @@ impl HttpServer {
     /// # Errors
     /// The address cannot be bound.
     pub async fn bind(config: Config, clock: Clock) -> std::io::Result<Self> {
+        let apis = apis::all(config.collector.is_some());
+        Self::bind_apis(config, clock, apis)
+    }
+
+    pub(crate) fn bind_apis(config: Config, clock: Clock, apis: Vec<Api>) -> std::io::Result<Self> {
         metrics::register();
         let listener = listen(config.listen)?;
         let named = |address, error: std::io::Error| std::io::Error::new(error.kind(), format!("{address}: {error}"));
@@ -47,7 +53,10 @@ impl HttpServer {
             listener,
             also,
             local,
-            service: Arc::new(HttpService::new(config, clock)),
+            service: Arc::new(HttpService::new(
+                Arc::new(AppState::new(config, clock, openapi::describe)),
+                apis,
+            )),
         })
     }
 

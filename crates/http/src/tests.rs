@@ -24,6 +24,7 @@ mod operators;
 mod pages;
 mod recorded;
 pub(super) mod rig;
+mod routing;
 mod scripts;
 mod sdk_shapes;
 mod services;

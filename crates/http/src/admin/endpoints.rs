@@ -1,7 +1,9 @@
 //! The endpoints of the admin API, and those for health and metrics.
 
 use crate::admin::cluster::MEMBER_CHANGE_WAIT;
+use crate::admin::failure::{DIALECT, ROOT_DIALECT};
 use crate::admin::{changes, cluster, edits, events, instance, node, services, snapshot, subscribers};
+use crate::api::{Api, Login};
 use crate::endpoint::Answer::{Binary, Events, Json, Text};
 use crate::endpoint::Described::As;
 use crate::endpoint::Handler::{Always, Sync};
@@ -30,7 +32,20 @@ fn asked_member() -> Value {
     object([("id", count()), ("error", or_null(text()))])
 }
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
+pub(crate) fn apis() -> Vec<Api> {
+    let admin = Api::new(ADMIN, DIALECT, Login::Bearer).claims(&["/v3/admin/muster/"]);
+    let document = Api::new(DOCUMENT, DIALECT, Login::Basic).claims(&["/openapi.json"]);
+    let actuator = Api::new(ACTUATOR, ROOT_DIALECT, Login::Basic);
+    let node = Api::new(NODE, ROOT_DIALECT, Login::Basic).at_root().claims(&[""]);
+    vec![
+        admin.documented("muster"),
+        document.documented("muster"),
+        actuator.documented("muster"),
+        node.documented("node"),
+    ]
+}
+
+static ADMIN: &[Endpoint] = &[
     Endpoint::get("/v3/admin/muster/cluster", ADMIN_READ, Sync(cluster::status))
         .named("admin_cluster", "Shows the state of the cluster")
         .answers(Json(|| see("Cluster"))),
@@ -210,16 +225,20 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         }))
         .fails_with(&[403, 409, 504])
         .within(snapshot::RESTORE_WAIT),
-    Endpoint::get("/openapi.json", AUTHENTICATED, Always(node::document))
-        .named("openapi", "Returns this document")
-        .answers(Json(
-            || json!({ "type": "object", "required": ["openapi", "info", "paths"] }),
-        ))
-        .responds(&[(
-            304,
-            As(|| json!({ "description": "The client has the current document." })),
-        )]),
-    // The paths of Spring Boot, on which probes and Prometheus jobs for Nacos rely.
+];
+
+static DOCUMENT: &[Endpoint] = &[Endpoint::get("/openapi.json", AUTHENTICATED, Always(node::document))
+    .named("openapi", "Returns this document")
+    .answers(Json(
+        || json!({ "type": "object", "required": ["openapi", "info", "paths"] }),
+    ))
+    .responds(&[(
+        304,
+        As(|| json!({ "description": "The client has the current document." })),
+    )])];
+
+/// The paths of Spring Boot, on which probes and Prometheus jobs for Nacos rely.
+static ACTUATOR: &[Endpoint] = &[
     Endpoint::get("/actuator/health", PUBLIC, Always(node::actuator_health))
         .named("actuator_health", "Checks that the node is ready")
         .also_at(&["/actuator/health/readiness"])
@@ -234,7 +253,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 ];
 
 /// Health and metrics, which stand at the root of the server.
-pub(crate) static ROOT_ENDPOINTS: &[Endpoint] = &[
+static NODE: &[Endpoint] = &[
     Endpoint::get("/health/live", PUBLIC, Always(node::live))
         .named("health_live", "Checks that the process answers")
         .answers(Json(|| object([("status", just("UP"))]))),

@@ -14,7 +14,7 @@ mod subscribers;
 mod webhook;
 
 pub(crate) use cluster::{MEMBER_CHANGE_WAIT, add_member, remove_member, transfer_leader};
-pub(crate) use endpoints::{ENDPOINTS, ROOT_ENDPOINTS};
-pub(crate) use failure::{DIALECT, ROOT_DIALECT};
+pub(crate) use endpoints::apis;
+pub(crate) use failure::DIALECT;
 pub(crate) use instance::{basis, why};
 pub use webhook::{Webhook, WebhookError};

@@ -1,5 +1,6 @@
 //! The table of the endpoints of access control.
 
+use crate::api::{Api, Login};
 use crate::auth::parameters::*;
 use crate::auth::{access, clients, login, permissions, roles, users};
 use crate::endpoint::Answer::{Json, RestResult, Result};
@@ -65,7 +66,15 @@ fn first_admin() -> Value {
     object([("username", just("nacos")), ("password", text())])
 }
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
+pub(crate) fn apis() -> Vec<Api> {
+    vec![
+        Api::new(OF_V1, crate::v1::DIALECT, Login::Nacos).documented("v1"),
+        Api::new(OF_V3, crate::v2::DIALECT, Login::Nacos).documented("v3"),
+        Api::new(OWN, crate::admin::DIALECT, Login::Bearer).documented("muster"),
+    ]
+}
+
+static OF_V1: &[Endpoint] = &[
     Endpoint::post("/v1/auth/users/login", PUBLIC, future!(login::login))
         .named("v1_login", "Checks a password and returns a token")
         .also_at(&["/v1/auth/login"])
@@ -151,6 +160,9 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         .takes(&[&[ROLE_ASKED], PAGES])
         .answers(Json(|| page(see("Permission"))))
         .fails_with(&[403]),
+];
+
+static OF_V3: &[Endpoint] = &[
     Endpoint::post("/v3/auth/user/login", PUBLIC, future!(login::login))
         .named("v3_login", "Checks a password and returns a token")
         .takes(&[&[USERNAME, PASSWORD, PERSON]])
@@ -230,6 +242,9 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         .takes(&[&[ROLE_ASKED], PAGES])
         .answers(Result(|| page(see("Permission"))))
         .fails_with(&[403]),
+];
+
+static OWN: &[Endpoint] = &[
     Endpoint::get("/v3/admin/muster/access/events", ADMIN_READ, future!(access::events))
         .named(
             "admin_access_events",

@@ -16,4 +16,4 @@ mod roles;
 mod users;
 
 pub(crate) use caller::admin_only;
-pub(crate) use endpoints::{ENDPOINTS, HASHING};
+pub(crate) use endpoints::{HASHING, apis};

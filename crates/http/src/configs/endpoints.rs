@@ -3,6 +3,7 @@
 use super::parameters::{DRAFT, SEARCH, V1, V2, V3};
 use super::v1::{LISTENING, WAIT_MAX};
 use super::{v1, v2_v3};
+use crate::api::{Api, Login};
 use crate::endpoint::Answer::{Json, Result, Text};
 use crate::endpoint::Handler::{NotOffered, Sync};
 use crate::endpoint::{ADMIN_READ, ADMIN_WRITE, Endpoint, READ, WRITE, future};
@@ -44,7 +45,20 @@ const OTHER_REMOVALS: &[Unsupported] = &[
     Unsupported::parameter("delType", BATCH),
 ];
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
+pub(crate) fn apis() -> Vec<Api> {
+    let api = |endpoints, dialect, tag| {
+        Api::new(endpoints, dialect, Login::Nacos)
+            .needs_serving()
+            .documented(tag)
+    };
+    vec![
+        api(OF_V1, crate::v1::DIALECT, "v1"),
+        api(OF_V2, crate::v2::DIALECT, "v2"),
+        api(OF_V3, crate::v2::DIALECT, "v3"),
+    ]
+}
+
+static OF_V1: &[Endpoint] = &[
     Endpoint::get("/v1/cs/configs", READ, future!(v1::get))
         .named(
             "config_get",
@@ -76,6 +90,9 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint::get("/v1/cs/configs/listener", READ, NotOffered(LISTENERS))
         .named("config_disabled", "Lists who listens to a configuration"),
     Endpoint::get("/v1/cs/history", READ, NotOffered(HISTORY)).named("config_disabled", "Lists earlier states"),
+];
+
+static OF_V2: &[Endpoint] = &[
     Endpoint::get("/v2/cs/config", READ, Sync(v2_v3::v2_get))
         .named("v2_config_get", "Returns a configuration")
         .takes(&[V2])
@@ -93,6 +110,9 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         .answers(Result(truth))
         .refuses(OTHER_REMOVALS),
     Endpoint::get("/v2/cs/history/list", READ, NotOffered(HISTORY)).named("config_disabled", "Lists earlier states"),
+];
+
+static OF_V3: &[Endpoint] = &[
     Endpoint::get("/v3/client/cs/config", READ, Sync(v2_v3::client_get))
         .named("v3_client_config", "Returns a configuration")
         .takes(&[V3])

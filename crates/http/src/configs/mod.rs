@@ -5,7 +5,7 @@ mod parameters;
 mod v1;
 mod v2_v3;
 
-pub(crate) use endpoints::ENDPOINTS;
+pub(crate) use endpoints::apis;
 
 use crate::failure::Failure;
 use crate::result::Code;

@@ -1,11 +1,13 @@
 //! The table of all pages of the console, with their forms.
 
 use super::visit::packed;
+use super::welcome::welcome;
 use super::{
     access, address, changes, checks, compare, connect, drain, export, failure, instance, many, map, namespaces,
     new_service, nodes, secrets, service, services, session, switches, tokens, traces, undo,
 };
 use crate::admin::MEMBER_CHANGE_WAIT;
+use crate::api::{Api, Login};
 use crate::auth::HASHING;
 use crate::endpoint::Handler::{self, Always};
 use crate::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Endpoint, PUBLIC, READ, WRITE};
@@ -23,7 +25,13 @@ macro_rules! page {
     };
 }
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
+pub(crate) fn api() -> Api {
+    Api::new(ENDPOINTS, failure::DIALECT, Login::Session)
+        .claims(&["/ui"])
+        .fallback(welcome)
+}
+
+static ENDPOINTS: &[Endpoint] = &[
     Endpoint::get("/ui/services", READ, page!(services::show))
         .named("ui_services", "Shows the services of a namespace"),
     // Not compressed, because it can be long.

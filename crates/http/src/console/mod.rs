@@ -41,6 +41,5 @@ mod undo;
 mod visit;
 mod welcome;
 
-pub(crate) use endpoints::ENDPOINTS;
-pub(crate) use failure::{DIALECT, describe};
-pub(crate) use welcome::{is_wanted, welcome};
+pub(crate) use endpoints::api;
+pub(crate) use failure::describe;

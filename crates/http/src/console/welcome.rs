@@ -7,7 +7,7 @@ use hyper::{Method, StatusCode};
 
 /// Whether a person asks for the start page of the server, with or without the prefix. Programs do not accept HTML, and get the answer of
 /// Nacos.
-pub(crate) fn is_wanted(head: &Parts, prefix: &str) -> bool {
+fn is_wanted(head: &Parts, prefix: &str) -> bool {
     let path = head.uri.path();
     let below = path.strip_prefix(prefix.trim_end_matches('/')).unwrap_or(path);
     let accepts = |kind: &HeaderValue| kind.to_str().is_ok_and(|kind| kind.contains("text/html"));
@@ -16,8 +16,12 @@ pub(crate) fn is_wanted(head: &Parts, prefix: &str) -> bool {
         && head.headers.get_all(header::ACCEPT).iter().any(accepts)
 }
 
-/// Redirects to the first page.
-pub(crate) fn welcome(prefix: &str) -> Reply {
+/// Redirects to the first page, if a person asks for the start page.
+pub(super) fn welcome(head: &Parts, prefix: &str) -> Option<Reply> {
+    is_wanted(head, prefix).then(|| redirect(prefix))
+}
+
+fn redirect(prefix: &str) -> Reply {
     let target = format!("{}/ui/services", prefix.trim_end_matches('/'));
     let target = HeaderValue::try_from(target).unwrap_or(HeaderValue::from_static("/"));
     Reply::empty(StatusCode::FOUND)

@@ -1,10 +1,12 @@
 //! The table of the endpoints of OAuth2.
 
+use crate::api::{Api, Login};
 use crate::auth::HASHING;
 use crate::endpoint::Answer::Json;
 use crate::endpoint::Described::As;
 use crate::endpoint::Handler::Sync;
 use crate::endpoint::{Endpoint, PUBLIC, future};
+use crate::oauth::failure::DIALECT;
 use crate::oauth::parameters::*;
 use crate::oauth::{authorize, issuer, token, tokens};
 use crate::schema::{any_of, count, just, list, object, see, text};
@@ -15,7 +17,15 @@ const CLIENT: &[Parameter] = &[CLIENT_ID, CLIENT_SECRET, ASSERTION, ASSERTION_TY
 const OF_A_USER: &[Parameter] = &[CODE, CODE_VERIFIER, REDIRECT_URI, REFRESH, USERNAME, USER_PASSWORD];
 const OF_A_TOKEN: &[Parameter] = &[TOKEN, TOKEN_TYPE_HINT];
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
+pub(crate) fn apis() -> Vec<Api> {
+    let api = |endpoints, dialect| Api::new(endpoints, dialect, Login::Basic).at_root().documented("oauth");
+    vec![
+        api(ENDPOINTS, DIALECT).claims(&["/oauth/"]),
+        api(WELL_KNOWN, crate::v1::DIALECT),
+    ]
+}
+
+static ENDPOINTS: &[Endpoint] = &[
     Endpoint::post("/oauth/token", PUBLIC, future!(token::issue))
         .named("oauth_token", "Issues an access token to a client")
         .takes(&[&[GRANT_TYPE, SCOPE, RESOURCE], OF_A_USER, CLIENT])
@@ -72,16 +82,17 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint::get("/oauth/jwks", PUBLIC, Sync(issuer::keys))
         .named("oauth_keys", "Returns the public keys that verify tokens")
         .answers(Json(|| object([("keys", list(see("PublicKey")))]))),
-    Endpoint::get(
-        "/.well-known/oauth-authorization-server",
-        PUBLIC,
-        Sync(issuer::metadata),
-    )
-    .named("oauth_metadata", "Tells OAuth2 clients what this server offers")
-    // RFC 8414, section 5: many clients look only there, also if they do not use OpenID Connect.
-    .also_at(&["/.well-known/openid-configuration"])
-    .answers(Json(|| see("AuthorizationServer"))),
 ];
+
+static WELL_KNOWN: &[Endpoint] = &[Endpoint::get(
+    "/.well-known/oauth-authorization-server",
+    PUBLIC,
+    Sync(issuer::metadata),
+)
+.named("oauth_metadata", "Tells OAuth2 clients what this server offers")
+// RFC 8414, section 5: many clients look only there, also if they do not use OpenID Connect.
+.also_at(&["/.well-known/openid-configuration"])
+.answers(Json(|| see("AuthorizationServer")))];
 
 fn issued() -> Value {
     object([

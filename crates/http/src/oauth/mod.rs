@@ -12,5 +12,4 @@ mod parameters;
 mod token;
 mod tokens;
 
-pub(crate) use endpoints::ENDPOINTS;
-pub(crate) use failure::DIALECT;
+pub(crate) use endpoints::apis;

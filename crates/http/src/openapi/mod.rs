@@ -8,10 +8,9 @@ mod shapes;
 #[cfg(test)]
 pub(crate) mod tests;
 
+use crate::api::Api;
+use crate::apis;
 use crate::config::Config;
-use crate::dialect;
-use crate::endpoint::Endpoint;
-use crate::endpoints::{self, DIALECTS};
 use serde_json::{Map, Value, json};
 
 const DESCRIPTION: &str = "A naming and configuration cluster for clients of Nacos 1.x, 2.x and 3.x. \
@@ -31,14 +30,8 @@ pub(crate) fn describe(config: &Config) -> Value {
 fn document(prefix: &str, version: &str) -> Value {
     let prefix = prefix.trim_end_matches('/');
     let (mut paths, mut responses) = (Map::new(), Map::new());
-    for endpoint in endpoints::below_prefix() {
-        add(&mut paths, endpoint, &mut responses);
-    }
-    for endpoint in endpoints::at_root() {
-        add(&mut paths, endpoint, &mut responses);
-        for path in endpoint.paths() {
-            paths[path]["servers"] = json!([{ "url": "/" }]);
-        }
+    for api in apis::all(false) {
+        add(&mut paths, &api, &mut responses);
     }
     let tags: Vec<Value> = operation::TAGS
         .iter()
@@ -63,10 +56,17 @@ fn document(prefix: &str, version: &str) -> Value {
     })
 }
 
-fn add(paths: &mut Map<String, Value>, endpoint: &Endpoint, responses: &mut Map<String, Value>) {
-    let dialect = dialect::find(DIALECTS, endpoint.path);
-    for path in endpoint.paths() {
-        let item = paths.entry(path).or_insert_with(|| json!({}));
-        item[operation::method(endpoint.verb)] = operation::operation(endpoint, path, dialect, responses);
+fn add(paths: &mut Map<String, Value>, api: &Api, responses: &mut Map<String, Value>) {
+    let Some(tag) = api.tag else {
+        return;
+    };
+    for endpoint in api.endpoints {
+        for path in endpoint.paths() {
+            let item = paths.entry(path).or_insert_with(|| json!({}));
+            item[operation::method(endpoint.verb)] = operation::operation(endpoint, path, tag, &api.dialect, responses);
+            if api.is_at_root {
+                item["servers"] = json!([{ "url": "/" }]);
+            }
+        }
     }
 }

@@ -19,19 +19,6 @@ pub(crate) const TAGS: [(&str, &str); 6] = [
     ("node", "Health and metrics, at the root of the server."),
 ];
 
-/// The tag of a path.
-pub(crate) fn tag(path: &str) -> &'static str {
-    let below = |start: &str| path.starts_with(start);
-    match path {
-        _ if below("/v1/") => "v1",
-        _ if below("/v2/") => "v2",
-        _ if below("/v3/admin/muster/") || below("/openapi") || below("/actuator") => "muster",
-        _ if below("/v3/") => "v3",
-        _ if below("/oauth/") || below("/.well-known/") => "oauth",
-        _ => "node",
-    }
-}
-
 /// The method of an operation. An endpoint for all methods is described once, as `get`.
 pub(crate) fn method(verb: Verb) -> &'static str {
     match verb {
@@ -59,12 +46,13 @@ fn id(endpoint: &Endpoint, path: &str) -> String {
 pub(crate) fn operation(
     endpoint: &Endpoint,
     path: &str,
+    tag: &str,
     dialect: &Dialect,
     components: &mut Map<String, Value>,
 ) -> Value {
     let mut members = Map::new();
     let mut put = |name: &str, value: Value| members.insert(name.to_owned(), value);
-    put("tags", json!([tag(path)]));
+    put("tags", json!([tag]));
     put("operationId", json!(id(endpoint, path)));
     put("summary", json!(endpoint.summary));
     put("x-permission", json!(endpoint.access.to_string()));

@@ -3,9 +3,8 @@
 use super::inputs::example;
 use super::{limits, operation};
 use crate::endpoint::{Endpoint, Verb};
-use crate::endpoints;
 use crate::schema::see;
-use crate::tests::rig::{Answer as Got, Rig};
+use crate::tests::rig::{Answer as Got, Rig, api_of, endpoints};
 use muster_model::Kind;
 use muster_wire::{Parameter, ParameterPlace};
 use serde_json::Value;
@@ -17,8 +16,7 @@ fn document() -> Value {
 
 /// Returns every endpoint with its path in the document.
 pub(crate) fn served() -> Vec<(&'static Endpoint, &'static str)> {
-    endpoints::below_prefix()
-        .chain(endpoints::at_root())
+    endpoints(|api| api.tag.is_some())
         .flat_map(|endpoint| endpoint.paths().map(move |path| (endpoint, path)))
         .collect()
 }
@@ -112,11 +110,7 @@ fn the_document_describes_exactly_the_served_endpoints() {
 /// Adds the prefix to a path, unless the endpoint is at the root.
 pub(crate) fn at(endpoint: &Endpoint, path: &str) -> String {
     let path = path.replace("{key}", "public%23%23DEFAULT_GROUP@@orders");
-    if ["node", "oauth"].contains(&operation::tag(endpoint.path)) {
-        path
-    } else {
-        format!("/nacos{path}")
-    }
+    api_of(endpoint).full_path("/nacos", &path)
 }
 
 /// Sends these parameters where the endpoint reads them: in the query, or in the body if it reads only that.

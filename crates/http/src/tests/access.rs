@@ -1,8 +1,7 @@
 //! Every endpoint refuses callers without the permission that it states.
 
-use super::rig::{Answer, Rig};
+use super::rig::{Answer, Rig, Way, endpoints};
 use crate::endpoint::{Endpoint, Verb};
-use crate::endpoints;
 use crate::openapi::tests::{at, filled, served};
 use muster_model::{Access, Action, Kind};
 use std::sync::Arc;
@@ -35,15 +34,14 @@ pub(super) fn examples() -> impl Iterator<Item = (&'static Endpoint, String)> {
         let parameters = filled(endpoint, |_| true);
         (endpoint, format!("{}?{parameters}", at(endpoint, path)))
     });
-    let of_eureka = endpoints::of_eureka().map(|endpoint| {
+    let others = endpoints(|api| api.is_at_root && api.tag.is_none()).map(|endpoint| {
         let path = endpoint.path.replace("{app}", "ORDERS").replace("{vip}", "orders");
-        (
-            endpoint,
-            format!("{}?value=DOWN", path.replace("{id}", "10.0.0.1:orders:8080")),
-        )
+        let path = path
+            .replace("trace/{id}", "trace/1")
+            .replace("{id}", "10.0.0.1:orders:8080");
+        (endpoint, format!("{path}?value=DOWN"))
     });
-    let of_zipkin = endpoints::of_zipkin().map(|endpoint| (endpoint, endpoint.path.replace("{id}", "1")));
-    described.chain(of_eureka).chain(of_zipkin)
+    described.chain(others)
 }
 
 /// Sends an example of each request that needs a permission, and returns those that were not refused.
@@ -68,37 +66,47 @@ pub(super) async fn not_refused(rig: &Rig, headers: &str, needs: impl Fn(Access)
 }
 
 pub(super) async fn furnished() -> Rig {
-    let rig = Rig::enforced().await;
+    furnished_by(Way::Shortcut).await
+}
+
+async fn furnished_by(way: Way) -> Rig {
+    let rig = Rig::enforced_by(way, |_| {}).await;
     rig.register("orders", "10.0.0.1:8080", Kind::Ephemeral).await;
     rig
 }
 
 #[tokio::test]
 async fn without_a_valid_login_only_public_endpoints_answer() {
-    let rig = furnished().await;
-    let forged = bearer("eyJhbGciOiJub25lIn0.eyJzdWIiOiJuYWNvcyIsImV4cCI6OTk5OTk5OTk5OX0.");
-    for headers in ["", &forged] {
-        assert_eq!(not_refused(&rig, headers, |_| true).await, [""; 0], "{headers}");
+    for way in Way::BOTH {
+        let rig = furnished_by(way).await;
+        let forged = bearer("eyJhbGciOiJub25lIn0.eyJzdWIiOiJuYWNvcyIsImV4cCI6OTk5OTk5OTk5OX0.");
+        for headers in ["", &forged] {
+            assert_eq!(not_refused(&rig, headers, |_| true).await, [""; 0], "{headers}");
+        }
+        assert_eq!(rig.bed.naming.counts().instances, 1);
     }
-    assert_eq!(rig.bed.naming.counts().instances, 1);
 }
 
 #[tokio::test]
 async fn a_user_without_permissions_may_only_see_what_every_user_may() {
-    let rig = furnished().await;
-    let headers = bearer(&rig.token_of("ann", &[]).await);
-    assert_eq!(
-        not_refused(&rig, &headers, |access| access != Access::Authenticated).await,
-        [""; 0]
-    );
+    for way in Way::BOTH {
+        let rig = furnished_by(way).await;
+        let headers = bearer(&rig.token_of("ann", &[]).await);
+        assert_eq!(
+            not_refused(&rig, &headers, |access| access != Access::Authenticated).await,
+            [""; 0]
+        );
+    }
 }
 
 #[tokio::test]
 async fn the_right_to_read_all_services_changes_nothing_and_does_not_show_the_cluster() {
-    let rig = furnished().await;
-    let headers = bearer(&rig.token_of("ann", &[("*:*:*", "r")]).await);
-    let more = |access| matches!(access, Access::Naming(Action::Write) | Access::Admin(_));
-    assert_eq!(not_refused(&rig, &headers, more).await, [""; 0]);
+    for way in Way::BOTH {
+        let rig = furnished_by(way).await;
+        let headers = bearer(&rig.token_of("ann", &[("*:*:*", "r")]).await);
+        let more = |access| matches!(access, Access::Naming(Action::Write) | Access::Admin(_));
+        assert_eq!(not_refused(&rig, &headers, more).await, [""; 0]);
+    }
 }
 
 #[test]
@@ -122,48 +130,50 @@ async fn a_refusal_has_the_status_after_which_nacos_clients_log_in_again() {
 
 #[tokio::test]
 async fn each_version_reads_the_credentials_where_its_clients_send_them() {
-    let rig = furnished().await;
-    let token = rig.token_of("ann", &[("public:*:naming/orders", "r")]).await;
-    let list = "/nacos/v1/ns/instance/list?serviceName=orders";
-    for (target, headers, status) in [
-        (list.to_owned(), bearer(&token), 200),
-        (format!("{list}&accessToken={token}"), String::new(), 200),
-        (list.to_owned(), format!("accessToken: {token}\r\n"), 200),
-        (format!("{list}&username=ann&password=secret"), String::new(), 200),
-        (format!("{list}&username=ann&password=wrong"), String::new(), 403),
-        (format!("{list}&accessToken={token}x"), String::new(), 403),
-        // The header counts.
-        (format!("{list}&accessToken={token}"), bearer("x"), 403),
-        // Not an endpoint of Nacos.
-        (
-            format!("/nacos/v3/admin/muster/service?serviceName=orders&accessToken={token}"),
-            String::new(),
-            403,
-        ),
-        (
-            "/nacos/v3/admin/muster/service?serviceName=orders".to_owned(),
-            bearer(&token),
-            200,
-        ),
-        // `ann:secret` and `ann:wrong`, as Prometheus sends them.
-        (
-            "/metrics".to_owned(),
-            "Authorization: Basic YW5uOnNlY3JldA==\r\n".to_owned(),
-            200,
-        ),
-        (
-            "/metrics".to_owned(),
-            "Authorization: Basic YW5uOndyb25n\r\n".to_owned(),
-            403,
-        ),
-        (
-            list.to_owned(),
-            "Authorization: Basic YW5uOnNlY3JldA==\r\n".to_owned(),
-            403,
-        ),
-    ] {
-        let answer = ask(&rig, "GET", &target, &headers).await;
-        assert_eq!(answer.status, status, "{target} {headers} {}", answer.body);
+    for way in Way::BOTH {
+        let rig = furnished_by(way).await;
+        let token = rig.token_of("ann", &[("public:*:naming/orders", "r")]).await;
+        let list = "/nacos/v1/ns/instance/list?serviceName=orders";
+        for (target, headers, status) in [
+            (list.to_owned(), bearer(&token), 200),
+            (format!("{list}&accessToken={token}"), String::new(), 200),
+            (list.to_owned(), format!("accessToken: {token}\r\n"), 200),
+            (format!("{list}&username=ann&password=secret"), String::new(), 200),
+            (format!("{list}&username=ann&password=wrong"), String::new(), 403),
+            (format!("{list}&accessToken={token}x"), String::new(), 403),
+            // The header counts.
+            (format!("{list}&accessToken={token}"), bearer("x"), 403),
+            // Not an endpoint of Nacos.
+            (
+                format!("/nacos/v3/admin/muster/service?serviceName=orders&accessToken={token}"),
+                String::new(),
+                403,
+            ),
+            (
+                "/nacos/v3/admin/muster/service?serviceName=orders".to_owned(),
+                bearer(&token),
+                200,
+            ),
+            // `ann:secret` and `ann:wrong`, as Prometheus sends them.
+            (
+                "/metrics".to_owned(),
+                "Authorization: Basic YW5uOnNlY3JldA==\r\n".to_owned(),
+                200,
+            ),
+            (
+                "/metrics".to_owned(),
+                "Authorization: Basic YW5uOndyb25n\r\n".to_owned(),
+                403,
+            ),
+            (
+                list.to_owned(),
+                "Authorization: Basic YW5uOnNlY3JldA==\r\n".to_owned(),
+                403,
+            ),
+        ] {
+            let answer = ask(&rig, "GET", &target, &headers).await;
+            assert_eq!(answer.status, status, "{target} {headers} {}", answer.body);
+        }
     }
 }
 

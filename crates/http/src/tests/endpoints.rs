@@ -3,18 +3,16 @@
 use super::access::method;
 use super::bad_input::state;
 use super::bypasses::head_status;
-use super::rig::{Answer as Got, Rig, read_answer};
+use super::rig::{Answer as Got, Rig, endpoints, read_answer};
+use crate::api::Login;
 use crate::endpoint::{Endpoint, Handler, Verb};
-use crate::{configs, v1, v2, v3};
 use muster_model::Kind;
 use muster_wire::{Parameter, ParameterKind, ParameterPlace};
 use tokio::io::AsyncWriteExt;
 
-/// All endpoints of Nacos's API.
+/// All endpoints of Nacos's API, except those about accounts.
 fn nacos() -> impl Iterator<Item = &'static Endpoint> {
-    [v1::ENDPOINTS, v2::ENDPOINTS, v3::ENDPOINTS, configs::ENDPOINTS]
-        .into_iter()
-        .flatten()
+    endpoints(|api| api.login == Login::Nacos).filter(|endpoint| !endpoint.path.contains("/auth/"))
 }
 
 /// Returns the endpoints that answer with a `Result`, which are all except those of v1. Each comes with its path and again with

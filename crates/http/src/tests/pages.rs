@@ -1,9 +1,9 @@
 //! The pages of the web console.
 
 use super::eureka_servers::eventually;
-use super::rig::{Answer, JAVA, Rig};
+use super::rig::{Answer, JAVA, Rig, endpoints};
+use crate::api::Login;
 use crate::endpoint::{Handler, Verb};
-use crate::endpoints;
 use muster_model::{Access, Kind};
 use muster_naming::Switches;
 use muster_naming::testing::{instance, key, service};
@@ -168,7 +168,7 @@ async fn instances_of_a_service_are_found_by_address_metadata_and_state() {
 #[tokio::test]
 async fn without_a_session_every_page_is_refused_with_a_link_to_the_login() {
     let rig = furnished(Rig::enforced().await).await;
-    for endpoint in endpoints::pages().filter(|endpoint| endpoint.access != Access::Public) {
+    for endpoint in endpoints(|api| api.login == Login::Session).filter(|endpoint| endpoint.access != Access::Public) {
         let page = endpoint.path.trim_start_matches("/ui/");
         let answer = match endpoint.verb {
             Verb::Post => post(&rig, page, OWN, DISABLE).await,
@@ -900,7 +900,7 @@ async fn a_service_can_be_created_before_its_first_instance_registers() {
 #[tokio::test]
 async fn files_are_kept_by_browsers_and_every_page_has_a_handler() {
     let rig = Rig::closed().await;
-    for endpoint in endpoints::pages() {
+    for endpoint in endpoints(|api| api.login == Login::Session) {
         assert!(!matches!(endpoint.handler, Handler::NotOffered(_)));
         if matches!(endpoint.handler, Handler::Always(_)) {
             let answer = get(&rig, &format!("/nacos{}", endpoint.path), "").await;

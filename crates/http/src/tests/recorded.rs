@@ -4,9 +4,8 @@
 //! in full to `FILE`, to compare two commits.
 
 use super::access::{ask, bearer, method};
-use super::rig::{Answer, Rig};
+use super::rig::{Answer, Rig, Way, api_of, endpoints};
 use crate::endpoint::Endpoint;
-use crate::endpoints;
 use crate::openapi::tests::filled;
 use muster_model::Kind;
 use serde_json::Value;
@@ -60,35 +59,31 @@ struct Request {
     path: String,
     example: String,
     is_in_body: bool,
+    is_shortcut: bool,
 }
 
 fn requests() -> Vec<Request> {
-    let of = |endpoint: &Endpoint, prefix: &str, path: &str| Request {
+    let of = |endpoint: &Endpoint, path: &str| Request {
         method: method(endpoint),
-        path: format!("{prefix}{path}"),
+        path: api_of(endpoint).full_path("/nacos", path),
         example: match endpoint.parameters().next() {
             Some(_) => filled(endpoint, |_| true),
             None => QUERY.to_owned(),
         },
         is_in_body: endpoint.only_body,
+        is_shortcut: endpoint.is_shortcut,
     };
-    let below = endpoints::below_prefix()
-        .chain(endpoints::pages())
-        .map(|one| (one, "/nacos"));
-    let root = endpoints::at_root()
-        .chain(endpoints::of_eureka())
-        .chain(endpoints::of_zipkin());
-    let all = below.chain(root.map(|one| (one, "")));
-    let mut requests: Vec<_> = all
+    let mut requests: Vec<_> = endpoints(|_| true)
         // The paths of the style sheet and the script change with their content.
-        .filter(|(endpoint, _)| !["ui_style", "ui_script"].contains(&endpoint.name))
-        .flat_map(|(endpoint, prefix)| endpoint.paths().map(move |path| of(endpoint, prefix, path)))
+        .filter(|endpoint| !["ui_style", "ui_script"].contains(&endpoint.name))
+        .flat_map(|endpoint| endpoint.paths().map(move |path| of(endpoint, path)))
         .collect();
     requests.extend(UNKNOWN.map(|path| Request {
         method: "GET",
         path: path.to_owned(),
         example: QUERY.to_owned(),
         is_in_body: false,
+        is_shortcut: false,
     }));
     requests
 }
@@ -139,9 +134,9 @@ struct Node {
 }
 
 impl Node {
-    async fn start() -> Self {
+    async fn start(way: Way) -> Self {
         // No answer depends on how busy the machine is.
-        let rig = Rig::enforced_with(|config| config.write_timeout *= 20).await;
+        let rig = Rig::enforced_by(way, |config| config.write_timeout *= 20).await;
         let admin = rig.admin_token().await.to_owned();
         let config = "/v1/cs/configs?dataId=orders.yaml&group=DEFAULT_GROUP&content=port:%208080";
         rig.call_by(&admin, "POST", config, "").await.is(200, "true");
@@ -259,21 +254,42 @@ fn fields(answer: &Answer) -> Vec<String> {
     names.filter(|_| answer.status == 200).collect()
 }
 
+/// A node that starts, and one that loads.
+async fn not_serving(way: Way) -> (Rig, Rig) {
+    let loading = Rig::by(way, |_| {}).await;
+    loading.serve();
+    loading.bed.naming.push().open();
+    loading.bed.set_loading(Some("waiting for a peer"));
+    (Rig::by(way, |_| {}).await, loading)
+}
+
+#[tokio::test]
+async fn the_shortcut_answers_every_caller_as_the_router_does() {
+    for request in requests().iter().filter(|request| request.is_shortcut) {
+        let mut lines = Vec::new();
+        for way in Way::BOTH {
+            let (starting, loading) = not_serving(way).await;
+            let answers = Node::start(way).await.answers(request, &starting, &loading).await;
+            lines.push(Line::of(&answers));
+        }
+        assert_eq!(lines[0], lines[1], "{}", request.path);
+    }
+}
+
 #[tokio::test]
 async fn every_endpoint_answers_as_recorded() {
     let file = std::fs::read_to_string(FILE).unwrap_or_default();
     let lines = file.lines().filter(|line| !line.starts_with('#'));
     let mut recorded: BTreeMap<_, _> = lines.map(Line::parse).collect();
     let (mut written, mut transcript, mut changed) = (HEAD.to_owned(), String::new(), String::new());
-    let (starting, loading) = (Rig::closed().await, Rig::open().await);
-    loading.bed.set_loading(Some("waiting for a peer"));
+    let (starting, loading) = not_serving(Way::Shortcut).await;
     let mut requests = requests();
     // Reads come first and share a node. Each write gets a node of its own.
     requests.sort_by_key(|request| (request.method != "GET", request.path.clone(), request.method));
-    let mut node = Node::start().await;
+    let mut node = Node::start(Way::Shortcut).await;
     for request in requests {
         if request.method != "GET" {
-            node = Node::start().await;
+            node = Node::start(Way::Shortcut).await;
         }
         let name = format!("{} {}", request.method, request.path);
         let answers = node.answers(&request, &starting, &loading).await;

@@ -1,6 +1,8 @@
 //! A test server on loopback, and a client that sends raw requests.
 
-use crate::{Config, HttpHandle, HttpServer};
+use crate::api::Api;
+use crate::endpoint::Endpoint;
+use crate::{Config, HttpHandle, HttpServer, apis};
 use muster_auth::{AuditEvent, Auth, FIRST_ADMIN, Grant, Mode, Outcome, Request};
 use muster_membership::{MemberView, Membership, View};
 use muster_model::{Access, Caller, Kind, Member, MemberId, Networks, Permissions, Principal, Resource};
@@ -20,6 +22,36 @@ pub(super) const JAVA: &str = "Nacos-Java-Client:v1.4.6";
 pub(super) const BODY_BYTES_MAX: usize = 100_000;
 /// The body of a successful answer without data in v2 and v3.
 pub(super) const OK: &str = r#"{"code":0,"message":"success","data":"ok"}"#;
+
+/// The endpoints of the APIs that `wanted` selects.
+pub(crate) fn endpoints(wanted: impl Fn(&Api) -> bool) -> impl Iterator<Item = &'static Endpoint> {
+    apis::all(true).into_iter().filter(wanted).flat_map(|api| api.endpoints)
+}
+
+pub(crate) fn api_of(endpoint: &Endpoint) -> Api {
+    let has_it = |api: &Api| api.endpoints.as_ptr_range().contains(&std::ptr::from_ref(endpoint));
+    apis::all(true).into_iter().find(has_it).unwrap()
+}
+
+/// How the most frequent calls reach their handlers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Way {
+    Shortcut,
+    Router,
+}
+
+impl Way {
+    pub(crate) const BOTH: [Way; 2] = [Way::Shortcut, Way::Router];
+
+    fn of(self, mut api: Api) -> Api {
+        if self == Way::Router && api.endpoints.iter().any(|endpoint| endpoint.is_shortcut) {
+            let mut endpoints = api.endpoints.to_vec();
+            endpoints.iter_mut().for_each(|endpoint| endpoint.is_shortcut = false);
+            api.endpoints = endpoints.leak();
+        }
+        api
+    }
+}
 
 /// A response.
 #[derive(Debug, Clone)]
@@ -144,7 +176,11 @@ impl Rig {
     }
 
     pub(crate) async fn enforced_with(change: impl FnOnce(&mut Config)) -> Self {
-        let mut rig = Self::with(|config| {
+        Self::enforced_by(Way::Shortcut, change).await
+    }
+
+    pub(crate) async fn enforced_by(way: Way, change: impl FnOnce(&mut Config)) -> Self {
+        let mut rig = Self::by(way, |config| {
             config.access = Mode::Enforced;
             change(config);
         })
@@ -175,16 +211,20 @@ impl Rig {
     }
 
     pub(crate) async fn with(change: impl FnOnce(&mut Config)) -> Self {
+        Self::by(Way::Shortcut, change).await
+    }
+
+    pub(crate) async fn by(way: Way, change: impl FnOnce(&mut Config)) -> Self {
         let clock = Clock::system();
         let membership = membership(&clock);
-        Self::start(clock, membership, change).await
+        Self::start(clock, membership, way, change).await
     }
 
     /// One of two living members.
     pub(crate) async fn member_of_two(local: u64, network: &Network) -> Self {
         let clock = Clock::system();
         let membership = two_members(&clock, local, true);
-        let rig = Self::start(clock, membership, |_| {}).await;
+        let rig = Self::start(clock, membership, Way::Shortcut, |_| {}).await;
         let id = MemberId(local);
         rig.bed.set_status(|status| status.members[0].member.id = id);
         rig.handle.join(network.join(id));
@@ -192,7 +232,7 @@ impl Rig {
         rig
     }
 
-    async fn start(clock: Clock, membership: Membership, change: impl FnOnce(&mut Config)) -> Self {
+    async fn start(clock: Clock, membership: Membership, way: Way, change: impl FnOnce(&mut Config)) -> Self {
         let pushes = clock.clone();
         let rights = Arc::new(AccountRights::default());
         let bed = Testbed::start_with(Parts {
@@ -230,7 +270,8 @@ impl Rig {
             tls: None,
         };
         change(&mut config);
-        let server = HttpServer::bind(config, clock).await.unwrap();
+        let apis = apis::all(config.collector.is_some()).into_iter().map(|api| way.of(api));
+        let server = HttpServer::bind_apis(config, clock, apis.collect()).unwrap();
         let (address, handle) = (server.local_addr(), server.handle());
         let shutdown = Shutdown::new();
         let tasks = Tasks::new(shutdown.clone());

@@ -1,5 +1,6 @@
 //! The table of all endpoints of v1: method, path, permission, handler, parameters and answer.
 
+use crate::api::{Api, Login};
 use crate::endpoint::Answer::{Json, RestResult, Text};
 use crate::endpoint::Described::Also;
 use crate::endpoint::Handler::{Always, Sync};
@@ -9,6 +10,7 @@ use crate::schema::{
     count, just, list, map, number, object, one_of, or_null, rest_result, said, see, text, truth, v1_catalog,
     v1_namespaces,
 };
+use crate::v1::failure::{DIALECT, NAMING_DIALECT};
 use crate::v1::{
     beat, catalog, cluster, console, health, instance, list as lists, metadata, namespaces, operator, service,
 };
@@ -78,9 +80,18 @@ fn namespace_done() -> Value {
 
 const OK: Answer = Text(|| just("ok"));
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
+pub(crate) fn apis() -> Vec<Api> {
+    let api = |endpoints, dialect| Api::new(endpoints, dialect, Login::Nacos).documented("v1");
+    vec![
+        api(NAMING, NAMING_DIALECT).needs_serving().claims(&["/v1/ns/"]),
+        api(CORE, DIALECT).claims(&["/v1/"]),
+    ]
+}
+
+static NAMING: &[Endpoint] = &[
     Endpoint::put("/v1/ns/instance/beat", WRITE, Sync(beat::beat))
         .named("instance_beat", "Renews the lease of an instance")
+        .shortcut()
         .unlimited()
         .takes(&[
             SERVICE,
@@ -97,10 +108,12 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             "instance_list",
             "Lists the instances of a service, and subscribes to it",
         )
+        .shortcut()
         .takes(&[SERVICE, LIST])
         .answers(Json(|| see("ServiceList"))),
     Endpoint::post("/v1/ns/instance", WRITE, future!(instance::register))
         .named("instance_register", "Registers an instance")
+        .shortcut()
         .takes(&[SERVICE, ADDRESS, INSTANCE])
         .answers(OK),
     Endpoint::delete("/v1/ns/instance", WRITE, future!(instance::deregister))
@@ -311,6 +324,10 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             ],
         ])
         .answers(OK),
+];
+
+/// Members, namespaces and the state of the node.
+static CORE: &[Endpoint] = &[
     Endpoint::get("/v1/core/cluster/self", ADMIN_READ, Sync(cluster::local))
         .named("core_self", "Shows this member")
         .answers(RestResult(|| {

@@ -16,5 +16,5 @@ pub(crate) mod namespaces;
 pub(crate) mod operator;
 pub(crate) mod service;
 
-pub(crate) use endpoints::ENDPOINTS;
-pub(crate) use failure::{DIALECT, NAMING_DIALECT};
+pub(crate) use endpoints::apis;
+pub(crate) use failure::DIALECT;

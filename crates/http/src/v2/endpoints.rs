@@ -1,5 +1,6 @@
 //! The table of all endpoints of v2: method, path, permission, handler, parameters and answer.
 
+use crate::api::{Api, Login};
 use crate::endpoint::Answer::{Json, Result, Text};
 use crate::endpoint::Described::{Also, As};
 use crate::endpoint::Handler::{Always, NotOffered, Sync};
@@ -7,6 +8,7 @@ use crate::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, Endpoint, 
 use crate::result;
 use crate::schema::{cluster_names, count, just, list, object, one_of, or_null, said, see, see_response, text, truth};
 use crate::v1::operator::{LOCAL_SWITCH, set_log_level};
+use crate::v2::failure::DIALECT;
 use crate::v2::not_offered::*;
 use crate::v2::parameters::*;
 use crate::v2::{catalog, clients, cluster, console, health, instance, metadata, namespaces, operator, service};
@@ -15,7 +17,12 @@ use serde_json::json;
 
 const OK: Answer = Result(|| just("ok"));
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
+pub(crate) fn apis() -> Vec<Api> {
+    let api = |endpoints| Api::new(endpoints, DIALECT, Login::Nacos).documented("v2");
+    vec![api(NAMING).needs_serving(), api(CORE).claims(&["/v2/"])]
+}
+
+static NAMING: &[Endpoint] = &[
     Endpoint::post("/v2/ns/instance", WRITE, future!(instance::register))
         .named("v2_instance_register", "Registers an instance")
         .takes(&[v2::INSTANCE])
@@ -196,6 +203,10 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
     )
     .takes(&[SERVICE_PARTS, FILTER])
     .answers(Result(|| list(see("V2ClientAt")))),
+];
+
+/// Members, namespaces and the state of the node.
+static CORE: &[Endpoint] = &[
     Endpoint::get("/v2/core/cluster/node/self", ADMIN_READ, Sync(cluster::this_node))
         .named("v2_core_self", "Shows this member")
         .answers(Result(|| {

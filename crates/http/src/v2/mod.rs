@@ -17,5 +17,5 @@ pub(crate) mod operator;
 pub(crate) mod parameters;
 pub(crate) mod service;
 
-pub(crate) use endpoints::ENDPOINTS;
+pub(crate) use endpoints::apis;
 pub(crate) use failure::DIALECT;

@@ -1,5 +1,6 @@
 //! The endpoints of v3: for light clients, for operators, and for the core.
 
+use crate::api::{Api, Login};
 use crate::endpoint::Answer::Result;
 use crate::endpoint::Handler::{Always, NotOffered, Sync};
 use crate::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, Endpoint, PUBLIC, READ, WRITE, future};
@@ -7,6 +8,7 @@ use crate::schema::{any_of, cluster_names, just, list, map, one_of, or_null, pag
 use crate::v1::health::known_checkers;
 use crate::v1::operator::{LOCAL_SWITCH, set_log_level};
 use crate::v1::service::SELECTOR_TYPES;
+use crate::v2::DIALECT;
 use crate::v2::not_offered::*;
 use crate::v2::parameters::*;
 use crate::v3::{clients, cluster, instance, light, loader, service};
@@ -16,7 +18,12 @@ use serde_json::json;
 
 const OK: Answer = Result(|| just("ok"));
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
+pub(crate) fn apis() -> Vec<Api> {
+    let api = |endpoints| Api::new(endpoints, DIALECT, Login::Nacos).documented("v3");
+    vec![api(NAMING).needs_serving(), api(CORE).claims(&["/v3/"])]
+}
+
+static NAMING: &[Endpoint] = &[
     Endpoint::post("/v3/client/ns/instance", WRITE, future!(light::register))
         .named("v3_light_register", "Registers an instance, or renews its lease")
         .unlimited()
@@ -232,6 +239,10 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
     .answers(Result(|| list(see("V3Subscriber")))),
     Endpoint::get("/v3/admin/ns/client/distro", ADMIN_READ, NotOffered(RESPONSIBLE))
         .named("v3_disabled", "Shows the member that is responsible for a client"),
+];
+
+/// Members, namespaces and the state of the node.
+static CORE: &[Endpoint] = &[
     Endpoint::get("/v3/admin/core/state", AUTHENTICATED, Always(v2::console::state))
         .named("v3_state", "Shows version and mode of the node")
         .answers(Result(|| see("State"))),

@@ -8,5 +8,5 @@ mod light;
 mod loader;
 pub(crate) mod service;
 
-pub(crate) use endpoints::ENDPOINTS;
+pub(crate) use endpoints::apis;
 pub(crate) use service::PageRequest;

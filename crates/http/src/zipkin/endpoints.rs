@@ -1,6 +1,7 @@
 //! The endpoints of Zipkin's API, version 2, and the one for spans in OpenTelemetry's format. Also the format of their errors.
 
 use super::{queries, spans};
+use crate::api::{Api, Login};
 use crate::console;
 use crate::dialect::{Asked, Dialect, FailureBody, Rejection};
 use crate::endpoint::Handler::Sync;
@@ -11,13 +12,21 @@ use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 
 /// The start of all paths.
-pub(crate) const ROOT: &str = "/api/v2/";
+const ROOT: &str = "/api/v2/";
 /// OpenTelemetry's usual path for spans. Nacos has nothing there.
-pub(crate) const OTLP: &str = "/v1/traces";
+const OTLP: &str = "/v1/traces";
+
+/// Without a collector the API has no endpoints, and its errors say why.
+pub(crate) fn api(has_collector: bool) -> Api {
+    let endpoints = if has_collector { ENDPOINTS } else { &[] };
+    Api::new(endpoints, DIALECT, Login::Basic)
+        .at_root()
+        .claims(&[ROOT, OTLP])
+}
 
 /// Every service may send spans, also one that only calls others. Spans tell about all services, so the right to read the cluster is
 /// needed to see them.
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
+static ENDPOINTS: &[Endpoint] = &[
     Endpoint::post("/api/v2/spans", AUTHENTICATED, future!(spans::receive))
         .named("zipkin_spans_receive", "Stores spans")
         .reads(BodyKind::Bytes)
@@ -60,7 +69,7 @@ const TEXT: FailureBody = FailureBody {
 };
 
 /// Failures are plain text.
-pub(crate) const DIALECT: Dialect = Dialect {
+const DIALECT: Dialect = Dialect {
     refuse: |failure, _| refuse(failure),
     reject,
     deny,

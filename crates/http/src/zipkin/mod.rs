@@ -7,4 +7,4 @@ mod endpoints;
 mod queries;
 mod spans;
 
-pub(crate) use endpoints::{DIALECT, ENDPOINTS, OTLP, ROOT};
+pub(crate) use endpoints::api;

@@ -1,0 +1,373 @@
+//! Takes a routed request to its response: admits it, checks its permission, calls the handler, and counts.
+
+use crate::admission::{ClientConnection, NotAdmitted};
+use crate::api::{Api, Login};
+use crate::call::Call;
+use crate::dialect::{Asked, Rejection};
+use crate::endpoint::{BodyKind, Endpoint, Handler};
+use crate::failure::Failure;
+use crate::metrics::{self, HTTP_PANICS};
+use crate::origins::{self, Page, is_preflight};
+use crate::reply::{CONTENT_SECURITY, Reply, ReplyBody, outcome_of};
+use crate::sender::{Sender, identify};
+use crate::state::AppState;
+use crate::unsupported;
+use bytes::Bytes;
+use hyper::body::Body;
+use hyper::header;
+use hyper::http::request::Parts;
+use hyper::{Method, Request, Response, StatusCode};
+use muster_auth::{AuditEvent, LastToken, Outcome};
+use muster_model::Principal;
+use muster_naming::{Context, Naming};
+use muster_net::catch_panic::{Panicked, catch_panic};
+use muster_net::metrics::RequestMetrics;
+use muster_net::readiness::CachedReadiness;
+use muster_net::request_bytes::RequestBytes;
+use muster_net::timeout::timeout;
+use muster_runtime::SourceShare;
+use muster_telemetry::TraceContext;
+use muster_wire::Form;
+use std::net::{IpAddr, SocketAddr};
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tracing::field::Empty;
+use tracing::{Instrument, Span};
+
+/// A handler that exceeds its deadline is cancelled after this additional time.
+const GRACE: Duration = Duration::from_secs(1);
+
+/// An endpoint at one of its paths.
+pub(crate) struct Route {
+    pub(crate) api: Arc<Api>,
+    pub(crate) endpoint: &'static Endpoint,
+    pub(crate) path: &'static str,
+    has_parameters: bool,
+    metrics: RequestMetrics,
+}
+
+impl Route {
+    pub(crate) fn all(api: &Arc<Api>) -> impl Iterator<Item = Self> {
+        api.endpoints.iter().flat_map(move |endpoint| {
+            endpoint.paths().map(move |path| Self {
+                api: api.clone(),
+                endpoint,
+                path,
+                has_parameters: path.contains('{'),
+                metrics: metrics::of_endpoint(endpoint.name),
+            })
+        })
+    }
+}
+
+/// What every request passes on its way to a handler.
+pub(crate) struct Guard {
+    state: Arc<AppState>,
+    apis: Vec<Arc<Api>>,
+    ready: CachedReadiness,
+    /// Counts the requests that reach no endpoint.
+    unknown: RequestMetrics,
+}
+
+/// A request whose body has arrived.
+struct Received<'a> {
+    head: &'a Parts,
+    body: Bytes,
+    peer: SocketAddr,
+    bytes: &'a RequestBytes,
+    at: Instant,
+    last_token: &'a LastToken,
+}
+
+impl Guard {
+    pub(crate) fn new(state: Arc<AppState>, apis: Vec<Arc<Api>>) -> Self {
+        Self {
+            ready: CachedReadiness::new(&state.clock),
+            unknown: metrics::of_endpoint("unknown"),
+            state,
+            apis,
+        }
+    }
+
+    pub(crate) async fn respond(
+        &self,
+        routed: Result<&Route, Rejection>,
+        request: Request<impl Body<Data = Bytes> + Unpin>,
+        client: &ClientConnection,
+    ) -> Response<ReplyBody> {
+        let at = self.state.clock.now();
+        let (head, body) = request.into_parts();
+        let api = routed.map_or_else(|_| self.claimant(head.uri.path()), |route| &*route.api);
+        let is_page = routed.is_ok() && api.login == Login::Session;
+        let replying = pin!(async {
+            let endpoint = routed.ok().map(|route| route.endpoint);
+            let body = match client.admit(endpoint, is_page, &head, body, &self.state.config).await {
+                Ok(body) => body,
+                Err(NotAdmitted::Malformed(rejection)) => return self.reject(api, &head, rejection),
+                Err(NotAdmitted::Refused(failure)) => return self.refuse(api, &head, failure),
+                Err(NotAdmitted::ForeignPage(failure)) => {
+                    self.record_foreign_page(&head, client.peer.ip());
+                    return self.refuse(api, &head, failure);
+                }
+            };
+            let request = Received {
+                head: &head,
+                body,
+                peer: client.peer,
+                bytes: &client.request_bytes,
+                at,
+                last_token: &client.last_token,
+            };
+            self.reply(api, routed, &request).await
+        });
+        let reply = catch_panic(replying).await.unwrap_or_else(|Panicked| {
+            HTTP_PANICS.inc();
+            tracing::error!(path = head.uri.path(), "a handler panicked");
+            self.refuse(api, &head, Failure::Panicked)
+        });
+        let reply = self.counted(api, &head, client.peer.ip(), reply);
+        let seconds = self.state.clock.now().saturating_duration_since(at).as_secs_f64();
+        let metrics = routed.map_or(&self.unknown, |route| &route.metrics);
+        metrics.record(outcome_of(reply.status), seconds);
+        // The answer to HEAD has no body.
+        let is_endless = reply.is_endless() && head.method != Method::HEAD;
+        let mut response = reply.into_http();
+        let headers = response.headers_mut();
+        // The pages of the console set a stricter policy themselves.
+        headers
+            .entry(header::CONTENT_SECURITY_POLICY)
+            .or_insert(CONTENT_SECURITY);
+        let config = &self.state.config;
+        let may_read = || Page::of(&head.headers, &config.allowed_origins, config.access) == Page::Allowed;
+        if !is_page && !config.allowed_origins.is_empty() && may_read() {
+            origins::allow(&head.headers, headers);
+        }
+        // The client of a stream still waits for the node, so its connection is not idle.
+        if !is_endless {
+            client.responded();
+        }
+        response
+    }
+
+    /// The API whose format of errors a request gets that reaches no endpoint.
+    fn claimant(&self, path: &str) -> &Api {
+        let claim = |api: &&Arc<Api>| api.claim(&self.state.config.prefix, path);
+        self.apis.iter().max_by_key(claim).expect("a server has an API")
+    }
+
+    /// Counts a long response until the client has read it. Otherwise clients that read none could fill the memory.
+    fn counted(&self, api: &Api, head: &Parts, source: IpAddr, mut reply: Reply) -> Reply {
+        match self.state.listings.count(source, reply.body) {
+            Ok(body) => {
+                reply.body = body;
+                reply
+            }
+            Err(failure) => self.refuse(api, head, failure),
+        }
+    }
+
+    async fn reply(&self, api: &Api, routed: Result<&Route, Rejection>, request: &Received<'_>) -> Reply {
+        let head = request.head;
+        if is_preflight(head) {
+            return Reply::text(StatusCode::OK, "");
+        }
+        match routed {
+            Ok(route) => {
+                let handled = self.handle(route, request).await;
+                handled.unwrap_or_else(|failure| match failure.denial() {
+                    Some(reason) => (api.dialect.deny)(&reason, &self.asked(head)),
+                    None => self.refuse(api, head, failure),
+                })
+            }
+            Err(rejection) => {
+                let mut fallbacks = self.apis.iter().filter_map(|api| api.fallback);
+                let offered = fallbacks.find_map(|fallback| fallback(head, &self.state.config.prefix));
+                offered.unwrap_or_else(|| self.reject(api, head, rejection))
+            }
+        }
+    }
+
+    /// Records a request that was refused because of its origin. Without an `Origin` header, a program may have sent it.
+    fn record_foreign_page(&self, head: &Parts, source: IpAddr) {
+        let origin = head.headers.get(header::ORIGIN).and_then(|origin| origin.to_str().ok());
+        if let Some(auth) = self.state.auth() {
+            auth.record(AuditEvent {
+                principal: Principal::Anonymous,
+                source: Some(source),
+                action: format!("{} of a web page", head.method),
+                resource: format!("{} from {}", head.uri.path(), origin.unwrap_or("an unknown origin")),
+                outcome: Outcome::Refused,
+            });
+        }
+    }
+
+    fn refuse(&self, api: &Api, head: &Parts, failure: Failure) -> Reply {
+        let retry_after = failure.retry_after();
+        let reply = (api.dialect.refuse)(failure, &self.asked(head));
+        match reply.status {
+            StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE => reply.retry_after(retry_after),
+            _ => reply,
+        }
+    }
+
+    fn reject(&self, api: &Api, head: &Parts, rejection: Rejection) -> Reply {
+        (api.dialect.reject)(rejection, &self.asked(head))
+    }
+
+    fn asked<'h>(&self, head: &'h Parts) -> Asked<'h> {
+        Asked {
+            method: &head.method,
+            path: head.uri.path(),
+            query: head.uri.query(),
+            headers: &head.headers,
+            now_ms: self.state.clock.wall_ms(),
+        }
+    }
+
+    /// Calls the handler of `route`, if the sender may use it. The request has a span, which tells whether it has failed.
+    async fn handle(&self, route: &Route, request: &Received<'_>) -> Result<Reply, Failure> {
+        let (endpoint, form) = (route.endpoint, form(route, request));
+        let span = match endpoint.handler {
+            // Probes would hide the other requests.
+            Handler::Always(_) | Handler::NotOffered(_) => Span::none(),
+            // A node that is its own collector would have to send a span about this, too, and so on.
+            Handler::Sync(_) | Handler::Async(_) if endpoint.takes_spans => Span::none(),
+            Handler::Sync(_) | Handler::Async(_) => span(endpoint, request, &form, &self.state.config.source_share),
+        };
+        let _guard = PanicGuard(&span);
+        let handled = self.handle_in(&span, route, request, form).await;
+        handled.inspect_err(|_| failed(&span))
+    }
+
+    async fn handle_in<'r>(
+        &'r self,
+        span: &Span,
+        route: &Route,
+        request: &'r Received<'_>,
+        form: Form<'r>,
+    ) -> Result<Reply, Failure> {
+        let (state, head, endpoint) = (&*self.state, request.head, route.endpoint);
+        let sender = Sender {
+            headers: &head.headers,
+            form: &form,
+            peer: request.peer,
+            received: request.at,
+            last_token: request.last_token,
+        };
+        let context = identify(state, route.api.login, endpoint, &sender).await?;
+        unsupported::refuse(endpoint.unsupported, &form, &head.headers)?;
+        if let Some(prepare) = route.api.prepare {
+            prepare(state).await?;
+        }
+        match endpoint.handler {
+            Handler::Always(handler) => Ok(handler(state, &head.headers)),
+            Handler::NotOffered(why) => Err(Failure::NotOffered(why)),
+            Handler::Sync(handler) => {
+                let call = self.call(route, request, form, context)?;
+                let handle = || span.in_scope(|| handler(&call));
+                if endpoint.is_listing {
+                    return state.listings.run(request.peer.ip(), handle).await;
+                }
+                handle()
+            }
+            Handler::Async(handler) => {
+                let call = self.call(route, request, form, context)?;
+                let limit = endpoint.timeout.unwrap_or(state.config.write_timeout);
+                let handled = timeout(limit + GRACE, handler(&call).instrument(span.clone())).await;
+                handled.unwrap_or(Err(Failure::TimedOut(limit)))
+            }
+        }
+    }
+
+    /// The call of an endpoint that needs the naming service.
+    fn call<'r>(
+        &'r self,
+        route: &Route,
+        request: &'r Received<'_>,
+        form: Form<'r>,
+        context: Context,
+    ) -> Result<Call<'r>, Failure> {
+        let state = &*self.state;
+        let naming = state.naming().ok_or_else(|| state.starting())?;
+        if route.api.needs_serving && !route.endpoint.while_closed {
+            self.check_serving(naming)?;
+        }
+        Ok(Call {
+            state,
+            naming,
+            form,
+            uri: &request.head.uri,
+            body: &request.body,
+            headers: &request.head.headers,
+            peer: request.peer,
+            bytes: request.bytes,
+            context,
+        })
+    }
+
+    /// Fails if the node is not ready, or if an operator has set another status than `UP`.
+    fn check_serving(&self, naming: &Naming) -> Result<(), Failure> {
+        let switches = naming.switches();
+        if let Some(status) = switches.server_status.as_deref().filter(|status| *status != "UP") {
+            return Err(Failure::unavailable(status));
+        }
+        self.ready
+            .check(&self.state.clock, naming)
+            .map_err(|readiness| Failure::Unavailable {
+                status: "DOWN".to_owned(),
+                reasons: readiness.reasons,
+            })
+    }
+}
+
+/// Reads the parameters of path, query and body.
+fn form<'r>(route: &Route, request: &'r Received<'_>) -> Form<'r> {
+    let endpoint = route.endpoint;
+    let query = request.head.uri.query().filter(|_| !endpoint.only_body);
+    let body: &[u8] = match endpoint.body {
+        BodyKind::Form => &request.body,
+        BodyKind::Bytes | BodyKind::LongBytes => &[],
+    };
+    let mut form = Form::parse(query.unwrap_or("").as_bytes(), body);
+    // axum's extractors refuse a value that is not UTF-8. A form reads it as any other parameter.
+    if route.has_parameters {
+        for (segment, value) in route.path.rsplit('/').zip(request.head.uri.path().rsplit('/')) {
+            if let Some(name) = segment.strip_prefix('{').and_then(|name| name.strip_suffix('}')) {
+                form = form.with_path(name, value);
+            }
+        }
+    }
+    form
+}
+
+/// The span of a request. The macro reads the headers and the form only if the span is enabled.
+fn span(endpoint: &Endpoint, request: &Received<'_>, form: &Form<'_>, share: &SourceShare) -> Span {
+    let header = |name: &str| request.head.headers.get(name)?.to_str().ok();
+    tracing::debug_span!(
+        "request",
+        endpoint = endpoint.name,
+        b3 = TraceContext::read(header).map(tracing::field::display),
+        source = share.source(request.peer.ip()).map(tracing::field::display),
+        namespace = form.verbatim("namespaceId"),
+        group = form.verbatim("groupName"),
+        service = form.verbatim("serviceName"),
+        error = Empty,
+    )
+}
+
+/// Marks the span of a request that has failed.
+fn failed(span: &Span) {
+    span.record("error", true);
+}
+
+/// Marks the span of a request whose handler panics.
+struct PanicGuard<'s>(&'s Span);
+
+impl Drop for PanicGuard<'_> {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            failed(self.0);
+        }
+    }
+}
