@@ -229,7 +229,9 @@ fn stable_part(answer: &Answer) -> String {
         match name {
             // `routing.rs` checks `Allow`.
             "date" | "content-length" | "allow" => false,
-            "authorization" | "etag" | "set-cookie" | "location" | "content-disposition" => headers.insert(name.to_owned()),
+            "authorization" | "etag" | "set-cookie" | "location" | "content-disposition" => {
+                headers.insert(name.to_owned())
+            }
             _ => headers.insert(format!("{name}: {value}")),
         };
     }
