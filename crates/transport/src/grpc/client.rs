@@ -1,7 +1,10 @@
 //! The client side: one peer and the connections to it.
 
 use super::handshake::Handshake;
-use super::limits::{BODY_BYTES_MAX, CONNECT_TIMEOUT, KEEPALIVE_INTERVAL, KEEPALIVE_TIMEOUT, RENEW_AFTER};
+use super::limits::{
+    BODY_BYTES_MAX, CONNECT_TIMEOUT, KEEPALIVE_INTERVAL, KEEPALIVE_TIMEOUT, RENEW_AFTER, WRONG_PEER_PAUSE,
+    WRONG_PEER_WARN_EVERY,
+};
 use super::proto::peer_client::PeerClient;
 use super::proto::{self, refusal, reply};
 use crate::{Error, Lane};
@@ -26,10 +29,19 @@ pub(super) struct Peer {
     /// Drives the connections, whichever runtime the first call comes from.
     runtime: Handle,
     handshake: Arc<dyn Handshake>,
-    /// Opened by the first call of a lane. A channel reconnects by itself when its connection breaks.
-    channels: Mutex<BTreeMap<Lane, Opened>>,
+    connections: Mutex<Connections>,
 }
 
+#[derive(Default)]
+struct Connections {
+    /// Opened by the first call of a lane. A channel reconnects by itself when its connection breaks.
+    channels: BTreeMap<Lane, Opened>,
+    /// When the channels were last dropped because they led to the wrong node, and what that node said.
+    dropped: Option<(Instant, String)>,
+    warned_at: Option<Instant>,
+}
+
+#[derive(Clone)]
 struct Opened {
     channel: Channel,
     at: Instant,
@@ -42,7 +54,7 @@ impl Peer {
             address,
             runtime,
             handshake,
-            channels: Mutex::default(),
+            connections: Mutex::default(),
         }
     }
 
@@ -51,35 +63,63 @@ impl Peer {
     }
 
     pub(super) async fn call(&self, lane: Lane, request: proto::Request, within: Duration) -> Result<Bytes, Error> {
-        let channel = self.channel(lane)?;
-        let mut client = PeerClient::new(channel)
+        let opened = self.channel(lane)?;
+        let mut client = PeerClient::new(opened.channel)
             .max_decoding_message_size(BODY_BYTES_MAX)
             .max_encoding_message_size(BODY_BYTES_MAX);
-        match tokio::time::timeout(within, client.call(Request::new(request))).await {
+        let outcome = match tokio::time::timeout(within, client.call(Request::new(request))).await {
             Ok(Ok(reply)) => self.outcome(reply.into_inner()),
             Ok(Err(status)) => Err(self.broken(&status)),
             Err(_) => Err(Error::NoAnswer {
                 member: self.member,
                 reason: format!("none in {within:?}"),
             }),
+        };
+        if let Err(Error::WrongPeer(text)) = &outcome {
+            self.drop_channels(opened.at, text);
         }
+        outcome
     }
 
     /// Returns the channel of a lane, and replaces an old one. The running calls of the old one finish there.
-    fn channel(&self, lane: Lane) -> Result<Channel, Error> {
-        let (mut channels, now) = (self.channels.lock(), Instant::now());
-        if let Some(opened) = channels.get(&lane)
+    fn channel(&self, lane: Lane) -> Result<Opened, Error> {
+        let (mut connections, now) = (self.connections.lock(), Instant::now());
+        if let Some(opened) = connections.channels.get(&lane)
             && now < opened.at + RENEW_AFTER
         {
-            return Ok(opened.channel.clone());
+            return Ok(opened.clone());
         }
-        let channel = self.open()?;
+        if let Some((at, text)) = &connections.dropped
+            && now < *at + WRONG_PEER_PAUSE
+        {
+            return Err(Error::WrongPeer(text.clone()));
+        }
         let opened = Opened {
-            channel: channel.clone(),
+            channel: self.open()?,
             at: now,
         };
-        channels.insert(lane, opened);
-        Ok(channel)
+        connections.channels.insert(lane, opened.clone());
+        Ok(opened)
+    }
+
+    /// Drops the channels of all lanes, because the one that was opened at `opened_at` leads to the wrong node.
+    fn drop_channels(&self, opened_at: Instant, text: &str) {
+        let (mut connections, now) = (self.connections.lock(), Instant::now());
+        // A late answer on a channel that is dropped already says nothing about the new ones.
+        if connections.dropped.as_ref().is_some_and(|(at, _)| opened_at <= *at) {
+            return;
+        }
+        connections.channels.clear();
+        connections.dropped = Some((now, text.to_owned()));
+        if connections.warned_at.is_none_or(|at| now >= at + WRONG_PEER_WARN_EVERY) {
+            connections.warned_at = Some(now);
+            tracing::warn!(
+                member = %self.member,
+                address = self.address,
+                answer = text,
+                "the address of a member leads to another node; dropping the connections and resolving it again"
+            );
+        }
     }
 
     fn open(&self) -> Result<Channel, Error> {
@@ -124,14 +164,15 @@ impl Peer {
         }
     }
 
-    /// The error of a call that ended without a reply. Only a connection that could not be opened proves that the call
-    /// was not delivered.
+    /// The error of a call that ended without a reply. Only a connection that could not be opened, or a server of
+    /// another kind, proves that the call was not delivered.
     fn broken(&self, status: &Status) -> Error {
         if never_connected(status) {
             return self.unreachable(status.message().to_owned());
         }
         let reason = format!("{:?}: {}", status.code(), status.message());
         match status.code() {
+            Code::Unimplemented => Error::WrongPeer("it does not know the calls between members".into()),
             Code::OutOfRange | Code::ResourceExhausted => Error::Failed {
                 member: self.member,
                 text: reason,

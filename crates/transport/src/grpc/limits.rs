@@ -11,6 +11,11 @@ pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_000);
 /// The age at which a member replaces a connection by a new one. So both ends prove again that they are members, with
 /// their current keys.
 pub(super) const RENEW_AFTER: Duration = Duration::from_secs(10 * 60);
+/// After a connection has reached the wrong node, calls fail for this time without a new connection. Otherwise each call would
+/// ask the name server and make a handshake.
+pub(super) const WRONG_PEER_PAUSE: Duration = Duration::from_millis(250);
+/// How often a node warns that the address of a member leads to another node.
+pub(super) const WRONG_PEER_WARN_EVERY: Duration = Duration::from_secs(30);
 /// The age at which the called node closes a connection. No member gets there, because it replaces its connections
 /// earlier. So nobody can keep using a key that was removed.
 pub(super) const CONNECTION_AGE_MAX: Duration = Duration::from_secs(15 * 60);

@@ -4,6 +4,9 @@
 //! detect a dead connection within [`KEEPALIVE_INTERVAL`] + [`KEEPALIVE_TIMEOUT`]. The next call then opens a new one,
 //! instead of waiting for TCP to retransmit with growing delays.
 //!
+//! A name can lead to another node for a while, for example after all pods of a cluster have got new addresses. A
+//! connection that reaches the wrong node is dropped, so that a later call resolves the name again.
+//!
 //! Everybody who reaches the peer port can connect to it. The [`Handshake`] decides who may send calls. A connection
 //! counts as unidentified until a call on it has named this cluster and this member. The number of unidentified
 //! connections is limited (`peer_connections`), and so are the bytes that they send (`counted_body`).

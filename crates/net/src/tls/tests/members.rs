@@ -5,8 +5,8 @@ use crate::tls::{Members, MembersConfig, Proof, new_cluster_key};
 use bytes::Bytes;
 use muster_model::MemberId;
 use muster_runtime::{Shutdown, Tasks};
-use muster_transport::grpc::{GrpcTransport, Handshake, Plaintext};
-use muster_transport::{Error, Route, Transport};
+use muster_transport::grpc::{Connection, GrpcTransport, Handshake, Plaintext};
+use muster_transport::{Boxed, Error, Route, Transport};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -202,4 +202,63 @@ async fn certificates_make_a_member_if_authority_name_and_date_are_right() {
         // The stranger accepts any member, so the members have to refuse it.
         are_strangers(member(), certified(&wrong, &authority)).await;
     }
+}
+
+/// A name server for one name.
+struct Name {
+    /// The port on this machine that the name leads to.
+    port: AtomicUsize,
+    lookups: AtomicUsize,
+}
+
+/// Resolves every address with a [`Name`].
+struct Resolving<H>(H, Arc<Name>);
+
+impl<H: Handshake> Handshake for Resolving<H> {
+    fn accept(&self, stream: tokio::net::TcpStream) -> Boxed<std::io::Result<Connection>> {
+        self.0.accept(stream)
+    }
+
+    fn connect(&self, _address: String) -> Boxed<std::io::Result<Connection>> {
+        self.1.lookups.fetch_add(1, Ordering::Relaxed);
+        let port = self.1.port.load(Ordering::Relaxed);
+        self.0.connect(format!("127.0.0.1:{port}"))
+    }
+}
+
+/// The name of member 2 leads to member 3 and is then corrected.
+async fn follows_a_corrected_name<H: Handshake>(handshake: impl Fn() -> H) {
+    let (two, three) = (node(2, handshake()).await, node(3, handshake()).await);
+    let port_of = |node: &Node| usize::from(node.transport.local_addr().port());
+    let name = Arc::new(Name {
+        port: port_of(&three).into(),
+        lookups: 0.into(),
+    });
+    let one = node(1, Resolving(handshake(), name.clone())).await;
+    one.transport
+        .set_peers(vec![(MemberId(2), "two.example:9849".to_owned())]);
+    let call = || one.transport.call(MemberId(2), Route::RaftAppend, Bytes::new(), WITHIN);
+    let started = tokio::time::Instant::now();
+    for _ in 0..100 {
+        assert!(matches!(call().await, Err(Error::WrongPeer(_))));
+    }
+    let lookups_max = 1 + started.elapsed().as_millis() as usize / 250;
+    assert!(name.lookups.load(Ordering::Relaxed) <= lookups_max);
+    name.port.store(port_of(&two), Ordering::Relaxed);
+    let reached = async {
+        while call().await.is_err() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::time::timeout(WITHIN, reached)
+        .await
+        .expect("member 2 is reached");
+    assert_eq!((two.heard(), three.heard()), (1, 0));
+}
+
+#[tokio::test]
+async fn a_name_that_has_led_to_another_member_is_resolved_again_with_and_without_tls() {
+    follows_a_corrected_name(|| Plaintext).await;
+    let key = new_cluster_key().unwrap();
+    follows_a_corrected_name(|| knowing(&[&key])).await;
 }
