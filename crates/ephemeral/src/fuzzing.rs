@@ -122,10 +122,8 @@ impl Write {
             service: ServiceKey::parse("public", "DEFAULT_GROUP", "s").expect("a name"),
             key,
             state: InstanceState {
-                version: version(self.at_ms, self.origin),
-                body,
-                held_by: Holder::new(MemberId(held_by)),
                 timed_out,
+                ..InstanceState::new(version(self.at_ms, self.origin), body, Holder::new(MemberId(held_by)))
             },
             seen: SEEN,
             interval_ms: None,
@@ -233,7 +231,7 @@ impl Member {
         };
         Reading {
             digest: store.digest(),
-            compared: store.leaf_digests(store.first_compared_minute()),
+            compared: store.leaf_digests(store.first_compared_minute(), true),
             listed: services.iter().flat_map(of).collect(),
         }
     }
@@ -247,7 +245,7 @@ impl Member {
     /// # Errors
     /// The reason why the file is ignored.
     pub fn read_snapshot_file(&self, path: &Path) -> Result<(), String> {
-        snapshot_file::read_file(&self.node, path).map_err(|error| error.to_string())
+        snapshot_file::read_file(&self.node, path, snapshot_file::Wanted::Everything).map_err(|error| error.to_string())
     }
 
     /// Writes the snapshot file and returns its path.

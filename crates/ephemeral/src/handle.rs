@@ -172,8 +172,22 @@ impl Ephemeral {
     /// # Errors
     /// [`Error::InstanceNotFound`].
     pub fn edit(&self, service: &ServiceKey, key: &InstanceKey, edit: InstanceEdit) -> Result<Option<ChangeId>, Error> {
+        self.edit_if(service, key, edit, |_| true)
+    }
+
+    /// As [`Ephemeral::edit`], if `is_meant` accepts the instance. No other write at this node comes between the two.
+    ///
+    /// # Errors
+    /// [`Error::InstanceNotFound`], also if the instance is not accepted.
+    pub fn edit_if(
+        &self,
+        service: &ServiceKey,
+        key: &InstanceKey,
+        edit: InstanceEdit,
+        is_meant: impl FnOnce(&Instance) -> bool,
+    ) -> Result<Option<ChangeId>, Error> {
         let received = self.node.clock.instant();
-        let applied = self.node.store.edit(service, key, &edit)?;
+        let applied = self.node.store.edit(service, key, &edit, is_meant)?;
         Ok(self.replicate(applied, received))
     }
 

@@ -27,6 +27,12 @@
 //! instance every member keeps the newer one, so the order in which writes arrive does not matter. (There is one
 //! exception, for connections that have ended: see `Rank` in `store/record.rs`.)
 //!
+//! Only a registration or a deregistration begins a new *life* of an instance. Edits, unhealthy marks and ended leases name the life
+//! that they continue. If it has ended at another member, they are refuted: they neither bring an instance back nor undo a newer
+//! registration.
+//!
+//! Members of older releases drop the fields that they do not know. The others restore them: see `store/older_members.rs`.
+//!
 //! A write is sent to all members within milliseconds. Beats do not change the instance. Each member reports once a
 //! second which instances have sent beats to it.
 //!

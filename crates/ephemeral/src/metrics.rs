@@ -56,7 +56,7 @@ metric!(pub(crate) MERGED: IntCounter = register_int_counter!(
 ));
 metric!(pub(crate) REFUTED: IntCounter = register_int_counter!(
     "muster_ephemeral_refuted_total",
-    "Removals and unhealthy marks by other members that this node refuted because it knew of a later beat or registration"
+    "Writes of other members that this node corrected, because it knew of a later beat, registration or removal, or of fields that an older member had dropped"
 ));
 metric!(pub(crate) REFUSED: IntCounter = register_int_counter!(
     "muster_ephemeral_refused_total",
@@ -65,6 +65,10 @@ metric!(pub(crate) REFUSED: IntCounter = register_int_counter!(
 metric!(pub(crate) MALFORMED: IntCounter = register_int_counter!(
     "muster_ephemeral_garbage_total",
     "Malformed messages from other members"
+));
+metric!(pub(crate) NOT_UNDERSTOOD: IntCounter = register_int_counter!(
+    "muster_ephemeral_not_understood_total",
+    "Messages from members of a later release with fields that this node does not know and has dropped"
 ));
 metric!(pub(crate) COMPARED: IntCounter = register_int_counter!(
     "muster_ephemeral_digest_compared_total",
@@ -107,6 +111,7 @@ pub(crate) fn register() {
         &REFUTED,
         &REFUSED,
         &MALFORMED,
+        &NOT_UNDERSTOOD,
         &COMPARED,
         &MISMATCHED,
         &BEATS_REPORTED,

@@ -202,7 +202,7 @@ impl Eureka {
         let entry = self.any(request).await?;
         let value = request.form.optional("value").and_then(Status::parse);
         let value = value.ok_or_else(|| Refusal::Invalid("value must be a status such as UP".to_owned()))?;
-        edited(request, &entry, placing::set_status(&entry, Some(value))).await
+        self.put_status(request, entry, Some(value)).await
     }
 
     /// `DELETE apps/{app}/{id}/status`: what the client says counts again.
@@ -211,7 +211,27 @@ impl Eureka {
     /// [`Refusal`].
     pub async fn remove_status(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
         let entry = self.any(request).await?;
-        edited(request, &entry, placing::set_status(&entry, None)).await
+        self.put_status(request, entry, None).await
+    }
+
+    /// Sets the status of an instance for an operator. If its client has registered again in the meantime, the status is set for
+    /// that registration.
+    pub(crate) async fn put_status(
+        &self,
+        request: &Request<'_>,
+        mut entry: Arc<Entry>,
+        status: Option<Status>,
+    ) -> Result<Answer, Refusal> {
+        for pause_ms in LOOK_PAUSES_MS {
+            match edited(request, &entry, placing::set_status(&entry, status)).await {
+                Err(Refusal::Naming(Error::InstanceNotFound { .. })) => {}
+                answer => return answer,
+            }
+            tokio::time::sleep(Duration::from_millis(pause_ms)).await;
+            let newer = self.registry.current().find(&entry.app, &entry.details.id).cloned();
+            entry = newer.ok_or(Refusal::NotFound)?;
+        }
+        edited(request, &entry, placing::set_status(&entry, status)).await
     }
 
     /// `PUT apps/{app}/{id}/metadata`: adds the pairs of `query`.
@@ -505,14 +525,19 @@ pub(crate) async fn renew(request: &Request<'_>, entry: &Entry, is_elsewhere: bo
             ..InstanceEdit::default()
         };
         // Boxed, because it is rare and large.
-        Box::pin(edited(request, entry, edit)).await?;
+        match Box::pin(edited(request, entry, edit)).await {
+            // The client has registered again in the meantime. Its next heartbeat finds the new entry.
+            Ok(_) | Err(Refusal::Naming(Error::InstanceNotFound { .. })) => {}
+            Err(refusal) => return Err(refusal),
+        }
     }
     Ok(is_known)
 }
 
-pub(crate) async fn edited(request: &Request<'_>, entry: &Entry, edit: InstanceEdit) -> Result<Answer, Refusal> {
-    let (key, kind) = (&entry.instance.key, Some(entry.instance.kind));
-    let edited = request.naming.edit(request.context, &entry.service, key, kind, edit);
+async fn edited(request: &Request<'_>, entry: &Entry, edit: InstanceEdit) -> Result<Answer, Refusal> {
+    let edited = request
+        .naming
+        .edit_seen(request.context, &entry.service, &entry.instance, edit);
     edited.await.map_err(Refusal::of_content)?;
     Ok(Answer::empty(200))
 }

@@ -3,7 +3,7 @@
 use crate::answer::{Answer, Format, Refusal};
 use crate::batch::{self, Answered, Item, Verb};
 use crate::body::{self, SentBody};
-use crate::calls::{Eureka, Request, edited, renew, unknown};
+use crate::calls::{Eureka, Request, renew, unknown};
 use crate::entry::Entry;
 use crate::placing;
 use crate::registration::Registration;
@@ -91,11 +91,11 @@ impl Eureka {
                 let set = item.status.as_deref().and_then(Status::parse);
                 let set = set.ok_or_else(|| Refusal::Invalid("status must be one such as UP".to_owned()))?;
                 let entry = self.find(request, item)?;
-                edited(request, &entry, placing::set_status(&entry, Some(set))).await?;
+                self.put_status(request, entry, Some(set)).await?;
             }
             Verb::DeleteStatusOverride => {
                 let entry = self.find(request, item)?;
-                edited(request, &entry, placing::set_status(&entry, None)).await?;
+                self.put_status(request, entry, None).await?;
             }
         }
         Ok(None)

@@ -125,6 +125,31 @@ impl Naming {
         REQUESTS.edit.count(answer)
     }
 
+    /// As [`Naming::edit`], for an edit that the caller has computed from the instance `seen`.
+    ///
+    /// # Errors
+    /// Those of [`Naming::edit`]. [`Error::InstanceNotFound`] also if `edit` would replace another attachment than that of `seen`: it
+    /// would undo a newer registration.
+    pub async fn edit_seen(
+        &self,
+        context: &Context,
+        service: &ServiceKey,
+        seen: &Arc<Instance>,
+        edit: InstanceEdit,
+    ) -> Result<Option<ChangeId>, Error> {
+        if edit.attachment.is_none() {
+            return self.edit(context, service, &seen.key, Some(seen.kind), edit).await;
+        }
+        let answer = match self.check_write(context, Resource::Service(service)) {
+            Ok(()) => {
+                self.patch_found(context, service, (seen.kind, seen.clone()), edit)
+                    .await
+            }
+            Err(denied) => Err(denied),
+        };
+        REQUESTS.edit.count(answer)
+    }
+
     /// Changes some fields of an instance. If the service has no instance with the key of `instance`, registers `instance`.
     ///
     /// # Errors
@@ -343,7 +368,11 @@ impl Naming {
         let changes = is_by_operator && next != *known;
         let mut change = changes.then(|| self.audit(context, "change instance", described(service, &known.key)));
         let edited = match kind {
-            Kind::Ephemeral => self.ephemeral().edit(service, &known.key, edit)?,
+            Kind::Ephemeral => {
+                let keeps_attachment = edit.attachment.is_none();
+                let is_meant = |listed: &Instance| keeps_attachment || listed.attachment == known.attachment;
+                self.ephemeral().edit_if(service, &known.key, edit, is_meant)?
+            }
             Kind::Persistent => {
                 let edited = self.persistent().edit(service, &known.key, edit, context.deadline);
                 edited.await?

@@ -6,6 +6,9 @@
 //!
 //! A record that is missing on one side is sent to it. A missing record never means a removal, because removals are
 //! tombstones. The digests contain no lease times, and only tombstones that both members certainly still keep.
+//!
+//! Members also compare the [details](InstanceState::details) of their records, to repair copies that have passed an older member. With
+//! such a member itself, the comparison begins again without them.
 
 use super::messages::{
     self, BATCH_BYTES, BatchBuilder, DecodeError, DigestRequest, DigestResponse, FetchRequest, FetchResponse,
@@ -31,7 +34,7 @@ const COMPARE_NOW_PAUSE: Duration = Duration::from_millis(100);
 /// A write that is younger than this is probably still being sent.
 const IN_FLIGHT_MS: u64 = 500;
 /// Size of an entry of a [`LeafList`] on the wire.
-const ENTRY_BYTES: usize = 18;
+const ENTRY_BYTES: usize = 19;
 
 /// Why two stores could not be compared.
 #[derive(Debug, thiserror::Error)]
@@ -64,10 +67,11 @@ fn compare_digests(node: &Arc<Node>, _from: MemberId, body: Bytes) -> Result<Byt
     if !node.is_ready() {
         return Err(HandlerError::NotReady);
     }
-    let own = node.store.leaf_digests(request.from_minute);
+    let own = node.store.leaf_digests(request.from_minute, request.with_details);
     let mut response = DigestResponse {
         equal: root(&own) == request.root,
         from_minute: node.store.complete_from_minute(),
+        with_details: request.with_details,
         ..DigestResponse::default()
     };
     if !response.equal && !request.leaves.is_empty() {
@@ -81,7 +85,7 @@ fn compare_digests(node: &Arc<Node>, _from: MemberId, body: Bytes) -> Result<Byt
                 response.next_leaf = leaf as u32;
                 break;
             }
-            let list = list_leaf(node, leaf, request.from_minute);
+            let list = list_leaf(node, leaf, &request);
             bytes += 8 + list.hashes.len() * ENTRY_BYTES;
             response.lists.push(list);
         }
@@ -89,17 +93,18 @@ fn compare_digests(node: &Arc<Node>, _from: MemberId, body: Bytes) -> Result<Byt
     Ok(messages::encode(&response))
 }
 
-fn list_leaf(node: &Node, leaf: usize, from_minute: u64) -> LeafList {
+fn list_leaf(node: &Node, leaf: usize, request: &DigestRequest) -> LeafList {
     let mut list = LeafList {
         leaf: leaf as u32,
         ..LeafList::default()
     };
     node.store.for_each_of_leaf(leaf, |record| {
         let state = record.state();
-        if is_compared(&state, from_minute) {
+        if is_compared(&state, request.from_minute) {
             list.hashes.push(record.hash);
             list.stamps.push(state.version.stamp.0);
             list.origins.push(state.version.origin.0);
+            list.details.extend(request.with_details.then(|| state.details()));
         }
     });
     list
@@ -182,23 +187,26 @@ pub(crate) async fn compare(node: &Node, peer: &Peer, in_flight: InFlight) -> bo
 
 /// Compares the two hashes over all records. If they differ, returns the request for the records that do.
 async fn compare_roots(node: &Node, peer: &Peer) -> Result<Option<DigestRequest>, Error> {
-    let mut from_minute = node.store.first_compared_minute();
+    let (mut from_minute, mut with_details) = (node.store.first_compared_minute(), true);
     loop {
-        let leaves = node.store.leaf_digests(from_minute);
+        let leaves = node.store.leaf_digests(from_minute, with_details);
         let mut request = DigestRequest {
             from_minute,
             root: root(&leaves),
+            with_details,
             ..DigestRequest::default()
         };
         let response = request_digests(node, peer, &request).await?;
+        peer.is_older.store(!response.with_details, Ordering::Release);
         if response.equal {
             return Ok(None);
         }
-        if response.from_minute <= from_minute {
+        if response.from_minute <= from_minute && (response.with_details || !with_details) {
             request.leaves = leaves;
             return Ok(Some(request));
         }
-        from_minute = response.from_minute;
+        from_minute = from_minute.max(response.from_minute);
+        with_details &= response.with_details;
     }
 }
 
@@ -278,11 +286,15 @@ impl Difference {
         let now_ms = node.store.hybrid.now_ms();
         let has_arrived =
             |version: Version| in_flight == InFlight::Repair || version.stamp.millis() + IN_FLIGHT_MS <= now_ms;
-        let theirs: HashMap<u64, Version> = list.entries()?.collect();
-        for (hash, version) in &theirs {
-            match node.store.record(*hash).map(|record| record.version()) {
-                Some(own) if own > *version && has_arrived(own) => self.to_send.push(*hash),
-                Some(own) if own >= *version => {}
+        let entries = list
+            .entries()?
+            .map(|(hash, version, details)| (hash, (version, details)));
+        let theirs: HashMap<u64, (Version, Option<u8>)> = entries.collect();
+        for (hash, there @ (version, details)) in &theirs {
+            let own = node.store.record(*hash).map(|record| record.state());
+            match own.map(|own| (own.version, details.map(|_| own.details()))) {
+                Some(own) if own > *there && has_arrived(own.0) => self.to_send.push(*hash),
+                Some(own) if own >= *there => {}
                 _ if has_arrived(*version) => self.to_fetch.push(*hash),
                 _ => {}
             }

@@ -14,13 +14,14 @@ use super::anti_entropy::{self, InFlight};
 use super::messages::{self, DecodeError, SnapshotRequest, SnapshotResponse};
 use super::node::{Loading, Node, Stage};
 use super::peers::Peer;
-use super::snapshot_file;
+use super::snapshot_file::{self, Wanted};
 use crate::time::MonotonicMs;
 use bytes::Bytes;
 use muster_model::MemberId;
 use muster_transport::{HandlerError, Route};
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 const FIRST_BATCH_TIMEOUT: Duration = Duration::from_secs(1);
@@ -100,13 +101,22 @@ async fn load(node: &Arc<Node>) {
         let heard = 1 + round.ready + round.loading;
         let majority = heard * 2 > members;
         if round.ready > 0 && majority {
+            // This node may be the only one that has kept the details.
+            if node
+                .peers
+                .all()
+                .iter()
+                .any(|peer| peer.is_older.load(Ordering::Acquire))
+            {
+                snapshot_file::read(node, Wanted::Details).await;
+            }
             return node.set_stage(Stage::Ready);
         }
         let waited_for_unreachable = round.unreachable.is_empty() || now.since_ms(started) >= UNREACHABLE_WAIT_MS;
         let whole_cluster_starts = round.ready == 0 && majority && waited_for_unreachable;
         if (whole_cluster_starts || node.config.force_open) && file_read_at.is_none() {
             if round.ready == 0 {
-                snapshot_file::read(node).await;
+                snapshot_file::read(node, Wanted::Everything).await;
                 node.set_stage(Stage::FromFile);
             }
             file_read_at = Some(node.clock.now());

@@ -1,6 +1,9 @@
 //! The messages between members. The snapshot file contains the same records.
 //!
 //! The length of every list is checked before it is used, and names are parsed as strictly as those of clients.
+//!
+//! A later release adds what members must keep of a record to [`WireRecord::extension`]. Other fields that this release does not know
+//! are dropped, counted and logged.
 
 use crate::store::merge::Incoming;
 use crate::store::record::{Body, Holder, InstanceState, Record, Release, Removal, Version};
@@ -13,7 +16,7 @@ use muster_model::{
 use muster_transport::HandlerError;
 use prost::Message as _;
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 
 /// A batch is full when it has this size. It can be larger by one record.
 pub(crate) const BATCH_BYTES: usize = 1 << 20;
@@ -23,6 +26,8 @@ pub(crate) const BATCH_RECORDS: usize = 4_096;
 pub(crate) const HASHES_MAX: usize = 65_536;
 /// Larger bodies are refused without decoding them.
 const BODY_BYTES_MAX: usize = 16 << 20;
+/// Largest [`WireRecord::extension`].
+const EXTENSION_BYTES_MAX: usize = 64 << 10;
 /// The year 2286. A record with a later stamp is refused.
 const STAMP_MS_MAX: u64 = 10_000_000_000_000;
 
@@ -98,6 +103,15 @@ pub(crate) struct WireRecord {
     /// Empty if there is none.
     #[prost(string, tag = "19")]
     pub(crate) attachment: String,
+    /// [`InstanceState::continues`].
+    #[prost(fixed64, tag = "20")]
+    pub(crate) continues: u64,
+    /// [`InstanceState::is_complete`]. Members before 0.2.0 do not know this field, so it is false in what they send.
+    #[prost(bool, tag = "21")]
+    pub(crate) is_complete: bool,
+    /// For later releases. It stays with the instance until the client registers something else.
+    #[prost(bytes = "vec", tag = "22")]
+    pub(crate) extension: Vec<u8>,
 }
 
 /// Who has changed an instance, and what its client had registered.
@@ -155,6 +169,9 @@ pub(crate) struct DigestRequest {
     pub(crate) leaves: Vec<u64>,
     #[prost(uint32, tag = "4")]
     pub(crate) first_leaf: u32,
+    /// The digests include the [details](InstanceState::details) of the records.
+    #[prost(bool, tag = "5")]
+    pub(crate) with_details: bool,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -170,6 +187,9 @@ pub(crate) struct DigestResponse {
     /// 0.
     #[prost(uint64, tag = "4")]
     pub(crate) from_minute: u64,
+    /// As in the request. Always false from members before 0.2.0.
+    #[prost(bool, tag = "5")]
+    pub(crate) with_details: bool,
 }
 
 /// The versions of all records that the responding member has in a leaf that differs.
@@ -183,6 +203,9 @@ pub(crate) struct LeafList {
     pub(crate) stamps: Vec<u64>,
     #[prost(uint64, repeated, tag = "4")]
     pub(crate) origins: Vec<u64>,
+    /// The [details](InstanceState::details) of each record. Empty unless the request has asked for them.
+    #[prost(bytes = "vec", tag = "5")]
+    pub(crate) details: Vec<u8>,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -243,7 +266,19 @@ pub(crate) fn decode<M: prost::Message + Default>(body: Bytes) -> Result<M, Deco
     if body.len() > BODY_BYTES_MAX {
         return Err(DecodeError::TooLong { bytes: body.len() });
     }
-    M::decode(body).map_err(|error| DecodeError::Malformed(error.to_string()))
+    let bytes = body.len();
+    let message = M::decode(body).map_err(|error| DecodeError::Malformed(error.to_string()))?;
+    // All members encode with prost, so only dropped fields make a message shorter.
+    if message.encoded_len() < bytes {
+        static WARNING: Once = Once::new();
+        WARNING.call_once(|| {
+            tracing::warn!(
+                "a newer member sends fields about ephemeral instances that this node drops; upgrade this node"
+            );
+        });
+        crate::metrics::NOT_UNDERSTOOD.inc();
+    }
+    Ok(message)
 }
 
 pub(crate) fn encode(message: &impl prost::Message) -> Bytes {
@@ -267,21 +302,23 @@ impl LastSeen {
 }
 
 impl LeafList {
-    /// Returns the entries. Fails if the lists have different lengths.
-    pub(crate) fn entries(&self) -> Result<impl Iterator<Item = (u64, Version)> + '_, DecodeError> {
-        if self.hashes.len() != self.stamps.len() || self.hashes.len() != self.origins.len() {
+    /// Returns hash, version and details of each entry. Fails if the lists have different lengths.
+    pub(crate) fn entries(&self) -> Result<impl Iterator<Item = (u64, Version, Option<u8>)> + '_, DecodeError> {
+        let count = self.hashes.len();
+        if self.stamps.len() != count || self.origins.len() != count || ![0, count].contains(&self.details.len()) {
             return Err(DecodeError::OutOfBounds { what: "leaf list" });
         }
         Ok(self
             .hashes
             .iter()
             .zip(self.stamps.iter().zip(&self.origins))
-            .map(|(hash, (stamp, origin))| {
+            .enumerate()
+            .map(|(index, (hash, (stamp, origin)))| {
                 let version = Version {
                     stamp: Stamp(*stamp),
                     origin: MemberId(*origin),
                 };
-                (*hash, version)
+                (*hash, version, self.details.get(index).copied())
             }))
     }
 }
@@ -354,6 +391,9 @@ impl WireRecord {
             idle_ms: now.age_ms(record.lease.last_seen()),
             timed_out: state.timed_out,
             held_by: state.held_by.map_or(0, |holder| holder.member().0),
+            continues: state.continues.0,
+            is_complete: state.is_complete,
+            extension: state.extension.as_deref().map_or_else(Vec::new, |bytes| bytes.to_vec()),
             ..Self::default()
         };
         match &state.body {
@@ -420,6 +460,13 @@ impl WireRecord {
             stamp,
             origin: MemberId(self.origin),
         };
+        // Such a write would supersede registrations that were made after it.
+        if Stamp(self.continues) > stamp {
+            return Err(out_of_bounds("continued life"));
+        }
+        if self.extension.len() > EXTENSION_BYTES_MAX {
+            return Err(out_of_bounds("extension"));
+        }
         let body = match self.removal {
             0 => Body::Listed(self.take_instance(&key)?),
             1 if self.released => {
@@ -455,6 +502,9 @@ impl WireRecord {
                 body,
                 held_by: Holder::new(MemberId(self.held_by)).filter(|_| !is_tombstone),
                 timed_out: self.timed_out && !is_tombstone,
+                continues: Stamp(self.continues),
+                is_complete: self.is_complete,
+                extension: (!self.extension.is_empty()).then(|| Arc::new(self.extension.into())),
             },
             seen: now.minus_ms(self.idle_ms.into()),
             interval_ms: is_tombstone.then_some(self.interval_ms),
@@ -544,12 +594,7 @@ mod tests {
             stamp: Stamp::from_millis(1_700_000_000_000),
             origin: MemberId(2),
         };
-        let state = InstanceState {
-            version,
-            body,
-            held_by: Holder::new(MemberId(held_by)),
-            timed_out: false,
-        };
+        let state = InstanceState::new(version, body, Holder::new(MemberId(held_by)));
         let lease = Lease::new(lease_timings(&instance(1), held_by > 0), NOW);
         Record::new(service("a"), key(1), 7, 7, lease, state)
     }
@@ -635,7 +680,28 @@ mod tests {
         assert!(wire.parse(&record.service, NOW).is_err());
     }
 
-    /// These are the bytes of the first version. Members of that version still run during an upgrade.
+    #[test]
+    fn a_record_that_continues_a_later_life_or_has_too_long_an_extension_is_refused() {
+        let record = record(Body::Listed(Arc::new(instance(1))), 0);
+        let mut wire = WireRecord::of(&record, NOW);
+        wire.continues = wire.stamp + 1;
+        assert!(wire.parse(&record.service, NOW).is_err());
+        let mut wire = WireRecord::of(&record, NOW);
+        wire.extension = vec![0; EXTENSION_BYTES_MAX + 1];
+        assert!(wire.parse(&record.service, NOW).is_err());
+    }
+
+    #[test]
+    fn a_message_with_a_field_of_a_later_release_is_read_and_counted() {
+        let wire = WireRecord::of(&record(Body::Listed(Arc::new(instance(1))), 0), NOW);
+        let field_99 = b"\x98\x06\x01";
+        let counted = crate::metrics::NOT_UNDERSTOOD.get();
+        let read: WireRecord = decode([&encode(&wire)[..], field_99].concat().into()).unwrap();
+        assert_eq!(read, wire);
+        assert!(crate::metrics::NOT_UNDERSTOOD.get() > counted);
+    }
+
+    /// These are the bytes of the first version, and one field that it skips. Members of that version still run during an upgrade.
     #[test]
     fn the_encoding_of_a_record_without_a_connection_has_not_changed() {
         let record = record(Body::Listed(Arc::new(instance(1))), 0);
@@ -645,6 +711,7 @@ mod tests {
         expected.extend(b"\x20\x02\x51");
         expected.extend(1f64.to_le_bytes());
         expected.extend(b"\x60\x01");
+        expected.extend(b"\xa8\x01\x01");
         assert_eq!(bytes, expected);
     }
 }

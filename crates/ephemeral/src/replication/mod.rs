@@ -7,7 +7,7 @@
 //! - [`beats`] reports every second which instances have sent a beat. Beats change no state, so they do not go through
 //!   `sender`.
 //! - [`initial_sync`] loads the state of the other members when this node starts. Until then it serves no clients.
-//! - [`snapshot_file`] writes the store to a file, which is read only when all members start at the same time.
+//! - [`snapshot_file`] writes the store to a file, mainly for the case that all members start at the same time.
 //! - [`wrong_versions`] corrects writes that were made while the clock of this node was wrong.
 //!
 //! [`node`] is the state that all of them share, [`peers`] what they know about each other member, and [`messages`]

@@ -40,6 +40,8 @@ pub(crate) struct Peer {
     /// When the stores were last equal.
     last_equal: AtomicU64,
     pub(crate) beat_reports_in_flight: AtomicUsize,
+    /// It runs a release before 0.2.0, as far as the last comparison has shown.
+    pub(crate) is_older: AtomicBool,
     /// It is no longer a member. Its tasks end.
     pub(crate) removed: AtomicBool,
 }

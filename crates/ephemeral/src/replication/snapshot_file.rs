@@ -1,5 +1,5 @@
-//! The snapshot file: a copy of the store on disk, for a restart of the whole cluster. It is read only if no other
-//! member has any state.
+//! The snapshot file: a copy of the store on disk, for a restart of the whole cluster. It is read if no other member
+//! has any state, and for the fields that members of older releases do not keep.
 //!
 //! Format: a magic number; frames, each with its length, its checksum and a batch as members send it; an empty frame
 //! with the number of frames. A damaged file is ignored completely. So it is read twice: first to check it, then to
@@ -8,6 +8,7 @@
 use super::messages::{self, Batch, DecodeError};
 use super::node::Node;
 use crate::metrics;
+use crate::store::record::key_hash;
 use bytes::Bytes;
 use muster_storage::{Disk, DiskFile};
 use std::io::{self, BufReader, Read};
@@ -35,6 +36,15 @@ pub(crate) enum Error {
     Damaged(&'static str),
     #[error(transparent)]
     Decode(#[from] DecodeError),
+}
+
+/// What a node takes from its file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Wanted {
+    /// All records. The instances count as seen now, so each gets a full lease.
+    Everything,
+    /// Only the copies of writes that it has loaded from other members. They renew no lease.
+    Details,
 }
 
 pub(crate) async fn run(node: Arc<Node>) {
@@ -68,13 +78,13 @@ pub(crate) async fn write(node: &Arc<Node>) {
     }
 }
 
-/// Reads the file if there is a valid one. Its instances count as seen now, so each gets a full lease.
-pub(crate) async fn read(node: &Arc<Node>) {
+/// Reads the file if there is a valid one.
+pub(crate) async fn read(node: &Arc<Node>, wanted: Wanted) {
     let Some(dir) = node.config.snapshot_dir.clone() else {
         return;
     };
     let reading = node.clone();
-    let read = muster_runtime::blocking(move || read_file(&reading, &dir.join(FILE))).await;
+    let read = muster_runtime::blocking(move || read_file(&reading, &dir.join(FILE), wanted)).await;
     match read.unwrap_or_else(|panicked| Err(Error::Io(panicked.into()))) {
         Ok(()) => {
             let instances = node.store.capacity.instances();
@@ -185,15 +195,25 @@ impl Read for Reader {
     }
 }
 
-pub(crate) fn read_file(node: &Node, path: &Path) -> Result<(), Error> {
+pub(crate) fn read_file(node: &Node, path: &Path, wanted: Wanted) -> Result<(), Error> {
     let disk = &*node.disk;
     for_each_batch(disk, path, |batch| Ok(batch.parse(node.clock.now()).map(drop)?))?;
     for_each_batch(disk, path, |batch| {
         let now = node.clock.now();
         let mut incoming = batch.parse(now)?;
-        for record in incoming.iter_mut().filter(|record| !record.state.is_tombstone()) {
-            record.seen = now;
-        }
+        incoming.retain_mut(|record| match wanted {
+            Wanted::Everything => {
+                if !record.state.is_tombstone() {
+                    record.seen = now;
+                }
+                true
+            }
+            Wanted::Details => {
+                let loaded = node.store.record(key_hash(&record.service, &record.key));
+                let loaded = loaded.filter(|loaded| loaded.version() == record.state.version);
+                loaded.map(|loaded| record.seen = loaded.lease.last_seen()).is_some()
+            }
+        });
         node.merge_all(incoming, node.clock.instant());
         Ok(())
     })

@@ -53,7 +53,8 @@ impl Store {
     /// Writes the record again as `connection` publishes it, because another member has removed it or marked it
     /// unhealthy.
     ///
-    /// If this node was the holder until then, changes by others, such as an edit, are kept.
+    /// If this node was the holder until then, changes by others, such as an edit, are kept. The write begins a life, as a
+    /// registration does: the client is there, whatever other members have written.
     pub(super) fn reclaim(
         &self,
         leaf: &mut Leaf,
@@ -72,14 +73,22 @@ impl Store {
             None => current.body,
         };
         record.lease.beat(now);
-        let state = self.next_state(body, self.here());
+        let state = InstanceState {
+            is_complete: current.is_complete,
+            extension: current.extension,
+            ..self.next_state(body, self.here())
+        };
         self.replace(leaf, record, state)
     }
 
     /// Removes an instance because its connection has ended.
     pub(super) fn release(&self, leaf: &mut Leaf, record: Arc<Record>, release: Release, now: MonotonicMs) -> Applied {
         let (service, key, hash) = (record.service.clone(), record.key.clone(), record.hash);
-        let state = self.next_state(Body::Tombstone(Removal::Released(Box::new(release))), None);
+        let state = self.continued(
+            &record.state(),
+            Body::Tombstone(Removal::Released(Box::new(release))),
+            None,
+        );
         self.put(leaf, Some(record), &service, key, hash, state, now)
     }
 

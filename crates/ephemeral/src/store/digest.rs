@@ -3,6 +3,7 @@
 use super::record::{InstanceState, Record};
 use muster_model::Stamp;
 use std::sync::Arc;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// Number of leaves. When two members differ in a leaf, they exchange the list of its records. So the leaves are small:
 /// of a million instances each has 244.
@@ -26,6 +27,8 @@ pub(crate) struct Leaf {
     pub(crate) records: Vec<Arc<Record>>,
     /// Digest of the listed instances.
     listed: u64,
+    /// Digest of the [details](InstanceState::details) of the listed instances. Members before 0.2.0 do not compare it.
+    details: u64,
     /// Digests of the tombstones, by minute. There are few minutes, so a list is enough.
     tombstones: Vec<(u64, u64)>,
 }
@@ -36,6 +39,7 @@ impl Leaf {
         let digest = state.digest(hash);
         if !state.is_tombstone() {
             self.listed ^= digest;
+            self.details ^= xxh3_64_with_seed(&[state.details()], digest);
             return;
         }
         let minute = minute_of(state.version.stamp);
@@ -56,11 +60,12 @@ impl Leaf {
     }
 
     /// Returns the digest of the listed instances and of the tombstones from `from_minute` on.
-    pub(crate) fn digest(&self, from_minute: u64) -> u64 {
+    pub(crate) fn digest(&self, from_minute: u64, with_details: bool) -> u64 {
+        let details = if with_details { self.details } else { 0 };
         self.tombstones
             .iter()
             .filter(|(minute, _)| *minute >= from_minute)
-            .fold(self.listed, |sum, (_, digest)| sum ^ digest)
+            .fold(self.listed ^ details, |sum, (_, digest)| sum ^ digest)
     }
 
     /// Whether there are tombstones from before `minute`.

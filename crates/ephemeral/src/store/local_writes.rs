@@ -2,7 +2,7 @@
 
 use super::capacity::Reservation;
 use super::lease::Due;
-use super::record::{Body, Phase, Record, Removal, key_hash};
+use super::record::{Body, InstanceState, Phase, Record, Removal, key_hash};
 use super::{Applied, Store};
 use crate::error::Error;
 use crate::time::MonotonicMs;
@@ -57,7 +57,7 @@ impl Store {
         now: MonotonicMs,
     ) -> Result<Option<Applied>, Error> {
         let held_by = by.and_then(|_| self.here());
-        let (mut same, mut published) = (None, None);
+        let (mut same, mut published, mut extension) = (None, None, None);
         let hash = key_hash(service, &instance.key);
         let mut leaf = self.leaf(hash);
         let known = self.record(hash);
@@ -74,6 +74,7 @@ impl Store {
                 published = Some(Arc::new(std::mem::replace(&mut instance, kept)));
             }
             same = state.listed().filter(|listed| ***listed == instance).cloned();
+            extension = state.extension.clone().filter(|_| same.is_some());
             let same_holder = state.held_by == held_by && (by.is_none() || by == record.lease.connection());
             if same.is_some() && same_holder {
                 record.lease.beat(now);
@@ -94,7 +95,10 @@ impl Store {
             self.listings.share_with_sibling(service, &mut instance);
             Arc::new(instance)
         });
-        let state = self.next_state(Body::Listed(listed.clone()), held_by);
+        let state = InstanceState {
+            extension,
+            ..self.next_state(Body::Listed(listed.clone()), held_by)
+        };
         let applied = self.put(&mut leaf, known, service, key, hash, state, now);
         if let Some(reserved) = reserved.filter(|_| adds) {
             reserved.use_one();
@@ -174,7 +178,7 @@ impl Store {
         }
         let mut instance = (*listed).clone();
         instance.healthy = true;
-        let state = self.next_state(Body::Listed(Arc::new(instance)), None);
+        let state = self.continued(&record.state(), Body::Listed(Arc::new(instance)), None);
         Some(Some(self.replace(&mut leaf, record, state)))
     }
 
@@ -183,13 +187,15 @@ impl Store {
         service: &ServiceKey,
         key: &InstanceKey,
         edit: &InstanceEdit,
+        is_meant: impl FnOnce(&Instance) -> bool,
     ) -> Result<Option<Applied>, Error> {
         let hash = key_hash(service, key);
         let mut leaf = self.leaf(hash);
         let found = self
             .record(hash)
             .filter(|record| record.is(service, key))
-            .and_then(|record| record.listed().map(|listed| (record, listed)));
+            .and_then(|record| record.listed().map(|listed| (record, listed)))
+            .filter(|(_, listed)| is_meant(listed));
         let Some((record, listed)) = found else {
             return Err(Error::InstanceNotFound {
                 service: service.clone(),
@@ -201,7 +207,7 @@ impl Store {
             return Ok(None);
         }
         self.listings.share_with_sibling(service, &mut edited);
-        let state = self.next_state(Body::Listed(Arc::new(edited)), record.held_by());
+        let state = self.continued(&record.state(), Body::Listed(Arc::new(edited)), record.held_by());
         Ok(Some(self.replace(&mut leaf, &record, state)))
     }
 
@@ -218,12 +224,12 @@ impl Store {
             return Some(Expiry::Reclaimed(self.reclaim(&mut leaf, record, connection, now)));
         }
         let mut state = match due {
-            Due::Remove => self.next_state(Body::Tombstone(Removal::Expired), None),
+            Due::Remove => self.continued(&record.state(), Body::Tombstone(Removal::Expired), None),
             Due::MarkUnhealthy if !listed.healthy => return None,
             Due::MarkUnhealthy => {
                 let mut instance = (*listed).clone();
                 instance.healthy = false;
-                self.next_state(Body::Listed(Arc::new(instance)), record.held_by())
+                self.continued(&record.state(), Body::Listed(Arc::new(instance)), record.held_by())
             }
         };
         state.timed_out = due == Due::MarkUnhealthy;

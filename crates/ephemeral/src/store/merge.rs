@@ -5,15 +5,19 @@
 //! incoming write. It does not just keep its own state, because members would then differ. It writes its state again
 //! with a newer version, and that write reaches all members.
 //!
-//! Members do not refute each other forever: a refutation needs a living connection, a later beat or a release by this
-//! node, and no other member refutes it.
+//! A write that only continues a [life](InstanceState::life), such as an edit or an unhealthy mark, can have a newer version than a
+//! registration or deregistration that its writer did not know. A node that sees both refutes it in the same way. The rank itself
+//! does not depend on the life, because members of older releases must end with the same write.
+//!
+//! Members do not refute each other forever: a refutation needs a living connection, a later beat, an ended lease or a newer life.
+//! It belongs to the newer life of the two writes, so no other member refutes it for its life.
 
-use super::digest::minute_of;
+use super::digest::{Leaf, minute_of};
 use super::lease::lease_timings;
-use super::record::{Body, Holder, InstanceState, Record, Release, Removal, key_hash};
+use super::record::{Body, Holder, InstanceState, NO_STAMP, Record, Release, Removal, key_hash};
 use super::{Applied, Store};
 use crate::time::{MonotonicMs, ms};
-use muster_model::{InstanceKey, ServiceKey};
+use muster_model::{InstanceEdit, InstanceKey, ServiceKey};
 use std::sync::Arc;
 
 /// A record of another member.
@@ -40,8 +44,8 @@ pub(crate) enum Merged {
         hash: u64,
     },
     Accepted(Applied),
-    /// This node has written a state of its own, because it knows better or because the record's time lies in the
-    /// future. The write must be sent to the other members.
+    /// This node has written a state of its own, because it knows better, the record lacks fields, or its time lies
+    /// in the future. The write must be sent to the other members.
     Refuted(Applied),
     /// The store is full, or another instance has the same hash.
     Refused,
@@ -61,6 +65,7 @@ impl Store {
         let mut leaf = self.leaf(hash);
         let known = self.record(hash);
         let is_plausible = self.hybrid.is_plausible(state.version.stamp);
+        let mut is_rewritten = !is_plausible;
         if !is_plausible {
             // Written while a clock was wrong. Compared with other writes, this one would always win.
             if known.is_some() {
@@ -83,7 +88,9 @@ impl Store {
                     return Merged::Refused;
                 }
                 let current = record.state();
-                if state.rank() <= current.rank() {
+                let is_better_copy = state.version == current.version && state.details() > current.details();
+                let ranks_lower = state.rank() <= current.rank();
+                if ranks_lower && !is_better_copy && !state.supersedes(&current) {
                     if !state.is_tombstone() && !current.is_tombstone() {
                         record.lease.renew_to(seen);
                     }
@@ -93,25 +100,19 @@ impl Store {
                         Merged::Ignored
                     };
                 }
-                if let Some(connection) = record.lease.connection()
-                    && state.is_presumed()
-                {
-                    return Merged::Refuted(self.reclaim(&mut leaf, record, connection, now));
-                }
-                if self.is_released_here(record, &current, &state) {
-                    return Merged::Refuted(self.release(&mut leaf, record.clone(), Release::of(&state), now));
-                }
-                if let Some(healthy) = self.without_timeout_mark(record, &current, &state, seen, now) {
-                    return Merged::Refuted(self.replace(&mut leaf, record, healthy));
-                }
-                if marks_a_removed_instance(record, &current, &state, seen)
-                    || refutes_removal(record, &current, &state, seen, now)
-                {
-                    let again = InstanceState {
-                        version: self.next_version(),
-                        ..current
-                    };
-                    return Merged::Refuted(self.replace(&mut leaf, record, again));
+                if !is_better_copy {
+                    if let Some(restored) = self.restored(&current, &state) {
+                        (state, is_rewritten) = (restored, true);
+                    }
+                    if let Some(applied) = self.refute(&mut leaf, record, &current, &state, seen, now) {
+                        return Merged::Refuted(applied);
+                    }
+                    if ranks_lower {
+                        (state, is_rewritten) = (with_later_edit(state, &current), true);
+                    }
+                    if is_rewritten {
+                        state = self.rewritten(state, &current);
+                    }
                 }
             }
         }
@@ -124,11 +125,57 @@ impl Store {
         if let (Some(interval_ms), Some(record)) = (interval_ms, self.record(hash)) {
             record.lease.set_interval_ms(interval_ms);
         }
-        if is_plausible {
-            Merged::Accepted(applied)
-        } else {
+        if is_rewritten {
             Merged::Refuted(applied)
+        } else {
+            Merged::Accepted(applied)
         }
+    }
+
+    /// Writes a state of this node instead of `newer`, if it knows better.
+    fn refute(
+        &self,
+        leaf: &mut Leaf,
+        record: &Arc<Record>,
+        current: &InstanceState,
+        newer: &InstanceState,
+        seen: MonotonicMs,
+        now: MonotonicMs,
+    ) -> Option<Applied> {
+        let state = if current.supersedes(newer) {
+            self.rewritten(with_later_edit(current.clone(), newer), newer)
+        } else if let Some(connection) = record.lease.connection().filter(|_| newer.is_presumed()) {
+            return Some(self.reclaim(leaf, record, connection, now));
+        } else if self.is_released_here(record, current, newer) || continues_a_released_instance(current, newer) {
+            let body = Body::Tombstone(Removal::Released(Box::new(Release::of(newer))));
+            self.rewritten(
+                InstanceState {
+                    body,
+                    ..current.clone()
+                },
+                newer,
+            )
+        } else if let Some(healthy) = self.without_timeout_mark(record, current, newer, seen, now) {
+            healthy
+        } else if marks_a_removed_instance(record, current, newer, seen)
+            || continues_an_expired_instance(current, newer, seen, now)
+            || refutes_removal(record, current, newer, seen, now)
+        {
+            self.rewritten(current.clone(), newer)
+        } else {
+            return None;
+        };
+        Some(self.replace(leaf, record, state))
+    }
+
+    /// Returns `kept` as a new write that wins against `lost` at every member.
+    fn rewritten(&self, mut kept: InstanceState, lost: &InstanceState) -> InstanceState {
+        kept.continues = kept.life().max(lost.life());
+        if let Body::Tombstone(Removal::Released(release)) = &mut kept.body {
+            release.registration = release.registration.max(lost.rank().at);
+        }
+        kept.version = self.next_version();
+        kept
     }
 
     /// Whether `newer` changes an instance that this node has released, by a member that did not know of the release
@@ -160,8 +207,54 @@ impl Store {
         }
         let mut instance = (**listed).clone();
         instance.healthy = true;
-        Some(self.next_state(Body::Listed(Arc::new(instance)), newer.held_by))
+        let healthy = InstanceState {
+            body: Body::Listed(Arc::new(instance)),
+            timed_out: false,
+            ..newer.clone()
+        };
+        Some(self.rewritten(healthy, current))
     }
+}
+
+/// Returns `kept` with an operator's edit in `lost`, if the edit was made later and the client has only repeated its registration.
+/// This is the result if the edit had waited for the registration.
+fn with_later_edit(mut kept: InstanceState, lost: &InstanceState) -> InstanceState {
+    let edited_ms = |state: &InstanceState| Some(state.edited()?.edited.as_ref()?.by.at_ms);
+    let is_later = edited_ms(lost) >= Some(kept.life().millis()) && edited_ms(lost) > edited_ms(&kept);
+    if let (true, Body::Listed(listed), Some(edited)) = (is_later, &mut kept.body, lost.edited()) {
+        let reset = InstanceEdit {
+            reset: true,
+            ..InstanceEdit::default()
+        };
+        if let Some(both) = reset.apply(listed).with_edits_of(edited) {
+            *listed = Arc::new(both);
+        }
+    }
+    kept
+}
+
+/// Whether `newer` continues the life of `current`, or an earlier one.
+fn continues(current: &InstanceState, newer: &InstanceState) -> bool {
+    newer.continues != NO_STAMP && newer.continues <= current.life()
+}
+
+/// Whether `newer` lists an instance for a connection that has ended. If the connection lives, its member reclaims the instance.
+fn continues_a_released_instance(current: &InstanceState, newer: &InstanceState) -> bool {
+    let is_released = matches!(current.body, Body::Tombstone(Removal::Released(_)));
+    is_released && newer.held_by.is_some() && continues(current, newer)
+}
+
+/// Whether `newer` lists an instance that has expired, although its sender has not seen the client in time either.
+fn continues_an_expired_instance(
+    current: &InstanceState,
+    newer: &InstanceState,
+    seen: MonotonicMs,
+    now: MonotonicMs,
+) -> bool {
+    let has_ended = |listed: &Arc<_>| now.since_ms(seen) > ms(lease_timings(listed, newer.held_by.is_some()).delete);
+    current.body == Body::Tombstone(Removal::Expired)
+        && continues(current, newer)
+        && newer.listed().is_some_and(has_ended)
 }
 
 /// Whether `newer` removes an instance that must stay: this node has seen a later beat, or a registration that is newer
@@ -178,7 +271,7 @@ fn refutes_removal(
     }
     match newer.body {
         Body::Tombstone(Removal::Expired) => record.lease.refutes(record.lease.delete_ms(), basis, now),
-        Body::Tombstone(Removal::Deregistered) => record.reregistered() > newer.version.stamp,
+        Body::Tombstone(Removal::Deregistered) => record.reregistered() > newer.life(),
         // The release ends the registration that is listed here, or it would rank lower. If a connection to this node
         // published the instance, the caller has reclaimed it already.
         Body::Tombstone(Removal::Released(_)) | Body::Listed(_) => false,

@@ -7,6 +7,7 @@
 //! - [`publishing`] and [`connection_leases`]: instances whose lease is a client connection.
 //! - [`silent_clients`]: instances whose client does not answer on its connection.
 //! - [`merge`]: writes of other members.
+//! - [`older_members`]: fields that members of older releases drop.
 //! - [`listing`]: the instances of a service, as queries return them.
 //! - [`digest`]: hashes over parts of the store, by which members find out that they differ.
 
@@ -17,6 +18,7 @@ pub(crate) mod lease;
 mod listing;
 pub(crate) mod local_writes;
 pub(crate) mod merge;
+mod older_members;
 mod publications;
 pub(crate) mod publishing;
 pub(crate) mod record;
@@ -37,7 +39,7 @@ use muster_model::{
 use muster_runtime::HybridClock;
 use parking_lot::{Mutex, MutexGuard};
 use publications::Publications;
-use record::{Body, Holder, InstanceState, Record, Removal, Version, key_hash};
+use record::{Body, Holder, InstanceState, NO_STAMP, Record, Removal, Version, key_hash};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -150,8 +152,9 @@ impl Store {
     }
 
     /// Returns the digest of each leaf, without tombstones from before `from_minute`.
-    pub(crate) fn leaf_digests(&self, from_minute: u64) -> Vec<u64> {
-        self.leaves.iter().map(|leaf| leaf.lock().digest(from_minute)).collect()
+    pub(crate) fn leaf_digests(&self, from_minute: u64, with_details: bool) -> Vec<u64> {
+        let digest = |leaf: &Mutex<Leaf>| leaf.lock().digest(from_minute, with_details);
+        self.leaves.iter().map(digest).collect()
     }
 
     /// Returns the first minute whose tombstones this node can compare with other members now.
@@ -272,12 +275,19 @@ impl Store {
         }
     }
 
+    /// Returns a write that begins a life: a registration or a deregistration.
     fn next_state(&self, body: Body, held_by: Option<Holder>) -> InstanceState {
+        InstanceState::new(self.next_version(), body, held_by)
+    }
+
+    /// Returns a write that continues the life of `before`. It cannot undo a registration or deregistration that this node has not
+    /// heard of yet.
+    fn continued(&self, before: &InstanceState, body: Body, held_by: Option<Holder>) -> InstanceState {
         InstanceState {
-            version: self.next_version(),
-            body,
-            held_by,
-            timed_out: false,
+            continues: before.life(),
+            is_complete: before.is_complete,
+            extension: before.extension.clone(),
+            ..self.next_state(body, held_by)
         }
     }
 
@@ -290,7 +300,13 @@ impl Store {
             }
             body => body,
         };
-        InstanceState { version, body, ..state }
+        let continues = Some(state.continues).filter(|life| self.hybrid.is_plausible(*life));
+        InstanceState {
+            version,
+            body,
+            continues: continues.unwrap_or(NO_STAMP),
+            ..state
+        }
     }
 
     /// Returns this node as the holder of a lease.

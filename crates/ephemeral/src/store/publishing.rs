@@ -250,21 +250,21 @@ impl Store {
             let next = published_over(published, &state);
             let differs = next != *listed;
             return differs.then(|| {
-                let state = self.next_state(Body::Listed(next), self.here());
+                let state = self.continued(&state, Body::Listed(next), self.here());
                 self.replace(&mut leaf, &record, state)
             });
         }
         let client_beat = self.publications.take_client_beat(hash);
         let listed = listed?;
         let next = match how {
-            Unpublish::Restore(previous) => self.next_state(previous.body.clone(), previous.held_by),
+            Unpublish::Restore(previous) => self.continued(&state, previous.body.clone(), previous.held_by),
             Unpublish::Suspect if listed.healthy && !sends_beats(client_beat, listed, now) => {
                 record.lease.beat(now);
                 let mut instance = (**listed).clone();
                 instance.healthy = false;
                 InstanceState {
                     timed_out: true,
-                    ..self.next_state(Body::Listed(Arc::new(instance)), self.here())
+                    ..self.continued(&state, Body::Listed(Arc::new(instance)), self.here())
                 }
             }
             Unpublish::LetExpire | Unpublish::Suspect => {
@@ -273,7 +273,7 @@ impl Store {
             }
             // From now on the client's beats renew the lease.
             Unpublish::Release if sends_beats(client_beat, listed, now) => {
-                self.next_state(Body::Listed(listed.clone()), None)
+                self.continued(&state, Body::Listed(listed.clone()), None)
             }
             Unpublish::Release | Unpublish::Deregister => {
                 return Some(self.release(&mut leaf, record, Release::of(&state), now));

@@ -1,6 +1,7 @@
 //! One instance in the store, listed or as a tombstone.
 
 use super::lease::Lease;
+use bytes::Bytes;
 use muster_model::{ChangeCause, ChangeId, Instance, InstanceEvent, InstanceKey, MemberId, ServiceKey, Stamp};
 use parking_lot::Mutex;
 use std::num::NonZeroU64;
@@ -67,7 +68,7 @@ impl Release {
 /// release by A, and the release against the registration by B.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Rank {
-    at: Version,
+    pub(crate) at: Version,
     releases: bool,
     made: Version,
 }
@@ -104,9 +105,62 @@ pub(crate) struct InstanceState {
     /// This write marked the instance unhealthy because beats were missing, or because its client did not answer. A member
     /// that has seen a later beat refutes it.
     pub(crate) timed_out: bool,
+    /// For a write that only continues an earlier one, such as an edit or the end of a lease: the [life](Self::life) that it
+    /// belongs to. [`NO_STAMP`] for a registration, for a deregistration, and for a write that has passed an older member.
+    pub(crate) continues: Stamp,
+    /// No older member has made or passed on this write or one that it continues. See [`older_members`](super::older_members).
+    pub(crate) is_complete: bool,
+    /// The fields of later releases, which this one keeps and passes on without reading them.
+    pub(crate) extension: Option<Arc<Bytes>>,
 }
 
+/// No write has this stamp. `Option<Stamp>` would make each record 8 bytes longer.
+pub(crate) const NO_STAMP: Stamp = Stamp(0);
+
 impl InstanceState {
+    /// Returns a state that begins a life.
+    pub(crate) fn new(version: Version, body: Body, held_by: Option<Holder>) -> Self {
+        Self {
+            version,
+            body,
+            held_by,
+            timed_out: false,
+            continues: NO_STAMP,
+            is_complete: true,
+            extension: None,
+        }
+    }
+
+    /// Returns the stamp of the registration or deregistration that this state goes back to.
+    pub(crate) fn life(&self) -> Stamp {
+        match self.continues {
+            NO_STAMP => self.rank().at.stamp,
+            life => life,
+        }
+    }
+
+    /// Whether `other` continues a life that had ended or was replaced when this one began. Its writer did not know that.
+    ///
+    /// Of an older member's writes, only a deregistration certainly begins a life.
+    pub(crate) fn supersedes(&self, other: &InstanceState) -> bool {
+        let is_deregistration = matches!(self.body, Body::Tombstone(Removal::Deregistered));
+        let knows_its_life = self.is_complete || self.continues != NO_STAMP || is_deregistration;
+        knows_its_life && other.continues != NO_STAMP && other.continues < self.life() && other.version != self.version
+    }
+
+    /// Returns one bit for each field that this state has and that an older member drops. Of two copies of a write, the one with
+    /// the higher number has lost less.
+    pub(crate) fn details(&self) -> u8 {
+        let fields = [
+            self.is_complete,
+            self.continues != NO_STAMP,
+            self.extension.is_some(),
+            self.edited().is_some(),
+            self.listed().is_some_and(|listed| listed.attachment.is_some()),
+        ];
+        fields.into_iter().fold(0, |bits, has| (bits << 1) | u8::from(has))
+    }
+
     pub(crate) fn listed(&self) -> Option<&Arc<Instance>> {
         match &self.body {
             Body::Listed(instance) => Some(instance),
@@ -212,7 +266,7 @@ pub(crate) enum Phase {
     Released,
 }
 
-/// Everything the store knows about one key. At most 152 bytes, not counting the instance itself.
+/// Everything the store knows about one key. At most 168 bytes, not counting the instance itself.
 pub(crate) struct Record {
     pub(crate) service: ServiceKey,
     pub(crate) key: InstanceKey,
@@ -329,8 +383,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_million_records_take_less_than_170_megabytes() {
+    fn a_million_records_take_less_than_190_megabytes() {
         let counters_of_arc = 2 * size_of::<usize>();
-        assert!(size_of::<Record>() + counters_of_arc <= 168, "{}", size_of::<Record>());
+        assert!(size_of::<Record>() + counters_of_arc <= 184, "{}", size_of::<Record>());
     }
 }

@@ -44,7 +44,7 @@ impl Store {
         }
         let state = InstanceState {
             timed_out: !answers,
-            ..self.next_state(Body::Listed(next), self.here())
+            ..self.continued(&state, Body::Listed(next), self.here())
         };
         Some(self.replace(&mut leaf, &record, state))
     }

@@ -6,7 +6,8 @@ use muster_membership::Membership;
 use muster_model::{ChangeSink, Host, Instance, InstanceKey, Kind, Member, MemberId, ServiceKey, Stamp, Trace};
 use muster_runtime::{Clock, HybridClock, Shutdown, Tasks};
 use muster_storage::{Disk, RealDisk};
-use muster_transport::memory::{MemoryTransport, Network};
+use muster_transport::Transport;
+use muster_transport::memory::Network;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -70,7 +71,7 @@ pub(crate) struct TestNode {
     pub(crate) membership: Membership,
     pub(crate) clock: Clock,
     pub(crate) notified: Arc<Notified>,
-    pub(crate) transport: Arc<MemoryTransport>,
+    pub(crate) transport: Arc<dyn Transport>,
     pub(crate) tasks: Tasks,
 }
 
@@ -122,9 +123,13 @@ pub(crate) fn start(network: &Network, id: u64, of: u64, config: Config) -> Test
 }
 
 pub(crate) fn start_on(disk: Arc<dyn Disk>, network: &Network, id: u64, of: u64, config: Config) -> TestNode {
+    start_with(disk, network.join(MemberId(id)), of, config)
+}
+
+pub(crate) fn start_with(disk: Arc<dyn Disk>, transport: Arc<dyn Transport>, of: u64, config: Config) -> TestNode {
     let clock = Clock::manual(wall_ms());
     let hybrid = HybridClock::new(clock.clone());
-    let transport = network.join(MemberId(id));
+    let id = transport.local().0;
     let tasks = Tasks::new(Shutdown::new());
     let membership = Membership::start(
         muster_membership::Config::default(),

@@ -9,7 +9,7 @@ use crate::store::digest::LEAVES;
 use bytes::Bytes;
 use muster_model::MemberId;
 use muster_transport::memory::Network;
-use muster_transport::{Error, Route, Transport};
+use muster_transport::{Error, Route};
 use std::time::Duration;
 
 fn batch(change: impl Fn(&mut ServiceRecords, &mut WireRecord)) -> Bytes {

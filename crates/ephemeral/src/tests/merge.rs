@@ -4,7 +4,7 @@ use super::cluster::{instance, key, service};
 use crate::store::Store;
 use crate::store::digest::LEAVES;
 use crate::store::merge::{Incoming, Merged};
-use crate::store::record::{Body, Holder, InstanceState, Release, Removal, Version};
+use crate::store::record::{Body, Holder, InstanceState, NO_STAMP, Release, Removal, Version};
 use crate::time::MonotonicMs;
 use muster_model::{MemberId, Stamp, Weight};
 use muster_runtime::{Clock, HybridClock};
@@ -55,6 +55,9 @@ fn record((port, at, origin): (u16, u64, u64)) -> Incoming {
             },
             held_by: Holder::new(MemberId(origin)).filter(|_| kind == 2),
             timed_out: kind == 3,
+            continues: NO_STAMP,
+            is_complete: true,
+            extension: None,
         },
         // A recent beat would refute a removal. The test is only about the order of writes.
         seen: LONG_AGO,
@@ -83,7 +86,7 @@ fn reading(store: &Store) -> Reading {
         .iter()
         .map(|i| (i.key.port, i.healthy, i.weight.get().to_string()))
         .collect();
-    (store.digest(), store.leaf_digests(0), rows)
+    (store.digest(), store.leaf_digests(0, true), rows)
 }
 
 fn after(records: impl IntoIterator<Item = (u16, u64, u64)>) -> Reading {

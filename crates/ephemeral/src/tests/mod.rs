@@ -3,12 +3,14 @@
 pub(crate) mod cluster;
 mod connections;
 mod convergence;
+mod edit_races;
 mod faults;
 mod garbage;
 mod leases;
 mod long_partitions;
 mod mass_silence;
 mod merge;
+mod older_members;
 mod random_faults;
 mod sizes;
 mod start;

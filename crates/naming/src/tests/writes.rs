@@ -500,3 +500,27 @@ async fn a_full_cluster_refuses_new_namespaces_and_takes_changes_of_known_ones()
     naming.delete_namespace(&context, &first).await.unwrap();
     naming.create_namespace(&context, &second, info()).await.unwrap();
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_edit_that_was_computed_from_an_older_registration_does_not_replace_the_attachment_of_a_newer_one() {
+    let bed = Testbed::start();
+    let (s, context) = (service("s"), bed.context());
+    let attached = |text: &str| {
+        let mut attached = instance("h:1", Kind::Ephemeral);
+        attached.attachment = Some(text.into());
+        attached
+    };
+    let listed = || bed.snapshot(&s).instances[0].clone();
+    let edit = InstanceEdit {
+        attachment: Some("edited".into()),
+        ..InstanceEdit::default()
+    };
+    bed.naming.register(&context, &s, attached("older")).await.unwrap();
+    let older = listed();
+    bed.naming.register(&context, &s, attached("newer")).await.unwrap();
+    let refused = bed.naming.edit_seen(&context, &s, &older, edit.clone()).await;
+    assert!(matches!(refused, Err(Error::InstanceNotFound { .. })), "{refused:?}");
+    assert_eq!(*listed(), attached("newer"));
+    bed.naming.edit_seen(&context, &s, &listed(), edit).await.unwrap();
+    assert_eq!(*listed(), attached("edited"));
+}
