@@ -4,7 +4,7 @@ use crate::command::ClusterCommand;
 use crate::output::{Output, Table, or_dash, yes_or_no};
 use anyhow::{bail, ensure};
 use muster_model::MemberId;
-use muster_sdk::answers::{ClusterStatus, MemberStatus};
+use muster_sdk::answers::{ClusterStatus, FeatureLevel, MemberStatus};
 use muster_sdk::{Client, MemberChange};
 
 pub(crate) async fn run(command: ClusterCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
@@ -35,6 +35,10 @@ pub(crate) async fn run(command: ClusterCommand, client: &Client, output: &mut O
             let value = value.as_deref().unwrap_or("its default");
             output.done(&format!("set {entry} to {value}"))
         }
+        ClusterCommand::FinishUpgrade => {
+            let level = client.finish_upgrade().await?;
+            output.done(&format!("the cluster has feature level {level}"))
+        }
         ClusterCommand::TransferLeader { to } => {
             let leader = client.transfer_leader(to.map(MemberId)).await?;
             let said = format!("member {leader} is the leader");
@@ -62,6 +66,14 @@ fn show(status: &ClusterStatus, output: &mut Output) -> anyhow::Result<()> {
         ),
         None => format!("no leader, term {}: persistent writes are refused", status.term),
     })?;
+    if let Some(level) = &status.feature_level {
+        output.line(&explain_level(level))?;
+        for id in &level.outdated_members {
+            output.line(&format!(
+                "member {id} does not know this level and gets no changes: upgrade it"
+            ))?;
+        }
+    }
     if !status.quorum {
         output.line("this node cannot reach a majority: it answers queries, but does not change the health of instances or remove any")?;
     }
@@ -115,6 +127,23 @@ fn show(status: &ClusterStatus, output: &mut Output) -> anyhow::Result<()> {
         output.line(&sentence)?;
     }
     Ok(())
+}
+
+/// Says whether the nodes can still go back to an older program.
+pub fn explain_level(FeatureLevel { cluster, known, .. }: &FeatureLevel) -> String {
+    let oldest = match cluster {
+        1 => "0.1.0 (46b4f80)",
+        2 => "0.1.0 (ddcb051d)",
+        3 => "0.2.0",
+        _ => "the first release with this level",
+    };
+    match cluster < known {
+        true => format!(
+            "feature level {cluster} of {known}: the nodes can still go back, as far as {oldest}; `muster cluster \
+             finish-upgrade` or the first use of a newer feature ends that"
+        ),
+        false => format!("feature level {cluster}: the nodes cannot go back to a program older than {oldest}"),
+    }
 }
 
 fn state_of(member: &MemberStatus) -> &'static str {

@@ -308,6 +308,8 @@ pub enum ClusterCommand {
         /// Its new value [default: the value of a new cluster]
         value: Option<String>,
     },
+    /// Use all features of this version. Afterwards no node can go back to an older one
+    FinishUpgrade,
     /// Transfer leadership to another member
     TransferLeader {
         /// The id of the new leader [default: the most up-to-date member]

@@ -1,6 +1,7 @@
 //! Applies committed entries to the [`StateMachine`], and writes and installs snapshots.
 
 use crate::applied_index::AppliedIndex;
+use crate::level_guard::LevelGuard;
 use crate::log_store::blocking;
 use crate::state_guard::StateGuard;
 use crate::state_machine::{self, Applied, Frozen, StateMachine};
@@ -29,6 +30,8 @@ pub(crate) struct Applier {
     membership: StoredMembership,
     applied_index: AppliedIndex,
     guard: Arc<StateGuard>,
+    /// `None` only in the test suite of openraft.
+    pub(crate) levels: Option<Arc<LevelGuard>>,
 }
 
 impl Applier {
@@ -48,7 +51,18 @@ impl Applier {
             membership,
             applied_index,
             guard,
+            levels: None,
         })
+    }
+
+    /// Passes on the result of a change of the state up to `index`, after the level guard has acted on it.
+    async fn guarded<T>(&self, changed: io::Result<T>, index: u64) -> io::Result<T> {
+        match (&self.levels, &changed) {
+            (Some(levels), Ok(_)) => levels.protect_folder(index).await?,
+            (Some(levels), Err(error)) if error.kind() == io::ErrorKind::Unsupported => levels.halt(error),
+            _ => {}
+        }
+        changed
     }
 
     /// Ensures that a snapshot covers the start of the log. Called before Raft starts.
@@ -138,7 +152,8 @@ impl RaftStateMachine<Types> for Applier {
             let (machine, asked) = (self.machine.clone(), commands.len());
             let (term, index) = (last.leader_id.term, last.index);
             let span = tracing::debug_span!("apply", term, index, commands = asked);
-            let answers = blocking(move || span.in_scope(|| machine.apply(commands, applied))).await?;
+            let answers = blocking(move || span.in_scope(|| machine.apply(commands, applied))).await;
+            let answers = self.guarded(answers, index).await?;
             if answers.len() != asked {
                 return Err(io::Error::other(format!(
                     "the state machine returned {} responses to {asked} commands",
@@ -176,12 +191,12 @@ impl RaftStateMachine<Types> for Applier {
         let membership = meta.last_membership.clone();
         let applied = applied_at(id, &membership);
         let (machine, snapshots) = (self.machine.clone(), self.snapshots.clone());
-        blocking(move || {
+        let restored = blocking(move || {
             let file = snapshots.adopt(file)?;
             machine.restore(&mut file.reader(), applied)?;
             snapshots.remove_older()
-        })
-        .await?;
+        });
+        self.guarded(restored.await, id.index).await?;
         self.membership = membership;
         self.guard.set_applied(wire::position(id));
         self.applied_index.advance(id.index);

@@ -6,7 +6,7 @@
 use crate::disk_space::{DiskSpace, Refusal};
 use crate::leader_tracker::LeaderTracker;
 use crate::metrics;
-use crate::raft::{Raft, current};
+use crate::raft::{Raft, current, current_term};
 use crate::types::{ClientWriteError, Command, Fatal, WriteResult};
 use crate::wire::{self, Commands, CommittedMessage, MembersMessage, Operation, Outcome, Request, Response};
 use bytes::Bytes;
@@ -35,6 +35,8 @@ const REMOTE_BATCHES_MAX: usize = 8;
 pub(crate) struct Proposal {
     pub(crate) command: Bytes,
     pub(crate) deadline: Instant,
+    /// The command is written in this term or not at all.
+    pub(crate) term: u64,
     pub(crate) answer: oneshot::Sender<Outcome>,
 }
 
@@ -71,12 +73,12 @@ impl Batcher {
     fn submit(&self, batch: Vec<Proposal>) -> BoxFuture<'static, ()> {
         // The leader may have changed while the batcher waited.
         let leader = self.leader.leader();
-        let now = self.clock.now();
+        let (now, term) = (self.clock.now(), current_term(&self.raft));
         // Drop expired commands. During a partition commands can wait here for hours. Their callers got "outcome
         // unknown", and carrying them out now could undo later changes.
         let (timely, expired): (Vec<_>, Vec<_>) = batch
             .into_iter()
-            .partition(|proposal| proposal.deadline > now && !proposal.answer.is_closed());
+            .partition(|proposal| proposal.deadline > now && proposal.term == term && !proposal.answer.is_closed());
         send(
             expired.into_iter().map(|proposal| proposal.answer),
             repeat(Outcome::NotDone(())),
@@ -95,7 +97,7 @@ impl Batcher {
                 Some(leader) if leader == transport.local() => write(&raft, &space, commands, answers).await,
                 Some(leader) => {
                     let within = deadline.saturating_duration_since(now);
-                    let outcomes = forward(&*transport, leader, commands, within).await;
+                    let outcomes = forward(&*transport, leader, Commands { commands, term }, within).await;
                     send(answers, outcomes);
                 }
             }
@@ -186,11 +188,10 @@ pub(crate) async fn write_forwarded(raft: &Raft, space: &DiskSpace, commands: Ve
 }
 
 /// Forwards commands to the leader, which writes them or says that it does not lead. It does not forward them again.
-async fn forward(transport: &dyn Transport, leader: MemberId, commands: Vec<Bytes>, within: Duration) -> Vec<Outcome> {
-    let count = commands.len();
+async fn forward(transport: &dyn Transport, leader: MemberId, commands: Commands, within: Duration) -> Vec<Outcome> {
+    let count = commands.commands.len();
     metrics::FORWARDED.inc_by(count as u64);
-    let operation = Operation::Propose(Commands { commands });
-    ask(transport, leader, operation, count, within).await
+    ask(transport, leader, Operation::Propose(commands), count, within).await
 }
 
 /// Asks a member for an operation that has `count` outcomes.
@@ -242,6 +243,7 @@ mod tests {
     #[tokio::test]
     async fn a_lost_response_leaves_the_outcome_of_each_command_unknown() {
         let commands = vec![Bytes::from("a"), Bytes::from("b")];
+        let commands = Commands { commands, term: 1 };
         let outcomes = forward(&LossyTransport, MemberId(2), commands, Duration::from_secs(1)).await;
         assert_eq!(outcomes.len(), 2);
         for outcome in outcomes {

@@ -139,6 +139,7 @@ async fn join(node: &Node, identity: &mut Identity, server: RaftServer) -> bool 
         };
         match decide(&known, &answers) {
             Next::Bootstrap if !identity.rejoining && !identity.lost_log => {
+                node.choose_founding_level();
                 server.serve(&*node.transport);
                 initialize(node).await;
                 return true;
@@ -217,9 +218,15 @@ fn save(node: &Node, identity: &mut Identity, rejoining: bool) -> bool {
 pub(crate) async fn say_hello(node: &Node, others: &[MemberId], founders_hash: u64) -> Vec<(u64, HelloResponse)> {
     let deadline = node.clock.now() + HELLO_WITHIN;
     let asked = others.iter().map(|other| async move {
-        let hello = Operation::Hello(Hello { founders_hash });
+        let hello = Operation::Hello(Hello {
+            founders_hash,
+            known_level: node.levels.known().0,
+        });
         match node.ask_member(*other, hello, deadline).await {
-            Outcome::Hello(answer) => Some((other.0, answer)),
+            Outcome::Hello(answer) => {
+                node.founder_knows(*other, answer.known_level);
+                Some((other.0, answer))
+            }
             _ => None,
         }
     });
@@ -267,6 +274,7 @@ async fn readmit(node: &Node, others: &[MemberId], again: bool) -> Readmitted {
             node: Some((&node.config.local).into()),
             again,
             forwarded: false,
+            known_level: node.levels.known().0,
         });
         match node.ask_member(*other, operation, deadline).await {
             Outcome::Member(_) => return Readmitted::Yes,
@@ -360,7 +368,7 @@ mod tests {
         let answer = HelloResponse {
             founders_hash: 9,
             has_history,
-            log_end: None,
+            ..HelloResponse::default()
         };
         (member, answer)
     }

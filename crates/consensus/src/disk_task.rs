@@ -23,6 +23,7 @@ pub(crate) async fn run(node: Arc<Node>) {
         }
         let free = node.space.free();
         limit_log(&node, free).await;
+        keep_first_release_out(&node).await;
         if free != Free::Enough && node.leader.leader() == Some(node.local()) {
             hand_over(&node).await;
         }
@@ -50,6 +51,15 @@ async fn limit_log(node: &Node, free: Free) {
     if status.snapshot_index >= upto {
         let _ = node.raft.trigger().purge_log(upto).await;
     } else if status.applied_index >= upto {
+        let _ = node.raft.trigger().snapshot().await;
+    }
+}
+
+/// See [`LevelGuard::snapshot_needed_from`](crate::level_guard::LevelGuard::snapshot_needed_from).
+async fn keep_first_release_out(node: &Node) {
+    let needed = node.levels.snapshot_needed_from();
+    if needed > 0 && current(&node.raft).snapshot.map_or(0, |id| id.index) < needed {
+        // Fails only if Raft has stopped, and the status task reports that.
         let _ = node.raft.trigger().snapshot().await;
     }
 }

@@ -1,5 +1,6 @@
 //! Errors of the calls to [`Consensus`](crate::Consensus).
 
+use crate::level::{Level, MemberLevel};
 use muster_model::MemberId;
 use std::time::Duration;
 
@@ -24,6 +25,9 @@ pub enum ProposeError {
         list(members)
     )]
     DiskFull { members: Vec<MemberId> },
+    /// Nothing was done, because these members are not known to understand the command.
+    #[error("this write needs feature level {needed} on all members: {}", advice(members))]
+    UpgradeNeeded { needed: Level, members: Vec<MemberLevel> },
     /// Nothing was done, because this member is stopping or has stopped.
     #[error("this node does not take part in consensus: {0}")]
     Stopped(String),
@@ -38,6 +42,7 @@ impl ProposeError {
             ProposeError::Overloaded { .. } => "overloaded",
             ProposeError::TooLarge { .. } => "too_large",
             ProposeError::DiskFull { .. } => "disk_full",
+            ProposeError::UpgradeNeeded { .. } => "upgrade_needed",
             ProposeError::Stopped(_) => "stopped",
         }
     }
@@ -46,6 +51,23 @@ impl ProposeError {
 fn list(members: &[MemberId]) -> String {
     let ids: Vec<_> = members.iter().map(ToString::to_string).collect();
     ids.join(", ")
+}
+
+fn advice(members: &[MemberLevel]) -> String {
+    let advice = members.iter().map(|MemberLevel { id, level }| match level {
+        Some(level) => format!("upgrade member {id}, which knows only level {level}"),
+        None => format!("start or remove member {id}, which does not answer"),
+    });
+    advice.collect::<Vec<_>>().join("; ")
+}
+
+/// A proposal that failed, with what the caller needs to repeat it safely.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FailedProposal {
+    pub error: ProposeError,
+    /// After [`ProposeError::OutcomeUnknown`]: the only term in which the command can be in the log. A state that contains an
+    /// entry of a later term contains the command, or never will. `None` if the leader does not promise this.
+    pub term: Option<u64>,
 }
 
 /// Why a membership change failed.

@@ -8,6 +8,7 @@
 
 use crate::config::{Config, StartError};
 use crate::fatal::FatalError;
+use crate::level_guard::check_folder;
 use muster_storage::{Disk, Identity, IdentityError, LogConfig, LogError, RaftLog, Snapshots};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -63,6 +64,7 @@ impl Files {
         let folder = &config.data_dir;
         disk.create_folder(folder).map_err(io_error(folder))?;
         let mut identity = Identity::load(&*disk, folder).map_err(identity_error(folder))?;
+        check_folder(&*disk, folder)?;
         if let Some(own) = identity {
             check_identity(&*disk, own, config)?;
             if own.discards_log {

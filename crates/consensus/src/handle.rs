@@ -1,13 +1,14 @@
 //! The handle through which the crates above use consensus.
 
 use crate::batcher::Proposal;
-use crate::error::{MemberChangeError, ProposeError};
+use crate::error::{FailedProposal, MemberChangeError, ProposeError};
 use crate::files::discard_log_later;
+use crate::level::{Level, MemberLevel};
 use crate::log_store::{blocking, flushed};
 use crate::membership_change::next_leader;
 use crate::metrics;
 use crate::node::{BACK_OFF_MIN, Node};
-use crate::raft::current;
+use crate::raft::{current, current_term};
 use crate::requests::Retry;
 use crate::status::{Role, Status};
 use crate::wire::{MemberMessage, Operation, Outcome};
@@ -56,14 +57,37 @@ impl Consensus {
     /// # Errors
     /// [`ProposeError`]. After `OutcomeUnknown` the command may still be carried out; after all others it is not.
     pub async fn propose(&self, command: Bytes, deadline: Instant) -> Result<Committed, ProposeError> {
+        self.attempt(command, deadline).await.map_err(|failed| failed.error)
+    }
+
+    /// As [`Consensus::propose`], for a caller that wants to repeat a command whose outcome is unknown.
+    ///
+    /// # Errors
+    /// [`FailedProposal`].
+    pub async fn attempt(&self, command: Bytes, deadline: Instant) -> Result<Committed, FailedProposal> {
         let span = tracing::debug_span!("propose", bytes = command.len(), index = tracing::field::Empty);
-        let result = self.node.propose(command, deadline).instrument(span.clone()).await;
+        let mut term = None;
+        let proposing = self.node.propose(command, deadline, &mut term);
+        let result = proposing.instrument(span.clone()).await;
         if let Ok(committed) = &result {
             span.record("index", committed.index);
         }
         let label = result.as_ref().map_or_else(ProposeError::label, |_| "committed");
         metrics::PROPOSALS.with_label_values(&[label]).inc();
-        result
+        result.map_err(|error| FailedProposal { error, term })
+    }
+
+    /// Asks every member, including learners and this one, for the highest level that it knows.
+    ///
+    /// # Errors
+    /// As [`Consensus::read_barrier`].
+    pub async fn member_levels(&self, deadline: Instant) -> Result<Vec<MemberLevel>, ProposeError> {
+        self.node.member_levels(deadline).await
+    }
+
+    /// Returns the highest level that all founders know, if this process has bootstrapped the group.
+    pub fn founding_level(&self) -> Option<Level> {
+        self.node.founding_level.get().copied()
     }
 
     /// Waits until this member has applied everything that was committed before the call, and returns the index. A read
@@ -281,7 +305,13 @@ impl Node {
         }
     }
 
-    async fn propose(&self, command: Bytes, deadline: Instant) -> Result<Committed, ProposeError> {
+    /// Sets `only_term` to [`FailedProposal::term`].
+    async fn propose(
+        &self,
+        command: Bytes,
+        deadline: Instant,
+        only_term: &mut Option<u64>,
+    ) -> Result<Committed, ProposeError> {
         let started = self.clock.now();
         let overloaded = || ProposeError::Overloaded {
             waiting: self.config.proposals_waiting_max,
@@ -294,7 +324,11 @@ impl Node {
         loop {
             self.check_running()?;
             let (answer, answered) = oneshot::channel();
+            let term = current_term(&self.raft);
+            let is_fenced =
+                self.fenced_term.load(Ordering::Acquire) == term || self.leader.leader() == Some(self.local());
             let proposal = Proposal {
+                term,
                 command: command.clone(),
                 deadline,
                 answer,
@@ -328,6 +362,7 @@ impl Node {
                 Ok(Ok(Outcome::Refused(reason))) => return Err(ProposeError::Stopped(reason)),
                 // No answer in time, or the batcher has ended, or the answer has an unknown kind.
                 Ok(_) | Err(_) => {
+                    *only_term = is_fenced.then_some(term);
                     return Err(ProposeError::OutcomeUnknown {
                         waited: self.waited(started),
                     });

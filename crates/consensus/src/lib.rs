@@ -36,6 +36,11 @@
 //!
 //! A member that may have lost the end of its log keeps the rest, and restricts its votes until it has caught up (`doubt.rs`).
 //!
+//! # Members with different programs
+//!
+//! The state machine has a [`Level`], and each member reports the highest one that it knows. The crate above raises the
+//! level after [`Consensus::member_levels`]. This crate keeps older programs away from then on (`level_guard.rs`).
+//!
 //! # How a cluster starts
 //!
 //! All first members get the same list, [`Config::founders`]. A member with an empty folder asks the others whether
@@ -68,6 +73,9 @@ pub mod fuzzing;
 mod handle;
 mod hash_history;
 mod leader_tracker;
+mod level;
+mod level_check;
+mod level_guard;
 mod log_store;
 mod membership_change;
 mod membership_check;
@@ -91,10 +99,11 @@ mod types;
 mod wire;
 
 pub use config::{Config, StartError};
-pub use error::{MemberChangeError, ProposeError};
+pub use error::{FailedProposal, MemberChangeError, ProposeError};
 pub use files::Files;
 pub use handle::{Committed, Consensus};
 pub use hash_history::HashHistory;
+pub use level::{Level, LevelStatus, MemberLevel};
 pub use muster_storage::Sync;
 pub use state_machine::{Applied, Entry, Frozen, StateMachine};
 pub use status::{RaftMember, Role, Status};

@@ -56,6 +56,8 @@ impl Node {
         if let Err(refused) = self.probe(&node, deadline).await {
             return refused;
         }
+        // It may have been upgraded since it was refused.
+        self.levels.forget(MemberId(node.id));
         if let Err(failed) = self.record(&node, may_be_new, deadline).await {
             return failed;
         }
@@ -63,7 +65,17 @@ impl Node {
             return Outcome::Member(node.id);
         }
         // Do not hold the lock here: a member with an empty folder asks to be readmitted before it accepts entries.
-        if !self.caught_up(node.id, deadline).await {
+        let caught_up = self.caught_up(node.id, deadline).await;
+        if let Some(level) = self.levels.outdated(MemberId(node.id)) {
+            // As a learner, it would keep the level from rising.
+            if let Some(_lock) = self.lock_membership(deadline).await
+                && let Err(failed) = self.take_out(node.id, deadline).await
+            {
+                return failed;
+            }
+            return self.refuse_outdated(MemberId(node.id), level);
+        }
+        if !caught_up {
             return Outcome::Refused(format!(
                 "member {} cannot become a voter, because it has not caught up; is it running with that id at {}?",
                 node.id, node.peer_address
@@ -150,6 +162,9 @@ impl Node {
         let Some(node) = request.node else {
             return Outcome::Refused("the request names no member".into());
         };
+        if let Err(refused) = self.check_joining(MemberId(node.id), request.known_level).await {
+            return refused;
+        }
         // Only a leader that a majority confirms knows the current members.
         match self.read_index(deadline).await {
             Outcome::Index(_) => {}
@@ -232,10 +247,12 @@ impl Node {
         self.config.election_max * 2
     }
 
+    /// Waits until member `id` has caught up, or cannot, because it does not know the level of the cluster.
     async fn caught_up(&self, id: u64, deadline: Instant) -> bool {
         self.wait_until(deadline, |metrics| {
             let last = metrics.last_log_index.unwrap_or(0);
             matched(metrics, id).is_some_and(|matched| matched.index + CAUGHT_UP_ENTRIES >= last)
+                || self.levels.outdated(MemberId(id)).is_some()
         })
         .await
     }

@@ -2,6 +2,8 @@
 
 use crate::disk_space::DiskSpace;
 use crate::doubt::VoteGuard;
+use crate::level::Level;
+use crate::level_guard::LevelGuard;
 use crate::term_limit::TermLimit;
 use crate::types::{Types, Vote};
 use crate::wire::{
@@ -38,6 +40,7 @@ pub(crate) struct Network {
     pub(crate) terms: TermLimit,
     pub(crate) votes: Arc<VoteGuard>,
     pub(crate) space: Arc<DiskSpace>,
+    pub(crate) levels: Arc<LevelGuard>,
     /// Smallest timeout for an append: the receiver has to sync its disk.
     pub(crate) append_within: Duration,
 }
@@ -47,6 +50,7 @@ pub(crate) struct Connection {
     terms: TermLimit,
     votes: Arc<VoteGuard>,
     space: Arc<DiskSpace>,
+    levels: Arc<LevelGuard>,
     to: MemberId,
     append_within: Duration,
 }
@@ -55,11 +59,14 @@ impl RaftNetworkFactory<Types> for Network {
     type Network = Connection;
 
     async fn new_client(&mut self, target: u64, _: &crate::types::Peer) -> Connection {
+        // Nobody has watched the member since this one last called it.
+        self.levels.distrust(MemberId(target));
         Connection {
             transport: self.transport.clone(),
             terms: self.terms.clone(),
             votes: self.votes.clone(),
             space: self.space.clone(),
+            levels: self.levels.clone(),
             to: MemberId(target),
             append_within: self.append_within,
         }
@@ -74,7 +81,8 @@ impl Connection {
         body: Bytes,
         within: Duration,
     ) -> Result<A, RPCError<Types>> {
-        let answer = match self.transport.call(self.to, route, body, within).await {
+        let answer = self.transport.call(self.to, route, body, within).await;
+        let answer = match answer.inspect_err(|_| self.levels.distrust(self.to)) {
             Ok(answer) => answer,
             Err(Error::NoAnswer { .. }) => {
                 return Err(RPCError::Timeout(Timeout {
@@ -122,12 +130,21 @@ impl RaftNetworkV2<Types> for Connection {
         request: AppendEntriesRequest<Types>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
-        let body = wire::encode(&AppendRequestMessage::from(&request));
+        // An outdated member still gets heartbeats. While it knows a leader that it cannot catch up with, it is not ready.
+        if !request.entries.is_empty() {
+            self.levels.admit(self.to).await.map_err(unreachable)?;
+        }
+        let mut message = AppendRequestMessage::from(&request);
+        message.cluster_level = self.levels.cluster().0;
+        let body = wire::encode(&message);
         let within = option.hard_ttl().max(self.append_within);
         let message: AppendResponseMessage = self
             .call(Route::RaftAppend, RPCTypes::AppendEntries, body, within)
             .await?;
         self.space.report(self.to, message.disk_is_low);
+        if let Some(level) = Level::reported(message.known_level) {
+            self.levels.report(self.to, level);
+        }
         let response = message.try_into().map_err(unreachable)?;
         if let AppendEntriesResponse::HigherVote(vote) = &response {
             self.check(vote)?;
@@ -189,6 +206,7 @@ impl Connection {
         vote: Vote,
         file: SnapshotFile,
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
+        self.levels.admit(self.to).await.map_err(unreachable)?;
         let transfer = muster_storage::random_id();
         let mut offset = 0;
         loop {

@@ -8,6 +8,8 @@ use crate::doubt::VoteGuard;
 use crate::error::ProposeError;
 use crate::fatal::FatalError;
 use crate::leader_tracker::LeaderTracker;
+use crate::level::Level;
+use crate::level_guard::LevelGuard;
 use crate::raft::{Raft, current};
 use crate::state_guard::StateGuard;
 use crate::status::{Role, Status};
@@ -19,9 +21,9 @@ use muster_transport::Transport;
 use openraft::ReadPolicy;
 use openraft::errors::{LinearizableReadError, RaftError};
 use parking_lot::Mutex;
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, mpsc, watch};
 
@@ -51,6 +53,13 @@ pub(crate) struct Node {
     pub(crate) status: watch::Sender<Status>,
     /// Founders that knew of no group at some time since this member started. The bootstrap needs them.
     pub(crate) uninitialized: Mutex<BTreeSet<u64>>,
+    pub(crate) levels: Arc<LevelGuard>,
+    /// The levels that the founders have reported before the bootstrap.
+    pub(crate) founder_levels: Mutex<BTreeMap<MemberId, Level>>,
+    /// See [`Consensus::founding_level`](crate::Consensus::founding_level).
+    pub(crate) founding_level: OnceLock<Level>,
+    /// The last term whose leader is known to refuse commands that were sent for another term. The first two releases do not.
+    pub(crate) fenced_term: Arc<AtomicU64>,
     /// Whether this member gets its data from the others, and does not have all of it yet. Until then its membership can be an old one,
     /// in which it is the only voter. Then it does not stand for election, because it would elect itself at once.
     pub(crate) catches_up: Arc<AtomicBool>,
@@ -79,6 +88,8 @@ impl Node {
         let mut status = Status::new(&metrics, self.leader.leader_of(&metrics), self.fatal.get());
         status.disputed = self.is_disputed.load(Ordering::Acquire);
         status.diverged_states = self.guard.kept();
+        let followers = metrics.replication.iter().flat_map(BTreeMap::keys);
+        status.levels = self.levels.status(followers.map(|id| MemberId(*id)));
         if self.is_removed.load(Ordering::Acquire) {
             let local = self.local();
             status.members.retain(|known| known.member.id != local);

@@ -12,6 +12,10 @@ pub(crate) fn current(raft: &Raft) -> Metrics {
     raft.metrics().borrow_watched().clone()
 }
 
+pub(crate) fn current_term(raft: &Raft) -> u64 {
+    raft.metrics().borrow_watched().current_term
+}
+
 /// Returns `true` if `member` is the only voter.
 pub(crate) fn is_alone(metrics: &Metrics, member: MemberId) -> bool {
     metrics.membership_config.membership().voter_ids().eq([member.0])

@@ -5,6 +5,8 @@ use crate::disk_space::{DiskSpace, Free};
 use crate::doubt::VoteGuard;
 use crate::fatal::FatalError;
 use crate::leader_tracker::LeaderTracker;
+use crate::level::Level;
+use crate::level_guard::LevelGuard;
 use crate::log_store::blocking;
 use crate::network::CHUNK_BYTES;
 use crate::node::Node;
@@ -26,7 +28,7 @@ use std::fmt::Display;
 use std::future::Future;
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 pub(crate) struct RaftServer {
     raft: Raft,
@@ -40,6 +42,9 @@ pub(crate) struct RaftServer {
     fatal: FatalError,
     /// See [`Node::catches_up`].
     catches_up: Arc<AtomicBool>,
+    levels: Arc<LevelGuard>,
+    /// See [`Node::fenced_term`].
+    fenced_term: Arc<AtomicU64>,
     /// The snapshot that is being received, with the number of its transfer. `None` while a chunk is written.
     receiving: Mutex<Option<(u64, SnapshotReceiver)>>,
 }
@@ -57,6 +62,8 @@ impl RaftServer {
             guard: node.guard.clone(),
             fatal: node.fatal.clone(),
             catches_up: node.catches_up.clone(),
+            levels: node.levels.clone(),
+            fenced_term: node.fenced_term.clone(),
             receiving: Mutex::default(),
         }
     }
@@ -134,12 +141,27 @@ impl RaftServer {
         Err(HandlerError::NotReady)
     }
 
+    /// Stops this member if it does not know the level that the leader of `term` reports.
+    fn check_level(&self, cluster: Level, term: u64) -> Result<(), HandlerError> {
+        self.fenced_term.fetch_max(term, Ordering::AcqRel);
+        let known = self.levels.known();
+        if cluster <= known {
+            return Ok(());
+        }
+        let reason = format!("the cluster uses feature level {cluster}, and this program knows only level {known}");
+        self.levels.halt(&reason);
+        Err(failed(reason))
+    }
+
     async fn append(
         self: Arc<Self>,
         from: MemberId,
-        request: AppendEntriesRequest<Types>,
+        message: AppendRequestMessage,
     ) -> Result<AppendResponseMessage, HandlerError> {
+        let level = Level::reported(message.cluster_level);
+        let request = AppendEntriesRequest::<Types>::try_from(message).map_err(failed)?;
         self.check(from, &request.vote)?;
+        level.map_or(Ok(()), |level| self.check_level(level, request.vote.leader_id.term))?;
         let ids = request.entries.iter().map(|entry| &entry.log_id);
         self.check_history(&request.vote, request.prev_log_id.iter().chain(ids).map(wire::position))?;
         let free = self.space.free();
@@ -152,6 +174,7 @@ impl RaftServer {
         }
         let mut message = AppendResponseMessage::from(response);
         message.disk_is_low = free != Free::Enough;
+        message.known_level = self.levels.known().0;
         Ok(message)
     }
 

@@ -3,6 +3,7 @@
 use crate::batcher::write_forwarded;
 use crate::error::ProposeError;
 use crate::node::{BACK_OFF_MIN, Node};
+use crate::raft::current_term;
 use crate::wire::{self, HelloResponse, Operation, Outcome, Request, Response};
 use bytes::Bytes;
 use muster_model::MemberId;
@@ -74,11 +75,17 @@ impl Node {
     /// [`Readmit`]: the caller of that request cannot know the leader.
     ///
     /// [`Readmit`]: Operation::Readmit
-    async fn handle(&self, from: MemberId, operation: Operation, deadline: Instant) -> Response {
+    pub(crate) async fn handle(&self, from: MemberId, operation: Operation, deadline: Instant) -> Response {
         let leads = self.leader.leader() == Some(self.local());
         let outcome = match operation {
-            Operation::Propose(proposed) => return self.propose_forwarded(leads, proposed.commands, deadline).await,
+            Operation::Propose(proposed) => {
+                // The caller may have concluded that a request of an earlier term was lost, and may have repeated it.
+                let leads = leads && (proposed.term == 0 || proposed.term == current_term(&self.raft));
+                return self.propose_forwarded(leads, proposed.commands, deadline).await;
+            }
+            _ if operation.asks_for_level() => Outcome::Level(self.levels.known().0),
             Operation::Hello(hello) => {
+                self.founder_knows(from, hello.known_level);
                 self.uninitialized_founder(from, hello.founders_hash);
                 Outcome::Hello(self.hello())
             }
@@ -137,6 +144,7 @@ impl Node {
             founders_hash: self.config.founders_hash(),
             has_history,
             log_end: Some(self.votes.log_end()),
+            known_level: self.levels.known().0,
         }
     }
 }
@@ -149,13 +157,14 @@ impl Handler for RequestHandler {
         let node = self.0.upgrade();
         Box::pin(async move {
             let node: Arc<Node> = node.ok_or(HandlerError::NotReady)?;
-            if node.check_running().is_err() {
-                return Err(HandlerError::NotReady);
-            }
             let request: Request = wire::decode(body).map_err(|error| HandlerError::Failed(error.to_string()))?;
             let operation = request
                 .operation
                 .ok_or_else(|| HandlerError::Failed("unknown operation".into()))?;
+            // A member that has stopped for its level still says which one it knows.
+            if node.check_running().is_err() && !operation.asks_for_level() {
+                return Err(HandlerError::NotReady);
+            }
             let within = Duration::from_millis(request.within_ms.min(WITHIN_MAX_MS));
             let response = node.handle(from, operation, node.clock.now() + within).await;
             Ok(wire::encode(&response))

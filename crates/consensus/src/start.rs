@@ -8,6 +8,7 @@ use crate::doubt::VoteGuard;
 use crate::files::{Files, refused};
 use crate::handle::Consensus;
 use crate::leader_tracker::LeaderTracker;
+use crate::level_guard::LevelGuard;
 use crate::log_store::{LogStore, blocking};
 use crate::network::Network;
 use crate::node::Node;
@@ -23,8 +24,8 @@ use muster_storage::Sync;
 use muster_transport::{Route, Transport};
 use openraft::async_runtime::watch::WatchReceiver;
 use parking_lot::Mutex;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::{Arc, OnceLock};
 use tokio::sync::{Semaphore, mpsc, watch};
 
 impl Consensus {
@@ -70,6 +71,9 @@ impl Consensus {
                     .into(),
             ));
         }
+        let levels = LevelGuard::new(machine.clone(), transport.clone(), disk.clone(), &config, fatal.clone());
+        let levels = Arc::new(levels);
+        levels.start().await?;
         let in_snapshot = snapshots.newest().and_then(|file| file.meta.position);
         if machine.applied().map(|applied| applied.position).max(in_snapshot) > log.state().last {
             // The log did not reach the disk in time, or it was cut off.
@@ -78,7 +82,8 @@ impl Consensus {
         }
         let votes = Arc::new(VoteGuard::new(log.clone()));
         let guard = StateGuard::open(machine.clone(), disk.clone(), config.data_dir.clone(), fatal.clone()).await;
-        let applier = Applier::new(machine, snapshots.clone(), guard.clone()).map_err(&io_error)?;
+        let mut applier = Applier::new(machine, snapshots.clone(), guard.clone()).map_err(&io_error)?;
+        applier.levels = Some(levels.clone());
         applier.ensure_snapshot(&log).await.map_err(io_error)?;
         let applied_index = applier.applied_index();
         let space = DiskSpace::new(disk.clone(), config.data_dir.clone(), config.disk_reserve_bytes);
@@ -88,6 +93,7 @@ impl Consensus {
             terms: TermLimit::new(log.clone()),
             votes: votes.clone(),
             space: space.clone(),
+            levels: levels.clone(),
             append_within: config.election_min,
         };
         let local = config.local.id;
@@ -130,6 +136,10 @@ impl Consensus {
             membership_lock: tokio::sync::Mutex::new(()),
             status,
             uninitialized: Mutex::default(),
+            levels,
+            founder_levels: Mutex::default(),
+            founding_level: OnceLock::new(),
+            fenced_term: Arc::default(),
             is_removed: AtomicBool::new(false),
             catches_up: Arc::new(AtomicBool::new(catches_up)),
             lost_log: identity.lost_log,
@@ -215,6 +225,26 @@ mod tests {
             .unwrap()
             .unwrap();
         assert!(told.fatal.as_ref().unwrap().contains("panicked"), "{told:?}");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_leader_does_not_write_a_command_that_was_sent_for_another_term() {
+        let folder = tempfile::tempdir().unwrap();
+        let consensus = only_member(folder.path()).await;
+        let deadline = consensus.node.clock.now() + Duration::from_secs(30);
+        consensus.read_barrier(deadline).await.unwrap();
+        let now = consensus.status().term;
+        for (term, is_written) in [(now + 1, false), (now, true), (0, true)] {
+            let commands = vec!["a".into()];
+            let operation = crate::wire::Operation::Propose(crate::wire::Commands { commands, term });
+            let response = consensus.node.handle(MemberId(2), operation, deadline).await;
+            assert_eq!(
+                matches!(response.into_outcome(), Outcome::Committed(_)),
+                is_written,
+                "{term}"
+            );
+        }
+        consensus.stop().await;
     }
 
     /// The change can be the one that adds the member.

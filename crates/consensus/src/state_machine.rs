@@ -1,5 +1,6 @@
 //! The replicated state, which the crate above implements.
 
+use crate::level::Level;
 use bytes::Bytes;
 use muster_storage::Position;
 use std::io;
@@ -26,7 +27,8 @@ pub struct Entry {
 /// One caller at a time calls `apply` or `restore`. Others may call `applied` and `freeze` at the same time.
 ///
 /// Applying must be deterministic: the same entries lead to the same state and the same responses, on every member and
-/// after every restart. An `Err` means that the state machine cannot continue, and stops the node.
+/// after every restart. An `Err` means that the state machine cannot continue, and stops the node. The kind
+/// [`io::ErrorKind::Unsupported`] says that only a newer program understands the entry or the snapshot.
 pub trait StateMachine: Send + Sync + 'static {
     /// Returns the last applied entry; `None` for the empty state. After a start this is what the disk holds.
     fn applied(&self) -> Option<Applied>;
@@ -41,6 +43,12 @@ pub trait StateMachine: Send + Sync + 'static {
     /// Returns a hash of the state as it was after the entry at `index`; `None` if that is not known. Equal states have equal
     /// hashes, on every member and in every version. See [`HashHistory`](crate::HashHistory).
     fn hash_at(&self, index: u64) -> Option<u64>;
+
+    /// Returns the level that a program must know to use this state. Must be fast.
+    fn level(&self) -> Level;
+
+    /// Returns the highest level that this state machine knows.
+    fn known_level(&self) -> Level;
 
     /// Returns a consistent view of the current state, which another thread writes later. Must be fast.
     fn freeze(&self) -> Box<dyn Frozen>;

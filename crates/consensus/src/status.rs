@@ -1,5 +1,6 @@
 //! What this member knows about the group.
 
+use crate::level::LevelStatus;
 use crate::metrics;
 use crate::raft::is_alone;
 use crate::types::Metrics;
@@ -51,6 +52,7 @@ pub struct Status {
     pub disputed: bool,
     /// The number of states that this member has kept aside before it reloaded, and that no operator has deleted yet.
     pub diverged_states: usize,
+    pub levels: LevelStatus,
     /// The error that stopped this member.
     pub fatal: Option<String>,
 }
@@ -104,6 +106,7 @@ impl Status {
             members,
             disputed: false,
             diverged_states: 0,
+            levels: LevelStatus::default(),
             fatal: stopped.flatten().or(fatal),
         }
     }
@@ -119,6 +122,7 @@ impl Status {
         (self.role, self.term, self.leader, self.initialized)
             != (other.role, other.term, other.leader, other.initialized)
             || self.fatal != other.fatal
+            || self.levels != other.levels
             || addresses(self) != addresses(other)
     }
 

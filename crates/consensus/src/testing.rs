@@ -1,6 +1,7 @@
 //! A state machine in memory for tests.
 
 use crate::hash_history::HashHistory;
+use crate::level::Level;
 use crate::state_machine::{Applied, Entry, Frozen, StateMachine};
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -9,6 +10,8 @@ use std::io::{self, Read, Write};
 use std::sync::Arc;
 
 /// A state machine that stores all commands in order. Its response is `"<index>:<number of earlier commands>"`.
+///
+/// The command `level N` raises its level.
 #[derive(Clone, Default)]
 pub struct Journal(Arc<Mutex<Content>>);
 
@@ -23,6 +26,10 @@ struct Content {
     skips: bool,
     hash: u64,
     hashes: HashHistory,
+    /// The level of the commands, if one has raised it.
+    level: Option<Level>,
+    /// The highest known level, if it is not the newest.
+    known_level: Option<Level>,
 }
 
 impl Content {
@@ -34,9 +41,21 @@ impl Content {
     }
 }
 
+fn level_of(command: &[u8]) -> Option<Level> {
+    let number = str::from_utf8(command.strip_prefix(b"level ")?).ok()?;
+    number.parse().ok().map(Level)
+}
+
 impl Journal {
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// Creates the journal of a program that knows `level` and no higher one.
+    pub fn knowing(level: Level) -> Self {
+        let journal = Self::new();
+        journal.0.lock().known_level = Some(level);
+        journal
     }
 
     pub fn commands(&self) -> Vec<Bytes> {
@@ -69,6 +88,11 @@ impl StateMachine for Journal {
         if content.fails {
             return Err(io::Error::other("the journal is torn"));
         }
+        let level = entries.iter().filter_map(|entry| level_of(&entry.command)).max();
+        if level > Some(content.known_level.unwrap_or(Level::NEWEST)) {
+            return Err(io::Error::new(io::ErrorKind::Unsupported, "the level is not known"));
+        }
+        content.level = content.level.max(level);
         assert!(
             content
                 .applied
@@ -97,6 +121,14 @@ impl StateMachine for Journal {
         self.0.lock().hashes.at(index)
     }
 
+    fn level(&self) -> Level {
+        self.0.lock().level.unwrap_or(Level::FIRST)
+    }
+
+    fn known_level(&self) -> Level {
+        self.0.lock().known_level.unwrap_or(Level::NEWEST)
+    }
+
     fn freeze(&self) -> Box<dyn Frozen> {
         Box::new(FrozenJournal(self.0.lock().clone()))
     }
@@ -113,6 +145,7 @@ impl StateMachine for Journal {
             rest = &after[length..];
         }
         let mut content = self.0.lock();
+        content.level = commands.iter().filter_map(|command| level_of(command)).max();
         (content.commands, content.hash) = (Vec::new(), 0);
         commands.into_iter().for_each(|command| content.push(command));
         content.hashes = HashHistory::starting_at(applied.position.index, content.hash);

@@ -150,6 +150,7 @@ mod tests {
             initialized: true,
             disputed: false,
             diverged_states: 0,
+            levels: muster_consensus::LevelStatus::default(),
             fatal: None,
         }
     }

@@ -85,6 +85,7 @@ fn propose_status(error: &ProposeError) -> StatusCode {
         ProposeError::NoLeader { .. } | ProposeError::OutcomeUnknown { .. } => StatusCode::INTERNAL_SERVER_ERROR,
         ProposeError::Overloaded { .. } | ProposeError::Stopped(_) => StatusCode::SERVICE_UNAVAILABLE,
         ProposeError::DiskFull { .. } => StatusCode::INSUFFICIENT_STORAGE,
+        ProposeError::UpgradeNeeded { .. } => StatusCode::CONFLICT,
         ProposeError::TooLarge { .. } => StatusCode::PAYLOAD_TOO_LARGE,
     }
 }

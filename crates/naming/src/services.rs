@@ -77,6 +77,18 @@ impl Naming {
         REQUESTS.set_switch.count(answer)
     }
 
+    /// Raises the feature level of the cluster to that of this program, and returns it. Afterwards no member can go back.
+    ///
+    /// # Errors
+    /// [`Error::Denied`], [`Error::Consensus`].
+    pub async fn finish_upgrade(&self, context: &Context) -> Result<muster_consensus::Level, Error> {
+        self.check_administration(context)?;
+        let mut change = self.audit(context, "finish upgrade", "");
+        let level = self.persistent().finish_upgrade(context.deadline).await?;
+        change.done();
+        Ok(level)
+    }
+
     async fn create(&self, context: &Context, service: &ServiceKey, settings: ServiceSettings) -> Result<(), Error> {
         self.check_write(context, Resource::Service(service))?;
         let mut change = self.audit(context, "create service", Resource::Service(service));

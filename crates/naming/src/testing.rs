@@ -400,6 +400,7 @@ fn leader_of_one(id: MemberId) -> Status {
         initialized: true,
         disputed: false,
         diverged_states: 0,
+        levels: muster_consensus::LevelStatus::default(),
         fatal: None,
     }
 }

@@ -1,8 +1,7 @@
 //! The commands in the Raft log.
 //!
-//! Tags 10 to 29 are for naming, 30 to 49 are reserved for users, roles and tokens. A member answers a command that it does
-//! not know with [`Rejection::UnknownCommand`](crate::Rejection), so a new command may only be proposed when every member
-//! knows it.
+//! Tags 10 to 29 are for naming, 30 to 49 are reserved for users, roles and tokens. A member stops at a command that it does
+//! not understand. So each new command and each new field needs a feature level, in [`Action::level`].
 
 use crate::key_values::{Transaction, TransactionRecord};
 use crate::record::{
@@ -10,6 +9,7 @@ use crate::record::{
     label_selector, metadata, pairs, present, selector,
 };
 use bytes::Bytes;
+use muster_consensus::Level;
 use muster_model::{
     ClusterName, ClusterSettings, Editor, Instance, InstanceEdit, InstanceKey, MetadataEdit, ServiceKey,
     ServiceSettings, Stamp, Weight,
@@ -17,8 +17,12 @@ use muster_model::{
 use prost::{Message, Oneof};
 use std::collections::BTreeMap;
 
-/// The command format of this version. Increase it when older members must not ignore a new field.
+/// The format of the commands of the first two releases, which accept no other one. The format of a later command is its level.
 const FORMAT: u32 = 1;
+
+fn is_known(format: u32) -> bool {
+    format == FORMAT || (Level::SECOND < Level(format) && Level(format) <= Level::NEWEST)
+}
 
 /// Identifies a command. A retry has the same id.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
@@ -77,11 +81,12 @@ impl Action {
 
 impl Command {
     pub(crate) fn encode(&self) -> Bytes {
+        let level = self.action.level();
         let record = CommandRecord {
             origin: self.id.origin,
             sequence: self.id.sequence,
             stamp: self.stamp.0,
-            format: FORMAT,
+            format: if level > Level::SECOND { level.0 } else { FORMAT },
             trace: self.trace.clone(),
             action: Some(ActionRecord::from(&self.action)),
         };
@@ -90,11 +95,13 @@ impl Command {
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let record = CommandRecord::decode(bytes).map_err(|error| DecodeError(error.to_string()))?;
-        if record.format != FORMAT {
-            return Err(DecodeError(format!(
-                "format {}, this node knows {FORMAT}",
-                record.format
-            )));
+        let unknown = |level| DecodeError(format!("feature level {level}, this node knows {}", Level::NEWEST));
+        if !is_known(record.format) {
+            return Err(unknown(record.format));
+        }
+        let action = Action::try_from(present(record.action, "action that this version knows")?)?;
+        if action.level() > Level::NEWEST {
+            return Err(unknown(action.level().0));
         }
         Ok(Self {
             id: RequestId {
@@ -103,8 +110,21 @@ impl Command {
             },
             stamp: Stamp(record.stamp),
             trace: record.trace,
-            action: present(record.action, "action that this version knows")?.try_into()?,
+            action,
         })
+    }
+
+    /// Whether `bytes` are a transaction with a key or a value above the limits. It cannot be decoded, but it is understood: every
+    /// release that knows transactions rejects it.
+    pub(crate) fn exceeds_limits(bytes: &[u8]) -> bool {
+        match CommandRecord::decode(bytes) {
+            Ok(CommandRecord {
+                format,
+                action: Some(ActionRecord::Transact(transaction)),
+                ..
+            }) => is_known(format) && Transaction::try_from(transaction).is_err(),
+            _ => false,
+        }
     }
 }
 

@@ -19,7 +19,7 @@ pub enum Rejection {
     ConditionFailed,
     #[error("the key-value table is full")]
     TableFull,
-    /// This member does not know the command, usually because a newer version wrote it.
+    /// The command or its answer is not valid, for example because a key is too long.
     #[error("unknown command: {0}")]
     UnknownCommand(String),
 }

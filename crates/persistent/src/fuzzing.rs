@@ -73,7 +73,8 @@ impl Default for Machine {
 }
 
 impl Machine {
-    /// Applies commands as one batch. Returns for each whether it is known.
+    /// Applies the commands that can be decoded as one batch, and checks that each other one changes nothing. Returns for each
+    /// whether it is known.
     pub fn apply(&mut self, commands: &[Bytes]) -> Vec<bool> {
         let Some(last) = (commands.len() as u64).checked_sub(1).map(|more| self.next + more) else {
             return Vec::new();
@@ -83,13 +84,15 @@ impl Machine {
             index,
             command: command.clone(),
         });
-        let answers = self
-            .store
-            .apply(entries.collect(), at(last))
-            .expect("the state is in memory");
+        let is_known = |command: &Bytes| Command::decode(command).is_ok();
+        let (known, unknown): (Vec<_>, Vec<_>) = entries.partition(|entry| is_known(&entry.command));
+        for entry in unknown {
+            let is_rejected = Command::exceeds_limits(&entry.command);
+            assert_eq!(self.store.apply(vec![entry], at(last)).is_ok(), is_rejected);
+        }
+        self.store.apply(known, at(last)).expect("the state is in memory");
         self.next = last + 1;
-        let known = |answer: &Bytes| matches!(Response::decode(answer), Ok(Response::Done { .. }));
-        answers.iter().map(known).collect()
+        commands.iter().map(is_known).collect()
     }
 
     /// Returns a snapshot.

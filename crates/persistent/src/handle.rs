@@ -1,14 +1,15 @@
 //! The handle to the replicated state: it proposes writes to the Raft group, and answers reads from memory.
 
+#[cfg(doc)]
+use crate::Rejection;
 use crate::checkpoint::Checkpointer;
 use crate::command::{Action, Command, RequestId};
 use crate::key_values::{KeyValue, Transaction};
 use crate::metrics;
-use crate::outcome::Response;
 use crate::proposer::Proposer;
 use crate::store::{KeysChanged, Store};
-use crate::{PersistentService, Rejection, WriteError};
-use muster_consensus::{Committed, Consensus, ProposeError, StateMachine};
+use crate::{PersistentService, WriteError};
+use muster_consensus::{Consensus, ProposeError, StateMachine};
 use muster_model::{
     ChangeId, ChangeSink, ClusterName, ClusterSettings, Instance, InstanceEdit, InstanceKey, ServiceKey,
     ServiceSettings,
@@ -23,9 +24,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use tokio::sync::{Mutex, broadcast};
-
-/// Pause before a proposal without an answer is repeated, so that a new leader is not flooded.
-const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Debug)]
 pub struct Config {
@@ -332,7 +330,7 @@ impl Persistent {
         &self.inner.store
     }
 
-    fn proposer(&self) -> Result<&Arc<dyn Proposer>, ProposeError> {
+    pub(crate) fn proposer(&self) -> Result<&Arc<dyn Proposer>, ProposeError> {
         let not_yet = || ProposeError::Stopped("the node is starting".to_owned());
         self.inner.proposer.get().ok_or_else(not_yet)
     }
@@ -349,7 +347,13 @@ impl Persistent {
     }
 
     /// Writes an action. Returns the index of its log entry, and whether it has changed anything.
-    async fn answered(&self, action: Action, deadline: Instant) -> Result<(u64, bool), WriteError> {
+    async fn answered(&self, mut action: Action, deadline: Instant) -> Result<(u64, bool), WriteError> {
+        self.prepare(&mut action, deadline).await?;
+        self.commit(action, deadline).await
+    }
+
+    /// As [`Persistent::answered`], without a look at the feature level.
+    pub(crate) async fn commit(&self, action: Action, deadline: Instant) -> Result<(u64, bool), WriteError> {
         let recorded = action.service().and_then(|_| muster_telemetry::current());
         let command = Command {
             id: RequestId {
@@ -360,38 +364,7 @@ impl Persistent {
             trace: recorded.map(|context| context.to_string()),
             action,
         };
-        let committed = self.propose(&command, deadline).await?;
-        let response = Response::decode(&committed.response)
-            .map_err(|error| Rejection::UnknownCommand(format!("the answer cannot be decoded: {error}")))?;
-        response.to_caller(&command.action)
-    }
-
-    /// Proposes a command until there is an answer or the deadline has passed.
-    ///
-    /// The id of the command makes the repetition harmless. Repeating turns an unknown outcome into a known one if a leader is
-    /// found in time.
-    async fn propose(&self, command: &Command, deadline: Instant) -> Result<Committed, ProposeError> {
-        let proposer = self.proposer()?;
-        let clock = self.inner.store.hybrid().clock();
-        let bytes = command.encode();
-        let start = clock.now();
-        let mut outcome_unknown = false;
-        loop {
-            let error = match proposer.propose(bytes.clone(), deadline).await {
-                Ok(committed) => return Ok(committed),
-                Err(error) => error,
-            };
-            outcome_unknown |= matches!(error, ProposeError::OutcomeUnknown { .. });
-            if !outcome_unknown {
-                return Err(error);
-            }
-            // An earlier copy may still be committed, whatever happened to this one.
-            if clock.now() + RETRY_PAUSE >= deadline || matches!(error, ProposeError::Stopped(_)) {
-                let waited = clock.now() - start;
-                return Err(ProposeError::OutcomeUnknown { waited });
-            }
-            tokio::time::sleep(RETRY_PAUSE).await;
-        }
+        self.propose(&command, deadline).await?.to_caller(&command.action)
     }
 }
 

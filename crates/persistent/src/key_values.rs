@@ -143,7 +143,7 @@ impl KeyValues {
         self.values.insert_mut(key, value);
     }
 
-    fn remove(&mut self, key: &str) -> bool {
+    pub(crate) fn remove(&mut self, key: &str) -> bool {
         let Some(held) = self.values.get(key) else {
             return false;
         };

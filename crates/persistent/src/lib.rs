@@ -7,7 +7,8 @@
 //!                                                    └─────────> sled (muster_storage::Table)
 //! ```
 //! - [`Persistent`] is the handle. It encodes each write as a command (`command`) and proposes it to the Raft group. The
-//!   command describes the change, not the whole list, and has an id, so that a retry is not applied twice.
+//!   command describes the change, not the whole list, and has an id. It is repeated only when it is certainly lost (`retry`).
+//! - A command is proposed only when all members know its feature level (`level`).
 //! - Every member applies the committed commands in the same order (`store`, `rules`). The result depends on nothing else, so
 //!   all members hold the same bytes.
 //! - The state is in memory. Readers take an immutable [`PersistentService`] and never wait for a writer.
@@ -24,10 +25,12 @@ pub mod fuzzing;
 mod handle;
 mod instances;
 mod key_values;
+mod level;
 mod metrics;
 mod outcome;
 mod proposer;
 mod record;
+mod retry;
 mod rules;
 mod saved;
 mod saved_diff;

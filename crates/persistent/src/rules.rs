@@ -169,10 +169,10 @@ impl ReplicatedState {
         if **held == edited {
             return Outcome::Unchanged;
         }
-        // Only operators set `by`. Health checks do not.
-        let cause = match edit.by {
-            Some(_) => ChangeCause::Edit,
-            None => ChangeCause::HealthCheck,
+        // Health checks set only `healthy`. Operators also set `by`, except at feature level 1.
+        let cause = match (&edit.by, edit.healthy) {
+            (None, Some(_)) => ChangeCause::HealthCheck,
+            _ => ChangeCause::Edit,
         };
         touched.instance(service, key, InstanceEvent::between(held, &edited), cause);
         touched.replaced(Replaced::between(held, &edited));

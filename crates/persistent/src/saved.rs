@@ -6,7 +6,7 @@
 use crate::command::Action;
 use crate::key_values::{KeyValues, Transaction, Write};
 use crate::state::ReplicatedState;
-use crate::{Persistent, PersistentService, Rejection, WriteError, snapshot};
+use crate::{Persistent, PersistentService, Rejection, WriteError, level, snapshot};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
@@ -41,16 +41,22 @@ pub struct Summary {
 }
 
 impl SavedState {
+    fn of(mut state: ReplicatedState) -> Self {
+        // The level belongs to the cluster that the state comes from, not to the one that it is restored into.
+        state.key_values.remove(level::KEY);
+        Self(state)
+    }
+
     /// Reads a saved state and checks it completely. A state that a diverged member has kept aside is not compressed.
     ///
     /// # Errors
     /// It is damaged, incomplete or of a later version.
     pub fn read(mut bytes: &[u8]) -> io::Result<Self> {
         if bytes.starts_with(snapshot::MAGIC) {
-            return snapshot::read(&mut bytes).map(Self);
+            return snapshot::read(&mut bytes).map(Self::of);
         }
         let decompressed = GzDecoder::new(bytes).take(STATE_BYTES_MAX);
-        snapshot::read(&mut BufReader::new(decompressed)).map(Self)
+        snapshot::read(&mut BufReader::new(decompressed)).map(Self::of)
     }
 
     /// Returns the bytes that [`SavedState::read`] reads.
@@ -91,7 +97,7 @@ fn kind_of(key: &str) -> String {
 impl Persistent {
     /// Returns the state of this member. It contains everything up to one position of the log.
     pub fn saved(&self) -> SavedState {
-        SavedState(self.store().state())
+        SavedState::of(self.store().state())
     }
 
     /// Writes everything that `saved` contains. Replaces what has the same name, and keeps everything else. After an error, a

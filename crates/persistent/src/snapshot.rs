@@ -104,7 +104,7 @@ pub(crate) fn read(source: &mut dyn Read) -> io::Result<ReplicatedState> {
     }
     let version = u16::from_le_bytes([start[8], start[9]]);
     if version != VERSION {
-        return Err(invalid(format!(
+        return Err(unsupported(format!(
             "snapshot version {version}, this node knows {VERSION}"
         )));
     }
@@ -114,6 +114,9 @@ pub(crate) fn read(source: &mut dyn Read) -> io::Result<ReplicatedState> {
         if kind == END {
             let end: EndFrame = decode(&payload, "end")?;
             return reading.finish(end.frames).map_err(invalid);
+        }
+        if !(HEAD..=KEY_VALUE).contains(&kind) {
+            return Err(unsupported(format!("frame {kind} is not known")));
         }
         reading.add(kind, payload).map_err(invalid)?;
     }
@@ -278,6 +281,11 @@ impl From<DecodeError> for io::Error {
     fn from(error: DecodeError) -> Self {
         invalid(error)
     }
+}
+
+/// The error for something that only a newer program understands.
+pub(crate) fn unsupported(why: String) -> io::Error {
+    io::Error::new(io::ErrorKind::Unsupported, why)
 }
 
 fn invalid(why: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Error {

@@ -1,24 +1,27 @@
 //! The state machine: one writer, and readers that never wait for it.
 
 use crate::PersistentService;
-use crate::command::Command;
+use crate::command::{Command, RequestId};
 use crate::dirty::DirtySet;
 use crate::key_values::KeyValues;
+use crate::level::Levels;
 use crate::metrics;
 use crate::outcome::Response;
+use crate::record::DecodeError;
+use crate::retry::{Fate, fate};
 use crate::rules::{Touch, Touched};
 use crate::snapshot;
 use crate::state::ReplicatedState;
 use arc_swap::ArcSwap;
 use bytes::Bytes;
-use muster_consensus::{Applied, Entry, Frozen, HashHistory, StateMachine};
+use muster_consensus::{Applied, Entry, Frozen, HashHistory, Level, StateMachine};
 use muster_model::{ChangeId, ChangeSink, ServiceKey, Trace};
 use muster_runtime::HybridClock;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Instant;
 use tokio::sync::broadcast;
 
@@ -42,6 +45,9 @@ pub(crate) struct Store {
     switches: ArcSwap<BTreeMap<String, String>>,
     key_values: ArcSwap<KeyValues>,
     keys_changed: broadcast::Sender<KeysChanged>,
+    pub(crate) levels: Levels,
+    /// Number of answers that the state has ever remembered.
+    answers: AtomicU64,
     /// Held while a batch is applied, and while `freeze` or a checkpoint clones the state.
     writer: Mutex<Writer>,
     hybrid: HybridClock,
@@ -77,6 +83,8 @@ impl Store {
             switches: ArcSwap::new(state.switches.clone()),
             key_values: ArcSwap::from_pointee(state.key_values.clone()),
             keys_changed: broadcast::Sender::new(KEY_CHANGES_MAX),
+            levels: Levels::new(state.level()),
+            answers: AtomicU64::new(0),
             writer: Mutex::new(Writer {
                 dirty: DirtySet::since(&state),
                 hashes: HashHistory::starting_at(applied.as_ref().map_or(0, |it| it.position.index), state.hash()),
@@ -131,6 +139,18 @@ impl Store {
         self.writer.lock().state.clone()
     }
 
+    /// Returns the number of answers that the state has ever remembered.
+    pub(crate) fn answers(&self) -> u64 {
+        self.answers.load(Ordering::Acquire)
+    }
+
+    /// See [`fate`].
+    pub(crate) fn fate(&self, id: RequestId, answers_before: u64, term: Option<u64>) -> Fate {
+        let writer = self.writer.lock();
+        let applied_term = writer.applied.as_ref().map_or(0, |applied| applied.position.term);
+        fate(&writer.state.window, applied_term, id, answers_before, term)
+    }
+
     pub(crate) fn hybrid(&self) -> &HybridClock {
         &self.hybrid
     }
@@ -170,27 +190,53 @@ impl Store {
     }
 
     fn gauge(&self, state: &ReplicatedState) {
+        self.answers.store(state.window.next(), Ordering::Release);
         metrics::SERVICES.set(state.services_count() as i64);
         metrics::INSTANCES.set(state.instances_count() as i64);
         self.instances
             .store(state.instances_count() as usize, Ordering::Relaxed);
     }
 
-    fn apply_entry(&self, state: &mut ReplicatedState, entry: &Entry, touched: &mut Touched) -> Bytes {
-        let response = match Command::decode(&entry.command) {
+    /// Decodes an entry. The inner error is the reason why every member rejects it.
+    ///
+    /// # Errors
+    /// This program does not understand the entry. Another one may, so it must not be skipped.
+    fn understand(&self, entry: &Entry) -> io::Result<Result<Command, DecodeError>> {
+        let reason = match Command::decode(&entry.command) {
+            Ok(command) => match self.levels.check(command.action.level()) {
+                Ok(()) => return Ok(Ok(command)),
+                Err(reason) => reason,
+            },
+            Err(error) if Command::exceeds_limits(&entry.command) => return Ok(Err(error)),
+            Err(error) => error.to_string(),
+        };
+        metrics::UNKNOWN_COMMANDS.inc();
+        let index = entry.index;
+        Err(snapshot::unsupported(format!(
+            "entry {index} of the log is not understood ({reason})"
+        )))
+    }
+
+    fn apply_entry(
+        &self,
+        state: &mut ReplicatedState,
+        entry: &Entry,
+        command: Result<Command, DecodeError>,
+        touched: &mut Touched,
+    ) -> Bytes {
+        let response = match command {
             Ok(command) => {
+                let level = command.action.level();
                 self.hybrid.observe(command.stamp);
                 let (index, outcome) = state.apply(entry.index, command, touched);
+                // Also after a rejection: the log contains the command, and an older program would treat it differently.
+                self.levels.raise(level);
                 if index != entry.index {
                     metrics::RETRIES_ANSWERED.inc();
                 }
                 Response::Done { index, outcome }
             }
-            Err(error) => {
-                metrics::UNKNOWN_COMMANDS.inc();
-                tracing::warn!(index = entry.index, reason = %error, "unknown command in the log");
-                Response::Unknown(error.to_string())
-            }
+            Err(error) => Response::Unknown(error.to_string()),
         };
         response.encode()
     }
@@ -218,6 +264,9 @@ impl StateMachine for Store {
 
     fn apply(&self, entries: Vec<Entry>, applied: Applied) -> io::Result<Vec<Bytes>> {
         let received = self.hybrid.clock().now();
+        // Nothing changes unless the whole batch is understood.
+        let commands = entries.iter().map(|entry| self.understand(entry));
+        let commands = commands.collect::<io::Result<Vec<_>>>()?;
         let mut touched = Touched::default();
         let responses = {
             let mut writer = self.writer.lock();
@@ -226,8 +275,9 @@ impl StateMachine for Store {
             } = &mut *writer;
             let responses = entries
                 .iter()
-                .map(|entry| {
-                    let response = self.apply_entry(state, entry, &mut touched);
+                .zip(commands)
+                .map(|(entry, command)| {
+                    let response = self.apply_entry(state, entry, command, &mut touched);
                     hashes.record(entry.index, state.hash());
                     response
                 })
@@ -265,6 +315,14 @@ impl StateMachine for Store {
         self.writer.lock().hashes.at(index)
     }
 
+    fn level(&self) -> Level {
+        self.levels.used()
+    }
+
+    fn known_level(&self) -> Level {
+        self.levels.known()
+    }
+
     fn freeze(&self) -> Box<dyn Frozen> {
         let writer = self.writer.lock();
         Box::new(FrozenStore {
@@ -276,6 +334,10 @@ impl StateMachine for Store {
     fn restore(&self, source: &mut dyn io::Read, applied: Applied) -> io::Result<()> {
         let received = self.hybrid.clock().now();
         let state = snapshot::read(source)?;
+        let level = state.level();
+        let too_new = |reason| snapshot::unsupported(format!("the snapshot is not understood ({reason})"));
+        self.levels.check(level).map_err(too_new)?;
+        self.levels.raise(level);
         let touch = Touch {
             index: applied.position.index,
             stamp: state.stamp,

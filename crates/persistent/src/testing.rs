@@ -5,7 +5,7 @@ use crate::proposer::{ProposalFuture, Proposer};
 use crate::store::Store;
 use crate::{Config, Persistent};
 use bytes::Bytes;
-use muster_consensus::{Applied, Committed, Entry, ProposeError, StateMachine};
+use muster_consensus::{Applied, Committed, Entry, FailedProposal, Level, MemberLevel, ProposeError, StateMachine};
 use muster_model::{ChangeSink, Instance, ServiceKey};
 use muster_runtime::HybridClock;
 use muster_storage::Position;
@@ -32,6 +32,10 @@ struct Log {
     refusal: Option<ProposeError>,
     /// Committed, and not applied here yet.
     unapplied: Vec<Bytes>,
+    /// Number of elections after the first one.
+    elections: u64,
+    /// The members of a cluster that is being upgraded. Without them, the cluster has the newest level.
+    members: Option<Vec<MemberLevel>>,
 }
 
 /// How a proposal fails.
@@ -40,8 +44,12 @@ pub enum Failure {
     NoLeader,
     /// The command is committed, but the proposer gets no answer.
     AnswerLost,
-    /// The command is not committed, and the proposer gets no answer.
+    /// The command is not committed, the proposer gets no answer, and another leader is elected.
     ProposalLost,
+    /// As `AnswerLost`. Then this many other commands are committed, and another leader is elected.
+    AnswerLostBefore(u64),
+    /// The proposer gets no answer, and the command is committed only with the next proposal.
+    Delayed,
 }
 
 impl InstantGroup {
@@ -76,6 +84,11 @@ impl InstantGroup {
         self.log.lock().refusal = refusal;
     }
 
+    /// Makes this a cluster that is being upgraded, whose members know these levels.
+    pub fn set_members(&self, members: Vec<MemberLevel>) {
+        self.log.lock().members = Some(members);
+    }
+
     /// Commits a registration as another member would. This member applies it at the next read barrier or write.
     pub fn register_elsewhere(&self, service: &ServiceKey, instance: Instance) {
         let mut log = self.log.lock();
@@ -103,11 +116,29 @@ impl InstantGroup {
             .map(|(index, command)| Entry { index, command })
             .collect();
         log.index = entries.last()?.index;
-        let mut answers = self
-            .store
-            .apply(entries, at(log.index))
-            .expect("the state is in memory");
-        answers.pop()
+        self.apply(log, entries).pop()
+    }
+
+    fn apply(&self, log: &Log, entries: Vec<Entry>) -> Vec<Bytes> {
+        let mut applied = at(log.index);
+        applied.position.term += log.elections;
+        self.store.apply(entries, applied).expect("the state is in memory")
+    }
+
+    fn elect(&self, log: &mut Log) {
+        self.catch_up(log);
+        log.elections += 1;
+        self.apply(log, Vec::new());
+    }
+
+    fn filler(&self, sequence: u64) -> Bytes {
+        let command = Command {
+            id: RequestId { origin: 2, sequence },
+            stamp: self.store.hybrid().tick(),
+            trace: None,
+            action: Action::SetSwitch("filler".to_owned(), None),
+        };
+        command.encode()
     }
 
     fn commit(&self, log: &mut Log, command: Bytes) -> Committed {
@@ -121,20 +152,50 @@ impl InstantGroup {
 }
 
 impl Proposer for InstantGroup {
-    fn propose(&self, command: Bytes, _deadline: Instant) -> ProposalFuture<'_, Committed> {
+    fn propose(&self, command: Bytes, _deadline: Instant) -> ProposalFuture<'_, Committed, FailedProposal> {
         let waited = Duration::from_millis(1);
         let mut log = self.log.lock();
+        let term = Some(1 + log.elections);
         let outcome = match (log.refusal.clone(), log.failures.pop_front()) {
             (Some(refusal), _) => Err(refusal),
             (None, None) => Ok(self.commit(&mut log, command)),
             (None, Some(Failure::NoLeader)) => Err(ProposeError::NoLeader { waited }),
-            (None, Some(Failure::ProposalLost)) => Err(ProposeError::OutcomeUnknown { waited }),
+            (None, Some(Failure::ProposalLost)) => {
+                self.elect(&mut log);
+                Err(ProposeError::OutcomeUnknown { waited })
+            }
+            (None, Some(Failure::AnswerLostBefore(others))) => {
+                log.unapplied.push(command);
+                log.unapplied.extend((0..others).map(|sequence| self.filler(sequence)));
+                self.elect(&mut log);
+                Err(ProposeError::OutcomeUnknown { waited })
+            }
+            (None, Some(Failure::Delayed)) => {
+                log.unapplied.push(command);
+                Err(ProposeError::OutcomeUnknown { waited })
+            }
             (None, Some(Failure::AnswerLost)) => {
                 self.commit(&mut log, command);
                 Err(ProposeError::OutcomeUnknown { waited })
             }
         };
-        Box::pin(std::future::ready(outcome))
+        Box::pin(std::future::ready(
+            outcome.map_err(|error| FailedProposal { error, term }),
+        ))
+    }
+
+    fn member_levels(&self, _deadline: Instant) -> ProposalFuture<'_, Vec<MemberLevel>> {
+        let mut log = self.log.lock();
+        self.catch_up(&mut log);
+        Box::pin(std::future::ready(Ok(log.members.clone().unwrap_or_default())))
+    }
+
+    fn founding_level(&self) -> Option<Level> {
+        self.assumes_newest_level().then_some(Level::NEWEST)
+    }
+
+    fn assumes_newest_level(&self) -> bool {
+        self.log.lock().members.is_none()
     }
 
     fn read_barrier(&self, _deadline: Instant) -> ProposalFuture<'_, u64> {

@@ -1,4 +1,5 @@
-//! The answers to recent commands. A retry gets the old answer and is not applied again.
+//! The answers to recent commands. A proposer that has got no answer looks for it here (`retry`). The first two releases repeat
+//! such a command instead: the copy gets the old answer and is not applied again.
 
 use crate::command::RequestId;
 use crate::outcome::Outcome;
@@ -8,7 +9,7 @@ use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
 
 /// Number of answers that are kept. It is a count and not a duration, so that all members forget an answer at the same entry
-/// of the log. At 5,000 writes a second it covers 3 s, the longest time that a write waits.
+/// of the log. It is the same in every release. `retry` does not depend on how long it lasts.
 pub(crate) const CAPACITY: u64 = 16_384;
 /// Number of answers in one record of a checkpoint and in one frame of a snapshot.
 pub(crate) const BLOCK: u64 = 512;

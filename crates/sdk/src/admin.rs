@@ -20,6 +20,7 @@ use std::time::Duration;
 const CLUSTER: &str = "/v3/admin/muster/cluster";
 const MEMBERS: &str = "/v3/admin/muster/cluster/members";
 const TRANSFER: &str = "/v3/admin/muster/cluster/transfer-leader";
+const FINISH_UPGRADE: &str = "/v3/admin/muster/cluster/finish-upgrade";
 const SERVICES: &str = "/v3/admin/muster/services";
 const SERVICE: &str = "/v3/admin/muster/service";
 const INSTANCES: &str = "/v3/admin/muster/instances";
@@ -214,6 +215,20 @@ impl Client {
             .call(Method::POST, TRANSFER, &parameters, Repeat::IfNotDone)
             .await?;
         Ok(MemberId(answer.json::<Leader>()?.leader))
+    }
+
+    /// Raises the feature level of the cluster to that of the called node, and returns it. Afterwards no member can go back to an
+    /// older program.
+    ///
+    /// # Errors
+    /// [`Error`], for example if a member runs an older program or does not answer.
+    pub async fn finish_upgrade(&self) -> Result<u32, Error> {
+        #[derive(Deserialize)]
+        struct Raised {
+            level: u32,
+        }
+        let answer = self.call(Method::POST, FINISH_UPGRADE, &[], Repeat::IfNotDone).await?;
+        Ok(answer.json::<Raised>()?.level)
     }
 
     /// Returns one page of the services of a namespace, in all groups or in one.

@@ -22,6 +22,9 @@ pub struct ClusterStatus {
     pub snapshot_index: u64,
     pub quorum_silent_ms: Option<u64>,
     pub fatal: Option<String>,
+    /// `None` from a node before version 0.2.0.
+    #[serde(default)]
+    pub feature_level: Option<FeatureLevel>,
     pub quorum: bool,
     pub epoch: u64,
     pub digest: String,
@@ -33,6 +36,17 @@ pub struct ClusterStatus {
     pub held_instances: u64,
     pub subscriptions: u64,
     pub members: Vec<MemberStatus>,
+}
+
+/// Which commands the cluster uses, and so which programs its members can run.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub struct FeatureLevel {
+    /// The level of the cluster.
+    pub cluster: u32,
+    /// The highest level that the node knows.
+    pub known: u32,
+    /// The members that do not know the level of the cluster, and get no changes. Only the leader knows them.
+    pub outdated_members: Vec<u64>,
 }
 
 /// One member as that node sees it.

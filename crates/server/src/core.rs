@@ -6,7 +6,7 @@ use crate::addresses::AddressBook;
 use crate::settings::Settings;
 use anyhow::Context;
 use muster_auth::Auth;
-use muster_consensus::{Consensus, Files, Role, StateMachine};
+use muster_consensus::{Consensus, Files, Level, Role, StateMachine};
 use muster_ephemeral::{Ephemeral, Loading};
 use muster_membership::{Membership, Report};
 use muster_model::{Member, MemberId};
@@ -65,6 +65,18 @@ impl Core {
     /// # Errors
     /// A part cannot start.
     pub async fn start(settings: &Settings, world: World) -> anyhow::Result<Self> {
+        Self::start_at_level(settings, world, Level::NEWEST).await
+    }
+
+    /// Starts a node that behaves like a program which knows feature `level` and no higher one, so that a simulation can mix
+    /// versions. Such a node reports that level, refuses writes above it, and does not start on a disk above it. If it meets a
+    /// higher level while it runs, it sets `levels.needs_upgrade` and `fatal` in its Raft status, and [`Core::fails`] does not
+    /// return. Start it on the same disk with another level to upgrade it or to go back. A new cluster gets the lowest level of its
+    /// founders; a configuration or [`Persistent::finish_upgrade`] raises it.
+    ///
+    /// # Errors
+    /// A part cannot start.
+    pub async fn start_at_level(settings: &Settings, world: World, level: Level) -> anyhow::Result<Self> {
         let (transport, clock) = (world.transport.clone(), world.clock.clone());
         let (tasks, peer_tasks) = (world.tasks.clone(), world.peer_tasks.clone());
         let hybrid = HybridClock::new(clock.clone());
@@ -98,7 +110,8 @@ impl Core {
             &tasks,
         );
 
-        let (persistent, machine, consensus) = start_raft(settings, world, hybrid, changes.clone()).await?;
+        let (persistent, machine, consensus) = start_raft(settings, world, hybrid, changes.clone(), level).await?;
+        tasks.spawn_until_shutdown("feature level", TaskKind::Contained, persistent.clone().settle_level());
         let auth = Auth::start(settings.auth()?, persistent.clone(), clock.clone(), &tasks)
             .context("cannot open `access.audit_file`")?;
         follow_members(
@@ -168,6 +181,11 @@ impl Core {
             match self.persistent.read_barrier(now + BARRIER_TIMEOUT).await {
                 Ok(index) => {
                     tracing::info!(index, "caught up with the leader");
+                    // `settle_level` tries again.
+                    let _ = self
+                        .persistent
+                        .record_founding_level(self.clock.now() + BARRIER_TIMEOUT)
+                        .await;
                     break;
                 }
                 Err(error) if now >= give_up && self.knows_its_group_and_no_leader() => {
@@ -185,7 +203,7 @@ impl Core {
     /// False for a node that belongs to no group, because it has no instances.
     fn knows_its_group_and_no_leader(&self) -> bool {
         let status = self.consensus.status();
-        status.initialized && status.leader.is_none()
+        status.initialized && status.leader.is_none() && !status.levels.needs_upgrade
     }
 
     /// Tells the other members that this node is ready, and starts pushing to clients.
@@ -201,10 +219,12 @@ impl Core {
             loop {
                 {
                     let status = status.borrow_and_update();
-                    if let Some(fatal) = &status.fatal {
+                    if status.levels.needs_upgrade {
+                        // A restart does not help. The node stays, is not ready, and says why.
+                        self.membership.set_ready(false);
+                    } else if let Some(fatal) = &status.fatal {
                         return anyhow::anyhow!("consensus: {fatal}");
-                    }
-                    if status.role == Role::Stopped {
+                    } else if status.role == Role::Stopped {
                         return anyhow::anyhow!("consensus has stopped");
                     }
                 }
@@ -226,6 +246,7 @@ async fn start_raft(
     world: World,
     hybrid: HybridClock,
     changes: Changes,
+    level: Level,
 ) -> anyhow::Result<(Persistent, Arc<dyn StateMachine>, Consensus)> {
     let World {
         disk,
@@ -246,6 +267,7 @@ async fn start_raft(
         Persistent::open(tables, config, hybrid, Arc::new(changes), &tasks)
     });
     let (persistent, machine) = opening.await.context("cannot open the replicated state")??;
+    persistent.limit_level(level);
     let (replicated, tasks) = (machine.clone(), peer_tasks.clone());
     // openraft spawns its tasks on the runtime that starts it.
     let starting = async move { Consensus::start(files, raft, transport, replicated, clock, &tasks).await };

@@ -5,11 +5,14 @@
 
 use crate::disk::{Disk, replace_file};
 use crate::random_id::random_id;
+use parking_lot::Mutex;
 use std::io;
 use std::path::Path;
 
 const FILE: &str = "identity";
 const MAGIC: &[u8; 8] = b"MUSTERID";
+/// The version of a folder below feature level 3. From then on the version is the level, because the releases before that
+/// level refuse every other version. The layout is the same.
 const VERSION: u8 = 1;
 /// Magic, version, member, marker, flags, crc.
 const LENGTH: usize = 8 + 1 + 8 + 8 + 1 + 4;
@@ -17,6 +20,9 @@ const REJOINING: u8 = 1;
 const LOST_LOG: u8 = 2;
 const DISCARDS_LOG: u8 = 4;
 const INCOMPLETE: u8 = 8;
+
+/// Held while a file is replaced: one task changes its flags, and another one its version.
+static WRITING: Mutex<()> = Mutex::new(());
 
 /// The content of the file `identity`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -69,6 +75,33 @@ impl Identity {
     /// # Errors
     /// [`IdentityError::Damaged`] and disk errors.
     pub fn load(disk: &dyn Disk, folder: &Path) -> Result<Option<Self>, IdentityError> {
+        Ok(Self::read(disk, folder)?.map(|(identity, _)| identity))
+    }
+
+    /// Returns the feature level that a program must know to use `folder`.
+    ///
+    /// # Errors
+    /// As [`Identity::load`].
+    pub fn required_level(disk: &dyn Disk, folder: &Path) -> Result<u32, IdentityError> {
+        Ok(Self::read(disk, folder)?.map_or(VERSION, |(_, version)| version).into())
+    }
+
+    /// Makes programs that do not know feature `level` refuse `folder`.
+    ///
+    /// # Errors
+    /// The folder has no valid identity, or the disk fails.
+    pub fn require_level(disk: &dyn Disk, folder: &Path, level: u32) -> io::Result<()> {
+        let _writing = WRITING.lock();
+        let level = u8::try_from(level).map_err(io::Error::other)?;
+        match Self::read(disk, folder).map_err(io::Error::other)? {
+            Some((identity, version)) if version < level => identity.write(disk, folder, level),
+            Some(_) => Ok(()),
+            None => Err(io::Error::other(IdentityError::IdentityMissing)),
+        }
+    }
+
+    /// Returns the identity with the version of its file.
+    fn read(disk: &dyn Disk, folder: &Path) -> Result<Option<(Self, u8)>, IdentityError> {
         if !disk.list(folder)?.iter().any(|name| name == FILE) {
             return Ok(None);
         }
@@ -79,18 +112,19 @@ impl Identity {
             other => other?,
         }
         let (body, crc) = bytes.split_at(LENGTH - 4);
-        if &body[..8] != MAGIC || body[8] != VERSION || crc != crc32fast::hash(body).to_le_bytes() {
+        if &body[..8] != MAGIC || body[8] < VERSION || crc != crc32fast::hash(body).to_le_bytes() {
             return Err(IdentityError::Damaged);
         }
         let number = |from: usize| u64::from_le_bytes(body[from..from + 8].try_into().expect("eight bytes"));
-        Ok(Some(Self {
+        let identity = Self {
             member: number(9),
             marker: number(17),
             rejoining: body[25] & REJOINING != 0,
             lost_log: body[25] & LOST_LOG != 0,
             discards_log: body[25] & DISCARDS_LOG != 0,
             incomplete: body[25] & INCOMPLETE != 0,
-        }))
+        };
+        Ok(Some((identity, body[8])))
     }
 
     /// Writes this identity to `folder`. After a crash the folder holds the old identity or the new one.
@@ -98,9 +132,20 @@ impl Identity {
     /// # Errors
     /// Disk errors.
     pub fn store(&self, disk: &dyn Disk, folder: &Path) -> io::Result<()> {
+        let _writing = WRITING.lock();
+        let version = match Self::read(disk, folder) {
+            Ok(Some((_, version))) => version,
+            Err(IdentityError::Io(error)) => return Err(error),
+            // The member requires its level again when it starts.
+            Ok(None) | Err(_) => VERSION,
+        };
+        self.write(disk, folder, version)
+    }
+
+    fn write(&self, disk: &dyn Disk, folder: &Path, version: u8) -> io::Result<()> {
         let mut bytes = Vec::with_capacity(LENGTH);
         bytes.extend_from_slice(MAGIC);
-        bytes.push(VERSION);
+        bytes.push(version);
         bytes.extend_from_slice(&self.member.to_le_bytes());
         bytes.extend_from_slice(&self.marker.to_le_bytes());
         let flag = |is_set, flag| if is_set { flag } else { 0 };
@@ -183,6 +228,21 @@ mod tests {
             identity.store(&disk, folder).unwrap();
             assert_eq!(Identity::load(&disk, folder).unwrap(), Some(identity));
         }
+    }
+
+    #[test]
+    fn a_required_level_is_the_version_of_the_file_and_never_falls() {
+        let (disk, folder) = folder();
+        let mut identity = Identity::claim(&disk, folder, 7, None, true).unwrap();
+        assert_eq!(Identity::required_level(&disk, folder).unwrap(), 1);
+        Identity::require_level(&disk, folder, 4).unwrap();
+        Identity::require_level(&disk, folder, 3).unwrap();
+        identity.rejoining = true;
+        identity.store(&disk, folder).unwrap();
+        assert_eq!(Identity::load(&disk, folder).unwrap(), Some(identity));
+        let mut version = [0];
+        disk.open(&folder.join(FILE)).unwrap().read_at(8, &mut version).unwrap();
+        assert_eq!(version, [4]);
     }
 
     #[test]

@@ -463,6 +463,10 @@ async fn a_snapshot_of_one_remaining_node_is_restored_into_a_new_cluster() {
 async fn has_no_problem(cluster: &Cluster) {
     let (done, said) = muster(cluster, &["doctor"]).await;
     assert!(done && said.contains("no problem found"), "{said}");
+    assert!(
+        said.contains("the nodes cannot go back"),
+        "a new cluster has the newest level: {said}"
+    );
 }
 
 /// An export of the new cluster is equal to that of the old one.

@@ -31,6 +31,9 @@ pub(crate) struct AppendRequestMessage {
     entries: Vec<EntryMessage>,
     #[prost(message, optional, tag = "4")]
     committed: Option<LogIdMessage>,
+    /// The feature level of the cluster; 0 from the first two releases.
+    #[prost(uint32, tag = "20")]
+    pub(crate) cluster_level: u32,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -44,6 +47,9 @@ pub(crate) struct AppendResponseMessage {
     /// The free disk space of the follower is below its reserve.
     #[prost(bool, tag = "4")]
     pub(crate) disk_is_low: bool,
+    /// The highest feature level that the follower knows; 0 from the first two releases.
+    #[prost(uint32, tag = "20")]
+    pub(crate) known_level: u32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, prost::Enumeration)]
@@ -143,6 +149,7 @@ impl From<&AppendEntriesRequest<Types>> for AppendRequestMessage {
                 })
                 .collect(),
             committed: request.leader_commit.as_ref().map(Into::into),
+            cluster_level: 0,
         }
     }
 }
@@ -212,6 +219,7 @@ impl From<AppendEntriesResponse<Types>> for AppendResponseMessage {
             matched: matched.as_ref().map(Into::into),
             vote: vote.as_ref().map(Into::into),
             disk_is_low: false,
+            known_level: 0,
         }
     }
 }

@@ -37,7 +37,7 @@ pub(crate) enum Operation {
     #[prost(message, tag = "9")]
     CheckMembership(()),
     /// As `AddMember`, but only if the group knows the member. Sent by a member that has another address than before: an
-    /// operator may have removed it.
+    /// operator may have removed it. For member 0, it asks any member for its feature level.
     #[prost(message, tag = "10")]
     MoveMember(NodeMessage),
     /// Tells any member the hash of the caller's state, and asks for its hash at the same index.
@@ -57,6 +57,9 @@ pub(crate) struct StateHash {
 pub(crate) struct Commands {
     #[prost(bytes = "bytes", repeated, tag = "1")]
     pub(crate) commands: Vec<Bytes>,
+    /// The leader writes the commands only in this term; 0 means any.
+    #[prost(uint64, tag = "20")]
+    pub(crate) term: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -76,6 +79,9 @@ pub(crate) struct MembersMessage {
 pub(crate) struct Hello {
     #[prost(uint64, tag = "1")]
     pub(crate) founders_hash: u64,
+    /// The highest feature level that the caller knows.
+    #[prost(uint32, tag = "20")]
+    pub(crate) known_level: u32,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -88,6 +94,9 @@ pub(crate) struct Readmit {
     /// Another member has forwarded this request to the leader. It is not forwarded again.
     #[prost(bool, tag = "3")]
     pub(crate) forwarded: bool,
+    /// The highest feature level that the member knows.
+    #[prost(uint32, tag = "20")]
+    pub(crate) known_level: u32,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -99,7 +108,7 @@ pub(crate) struct Response {
 
 #[derive(Clone, PartialEq, Message)]
 struct ResultMessage {
-    #[prost(oneof = "Outcome", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 30")]
+    #[prost(oneof = "Outcome", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20, 30")]
     outcome: Option<Outcome>,
 }
 
@@ -132,6 +141,9 @@ pub(crate) enum Outcome {
     /// Not done, because the disks of these members are almost full.
     #[prost(message, tag = "10")]
     DiskFull(MembersMessage),
+    /// The highest feature level that the called member knows.
+    #[prost(uint32, tag = "20")]
+    Level(u32),
     /// The result of [`Operation::CompareState`].
     #[prost(fixed64, tag = "30")]
     StateHash(u64),
@@ -152,6 +164,9 @@ pub(crate) struct HelloResponse {
     /// The group exists: a leader has written to the log of this member.
     #[prost(bool, tag = "2")]
     pub(crate) has_history: bool,
+    /// The highest feature level that this member knows.
+    #[prost(uint32, tag = "20")]
+    pub(crate) known_level: u32,
     /// Members of version 0.1 do not send it.
     #[prost(message, optional, tag = "40")]
     pub(crate) log_end: Option<LogEnd>,
@@ -164,6 +179,12 @@ pub(crate) struct LogEnd {
     /// The log has certainly lost later entries.
     #[prost(bool, tag = "2")]
     pub(crate) is_short: bool,
+}
+
+impl Operation {
+    pub(crate) fn asks_for_level(&self) -> bool {
+        matches!(self, Operation::MoveMember(node) if node.id == 0)
+    }
 }
 
 impl Response {

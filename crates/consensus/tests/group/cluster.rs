@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 use muster_consensus::testing::Journal;
-use muster_consensus::{Committed, Config, Consensus, Files, ProposeError, Role, StartError, Status};
+use muster_consensus::{Committed, Config, Consensus, Files, Level, ProposeError, Role, StartError, Status};
 use muster_model::{Member, MemberId};
 use muster_runtime::{Clock, Shutdown, Tasks};
 use muster_storage::testing::FaultyDisk;
@@ -30,6 +30,8 @@ pub(crate) struct Cluster {
     pub(crate) configure: fn(&mut Config),
     /// Nodes without an entry use real files.
     pub(crate) disks: BTreeMap<u64, FaultyDisk>,
+    /// Nodes without an entry know the newest level.
+    pub(crate) known_levels: BTreeMap<u64, Level>,
     pub(crate) nodes: BTreeMap<u64, Node>,
 }
 
@@ -76,6 +78,7 @@ impl Cluster {
             founders: (1..=size).map(member).collect(),
             configure: |_| {},
             disks: BTreeMap::new(),
+            known_levels: BTreeMap::new(),
             nodes: BTreeMap::new(),
         }
     }
@@ -116,7 +119,7 @@ impl Cluster {
             None => Arc::new(RealDisk),
         };
         let transport = self.network.join(id);
-        let journal = Journal::new();
+        let journal = Journal::knowing(self.known_levels.get(&id.0).copied().unwrap_or(Level::NEWEST));
         let tasks = Tasks::new(Shutdown::new());
         let files = Files::open(disk, &config).await?;
         let consensus = Consensus::start(

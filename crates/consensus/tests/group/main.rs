@@ -7,6 +7,7 @@ mod disks;
 mod divergence;
 mod hostile;
 mod leaders;
+mod levels;
 mod lost_ends;
 mod membership;
 mod restarts;

@@ -145,6 +145,7 @@ fn naming_failure(error: &Error) -> Report {
         Error::Consensus(ProposeError::NoLeader { .. } | ProposeError::OutcomeUnknown { .. }) => Report::Retry(FAULT),
         Error::Consensus(ProposeError::Overloaded { .. } | ProposeError::Stopped(_)) => Report::Retry(OVER_THRESHOLD),
         Error::Consensus(ProposeError::DiskFull { .. }) => typed(OVER_THRESHOLD, error.to_string()),
+        Error::Consensus(ProposeError::UpgradeNeeded { .. }) => typed(CONFLICT, error.to_string()),
         Error::Consensus(ProposeError::TooLarge { .. }) => typed(BAD_REQUEST, error.to_string()),
         Error::Internal(_) => {
             tracing::error!(%error, "gRPC request failed");

@@ -61,6 +61,11 @@ fn node(status: &Status, view: &View, members: &[MemberStatus]) -> Value {
         "snapshot_index": status.snapshot_index,
         "quorum_silent_ms": status.quorum_silent.map(|silent| silent.as_millis() as u64),
         "fatal": status.fatal,
+        "feature_level": {
+            "cluster": status.levels.cluster.0,
+            "known": status.levels.known.0,
+            "outdated_members": status.levels.outdated.iter().map(|id| id.0).collect::<Vec<_>>(),
+        },
         "quorum": view.quorum,
         "epoch": view.epoch,
         "members": members,
@@ -122,6 +127,11 @@ pub(crate) async fn transfer_leader(call: &Call<'_>) -> Result<Reply, Failure> {
     let leader = transferred.map_err(refused)?;
     change.done();
     Ok(Reply::json(&json!({ "leader": leader.0 })))
+}
+
+pub(crate) async fn finish_upgrade(call: &Call<'_>) -> Result<Reply, Failure> {
+    let level = call.naming.finish_upgrade(&call.context).await?;
+    Ok(Reply::json(&json!({ "level": level.0 })))
 }
 
 #[cfg(test)]

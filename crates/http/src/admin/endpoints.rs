@@ -78,6 +78,17 @@ static ADMIN: &[Endpoint] = &[
     .takes(&[&[TO]])
     .answers(Json(|| object([("leader", count())])))
     .fails_with(&[409, 504]),
+    Endpoint::post(
+        "/v3/admin/muster/cluster/finish-upgrade",
+        ADMIN_WRITE,
+        future!(cluster::finish_upgrade),
+    )
+    .named(
+        "admin_finish_upgrade",
+        "Raises the feature level, after which no member can go back",
+    )
+    .answers(Json(|| object([("level", count())])))
+    .fails_with(&[409, 504]),
     Endpoint::get("/v3/admin/muster/services", READ, future!(services::list))
         .named("admin_services", "Lists services with counts")
         .takes(&[&[

@@ -49,6 +49,7 @@ fn refuse(failure: Failure) -> Reply {
                 ProposeError::Overloaded { .. } => (StatusCode::SERVICE_UNAVAILABLE, "overloaded"),
                 ProposeError::Stopped(_) => (StatusCode::SERVICE_UNAVAILABLE, "not_ready"),
                 ProposeError::DiskFull { .. } => (StatusCode::INSUFFICIENT_STORAGE, "disk_full"),
+                ProposeError::UpgradeNeeded { .. } => (StatusCode::CONFLICT, "upgrade_needed"),
                 ProposeError::TooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "too_large"),
             };
             error(status, kind, &failed.to_string())

@@ -65,6 +65,7 @@ fn errors() -> Vec<(&'static str, Value)> {
                         "overloaded",
                         "outcome_unknown",
                         "disk_full",
+                        "upgrade_needed",
                     ]),
                 ),
                 ("message", text()),

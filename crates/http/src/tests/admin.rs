@@ -379,6 +379,33 @@ async fn a_snapshot_with_accounts_is_for_administrators_in_every_mode() {
 }
 
 #[tokio::test]
+async fn a_write_that_needs_an_upgrade_is_refused_with_the_old_member() {
+    use muster_consensus::{Level, MemberLevel, ProposeError};
+    let rig = Rig::open().await;
+    let finish = "/v3/admin/muster/cluster/finish-upgrade";
+    rig.call("POST", finish).await.is(200, r#"{"level":3}"#);
+    rig.bed.refuse_writes(Some(ProposeError::UpgradeNeeded {
+        needed: Level::SECOND,
+        members: vec![MemberLevel {
+            id: muster_model::MemberId(2),
+            level: Some(Level::FIRST),
+        }],
+    }));
+    for path in [
+        "/v1/cs/configs?dataId=a&group=G&content=x",
+        "/v2/cs/config?dataId=a&group=G&content=x",
+        "/v1/console/namespaces?customNamespaceId=dev&namespaceName=dev",
+    ] {
+        let refused = rig.call("POST", path).await;
+        assert_eq!(refused.status, 409, "{path}: {refused:?}");
+        assert!(
+            format!("{refused:?}").contains("upgrade member 2"),
+            "{path}: {refused:?}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn strong_reads_need_a_leader_and_local_ones_do_not() {
     let rig = Rig::open().await;
     rig.bed.set_leader(false);

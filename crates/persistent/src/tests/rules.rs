@@ -262,7 +262,7 @@ fn a_retried_command_gets_the_first_answer_and_is_not_applied_again() {
 }
 
 #[test]
-fn an_unknown_command_is_answered_and_changes_nothing() {
+fn an_unknown_command_stops_the_state_machine_and_changes_nothing() {
     let (store, heard) = store();
     apply(&store, 1, &[register("a", 1)]);
     let before = frozen(&store);
@@ -271,8 +271,8 @@ fn an_unknown_command_is_answered_and_changes_nothing() {
     let cut_short = known[..known.len() - 3].to_vec();
     // Field 40, which is reserved for users, instead of an action.
     let accounts = [&command_head()[..], &[0xc2, 0x02, 0x00]].concat();
-    // The last value of a field counts, so this is format 2.
-    let newer_format = [&known[..], &[4 << 3, 2]].concat();
+    // The last value of a field counts, so this is level 99.
+    let newer_format = [&known[..], &[4 << 3, 99]].concat();
     let wrong = [
         vec![],
         vec![0xff; 40],
@@ -282,9 +282,18 @@ fn an_unknown_command_is_answered_and_changes_nothing() {
         newer_format,
     ];
     for bytes in wrong {
-        let answer = apply_commands(&store, 2, vec![Bytes::from(bytes.clone())]);
-        assert!(matches!(answer[0], Response::Unknown(_)), "{bytes:x?}: {answer:?}");
+        let batch = [(2, known.clone()), (3, bytes)].map(|(index, command)| muster_consensus::Entry {
+            index,
+            command: Bytes::from(command),
+        });
+        let error = store.apply(batch.into(), super::fixture::at(3)).unwrap_err();
+        assert_eq!(error.kind(), std::io::ErrorKind::Unsupported);
+        assert!(
+            error.to_string().starts_with("entry 3 of the log is not understood"),
+            "{error}"
+        );
     }
+    assert_eq!(store.applied().unwrap().position.index, 1);
     assert_eq!(frozen(&store), before);
     assert!(heard.take().is_empty());
 }

@@ -1,5 +1,6 @@
 use super::fixture::{Heard, hybrid, instance, key, open, service};
 use crate::testing::{Failure, InstantGroup};
+use crate::window::CAPACITY;
 use crate::{Config, KeysChanged, Persistent, Rejection, SavedState, Transaction, WriteError};
 use bytes::Bytes;
 use muster_consensus::{ProposeError, StateMachine};
@@ -9,11 +10,11 @@ use muster_storage::SledTables;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-fn in_seconds(seconds: u64) -> Instant {
+pub(super) fn in_seconds(seconds: u64) -> Instant {
     tokio::time::Instant::now().into_std() + Duration::from_secs(seconds)
 }
 
-fn group(failures: impl IntoIterator<Item = Failure>) -> (tempfile::TempDir, Persistent, Arc<InstantGroup>) {
+pub(super) fn group(failures: impl IntoIterator<Item = Failure>) -> (tempfile::TempDir, Persistent, Arc<InstantGroup>) {
     let dir = tempfile::tempdir().unwrap();
     let (persistent, store) = open(dir.path());
     let group = InstantGroup::new(store, failures);
@@ -137,14 +138,40 @@ async fn a_rejection_names_what_was_asked_for() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lost_answer_is_asked_for_again_and_the_write_happens_once() {
-    let (_dir, persistent, group) = group([Failure::AnswerLost, Failure::ProposalLost]);
+async fn a_lost_write_is_repeated_and_a_lost_answer_is_found_in_the_state() {
+    let (_dir, persistent, group) = group([Failure::ProposalLost, Failure::AnswerLost]);
     let id = persistent
         .register(&service("a"), instance(1), in_seconds(5))
         .await
         .unwrap();
-    assert_eq!(id, Some(ChangeId::Raft { index: 1 }), "the index of the first copy");
-    assert_eq!(group.applied_index(), 2);
+    assert_eq!(id, Some(ChangeId::Raft { index: 1 }));
+    assert_eq!(group.applied_index(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_write_whose_answer_may_be_forgotten_is_not_repeated() {
+    for (others, is_known) in [(CAPACITY - 1, true), (CAPACITY, false)] {
+        let (_dir, persistent, group) = group([Failure::AnswerLostBefore(others)]);
+        let answer = persistent.register(&service("a"), instance(1), in_seconds(5)).await;
+        match answer {
+            Ok(id) => assert!(is_known && id == Some(ChangeId::Raft { index: 1 }), "{id:?}"),
+            Err(WriteError::Propose(ProposeError::OutcomeUnknown { .. })) => assert!(!is_known),
+            Err(error) => panic!("{error}"),
+        }
+        assert_eq!(group.applied_index(), 1 + others);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_write_that_may_still_arrive_is_not_repeated() {
+    let (_dir, persistent, group) = group([Failure::Delayed]);
+    let answer = persistent.register(&service("a"), instance(1), in_seconds(5)).await;
+    assert!(
+        matches!(answer, Err(WriteError::Propose(ProposeError::OutcomeUnknown { .. }))),
+        "{answer:?}"
+    );
+    persistent.read_barrier(in_seconds(5)).await.unwrap();
+    assert_eq!(group.applied_index(), 1);
 }
 
 #[tokio::test(start_paused = true)]
@@ -161,15 +188,14 @@ async fn a_write_without_an_answer_until_its_deadline_has_an_unknown_outcome() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_leader_after_an_unknown_outcome_is_still_unknown() {
-    let failures = std::iter::once(Failure::AnswerLost).chain((0..1_000).map(|_| Failure::NoLeader));
-    let (_dir, persistent, _group) = group(failures);
+async fn no_leader_after_a_write_that_is_certainly_lost_says_that_nothing_was_done() {
+    let (_dir, persistent, _group) = group([Failure::ProposalLost, Failure::NoLeader]);
     let error = persistent
         .register(&service("a"), instance(1), in_seconds(3))
         .await
         .unwrap_err();
     assert!(
-        matches!(error, WriteError::Propose(ProposeError::OutcomeUnknown { .. })),
+        matches!(error, WriteError::Propose(ProposeError::NoLeader { .. })),
         "{error}"
     );
 }

@@ -12,13 +12,13 @@ use muster_cli::{Connection, Format};
 use std::io::{self, Write};
 use std::path::Path;
 
-/// Prints a sentence for each problem.
+/// Prints a sentence for each problem, and for a cluster whether its nodes can go back to an older program.
 ///
 /// # Errors
 /// There are problems, or nothing could be examined.
 pub async fn run(data_dir: Option<&Path>, connection: &Connection) -> anyhow::Result<()> {
-    let problems = match data_dir {
-        Some(folder) => folder::examine(folder)?,
+    let (problems, note) = match data_dir {
+        Some(folder) => (folder::examine(folder)?, None),
         None => nodes::examine(connection).await?,
     };
     let mut output = io::stdout();
@@ -30,6 +30,9 @@ pub async fn run(data_dir: Option<&Path>, connection: &Connection) -> anyhow::Re
                 writeln!(output, "- {problem}")?;
             }
         }
+    }
+    if let (Some(note), Format::Table) = (note, connection.output) {
+        writeln!(output, "{note}")?;
     }
     match problems.len() {
         0 => Ok(()),

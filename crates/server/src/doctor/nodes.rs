@@ -31,8 +31,8 @@ struct Told {
     metrics: BTreeMap<String, f64>,
 }
 
-/// Returns a sentence for each problem.
-pub(super) async fn examine(connection: &Connection) -> anyhow::Result<Vec<String>> {
+/// Returns a sentence for each problem, and one about the feature level if a node reports it.
+pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<String>, Option<String>)> {
     let client = connection.client()?;
     let mut nodes = Vec::new();
     for member in client.cluster_status().await?.members {
@@ -51,7 +51,11 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<Vec<Strin
     found.extend(switches.unwrap_or_else(|error| vec![format!("the switches cannot be examined: {error:#}")]));
     let disabled = disabled::examine(&client, now_ms).await;
     found.extend(disabled.unwrap_or_else(|error| Some(format!("the instances cannot be examined: {error:#}"))));
-    Ok(found)
+    let levels = nodes
+        .iter()
+        .filter_map(|node| node.told.as_ref().ok()?.status.feature_level.as_ref());
+    let highest = levels.max_by_key(|level| (level.cluster, level.known));
+    Ok((found, highest.map(muster_cli::explain_level)))
 }
 
 async fn ask(connection: &Connection, address: &str) -> anyhow::Result<Told> {
@@ -138,6 +142,14 @@ fn of_node(id: u64, Told { status, metrics }: &Told, now_seconds: u64) -> Vec<St
         !status.quorum,
         format!("member {id} does not reach a majority of the members: check its network and port 9849"),
     );
+    for outdated in status.feature_level.iter().flat_map(|level| &level.outdated_members) {
+        add(
+            true,
+            format!(
+                "member {outdated} does not know the feature level of the cluster, so it gets no changes: upgrade it"
+            ),
+        );
+    }
     let lag = status.committed_index.saturating_sub(status.applied_index);
     add(
         lag > LAG_MAX,
@@ -176,8 +188,7 @@ fn of_node(id: u64, Told { status, metrics }: &Told, now_seconds: u64) -> Vec<St
     add(
         metric("muster_persistent_unknown_commands_total") > 0.0,
         format!(
-            "member {id} ignores changes that only a newer version knows, so its data differs from the others: see \"Roll back an \
-             upgrade\" in the runbook"
+            "member {id} has met a change that only a newer version knows, so its data differs from the others: upgrade it"
         ),
     );
     add(
@@ -270,6 +281,13 @@ mod tests {
             (
                 with(Box::new(|told| told.status.version = "2".into())),
                 "different versions, 1 and 2",
+            ),
+            (
+                with(Box::new(|told| {
+                    let level = json!({ "cluster": 3, "known": 3, "outdated_members": [4] });
+                    told.status.feature_level = serde_json::from_value(level).unwrap();
+                })),
+                "member 4 does not know the feature level",
             ),
             (
                 with(Box::new(|told| told.status.fatal = Some("x".into()))),

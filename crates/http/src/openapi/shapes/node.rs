@@ -112,6 +112,14 @@ pub(crate) fn own() -> Vec<(&'static str, Value)> {
         ("snapshot_index", count()),
         ("quorum_silent_ms", or_null(count())),
         ("fatal", or_null(text())),
+        (
+            "feature_level",
+            object([
+                ("cluster", count()),
+                ("known", count()),
+                ("outdated_members", list(count())),
+            ]),
+        ),
         ("quorum", truth()),
         ("epoch", count()),
         ("digest", json!({ "type": "string", "pattern": "^[0-9a-f]{16}$" })),

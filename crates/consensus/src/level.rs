@@ -1,0 +1,62 @@
+//! Feature levels: which commands a program understands, and which ones a cluster uses (docs/adr/019-feature-level.md).
+
+use muster_model::MemberId;
+use std::fmt;
+
+/// A set of commands. Each level contains the lower ones. The numbers are stored and sent.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Level(pub u32);
+
+impl Level {
+    /// The first release, commit `46b4f80`. It does not report its level.
+    pub const FIRST: Self = Self(1);
+    /// The second release, commit `ddcb051d`. It does not report its level.
+    pub const SECOND: Self = Self(2);
+    /// The level of this program. From level 3 on, a member reports its level, and stops at an entry that it does not
+    /// understand.
+    pub const NEWEST: Self = Self(3);
+
+    /// Reads a field of a message. It is 0 if the sender does not report its level.
+    pub(crate) fn reported(number: u32) -> Option<Self> {
+        (number > 0).then_some(Self(number))
+    }
+}
+
+impl fmt::Display for Level {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// The highest level that a member knows.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct MemberLevel {
+    pub id: MemberId,
+    /// `None` if the member does not answer.
+    pub level: Option<Level>,
+}
+
+/// The levels as this member knows them.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LevelStatus {
+    /// The level of the cluster. Every program that knows it can run a member.
+    pub cluster: Level,
+    /// The highest level that this member knows.
+    pub known: Level,
+    /// The members that get no entries, because they do not know the level of the cluster. Only the leader knows them.
+    pub outdated: Vec<MemberId>,
+    /// Whether this member has stopped at something that only a newer program understands. A restart does not help.
+    pub needs_upgrade: bool,
+}
+
+impl Default for LevelStatus {
+    /// Returns the status in a new cluster.
+    fn default() -> Self {
+        Self {
+            cluster: Level::NEWEST,
+            known: Level::NEWEST,
+            outdated: Vec::new(),
+            needs_upgrade: false,
+        }
+    }
+}

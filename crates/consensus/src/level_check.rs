@@ -1,0 +1,66 @@
+//! Finds out whether the level of the cluster may rise, and whether a member may join.
+
+use crate::error::ProposeError;
+use crate::level::{Level, MemberLevel};
+use crate::node::Node;
+use crate::raft::current;
+use crate::wire::Outcome;
+use futures_util::future::join_all;
+use muster_model::MemberId;
+use std::time::Instant;
+
+impl Node {
+    /// See [`Consensus::member_levels`](crate::Consensus::member_levels).
+    pub(crate) async fn member_levels(&self, deadline: Instant) -> Result<Vec<MemberLevel>, ProposeError> {
+        // Otherwise this member may not know all members.
+        self.read_barrier(deadline).await?;
+        let metrics = current(&self.raft);
+        let members = metrics.membership_config.membership().nodes();
+        let asked = members.map(|(id, _)| MemberId(*id)).map(|id| async move {
+            let answer = tokio::time::timeout_at(deadline.into(), self.levels.ask(id)).await;
+            let level = answer.ok().flatten();
+            MemberLevel { id, level }
+        });
+        Ok(join_all(asked).await)
+    }
+
+    /// Records the level that a founder has reported before the bootstrap.
+    pub(crate) fn founder_knows(&self, founder: MemberId, level: u32) {
+        if self.config.founders.iter().any(|member| member.id == founder) {
+            let level = Level::reported(level).unwrap_or(Level::FIRST);
+            self.founder_levels.lock().insert(founder, level);
+        }
+    }
+
+    /// Records the highest level that all founders know, if all have reported theirs. Called at the bootstrap.
+    pub(crate) fn choose_founding_level(&self) {
+        self.founder_knows(self.local(), self.levels.known().0);
+        let reported = self.founder_levels.lock();
+        let levels = self.config.founders.iter().map(|member| reported.get(&member.id));
+        if let Some(Some(lowest)) = levels.min() {
+            self.founding_level.get_or_init(|| *lowest);
+        }
+    }
+
+    /// As the leader: refuses a member that asks to join, if it does not know the level of the cluster.
+    pub(crate) async fn check_joining(&self, id: MemberId, reported: u32) -> Result<(), Outcome> {
+        let level = match Level::reported(reported) {
+            Some(level) => level,
+            // A new member cannot be called yet. If it knows less than the second release, it gets no entries.
+            None => self.levels.ask(id).await.unwrap_or(Level::SECOND),
+        };
+        if level >= self.levels.cluster() {
+            self.levels.forget(id);
+            return Ok(());
+        }
+        self.levels.report(id, level);
+        Err(self.refuse_outdated(id, level))
+    }
+
+    pub(crate) fn refuse_outdated(&self, id: MemberId, level: Level) -> Outcome {
+        Outcome::Refused(format!(
+            "the cluster uses feature level {}, and member {id} knows only level {level}: start it with a newer program",
+            self.levels.cluster()
+        ))
+    }
+}

@@ -1,0 +1,179 @@
+use super::fixture::{apply, at, frozen, instance, key, service, store};
+use super::writes::{group, in_seconds};
+use crate::command::Action;
+use crate::outcome::Response;
+use crate::testing::InstantGroup;
+use crate::{KEY_BYTES_MAX, Persistent, SavedState, Transaction, WriteError, level};
+use muster_consensus::{Level, MemberLevel, ProposeError, StateMachine};
+use muster_model::{Editor, InstanceEdit, MemberId, Selector, ServiceSettings};
+use std::io::ErrorKind;
+use std::sync::Arc;
+
+/// Members 1, 2, … with these levels. 0 does not answer.
+fn members(levels: &[u32]) -> Vec<MemberLevel> {
+    let member = |(id, level): (u64, &u32)| MemberLevel {
+        id: MemberId(id),
+        level: (*level > 0).then_some(Level(*level)),
+    };
+    (1..).zip(levels).map(member).collect()
+}
+
+fn upgrading(levels: &[u32]) -> (tempfile::TempDir, Persistent, Arc<InstantGroup>) {
+    let (dir, persistent, group) = group([]);
+    group.set_members(members(levels));
+    (dir, persistent, group)
+}
+
+fn put(key: &str, value: &'static str) -> Transaction {
+    Transaction::put_if(key.to_owned(), None, value.into())
+}
+
+fn disable() -> InstanceEdit {
+    InstanceEdit {
+        enabled: Some(false),
+        by: Some(Editor {
+            name: "ann".into(),
+            at_ms: 1,
+        }),
+        ..InstanceEdit::default()
+    }
+}
+
+fn with_selector() -> Action {
+    let settings = ServiceSettings {
+        selector: Selector::Label {
+            expression: "CONSUMER.label.a = PROVIDER.label.a".to_owned(),
+        },
+        ..ServiceSettings::default()
+    };
+    Action::CreateService(service("a"), settings)
+}
+
+/// One action for each command and field that the first release does not know.
+fn of_level_2() -> [Action; 5] {
+    let reset = InstanceEdit {
+        reset: true,
+        ..InstanceEdit::default()
+    };
+    let Action::CreateService(_, settings) = with_selector() else {
+        unreachable!()
+    };
+    [
+        Action::Transact(put("config/a", "1")),
+        Action::Register(service("a"), disable().apply(&instance(1))),
+        with_selector(),
+        Action::UpdateService {
+            service: service("a"),
+            settings,
+            or_create: true,
+        },
+        Action::Edit(service("a"), key(1), reset),
+    ]
+}
+
+#[tokio::test]
+async fn a_write_that_a_member_may_not_know_is_refused_with_its_name() {
+    let (_dir, persistent, group) = upgrading(&[3, 1, 2, 0]);
+    for action in of_level_2() {
+        let error = persistent.write(action, in_seconds(5)).await.unwrap_err();
+        assert_eq!(
+            error.to_string(),
+            "this write needs feature level 2 on all members: upgrade member 2, which knows only level 1; start or remove \
+             member 4, which does not answer"
+        );
+    }
+    assert_eq!(group.applied_index(), 0);
+}
+
+#[tokio::test]
+async fn the_level_rises_only_as_far_as_a_write_needs_and_then_nobody_is_asked() {
+    let (_dir, persistent, group) = upgrading(&[3, 3, 3]);
+    persistent.clone().settle_level().await;
+    persistent
+        .register(&service("a"), instance(1), in_seconds(5))
+        .await
+        .unwrap();
+    assert_eq!(persistent.store().level(), Level::FIRST);
+    persistent.transact(put("config/a", "1"), in_seconds(5)).await.unwrap();
+    assert_eq!(persistent.value(level::KEY).unwrap().value, "2");
+    group.set_members(members(&[3, 3, 0]));
+    persistent.transact(put("config/b", "1"), in_seconds(5)).await.unwrap();
+    let refused = persistent.finish_upgrade(in_seconds(5)).await;
+    assert!(matches!(
+        refused,
+        Err(WriteError::Propose(ProposeError::UpgradeNeeded { .. }))
+    ));
+    group.set_members(members(&[3, 3, 3]));
+    assert_eq!(persistent.finish_upgrade(in_seconds(5)).await, Ok(Level::NEWEST));
+    assert_eq!(persistent.store().level(), Level::NEWEST);
+}
+
+#[tokio::test]
+async fn an_edit_at_level_1_works_as_in_the_first_release() {
+    let (_dir, persistent, _group) = upgrading(&[3, 3, 3]);
+    let (a, deadline) = (service("a"), in_seconds(5));
+    persistent.register(&a, instance(1), deadline).await.unwrap();
+    let enabled = || persistent.service(&a).unwrap().instances.get(&key(1)).unwrap().enabled;
+    for survives in [false, true] {
+        persistent.edit(&a, &key(1), disable(), deadline).await.unwrap();
+        assert!(!enabled());
+        persistent.register(&a, instance(1), deadline).await.unwrap();
+        assert_eq!(enabled(), !survives);
+        assert_eq!(persistent.store().level() > Level::FIRST, survives);
+        persistent.finish_upgrade(deadline).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn what_the_second_release_has_written_proves_its_level() {
+    for action in &of_level_2()[..4] {
+        let (written, _) = store();
+        apply(&written, 1, std::slice::from_ref(action));
+        let (_dir, persistent, _group) = upgrading(&[3, 2, 0]);
+        persistent
+            .store()
+            .restore(&mut frozen(&written).as_slice(), at(0))
+            .unwrap();
+        let written = persistent.transact(put("config/b", "1"), in_seconds(5)).await;
+        assert!(written.is_ok(), "{action:?}: {written:?}");
+        assert_eq!(persistent.store().level(), Level::SECOND);
+    }
+}
+
+#[tokio::test]
+async fn a_cluster_with_a_member_of_the_second_release_gets_its_level() {
+    let (_dir, persistent, _group) = upgrading(&[3, 2, 2]);
+    persistent.clone().settle_level().await;
+    assert_eq!(persistent.store().level(), Level::SECOND);
+}
+
+#[tokio::test]
+async fn a_saved_state_does_not_carry_the_level_to_another_cluster() {
+    let (_dir, persistent, _group) = upgrading(&[3]);
+    persistent.finish_upgrade(in_seconds(5)).await.unwrap();
+    let saved = SavedState::read(&persistent.saved().write().unwrap()).unwrap();
+    assert_eq!(saved.summary().records, [].into());
+}
+
+#[tokio::test]
+async fn a_snapshot_of_a_higher_level_is_not_understood() {
+    let (written, _) = store();
+    apply(&written, 1, &[Action::Transact(put(level::KEY, "3"))]);
+    let (_dir, older, _group) = group([]);
+    older.limit_level(Level::SECOND);
+    let error = older
+        .store()
+        .restore(&mut frozen(&written).as_slice(), at(1))
+        .unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::Unsupported, "{error}");
+    assert_eq!(older.store().applied(), None);
+}
+
+/// Otherwise one bad write would stop every member.
+#[test]
+fn a_transaction_above_the_limits_is_rejected_and_stops_nobody() {
+    let (store, _) = store();
+    let too_long = put(&"k".repeat(KEY_BYTES_MAX + 1), "1");
+    let answers = apply(&store, 1, &[Action::Transact(too_long)]);
+    assert!(matches!(answers[0], Response::Unknown(_)));
+}
