@@ -72,7 +72,7 @@ groups:
         expr: muster_persistent_unknown_commands_total > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} ignores changes that only a newer version knows; its data differs from the other nodes"
+          summary: "{{ $labels.instance }} has met a change that only a newer version knows; upgrade it"
       - alert: MusterPushSlow
         expr: histogram_quantile(0.99, sum without (via) (rate(muster_push_delay_seconds_bucket[5m]))) > 0.5
         for: 5m

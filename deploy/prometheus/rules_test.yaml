@@ -176,7 +176,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: registry, instance: a }
             exp_annotations:
-              summary: "a ignores changes that only a newer version knows; its data differs from the other nodes"
+              summary: "a has met a change that only a newer version knows; upgrade it"
 
   - name: a certificate that ends soon fires, and a node without certificates does not
     interval: 15s
