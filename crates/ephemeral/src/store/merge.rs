@@ -233,15 +233,10 @@ fn with_later_edit(mut kept: InstanceState, lost: &InstanceState) -> InstanceSta
     kept
 }
 
-/// Whether `newer` continues the life of `current`, or an earlier one.
-fn continues(current: &InstanceState, newer: &InstanceState) -> bool {
-    newer.continues != NO_STAMP && newer.continues <= current.life()
-}
-
 /// Whether `newer` lists an instance for a connection that has ended. If the connection lives, its member reclaims the instance.
 fn continues_a_released_instance(current: &InstanceState, newer: &InstanceState) -> bool {
     let is_released = matches!(current.body, Body::Tombstone(Removal::Released(_)));
-    is_released && newer.held_by.is_some() && continues(current, newer)
+    is_released && newer.held_by.is_some() && newer.continues != NO_STAMP && newer.continues <= current.life()
 }
 
 /// Whether `newer` lists an instance that has expired, although its sender has not seen the client in time either.
@@ -253,7 +248,7 @@ fn continues_an_expired_instance(
 ) -> bool {
     let has_ended = |listed: &Arc<_>| now.since_ms(seen) > ms(lease_timings(listed, newer.held_by.is_some()).delete);
     current.body == Body::Tombstone(Removal::Expired)
-        && continues(current, newer)
+        && newer.continues != NO_STAMP
         && newer.listed().is_some_and(has_ended)
 }
 

@@ -141,8 +141,12 @@ impl InstanceState {
 
     /// Whether `other` continues a life that had ended or was replaced when this one began. Its writer did not know that.
     ///
-    /// Of an older member's writes, only a deregistration certainly begins a life.
+    /// Of an older member's writes, only a deregistration certainly begins a life. No instance supersedes an expiry: its client may
+    /// have died, too, so its lease decides.
     pub(crate) fn supersedes(&self, other: &InstanceState) -> bool {
+        if !self.is_tombstone() && other.body == Body::Tombstone(Removal::Expired) {
+            return false;
+        }
         let is_deregistration = matches!(self.body, Body::Tombstone(Removal::Deregistered));
         let knows_its_life = self.is_complete || self.continues != NO_STAMP || is_deregistration;
         knows_its_life && other.continues != NO_STAMP && other.continues < self.life() && other.version != self.version

@@ -208,3 +208,19 @@ async fn a_registration_stays_that_follows_the_deregistration_and_precedes_the_r
     network.heal();
     assert_eq!(agreed(&nodes).await, Some(weighing(9.0)));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_newer_registration_whose_client_has_died_behind_a_partition_does_not_undo_the_expiry() {
+    let (network, s) = (Network::new(), service("a"));
+    let nodes = ready_cluster(&network, 3).await;
+    nodes[0].register_all(&s, [1]);
+    millis(100).await;
+    network.isolate(MemberId(2));
+    nodes[1].store.register(&s, weighing(9.0)).unwrap();
+    eventually("expired", Duration::from_secs(60), || nodes[0].ports(&s).is_empty()).await;
+    seconds(5).await;
+    let notified = nodes[0].notified.count();
+    network.heal();
+    assert_eq!(agreed(&nodes).await, None);
+    assert_eq!(nodes[0].notified.count(), notified);
+}
