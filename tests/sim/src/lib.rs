@@ -14,6 +14,7 @@
 //! `README.md` describes the commands and the limits of the simulation.
 
 pub mod clients;
+mod data_faults;
 pub mod facts;
 pub mod invariants;
 pub mod listeners;

@@ -1,9 +1,11 @@
 //! Causes faults at times drawn from the seed, and ends all of them.
 
 use crate::clients::Change;
+use crate::data_faults::{self, DataFault, Pending};
 use crate::network::Link;
 use crate::random::Random;
 use crate::world::{Field, Plan, Weights};
+use muster_consensus::Level;
 use muster_model::MemberId;
 use std::collections::BTreeSet;
 
@@ -27,16 +29,20 @@ enum Kind {
     Clock,
     Members,
     Disk,
+    Data(DataFault),
+    ChangeVersion,
+    FinishUpgrade,
 }
 
 /// How a fault ends.
-#[derive(Clone, Debug)]
 enum Undo {
     Start(Vec<usize>),
     Resume(usize),
     Links(Vec<usize>, Vec<usize>),
     Clients(usize, Vec<usize>),
     Clock(usize),
+    /// The second step of the fault.
+    Data(Pending),
     Nothing,
 }
 
@@ -75,6 +81,11 @@ impl Nemesis {
             clock,
             members,
             disk,
+            damage_log,
+            revert_disk,
+            forget_entries,
+            change_version,
+            finish_upgrade,
         } = plan.faults;
         let weights = vec![
             (Kind::KillOne, kill_one),
@@ -92,6 +103,11 @@ impl Nemesis {
             (Kind::Clock, clock),
             (Kind::Members, members),
             (Kind::Disk, disk),
+            (Kind::Data(DataFault::DamageLog), damage_log),
+            (Kind::Data(DataFault::RevertDisk), revert_disk),
+            (Kind::Data(DataFault::ForgetEntries), forget_entries),
+            (Kind::ChangeVersion, change_version),
+            (Kind::FinishUpgrade, finish_upgrade),
         ];
         Self {
             weights,
@@ -251,6 +267,21 @@ impl Nemesis {
                 Some(Undo::Clock(one))
             }
             Kind::Members => self.change_members(field, operator),
+            Kind::Data(_) if !self.under_way.is_empty() => None,
+            Kind::Data(fault) => data_faults::begin(fault, field, &mut self.random).map(Undo::Data),
+            Kind::ChangeVersion => {
+                let level = *self
+                    .random
+                    .pick(&[Level::FIRST, Level::SECOND, Level::NEWEST, Level::NEWEST]);
+                field.kill(one);
+                field.nodes[one].level = level;
+                field.disturb(&format!("{} gets a program of level {level}", field.nodes[one].id()));
+                Some(Undo::Start(vec![one]))
+            }
+            Kind::FinishUpgrade => {
+                field.nodes[one].moves()?.finish_upgrade();
+                Some(Undo::Nothing)
+            }
             Kind::Disk => {
                 let id = field.nodes[one].id();
                 self.failing.insert(id);
@@ -424,6 +455,13 @@ impl Nemesis {
             Undo::Clock(index) => {
                 field.nodes[index].set_skew_ms(0);
                 field.disturb(&format!("clock of {} right", field.nodes[index].id()));
+            }
+            Undo::Data(pending) => {
+                if let Some(holder) = data_faults::finish(pending, field, &mut self.random) {
+                    // Late enough for the others to elect a leader, if they dare.
+                    self.restarts
+                        .push((field.now_ms + self.random.between(2_000, 15_000), holder));
+                }
             }
             Undo::Nothing => {}
         }

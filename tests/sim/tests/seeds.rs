@@ -58,3 +58,18 @@ fn no_promise_is_broken_in_cuts_and_splits() {
 fn no_promise_is_broken_when_everything_fails_at_once() {
     run(1, "storm", FULL);
 }
+
+#[test]
+fn no_acknowledged_write_is_lost_when_the_end_of_a_log_is_damaged() {
+    run(1, "damage", SHORT);
+}
+
+#[test]
+fn ready_nodes_are_equal_again_after_their_states_have_diverged() {
+    run(1, "diverge", FULL);
+}
+
+#[test]
+fn no_promise_is_broken_while_members_run_different_versions() {
+    run(1, "versions", FULL);
+}

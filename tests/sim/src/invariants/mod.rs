@@ -10,11 +10,12 @@ mod living_are_listed;
 mod never_older;
 mod opened_show_all;
 mod ready_again;
+mod ready_are_equal;
 mod same_order;
 mod stores_converge;
 mod subscribers_converge;
 
-use crate::world::World;
+use crate::world::{Plan, World};
 
 /// A broken rule.
 #[derive(Clone, Debug)]
@@ -39,7 +40,14 @@ pub trait Invariant {
     }
 }
 
-pub fn all() -> Vec<Box<dyn Invariant>> {
+pub fn all(plan: &Plan) -> Vec<Box<dyn Invariant>> {
+    if plan.diverges() {
+        // Its faults lose acknowledged writes, so only healing can be promised.
+        return vec![
+            Box::new(ready_are_equal::ReadyAreEqual::default()),
+            Box::new(ready_again::ReadyAgain),
+        ];
+    }
     vec![
         Box::new(same_order::SameOrder::default()),
         Box::new(linearizable::Linearizable::default()),

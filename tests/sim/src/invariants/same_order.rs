@@ -11,10 +11,8 @@
 
 use super::{Invariant, Violation};
 use crate::facts::Run;
-use crate::world::{Running, World};
+use crate::world::{State, World};
 use std::collections::BTreeMap;
-use std::collections::hash_map::DefaultHasher;
-use std::hash::{Hash, Hasher};
 
 #[derive(Default)]
 pub(super) struct SameOrder {
@@ -28,19 +26,6 @@ fn violation(what: String) -> Violation {
         promise: "G1 one order for all",
         what,
     }
-}
-
-/// The hash of everything that is replicated.
-fn state_of(running: &Running) -> Option<(u64, u64)> {
-    let parts = running.parts()?;
-    let index = parts.core.machine.applied()?.position.index;
-    let mut services = parts.core.persistent.services();
-    services.sort_by(|a, b| a.0.cmp(&b.0));
-    let mut hasher = DefaultHasher::new();
-    for (key, service) in &services {
-        format!("{key} {:?} {:?}", service.settings, service.instances).hash(&mut hasher);
-    }
-    Some((index, hasher.finish()))
 }
 
 impl Invariant for SameOrder {
@@ -62,7 +47,7 @@ impl Invariant for SameOrder {
                     node.id()
                 )));
             }
-            let Some((index, hash)) = state_of(running) else {
+            let Some(State { index, hash }) = running.state() else {
                 continue;
             };
             let (known, first) = *self.states.entry(index).or_insert((hash, running.run));

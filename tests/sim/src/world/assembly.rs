@@ -2,7 +2,7 @@
 
 use crate::listeners::Listeners;
 use anyhow::Context;
-use muster_consensus::Role;
+use muster_consensus::{Level, Role};
 use muster_model::Member;
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
 use muster_server::core::{Core, World};
@@ -19,6 +19,7 @@ const SNAPSHOT_EVERY_ENTRIES: &str = "60";
 pub(super) struct Given {
     pub(super) member: Member,
     pub(super) founders: Vec<Member>,
+    pub(super) level: Level,
     pub(super) disk: FaultyDisk,
     pub(super) clock: Clock,
     pub(super) transport: Arc<dyn Transport>,
@@ -71,6 +72,7 @@ pub(super) async fn start(given: Given) -> anyhow::Result<Parts> {
     let Given {
         member,
         founders,
+        level,
         disk,
         clock,
         transport,
@@ -87,7 +89,7 @@ pub(super) async fn start(given: Given) -> anyhow::Result<Parts> {
         tasks: tasks.clone(),
         peer_tasks: tasks.clone(),
     };
-    let core = Core::start(&settings, world).await?;
+    let core = Core::start_at_level(&settings, world, level).await?;
     listeners.join(core.naming.clone(), clock, &tasks);
     let opening = core.clone();
     let leader_wait = Duration::from_millis(settings.leader_wait_ms);

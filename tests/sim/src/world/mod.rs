@@ -12,7 +12,7 @@ mod traffic;
 
 pub use assembly::Parts;
 pub use field::Field;
-pub use node::{Node, Running};
+pub use node::{Node, Running, State};
 pub use plan::{Plan, Weights};
 
 use crate::clients::{Client, Hands, Operator};
@@ -24,6 +24,7 @@ use crate::nemesis::Nemesis;
 use crate::network::{Links, Wire};
 use crate::random::Random;
 use crate::trace::Trace;
+use muster_consensus::Level;
 use muster_model::{Member, MemberId};
 use population::population;
 use std::collections::BTreeMap;
@@ -124,8 +125,11 @@ impl World {
 
     /// Runs the whole plan, or until the first violation.
     pub fn run(mut self) -> Outcome {
-        let mut invariants = all();
+        let mut invariants = all(&self.plan);
         for index in 0..self.plan.members as usize {
+            if self.plan.faults.change_version > 0 {
+                self.field.nodes[index].level = Level::FIRST;
+            }
             self.field.start(index);
         }
         let mut violations = self.bootstrap(&mut invariants);
@@ -233,8 +237,15 @@ impl World {
             let serves = node.serves().is_some();
             let Some(running) = &mut node.running else { continue };
             if let Some(why) = running.failure() {
-                let id = node.id();
+                let (id, reloads) = (node.member.id, self.plan.diverges() && running.prepare_reload());
+                // The operator of a node that says that it is too old upgrades it.
+                let is_too_old = node.level < Level::NEWEST && why.contains("level");
                 match self.nemesis.excuse(id) {
+                    _ if reloads || is_too_old => {
+                        node.level = Level::NEWEST;
+                        self.field.kill(index);
+                        self.field.start(index);
+                    }
                     true => {
                         self.field.lose_power(index);
                         self.nemesis.restart_later(index, now_ms);

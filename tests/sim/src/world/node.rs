@@ -2,14 +2,17 @@
 
 use super::assembly::{self, Parts};
 use crate::facts::Run;
-use crate::listeners::Listeners;
+use crate::listeners::{Listeners, WRITE_WITHIN};
 use crate::network::{End, Wire};
 use crate::requests::{Request, RequestId};
 use bytes::Bytes;
+use muster_consensus::Level;
 use muster_model::{Member, MemberId};
+use muster_persistent::Transaction;
 use muster_runtime::Clock;
 use muster_storage::testing::FaultyDisk;
 use muster_transport::{Handler, HandlerError, Route};
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
@@ -26,6 +29,8 @@ pub struct Node {
     runs: u32,
     pub running: Option<Running>,
     pub skew_ms: i64,
+    /// The feature level of the program that it starts.
+    pub level: Level,
     /// Since when it is paused.
     pub paused_ms: Option<u64>,
     /// When it last started, stopped, was paused or continued.
@@ -47,6 +52,14 @@ pub struct Running {
     pub opened_ms: Option<u64>,
 }
 
+/// The replicated state of a node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct State {
+    pub index: u64,
+    /// Computed from what the node shows. It does not rely on the hash that members compare.
+    pub hash: u64,
+}
+
 impl Node {
     pub fn new(member: Member, founders: Vec<Member>, seed: u64) -> Self {
         Self {
@@ -58,6 +71,7 @@ impl Node {
             runs: 0,
             running: None,
             skew_ms: 0,
+            level: Level::NEWEST,
             paused_ms: None,
             changed_ms: 0,
         }
@@ -105,6 +119,7 @@ impl Node {
         let joining = assembly::start(assembly::Given {
             member: self.member.clone(),
             founders: self.founders.clone(),
+            level: self.level,
             disk: self.disk.mount(),
             clock: clock.clone(),
             transport: end.clone(),
@@ -171,6 +186,48 @@ impl Running {
     /// Returns the parts, when they exist.
     pub fn parts(&self) -> Option<&Parts> {
         self.started.get().and_then(|started| started.as_ref().ok())
+    }
+
+    pub fn state(&self) -> Option<State> {
+        let core = &self.parts()?.core;
+        let index = core.machine.applied()?.position.index;
+        let mut services = core.persistent.services();
+        services.sort_by(|a, b| a.0.cmp(&b.0));
+        let mut hasher = DefaultHasher::new();
+        for (key, service) in &services {
+            let instances: Vec<_> = service.instances.values().collect();
+            format!("{key} {:?} {instances:?}", service.settings).hash(&mut hasher);
+        }
+        core.persistent.saved().summary().records.hash(&mut hasher);
+        let hash = hasher.finish();
+        Some(State { index, hash })
+    }
+
+    /// Does what the process does before it restarts itself. Returns `false` if the node has not asked for that.
+    pub fn prepare_reload(&self) -> bool {
+        let Some(consensus) = self
+            .parts()
+            .map(|parts| &parts.core.consensus)
+            .filter(|it| it.reloads())
+        else {
+            return false;
+        };
+        self.runtime.block_on(consensus.prepare_reload()).is_ok()
+    }
+
+    /// Lets an operator finish an upgrade at this node, and then write a record that the oldest program does not know.
+    pub fn finish_upgrade(&self) {
+        let Some(persistent) = self.parts().map(|parts| parts.core.persistent.clone()) else {
+            return;
+        };
+        let (key, deadline) = (format!("sim/{}", self.clock.wall_ms()), self.clock.now() + WRITE_WITHIN);
+        self.runtime.spawn(async move {
+            // Both are refused while a member is too old.
+            let _ = persistent.finish_upgrade(deadline).await;
+            let _ = persistent
+                .transact(Transaction::put_if(key, None, Bytes::new()), deadline)
+                .await;
+        });
     }
 
     /// Returns why the node did not start, or cannot continue. Then the process ends.

@@ -22,6 +22,11 @@ pub struct Weights {
     pub clock: u64,
     pub members: u64,
     pub disk: u64,
+    pub damage_log: u64,
+    pub revert_disk: u64,
+    pub forget_entries: u64,
+    pub change_version: u64,
+    pub finish_upgrade: u64,
 }
 
 /// A world with the values that the seed has chosen.
@@ -49,7 +54,7 @@ pub struct Plan {
 }
 
 /// The worlds and their purposes.
-pub const WORLDS: [(&str, &str); 8] = [
+pub const WORLDS: [(&str, &str); 11] = [
     ("calm", "no faults: clients come, go and move"),
     ("crash", "kills and losses of power: one, the leader, a majority, all"),
     (
@@ -60,6 +65,12 @@ pub const WORLDS: [(&str, &str); 8] = [
     ("members", "members added, removed and replaced, beside crashes"),
     ("disk", "full disks and failing syncs, beside losses of power"),
     ("loss", "one node and what hangs on it goes, then a long quiet"),
+    (
+        "damage",
+        "the end of a log is cut off or damaged while another member is behind",
+    ),
+    ("diverge", "disks go back in time, and members forget entries"),
+    ("versions", "members are upgraded and go back, beside crashes and cuts"),
     ("storm", "everything at once"),
 ];
 
@@ -136,6 +147,31 @@ impl Plan {
                 power_off_all: 1,
                 ..Weights::default()
             },
+            "damage" => {
+                plan.members = 3;
+                Weights {
+                    damage_log: 1,
+                    ..Weights::default()
+                }
+            }
+            "diverge" => {
+                plan.members = 3;
+                Weights {
+                    revert_disk: 1,
+                    forget_entries: 1,
+                    ..Weights::default()
+                }
+            }
+            "versions" => {
+                (plan.pause_ms_max, plan.lasts_ms_max) = (4_000, 4_000);
+                Weights {
+                    change_version: 8,
+                    finish_upgrade: 6,
+                    power_off_leader: 1,
+                    isolate: 1,
+                    ..Weights::default()
+                }
+            }
             "loss" => {
                 plan.pause_ms_max = 70_000;
                 plan.lasts_ms_max = 60_000;
@@ -167,6 +203,11 @@ impl Plan {
             }
         };
         Some(plan)
+    }
+
+    /// Whether the faults make states differ.
+    pub fn diverges(&self) -> bool {
+        self.faults.revert_disk + self.faults.forget_entries > 0
     }
 
     /// Uses half of the clients and a third of the time.
