@@ -8,7 +8,7 @@
 //! ```
 //! - [`Persistent`] is the handle. It encodes each write as a command (`command`) and proposes it to the Raft group. The
 //!   command describes the change, not the whole list, and has an id. It is repeated only when it is certainly lost (`retry`).
-//! - A command is proposed only when all members know its feature level (`level`).
+//! - A command is proposed only when all members know its feature level (`level`, `upgrade`).
 //! - Every member applies the committed commands in the same order (`store`, `rules`). The result depends on nothing else, so
 //!   all members hold the same bytes.
 //! - The state is in memory. Readers take an immutable [`PersistentService`] and never wait for a writer.
@@ -20,6 +20,7 @@ mod checkpoint;
 mod command;
 mod dirty;
 mod errors;
+mod fate;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod handle;
@@ -41,6 +42,7 @@ mod state_hash;
 mod store;
 #[doc(hidden)]
 pub mod testing;
+mod upgrade;
 mod window;
 
 #[cfg(test)]

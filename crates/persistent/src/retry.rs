@@ -5,38 +5,15 @@
 //! writes a command only in the term that it was sent for. When this member has applied an entry of a later term, it has seen
 //! every entry of that term. Until then it looks for the answer in its own state.
 
-use crate::command::{Command, RequestId};
+use crate::command::Command;
+use crate::fate::Fate;
 use crate::outcome::Response;
-use crate::window::{CAPACITY, Window};
 use crate::{Persistent, Rejection, WriteError};
 use muster_consensus::{FailedProposal, ProposeError};
 use std::time::{Duration, Instant};
 
 /// Pause between two looks at the state. At 100,000 writes a second, an answer is remembered for 160 ms.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
-
-/// What has become of a command.
-#[derive(PartialEq, Eq, Debug)]
-pub(crate) enum Fate {
-    Applied(Response),
-    /// It is not in the log, and never will be.
-    Lost,
-    /// It may still be applied.
-    Open,
-    /// If it was applied, its answer may be forgotten.
-    Unknown,
-}
-
-/// Returns the fate of command `id` in a state whose last entry has `applied_term`. The state had `answers_before` answers before
-/// the command was sent. `term` is [`FailedProposal::term`].
-pub(crate) fn fate(window: &Window, applied_term: u64, id: RequestId, answers_before: u64, term: Option<u64>) -> Fate {
-    match window.find(id) {
-        Some((index, outcome)) => Fate::Applied(Response::Done { index, outcome }),
-        None if window.next().saturating_sub(answers_before) > CAPACITY => Fate::Unknown,
-        None if term.is_some_and(|term| applied_term > term) => Fate::Lost,
-        None => Fate::Open,
-    }
-}
 
 impl Persistent {
     /// Proposes a command until there is an answer or the deadline has passed. The log gets it at most once.
@@ -76,18 +53,4 @@ impl Persistent {
 fn decode(response: &[u8]) -> Result<Response, WriteError> {
     let invalid = |error| Rejection::UnknownCommand(format!("the answer cannot be decoded: {error}")).into();
     Response::decode(response).map_err(invalid)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The first two releases write a command that arrives late in whatever term they lead.
-    #[test]
-    fn a_command_is_lost_only_after_the_term_that_its_leader_has_promised() {
-        let in_term = |applied, promised| fate(&Window::default(), applied, RequestId::default(), 0, promised);
-        assert_eq!(in_term(5, Some(5)), Fate::Open);
-        assert_eq!(in_term(6, Some(5)), Fate::Lost);
-        assert_eq!(in_term(6, None), Fate::Open);
-    }
 }

@@ -3,12 +3,12 @@
 use crate::PersistentService;
 use crate::command::{Command, RequestId};
 use crate::dirty::DirtySet;
+use crate::fate::{Fate, fate};
 use crate::key_values::KeyValues;
 use crate::level::Levels;
 use crate::metrics;
 use crate::outcome::Response;
 use crate::record::DecodeError;
-use crate::retry::{Fate, fate};
 use crate::rules::{Touch, Touched};
 use crate::snapshot;
 use crate::state::ReplicatedState;
@@ -144,7 +144,7 @@ impl Store {
         self.answers.load(Ordering::Acquire)
     }
 
-    /// See [`fate`].
+    /// See [`fate()`].
     pub(crate) fn fate(&self, id: RequestId, answers_before: u64, term: Option<u64>) -> Fate {
         let writer = self.writer.lock();
         let applied_term = writer.applied.as_ref().map_or(0, |applied| applied.position.term);
