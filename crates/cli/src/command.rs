@@ -193,6 +193,9 @@ pub enum InstanceCommand {
         /// The address: host:port
         #[arg(value_parser = address)]
         address: InstanceKey,
+        /// Deregister only a persistent instance, and succeed if there is none
+        #[arg(long)]
+        persistent: bool,
     },
     /// List the instances of a service, including disabled and unhealthy ones
     List {

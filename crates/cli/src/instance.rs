@@ -7,7 +7,7 @@ use crate::output::{Output, Table, note, pairs, yes_or_no};
 use crate::rows::{address_of, name_of, print_rows, silent};
 use crate::{Format, drain, edit, why};
 use anyhow::bail;
-use muster_model::{Instance, Kind, ServiceKey};
+use muster_model::{Instance, InstanceKey, Kind, ServiceKey};
 use muster_runtime::Clock;
 use muster_sdk::answers::{Found, InstanceDetail, Protection, ServiceDetail};
 use muster_sdk::{BeatEvent, Client, Listed};
@@ -42,27 +42,30 @@ pub(crate) async fn run(
             instance.enabled = !disabled;
             register(&service, &instance, client, output).await
         }
-        InstanceCommand::Deregister { service, address } => {
+        InstanceCommand::Deregister {
+            service,
+            address,
+            persistent,
+        } => {
             let service = connection.service(&service)?;
-            let found = find_service(client, &service).await?;
-            let mut matching = found
-                .instances
-                .iter()
-                .filter(|one| address_of(one) == address.to_string());
-            let Some(instance) = matching.next() else {
-                bail!("service {service} has no instance {address}");
-            };
-            let kind = match instance.kind.as_str() {
-                "persistent" => Kind::Persistent,
-                _ => Kind::Ephemeral,
+            let kind = if persistent {
+                Kind::Persistent
+            } else {
+                kind_of(client, &service, &address).await?
             };
             client.remove_instance(&service, &address, kind).await?;
             output.done(&format!("deregistered {address} from {service}"))
         }
+        // For a script, a service that does not exist has no instances. A person has probably mistyped its name.
+        InstanceCommand::List { service, healthy_only } if output.format == Format::Json => {
+            let mut instances = client.instances(&connection.service(&service)?).await?;
+            instances.retain(|instance| instance.healthy || !healthy_only);
+            output.json(&instances)
+        }
         InstanceCommand::List { service, healthy_only } => {
             let mut found = find_service(client, &connection.service(&service)?).await?;
             found.instances.retain(|instance| instance.healthy || !healthy_only);
-            output.show(&found.instances, |_, output| print_instances(&found, output))
+            print_instances(&found, output)
         }
         InstanceCommand::Watch { service, clusters } => {
             output.ends_with_reader = true;
@@ -87,6 +90,16 @@ pub(crate) async fn run(
             drain::run(targets, Duration::from_secs(timeout), connection, client, output).await
         }
         InstanceCommand::Edit(command) => edit::run(command, connection, client, output).await,
+    }
+}
+
+async fn kind_of(client: &Client, service: &ServiceKey, address: &InstanceKey) -> anyhow::Result<Kind> {
+    let found = find_service(client, service).await?;
+    let mut instances = found.instances.iter();
+    match instances.find(|one| address_of(one) == address.to_string()) {
+        Some(instance) if instance.kind == "persistent" => Ok(Kind::Persistent),
+        Some(_) => Ok(Kind::Ephemeral),
+        None => bail!("service {service} has no instance {address}"),
     }
 }
 

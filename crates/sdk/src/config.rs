@@ -1,6 +1,7 @@
 //! The configuration of the client for operators.
 
 use crate::connect::Tls;
+use std::fmt;
 use std::time::Duration;
 
 /// Where the servers of a cluster are, and how to connect to them.
@@ -28,5 +29,17 @@ impl Default for Config {
             prefix: "/nacos".to_owned(),
             timeout: Duration::from_secs(8),
         }
+    }
+}
+
+/// Does not show the token.
+impl fmt::Debug for Config {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Config")
+            .field("servers", &self.servers)
+            .field("tls", &self.tls)
+            .field("prefix", &self.prefix)
+            .field("timeout", &self.timeout)
+            .finish_non_exhaustive()
     }
 }

@@ -33,6 +33,7 @@
 //! - [`Endpoints`] is the list of a service, which the registry keeps up to date.
 //! - [`ServiceClient`] calls a service. [`calls`] has everything about balancing, retries and circuit breakers.
 //! - [`service_client`] turns a trait into a typed client of a service.
+//! - [`Client`] uses the HTTP API, and also sends the commands of operators, such as `muster service`.
 //!
 //! # Errors
 //!
@@ -46,20 +47,19 @@
 //!
 //! - `reqwest` adds `ServiceNames`, with which clients of `reqwest-middleware` 0.5 call services by name.
 //! - `traces` adds `Traces`, which sends the spans of the program to Zipkin, or to a collector for OpenTelemetry.
-//! - `operator` adds the client of the commands for operators, such as `muster service`. It has no stable API.
+//! - `operator` adds the parts of [`Client`] that the server of muster uses for its own requests, such as `Connector`.
 
 #![warn(missing_docs)]
 // On docs.rs, each item says which feature it needs.
 #![cfg_attr(docsrs, feature(doc_cfg))]
-// Without the feature, only a part of the client for operators is used.
-#![cfg_attr(not(feature = "operator"), allow(dead_code, unreachable_pub))]
+// Some items are exported only with the feature.
+#![cfg_attr(not(feature = "operator"), allow(unreachable_pub))]
 
 #[doc(hidden)]
 pub mod typed;
 
 mod accounts;
 mod admin;
-#[cfg_attr(not(feature = "operator"), doc(hidden))]
 pub mod answers;
 #[cfg(any(feature = "operator", feature = "traces"))]
 mod authorization;
@@ -93,18 +93,17 @@ pub use discovery::{Drained, Instance, Naming, NamingBuilder, Registration, Serv
 pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};
 
+pub use admin::{InstanceChange, MemberChange};
+pub use beat::BeatEvent;
+pub use changes::ChangeEvents;
+pub use client::Client;
+pub use config::Config;
+pub use confirmations::Confirmations;
+pub use connect::Tls;
+pub use naming::{Listed, ServiceRecord};
+pub use oauth_clients::OAuthClientSettings;
+pub use servers::AGENT;
+pub use watch::Watch;
+
 #[cfg(feature = "operator")]
-pub use {
-    admin::{InstanceChange, MemberChange},
-    authorization::basic_authorization,
-    beat::BeatEvent,
-    changes::ChangeEvents,
-    client::Client,
-    config::Config,
-    confirmations::Confirmations,
-    connect::{Connector, Tls},
-    naming::{Listed, ServiceRecord},
-    oauth_clients::OAuthClientSettings,
-    servers::{AGENT, innermost},
-    watch::Watch,
-};
+pub use {authorization::basic_authorization, connect::Connector, servers::innermost};

@@ -54,9 +54,9 @@ pub(crate) fn raise_open_files(configured: ConnectionLimits) -> ConnectionLimits
             "fewer connections than configured, because of the limit of open files"
         );
     }
-    for (listener, max) in [("http", limits.http), ("grpc", limits.grpc)] {
+    for (series, max) in metrics::CONNECTIONS_MAX.iter().zip([limits.http, limits.grpc]) {
         let max = i64::try_from(max).unwrap_or(i64::MAX);
-        metrics::CONNECTIONS_MAX.with_label_values(&[listener]).set(max);
+        series.iter().for_each(|gauge| gauge.set(max));
     }
     limits
 }

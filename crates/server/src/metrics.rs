@@ -2,7 +2,7 @@
 
 use muster_runtime::metric;
 use prometheus::{
-    Gauge, IntCounter, IntGauge, IntGaugeVec, register_gauge, register_int_counter, register_int_gauge,
+    Gauge, IntCounter, IntGauge, IntGaugeVec, Opts, register_gauge, register_int_counter, register_int_gauge,
     register_int_gauge_vec,
 };
 use std::sync::LazyLock;
@@ -25,12 +25,21 @@ metric!(pub(crate) OPEN_FILES_MAX: IntGauge = register_int_gauge!(
     "The limit of open files and sockets of the process"
 ));
 
-// The configured limit, or less if the system does not allow so many open files.
-metric!(pub(crate) CONNECTIONS_MAX: IntGaugeVec = register_int_gauge_vec!(
-    "muster_connections_max",
-    "The most open connections, by listener (http, grpc)",
-    &["listener"]
-));
+/// The configured limit for HTTP and for gRPC, or less if the system does not allow so many open files.
+///
+/// The alert rules of the release 46b4f80 use the label `door`, so each value has two series. Prometheus drops a label that is empty.
+/// A vector would take the two for one, because it joins the values of the labels.
+pub(crate) static CONNECTIONS_MAX: LazyLock<[[IntGauge; 2]; 2]> = LazyLock::new(|| {
+    let series = |(door, listener): (&str, &str)| {
+        let options = Opts::new(
+            "muster_connections_max",
+            "The most open connections, by listener (http, grpc). Further series have the same values with the label door",
+        );
+        register_int_gauge!(options.const_label("door", door).const_label("listener", listener))
+            .expect("the labels are distinct")
+    };
+    ["http", "grpc"].map(|name| [("", name), (name, "")].map(series))
+});
 
 /// Registers the counter of panics, and the metrics of crates that do not register them on their own.
 pub(crate) fn register() {

@@ -6,6 +6,9 @@ use std::net::IpAddr;
 /// What errors advise if the members have no proof of membership.
 const NEW_KEY: &str =
     "run `muster key new > cluster.key` once, copy the file to every member, and set `peer.cluster_key`";
+/// The release 46b4f80 has neither TLS between the members nor logins. Its cluster cannot store a user until all members are upgraded.
+const OLD_MEMBERS: &str = "To join members of a version without keys, also add `--set peer.plaintext_too=true` until all members \
+    are upgraded, and `--set access.mode=observe` until all clients log in";
 
 impl Settings {
     /// Refuses to open the port for members to other machines without a proof of membership.
@@ -18,12 +21,12 @@ impl Settings {
         if members.any(|member| !is_loopback(&member.peer_address)) {
             wrong.push((
                 "peer.cluster_key",
-                format!("members on other machines need a shared key: {NEW_KEY}"),
+                format!("members on other machines need a shared key: {NEW_KEY}. {OLD_MEMBERS}"),
             ));
         } else if self.peer_listen.is_some_and(|address| !address.ip().is_loopback()) {
             wrong.push((
                 "peer_listen",
-                format!("can be reached from other machines, which needs a shared key: {NEW_KEY}"),
+                format!("can be reached from other machines, which needs a shared key: {NEW_KEY}. {OLD_MEMBERS}"),
             ));
         }
         wrong
@@ -77,6 +80,16 @@ mod tests {
         assert_eq!(refused(open), [""; 0]);
         let here = "1@127.0.0.1:8848,2@localhost:8858,3@[::1]:8868";
         assert_eq!(refused(|s| members(s, here)), [""; 0]);
+    }
+
+    #[test]
+    fn the_error_says_how_to_join_members_that_have_no_key() {
+        let mut settings = Settings::default();
+        members(&mut settings, "1@10.0.0.1:8848,2@10.0.0.2:8848,3@10.0.0.3:8848");
+        let (_, advice) = settings.check().remove(0);
+        for flag in ["--set peer.plaintext_too=true", "--set access.mode=observe"] {
+            assert!(advice.contains(flag), "{advice}");
+        }
     }
 
     #[test]

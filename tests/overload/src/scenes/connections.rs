@@ -150,7 +150,8 @@ fn newest(watch: &Watch) -> Result<Sample> {
 }
 
 fn listeners(cluster: &Cluster, before: &Sample) -> Result<[Listener; 3]> {
-    let limit = |name: &str| before.metric(&format!("muster_connections_max{{listener=\"{name}\"}}")) as usize;
+    let limit =
+        |name: &str| before.metric(&format!("muster_connections_max{{door=\"\",listener=\"{name}\"}}")) as usize;
     // The port for members has its own limit, which is much lower.
     let both = limit("http") + limit("grpc");
     Ok([
