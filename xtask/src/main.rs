@@ -26,6 +26,7 @@ mod proof;
 mod protobuf;
 mod sim;
 mod steps;
+mod upgrade;
 
 use anyhow::{Context, bail};
 use std::path::{Path, PathBuf};
@@ -57,6 +58,7 @@ Tests with real processes:
   histories                 checks the answers that clients get while nodes fail
   power                     simulates power failures of a whole cluster
   overload                  overloads nodes and checks that they keep working
+  upgrade [COMMIT ...]      upgrades a cluster of each release node by node while it serves, and rolls it back
 
 Other tests:
   sim                       simulates a whole cluster in one thread, from one seed
@@ -67,6 +69,7 @@ Other tests:
                             runs these suites one after another: two minutes, or a night
 
 Release:
+  upgrade --record COMMIT   records the interfaces and the files of a release in tests/upgrade/releases
   dist [--static]           builds the program for production, and packs it in target/dist-packages; with --static it runs
                             on every Linux, and the build needs musl-gcc and the musl target of rustup
 
@@ -113,6 +116,7 @@ fn run(arguments: &[String]) -> anyhow::Result<()> {
         "power" => power::run(rest),
         "proof" => proof::run(rest),
         "fuzz" => fuzz::run(rest),
+        "upgrade" => upgrade::run(rest),
         "overload" => overload::run(rest),
         "bench" => bench(rest),
         "help" | "--help" | "-h" => {

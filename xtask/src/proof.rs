@@ -20,6 +20,8 @@ const SUITES: &[(&str, &str, &str)] = &[
     ("overload", "", "overload --minutes 60"),
     // `cargo xtask cluster` replaces 20 instances.
     ("drains", "", "cluster --release --ignored a_thousand_instances"),
+    // Builds each release. `cargo test` opens their files and compares their interfaces.
+    ("upgrade", "", "upgrade"),
     // Needs a build of its own. `cargo test` replays what it has found.
     ("fuzz", "", "fuzz --seconds 1800"),
     ("mutate", "mutate --check", "mutate"),

@@ -74,6 +74,17 @@ pub async fn cluster_prepared(
     found(places, arguments, &[], prepare).await
 }
 
+/// The same as [`cluster_prepared`], for nodes 1, 2, … at the given places.
+///
+/// # Errors
+/// Fails as [`cluster_prepared`].
+pub async fn cluster_prepared_at(
+    places: Vec<Place>,
+    prepare: impl FnMut(&mut Node) -> anyhow::Result<()>,
+) -> anyhow::Result<Cluster> {
+    found(places, &[], &[], prepare).await
+}
+
 /// Starts a cluster on loopback whose nodes start one after the other, with these delays, and waits until all are ready.
 ///
 /// # Errors
@@ -108,9 +119,14 @@ async fn found(
     let mut cluster = Cluster {
         founders: nodes.keys().copied().collect(),
         nodes,
-        arguments: std::iter::once(format!("--cluster-key={}", key.display()))
-            .chain(arguments.iter().map(|&it| it.to_owned()))
-            .collect(),
+        // If a flag occurs twice, the last one counts.
+        arguments: [
+            format!("--cluster-key={}", key.display()),
+            format!("--set={}", login::setting()),
+        ]
+        .into_iter()
+        .chain(arguments.iter().map(|&it| it.to_owned()))
+        .collect(),
         folder,
         http: Http::new(),
         _turn: turn,
@@ -214,7 +230,7 @@ impl Cluster {
     /// Fails if the process cannot be started.
     pub fn start(&mut self, id: u64) -> anyhow::Result<()> {
         let mut arguments = vec!["--members".to_owned(), self.members()];
-        arguments.extend(self.arguments.iter().cloned());
+        arguments.extend_from_slice(self.node(id).flags.as_ref().unwrap_or(&self.arguments));
         self.node_mut(id).start(&arguments)
     }
 

@@ -114,15 +114,31 @@ impl Http {
     }
 
     async fn send(&self, method: Method, uri: &str, form: String) -> anyhow::Result<Answer> {
+        let token = login::token().map(|token| format!("Bearer {token}"));
+        let mut headers = vec![("Content-Type", "application/x-www-form-urlencoded")];
+        headers.extend(token.as_deref().map(|token| ("Authorization", token)));
+        self.request(method, uri, &headers, form).await
+    }
+
+    /// Sends a request with these headers, and without the token of [`login`].
+    ///
+    /// # Errors
+    /// Fails if there is no answer within 15 s.
+    pub async fn request(
+        &self,
+        method: Method,
+        uri: &str,
+        headers: &[(&str, &str)],
+        body: String,
+    ) -> anyhow::Result<Answer> {
         let mut request = Request::builder()
             .method(method.clone())
             .uri(uri)
-            .header("User-Agent", self.agent)
-            .header("Content-Type", "application/x-www-form-urlencoded");
-        if let Some(token) = login::token() {
-            request = request.header("Authorization", format!("Bearer {token}"));
+            .header("User-Agent", self.agent);
+        for (name, value) in headers {
+            request = request.header(*name, *value);
         }
-        let request = request.body(Full::from(form))?;
+        let request = request.body(Full::from(body))?;
         let exchange = async {
             let response = self.client.request(request).await?;
             let status = response.status().as_u16();

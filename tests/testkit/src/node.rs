@@ -1,7 +1,6 @@
 //! A node as a process.
 
 use crate::binary::muster;
-use crate::login;
 use crate::ports::SDK_OFFSET;
 use crate::wait::Waiting;
 use anyhow::{Context, ensure};
@@ -60,6 +59,10 @@ pub struct Node {
     pub data_dir: PathBuf,
     /// Environment variables for the next start.
     pub environment: Vec<(String, String)>,
+    /// The program for the next start. `None`: that of this workspace.
+    pub program: Option<PathBuf>,
+    /// Flags for the next start, instead of those that the cluster gives to all nodes: its key, the access mode and those of the test.
+    pub flags: Option<Vec<String>>,
     log: PathBuf,
     running: Option<Running>,
 }
@@ -78,6 +81,8 @@ impl Node {
             place,
             data_dir: folder.join(format!("node-{id}")),
             environment: Vec::new(),
+            program: None,
+            flags: None,
             log: folder.join(format!("node-{id}.log")),
             running: None,
         }
@@ -106,12 +111,13 @@ impl Node {
     pub(crate) fn start(&mut self, arguments: &[String]) -> anyhow::Result<()> {
         ensure!(self.running.is_none(), "node {} runs already", self.id);
         let log = self.open_log()?;
+        let program = self.program.as_deref().map_or_else(|| muster(), Ok)?;
         let mut command = match &self.place.namespace {
-            None => Command::new(muster()?),
+            None => Command::new(program),
             Some(namespace) => {
                 // `ip netns exec` replaces itself by the program, so this is the process id of the node.
                 let mut command = Command::new("ip");
-                command.args(["netns", "exec", namespace]).arg(muster()?);
+                command.args(["netns", "exec", namespace]).arg(program);
                 command
             }
         };
@@ -125,8 +131,6 @@ impl Node {
                 "--end-with-stdin",
             ])
             .args(["--log", LOG_LEVELS])
-            // If a flag occurs twice, the last one counts.
-            .args(["--set", &login::setting()])
             .arg("--data-dir")
             .arg(&self.data_dir)
             .args(arguments)

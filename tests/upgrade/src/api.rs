@@ -1,0 +1,103 @@
+//! HTTP requests to one node.
+
+use anyhow::Context;
+use muster_testkit::{Answer, Cluster, Http, eventually, login};
+use serde_json::Value;
+use std::time::Duration;
+
+/// The time for anything that a test waits for. It is long enough for an election on a busy machine.
+pub const WITHIN: Duration = Duration::from_secs(30);
+/// The password of all users.
+pub const PASSWORD: &str = "only-for-tests";
+/// The health checker of all persistent instances: with it, nodes connect to no instance.
+pub const NO_CHECKS: &str =
+    r#"clusterName=DEFAULT&checkPort=9&useInstancePort4Check=true&healthChecker={"type":"NONE"}"#;
+
+/// A client of one node. Unlike the clients of `muster_testkit`, each has its own login.
+#[derive(Clone, Debug)]
+pub struct Api {
+    http: Http,
+    pub address: String,
+    pub token: Option<String>,
+}
+
+impl Api {
+    /// Returns a client of the node `id` without a login.
+    pub fn of(cluster: &Cluster, id: u64) -> Self {
+        Self {
+            http: cluster.http().clone(),
+            address: cluster.address(id),
+            token: None,
+        }
+    }
+
+    /// Creates the first administrator at node 1, and returns a client of that node that is logged in.
+    ///
+    /// # Errors
+    /// Fails if the node refuses it for too long.
+    pub async fn first_admin(cluster: &Cluster) -> anyhow::Result<Self> {
+        let mut api = Self::of(cluster, 1);
+        let create = || async {
+            let secret = std::fs::read_to_string(cluster.node(1).data_dir.join("bootstrap-token"))?;
+            let secret = secret.trim();
+            api.ok(&format!(
+                "POST /nacos/v3/auth/user/admin?password={PASSWORD}&bootstrapToken={secret}"
+            ))
+            .await
+        };
+        eventually(WITHIN, "the first administrator", create).await?;
+        api.log_in("nacos").await?;
+        Ok(api)
+    }
+
+    /// # Errors
+    /// Fails if the node refuses the user.
+    pub async fn log_in(&mut self, user: &str) -> anyhow::Result<()> {
+        self.token = Some(login::log_in(&self.http, &self.address, user, PASSWORD).await?);
+        Ok(())
+    }
+
+    /// Sends a request such as `PUT /path?name=value&other=value`. The values are not encoded, and contain no `&`. POST has
+    /// them in the body. A request such as `POST /path {"json":1}` has JSON in the body.
+    ///
+    /// # Errors
+    /// Fails if there is no answer.
+    pub async fn send(&self, request: &str) -> anyhow::Result<Answer> {
+        let (method, target) = request.split_once(' ').context("no method")?;
+        let (path, rest) = target.split_at(target.find(['?', ' ']).unwrap_or(target.len()));
+        let pairs = rest.get(1..).unwrap_or_default().split('&');
+        let form = form_urlencoded::Serializer::new(String::new())
+            .extend_pairs(pairs.filter_map(|pair| pair.split_once('=')))
+            .finish();
+        let url = format!("http://{}{path}", self.address);
+        let (url, kind, body) = match rest.strip_prefix(' ') {
+            Some(json) => (url, "application/json", json.to_owned()),
+            None if method == "POST" => (url, "application/x-www-form-urlencoded", form),
+            None => (
+                format!("{url}?{form}"),
+                "application/x-www-form-urlencoded",
+                String::new(),
+            ),
+        };
+        let mut headers = vec![("Content-Type", kind), ("Accept", "application/json")];
+        let bearer = self.token.as_ref().map(|token| format!("Bearer {token}"));
+        // There, the header would be the login of an OAuth2 client.
+        let is_for_clients = path.starts_with("/oauth/") && method == "POST";
+        headers.extend(
+            bearer
+                .as_deref()
+                .filter(|_| !is_for_clients)
+                .map(|bearer| ("Authorization", bearer)),
+        );
+        self.http.request(method.parse()?, &url, &headers, body).await
+    }
+
+    /// Sends a request as [`Api::send`] does, and returns the answer: its JSON, or else its text.
+    ///
+    /// # Errors
+    /// Fails if the status is not 200.
+    pub async fn ok(&self, request: &str) -> anyhow::Result<Value> {
+        let answer = self.send(request).await?.ok().with_context(|| request.to_owned())?;
+        Ok(answer.json().unwrap_or(Value::String(answer.body)))
+    }
+}

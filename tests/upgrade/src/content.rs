@@ -1,0 +1,190 @@
+//! The data in the fixtures: every kind that a release can store.
+
+use crate::api::{Api, NO_CHECKS, PASSWORD};
+use anyhow::{Context, ensure};
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// The same data is written under each of these names, so that it is in the snapshot, in the checkpoint and in the log alone.
+pub(crate) const PARTS: [&str; 3] = ["snapshot", "checkpoint", "log"];
+
+/// `{}` is the name of the part.
+const SERVICE_WRITES: &[&str] = &[
+    r#"POST /nacos/v1/ns/service?serviceName={}&protectThreshold=0.5&metadata={"team":"Zürich 東京"}"#,
+    "PUT /nacos/v1/ns/cluster?serviceName={}&NO_CHECKS",
+    r#"PUT /nacos/v1/ns/cluster?serviceName={}&clusterName=web&checkPort=9&useInstancePort4Check=false&metadata={"rack":"7"}&healthChecker={"type":"HTTP","path":"/up","headers":"a:b","expectedResponseCode":204}"#,
+    r#"PUT /nacos/v1/ns/cluster?serviceName={}&clusterName=plain&checkPort=9&useInstancePort4Check=true&healthChecker={"type":"TCP"}"#,
+    r#"POST /nacos/v1/ns/instance?serviceName={}&ephemeral=false&port=9&ip=127.0.0.1&weight=2.5&metadata={"zone":"a"}"#,
+    "POST /nacos/v1/ns/instance?serviceName={}&ephemeral=false&port=9&ip=127.0.0.2&enabled=false",
+    "POST /nacos/v1/ns/instance?serviceName={}&ephemeral=false&port=9&ip=127.0.0.3",
+    r#"PUT /nacos/v1/ns/instance?serviceName={}&ephemeral=false&port=9&ip=127.0.0.3&weight=7&metadata={"edited":"yes"}"#,
+    "POST /nacos/v1/ns/instance?serviceName={}&ephemeral=false&port=9&ip=127.0.0.4",
+    "PUT /nacos/v1/ns/health/instance?serviceName={}&port=9&ip=127.0.0.4&healthy=false",
+    "POST /nacos/v1/ns/instance?serviceName={}&ephemeral=false&port=9&ip=127.0.0.5",
+    "DELETE /nacos/v1/ns/instance?serviceName={}&ephemeral=false&port=9&ip=127.0.0.5",
+    r#"PUT /nacos/v1/ns/instance/metadata/batch?serviceName={}&consistencyType=persist&metadata={"all":"1"}"#,
+    "POST /nacos/v1/ns/service?serviceName=other&groupName=SHOP&namespaceId={}&protectThreshold=0.25",
+    "POST /nacos/v1/ns/service?serviceName={}-deleted&protectThreshold=1",
+    "DELETE /nacos/v1/ns/service?serviceName={}-deleted",
+];
+
+const RECORD_WRITES: &[&str] = &[
+    "POST /nacos/v1/console/namespaces?customNamespaceId={}&namespaceName=The {}&namespaceDesc=Of a team",
+    r#"PUT /nacos/v1/ns/service?serviceName=other&groupName=SHOP&namespaceId={}&protectThreshold=0.25&selector={"type":"label","expression":"CONSUMER.label.a = PROVIDER.label.a"}"#,
+    "PUT /nacos/v3/admin/muster/instances?serviceName={}&addresses=127.0.0.1:9&weight=3",
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=app.yaml&content=a: 1",
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=app.yaml&content=city: 東京\n&type=yaml&appName=shop&desc=Cities&config_tags=a,b",
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=deleted&content=x",
+    "DELETE /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=deleted",
+    "POST /nacos/v1/auth/users?username={}&password=PASSWORD",
+    "POST /nacos/v1/auth/roles?username={}&role={}-readers",
+    "POST /nacos/v1/auth/permissions?role={}-readers&resource={}:*:*&action=r",
+    "POST /nacos/v1/auth/users?username={}-deleted&password=PASSWORD",
+    "DELETE /nacos/v1/auth/users?username={}-deleted",
+    "POST /nacos/v3/admin/muster/access/rotate-key",
+];
+
+/// A switch for each part, with a value that is not its default.
+const SWITCHES: [&str; 3] = [
+    "defaultCacheMillis&value=4000",
+    "pushCacheMillis&value=20000",
+    "clientBeatInterval&value=4000",
+];
+
+/// Reads what an export contains.
+const SERVICE_READS: &[&str] = &[
+    "GET /nacos/v3/admin/muster/services?consistency=strong",
+    "GET /nacos/v3/admin/muster/service?serviceName={}",
+    "GET /nacos/v1/ns/service?serviceName=other&groupName=SHOP&namespaceId={}",
+];
+
+const RECORD_READS: &[&str] = &[
+    "GET /nacos/v2/console/namespace?namespaceId={}",
+    "GET /nacos/v3/admin/cs/config/list?namespaceId={}",
+    "GET /nacos/v3/admin/cs/config?namespaceId={}&groupName=SHOP&dataId=app.yaml",
+    "GET /nacos/v1/auth/users?pageNo=1&pageSize=100",
+    "GET /nacos/v1/auth/roles?pageNo=1&pageSize=100",
+    "GET /nacos/v1/auth/permissions?pageNo=1&pageSize=100",
+    "GET /nacos/v3/admin/muster/access/clients",
+];
+
+/// Fields whose values are not stored.
+const TRANSIENT: [&str; 3] = ["revision", "stamp_ms", "disabled_since_ms"];
+
+/// The requests that show the data, each with the answer of the release.
+pub type Content = BTreeMap<String, Value>;
+
+/// Writes the part with this number. Returns the requests that succeed only as long as its passwords and secrets are stored.
+pub(crate) async fn write(api: &Api, number: usize, has_records: bool) -> anyhow::Result<Vec<String>> {
+    let part = PARTS[number];
+    for request in SERVICE_WRITES
+        .iter()
+        .chain(if has_records { RECORD_WRITES } else { &[] })
+    {
+        let request = request.replace("{}", part).replace("NO_CHECKS", NO_CHECKS);
+        api.ok(&request.replace("PASSWORD", PASSWORD)).await?;
+    }
+    api.ok(&format!(
+        "PUT /nacos/v1/ns/operator/switches?entry={}",
+        SWITCHES[number]
+    ))
+    .await?;
+    if !has_records {
+        return Ok(Vec::new());
+    }
+    let mut logins = vec![format!("POST /nacos/v1/auth/login?username={part}&password={PASSWORD}")];
+    for is_opaque in [false, true] {
+        let id = format!("client_id={part}-{is_opaque}");
+        let create = format!("POST /nacos/v3/admin/muster/access/clients?{id}&roles={part}-readers&opaque={is_opaque}");
+        let created = api.ok(&create).await?;
+        let client = format!(
+            "{id}&client_secret={}",
+            created["client_secret"].as_str().context("no secret")?
+        );
+        let login = format!("POST /oauth/token?grant_type=client_credentials&{client}");
+        // A token that is stored or revoked is a record, too. It expires, so a later test cannot use it.
+        let token = api.ok(&login).await?;
+        if !is_opaque {
+            let token = token["access_token"].as_str().context("no token")?;
+            api.ok(&format!("POST /oauth/revoke?token={token}&{client}")).await?;
+        }
+        logins.push(login);
+    }
+    Ok(logins)
+}
+
+/// Reads all parts.
+pub(crate) async fn read(api: &Api, has_records: bool) -> anyhow::Result<Content> {
+    let mut content = Content::new();
+    let switches = ["GET /nacos/v1/ns/operator/switches"].iter();
+    for request in SERVICE_READS
+        .iter()
+        .chain(switches)
+        .chain(if has_records { RECORD_READS } else { &[] })
+    {
+        for request in PARTS.map(|part| request.replace("{}", part)) {
+            let mut answer = api.ok(&request).await?;
+            remove(&mut answer, &TRANSIENT);
+            content.insert(request, answer);
+        }
+    }
+    Ok(content)
+}
+
+/// Returns what a backup has of `content`. The id of a configuration is the index of its last write, which is the restore.
+pub fn saved(mut content: Content) -> Content {
+    for (_, answer) in content.iter_mut().filter(|(request, _)| request.contains("/cs/")) {
+        remove(answer, &["id"]);
+    }
+    content
+}
+
+/// Returns what an export has of `content`: services and namespaces, without selectors and without who has edited an instance.
+pub fn exported(mut content: Content) -> Content {
+    content.retain(|request, _| request.contains("/service") || request.contains("/namespace"));
+    for answer in content.values_mut() {
+        remove(answer, &["edited", "configCount", "selector"]);
+    }
+    content
+}
+
+fn remove(value: &mut Value, names: &[&str]) {
+    match value {
+        Value::Array(elements) => elements.iter_mut().for_each(|element| remove(element, names)),
+        Value::Object(members) => {
+            members.retain(|name, _| !names.contains(&name.as_str()));
+            members.values_mut().for_each(|member| remove(member, names));
+        }
+        _ => {}
+    }
+}
+
+/// Checks that a node answers as the release did. Its answers may have further fields.
+///
+/// # Errors
+/// Names the values that differ.
+pub async fn check(api: &Api, content: &Content) -> anyhow::Result<()> {
+    let mut found = Vec::new();
+    for (request, expected) in content {
+        compare(&format!("{request}: "), expected, &api.ok(request).await?, &mut found);
+    }
+    ensure!(found.is_empty(), "{}", found.join("\n"));
+    Ok(())
+}
+
+fn compare(path: &str, expected: &Value, actual: &Value, found: &mut Vec<String>) {
+    match (expected, actual) {
+        (Value::Object(members), Value::Object(_)) => {
+            for (name, member) in members {
+                compare(&format!("{path}.{name}"), member, &actual[name], found);
+            }
+        }
+        (Value::Array(elements), Value::Array(others)) if elements.len() == others.len() => {
+            for (number, (element, other)) in elements.iter().zip(others).enumerate() {
+                compare(&format!("{path}[{number}]"), element, other, found);
+            }
+        }
+        _ if expected == actual => {}
+        _ => found.push(format!("{path} is {actual}, not {expected}")),
+    }
+}

@@ -1,0 +1,52 @@
+//! Tests that the interfaces, the files and the running clusters of released commits keep working.
+//!
+//! Each release has a folder in `releases/`, which [`record`] has written with the released program.
+//!
+//! - [`interfaces`] lists what a program offers: commands, settings, routes, answers, metrics and the items of the SDK.
+//! - [`fixtures`] makes a release write a data folder, backups and an export. [`content`] says what they contain.
+//! - [`rolling`] upgrades a cluster of a release node by node while [`load`] writes, and rolls it back.
+//!
+//! `cargo test` needs only the folders. `cargo xtask upgrade` builds the released programs for the rest.
+
+pub mod api;
+pub mod content;
+pub mod fixtures;
+pub mod interfaces;
+pub mod load;
+pub mod program;
+pub mod rolling;
+
+use anyhow::ensure;
+use program::Program;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// Returns the folder of this workspace.
+pub fn workspace() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+/// Returns the folder of each release.
+///
+/// # Errors
+/// Fails if there is none.
+pub fn releases() -> anyhow::Result<Vec<PathBuf>> {
+    let entries = fs::read_dir(workspace().join("tests/upgrade/releases"))?;
+    let mut folders = entries
+        .map(|entry| Ok(entry?.path()))
+        .collect::<anyhow::Result<Vec<_>>>()?;
+    ensure!(!folders.is_empty(), "no release is recorded");
+    folders.sort();
+    Ok(folders)
+}
+
+/// Writes the folder of the release `commit`, with its program and the folder of its source code.
+///
+/// # Errors
+/// Fails if the program does, or if the files cannot be written.
+pub async fn record(commit: &str, program: &Program, source: &Path) -> anyhow::Result<()> {
+    let folder = workspace().join("tests/upgrade/releases").join(commit);
+    fs::create_dir_all(&folder)?;
+    interfaces::record(program, source, &folder).await?;
+    fixtures::record(program, &folder).await
+}

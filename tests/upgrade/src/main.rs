@@ -1,0 +1,31 @@
+//! Runs released programs. `cargo xtask upgrade` builds them and calls this program.
+
+use clap::Parser;
+use muster_upgrade::program::Program;
+use muster_upgrade::rolling;
+use std::path::PathBuf;
+
+#[derive(Parser)]
+enum Command {
+    /// Upgrade clusters of a released program to that of this workspace, and roll them back
+    Upgrade { program: PathBuf },
+    /// Record the interfaces and the files of a release
+    Record {
+        commit: String,
+        program: PathBuf,
+        /// The folder with the source code of the commit
+        source: PathBuf,
+    },
+}
+
+#[tokio::main]
+async fn main() -> anyhow::Result<()> {
+    match Command::parse() {
+        Command::Upgrade { program } => rolling::run(&Program::at(&program)?).await,
+        Command::Record {
+            commit,
+            program,
+            source,
+        } => muster_upgrade::record(&commit, &Program::at(&program)?, &source).await,
+    }
+}

@@ -1,0 +1,93 @@
+//! A `muster` program of any version.
+
+use crate::api::Api;
+use anyhow::{Context, ensure};
+use muster_testkit::{Cluster, Node, cluster_prepared};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// A released program, or that of this workspace.
+#[derive(Clone, Debug)]
+pub struct Program {
+    path: PathBuf,
+    /// The output of `muster --help`.
+    help: String,
+}
+
+impl Program {
+    /// # Errors
+    /// Fails if the program does not run.
+    pub fn at(path: &Path) -> anyhow::Result<Self> {
+        Ok(Self {
+            path: path.to_owned(),
+            help: output(Command::new(path).arg("--help"))?,
+        })
+    }
+
+    /// Returns the program of this workspace.
+    ///
+    /// # Errors
+    /// Fails if it does not build.
+    pub fn current() -> anyhow::Result<Self> {
+        Self::at(muster_testkit::muster()?)
+    }
+
+    /// Whether `muster NAME` exists.
+    pub fn has_command(&self, name: &str) -> bool {
+        self.help.contains(&format!("\n  {name} "))
+    }
+
+    /// Whether the program has the key-value table with users, configurations and namespaces. Only 46b4f80 has none.
+    pub fn has_records(&self) -> bool {
+        self.has_command("user")
+    }
+
+    /// Runs a command that asks no server, and returns its output.
+    ///
+    /// # Errors
+    /// Fails if the exit code is not 0.
+    pub fn run(&self, arguments: &[&str]) -> anyhow::Result<String> {
+        output(Command::new(&self.path).args(arguments))
+    }
+
+    /// Runs a command of operators against a node, and returns its output.
+    ///
+    /// # Errors
+    /// Fails if the exit code is not 0.
+    pub fn ask(&self, api: &Api, arguments: &[&str]) -> anyhow::Result<String> {
+        let mut command = Command::new(&self.path);
+        command.args(arguments).args(["--server", &api.address]);
+        output(command.envs(api.token.iter().map(|token| ("MUSTER_TOKEN", token))))
+    }
+
+    /// Lets `node` run this program from its next start on, with only these flags besides its addresses.
+    pub fn install(&self, node: &mut Node, flags: &[&str]) {
+        node.program = Some(self.path.clone());
+        node.flags = Some(flags.iter().map(|&flag| flag.to_owned()).collect());
+    }
+
+    /// Starts a new cluster of this program on loopback.
+    ///
+    /// # Errors
+    /// Fails if the nodes do not become ready.
+    pub async fn cluster(&self, nodes: u64, flags: &[&str]) -> anyhow::Result<Cluster> {
+        cluster_prepared(nodes, &[], |node| {
+            self.install(node, flags);
+            Ok(())
+        })
+        .await
+    }
+}
+
+/// Runs a command and returns its standard output.
+pub(crate) fn output(command: &mut Command) -> anyhow::Result<String> {
+    let line = format!(
+        "{:?} {:?}",
+        command.get_program(),
+        command.get_args().collect::<Vec<_>>()
+    );
+    let ended = command.stdin(Stdio::null()).output().context(line.clone())?;
+    let error = String::from_utf8_lossy(&ended.stderr);
+    ensure!(ended.status.success(), "{line}: {}: {error}", ended.status);
+    Ok(String::from_utf8(ended.stdout)?)
+}

@@ -1,0 +1,238 @@
+//! Upgrades a cluster node by node while it serves, and rolls it back.
+#![allow(clippy::print_stdout, reason = "a program for the terminal")]
+
+use crate::api::{Api, WITHIN};
+use crate::load::{Kind, Load};
+use crate::program::Program;
+use anyhow::ensure;
+use muster_sdk::{Instance, Naming};
+use muster_testkit::{
+    Cluster, Hosts, Publisher, Spec, Subscriber, cluster_prepared_at, eventually, namespaces_missing,
+};
+use std::net::Ipv4Addr;
+use std::time::Duration;
+
+const NODES: [u64; 3] = [1, 2, 3];
+/// Snapshots are written and read during the test.
+const FLAGS: &[&str] = &["--set=raft.snapshot_every_entries=200"];
+const NAMING: [Kind; 3] = [Kind::Ephemeral, Kind::Persistent, Kind::Services];
+const RECORDS: [Kind; 2] = [Kind::Configurations, Kind::Accounts];
+const PUBLISH: &str = "POST /nacos/v1/cs/configs?dataId=early&group=G&content=x";
+
+/// Runs all scenarios for the release `old`.
+///
+/// # Errors
+/// Says in which step a guarantee is broken. The folders and logs of the nodes are kept.
+pub async fn run(old: &Program) -> anyhow::Result<()> {
+    let new = Program::current()?;
+    if !old.has_records() {
+        match namespaces_missing() {
+            Some(why) => println!("skipped: nodes on three machines, because there are no network namespaces: {why}"),
+            None => {
+                let hosts = Hosts::new(3)?;
+                let install = |node: &mut _| {
+                    old.install(node, &[]);
+                    Ok(())
+                };
+                let mut cluster = cluster_prepared_at(hosts.places(), install).await?;
+                let ended = follow_the_advice(&mut cluster, &new).await;
+                keep_if_failed(cluster, ended)?;
+            }
+        }
+    }
+    let mut cluster = old.cluster(3, FLAGS).await?;
+    let ended = upgrade_and_roll_back(&mut cluster, old, &new).await;
+    keep_if_failed(cluster, ended)
+}
+
+fn keep_if_failed(mut cluster: Cluster, ended: anyhow::Result<()>) -> anyhow::Result<()> {
+    if ended.is_err() {
+        cluster.keep_folder();
+        println!(
+            "the folders and logs of the nodes are in {}",
+            cluster.folder().display()
+        );
+    }
+    ended
+}
+
+/// Upgrades nodes on three machines that have no key, with the flags that the error of the first start names.
+async fn follow_the_advice(cluster: &mut Cluster, new: &Program) -> anyhow::Result<()> {
+    println!("nodes on three machines, which get a key");
+    let mut load = Load::default();
+    load.add(&NAMING, &NODES.map(|id| Api::of(cluster, id))).await?;
+    cluster.stop(1).await?;
+    new.install(cluster.node_mut(1), &[]);
+    ensure!(cluster.restart(1).await.is_err(), "node 1 starts without a key");
+    let log = cluster.node(1).log();
+    let advice = log.split('`').filter_map(|quoted| quoted.strip_prefix("--set "));
+    let mut flags: Vec<String> = advice.map(|setting| format!("--set={setting}")).collect();
+    flags.push(format!(
+        "--cluster-key={}",
+        cluster.folder().join("cluster.key").display()
+    ));
+    let mut flags: Vec<&str> = flags.iter().map(String::as_str).collect();
+    for _ in ["with the advice", "with TLS alone"] {
+        for id in NODES {
+            replace(cluster, id, new, &flags).await?;
+            lead(cluster, id).await?;
+            load.progress().await?;
+            load.check().await?;
+        }
+        flags.retain(|flag| !flag.contains("plaintext_too"));
+    }
+    Ok(())
+}
+
+async fn upgrade_and_roll_back(cluster: &mut Cluster, old: &Program, new: &Program) -> anyhow::Result<()> {
+    let mut clients = Clients::start(cluster).await?;
+    if old.has_records() {
+        clients.add_records(cluster).await?;
+    }
+    for (what, program) in [("upgraded", new), ("rolled back", old), ("upgraded again", new)] {
+        for id in NODES {
+            replace(cluster, id, program, FLAGS).await?;
+            // The last one is the node that stops next.
+            for leader in [id, (id + 1) % 3 + 1, id % 3 + 1] {
+                lead(cluster, leader).await?;
+                if what == "upgraded" && leader == id && id < 3 && !old.has_records() {
+                    check_refusal(cluster, id).await?;
+                }
+                clients.load.progress().await?;
+            }
+            let rounds = clients.check(cluster).await?;
+            println!("node {id} is {what}: all nodes have the writes of {rounds} rounds");
+        }
+    }
+    if !old.has_records() {
+        for id in NODES {
+            let answer = Api::of(cluster, id).send(&PUBLISH.replacen("POST", "GET", 1)).await?;
+            ensure!(answer.status == 404, "node {id} has the configuration that was refused");
+        }
+        clients.add_records(cluster).await?;
+    }
+    finish(cluster, old, new).await?;
+    for leader in NODES {
+        lead(cluster, leader).await?;
+        clients.load.progress().await?;
+    }
+    let rounds = clients.check(cluster).await?;
+    println!("the upgrade is finished: all nodes have the writes of {rounds} rounds");
+    Ok(())
+}
+
+/// Finishes the upgrade. The old program must refuse a data folder from then on, and leave it as it is.
+async fn finish(cluster: &mut Cluster, old: &Program, new: &Program) -> anyhow::Result<()> {
+    new.ask(&Api::of(cluster, 1), &["cluster", "finish-upgrade"])?;
+    eventually(WITHIN, "node 3 has the newest level", || async {
+        let level = &cluster.status(3).await?["feature_level"];
+        ensure!(level["known"].is_u64() && level["cluster"] == level["known"], "{level}");
+        Ok(())
+    })
+    .await?;
+    cluster.stop(3).await?;
+    old.install(cluster.node_mut(3), FLAGS);
+    cluster.start(3)?;
+    let ended = cluster.node_mut(3).ended(WITHIN).await?;
+    ensure!(!ended.success(), "the old program accepts the data folder");
+    replace(cluster, 3, new, FLAGS).await
+}
+
+/// Stops a node, and starts it with `program`.
+async fn replace(cluster: &mut Cluster, id: u64, program: &Program, flags: &[&str]) -> anyhow::Result<()> {
+    if cluster.node(id).is_running() {
+        cluster.stop(id).await?;
+    }
+    let logged = cluster.node(id).log().len();
+    program.install(cluster.node_mut(id), flags);
+    cluster.restart(id).await?;
+    cluster.voters(WITHIN).await?;
+    // A node that cannot read its files gets the data from the others, which would hide the failure.
+    let log = cluster.node(id).log();
+    let problem = log[logged..]
+        .lines()
+        .find(|line| line.contains("ERROR") || line.contains("damaged"));
+    problem.map_or(Ok(()), |line| Err(anyhow::anyhow!("node {id} logs: {line}")))
+}
+
+async fn lead(cluster: &Cluster, id: u64) -> anyhow::Result<()> {
+    eventually(WITHIN, &format!("node {id} leads"), || async {
+        let leader = cluster.leader(WITHIN).await?;
+        if leader != id {
+            let transfer = format!("POST /nacos/v3/admin/muster/cluster/transfer-leader?to={id}");
+            Api::of(cluster, leader).ok(&transfer).await?;
+        }
+        ensure!(leader == id, "node {leader} leads");
+        Ok(())
+    })
+    .await
+}
+
+/// The nodes up to `upgraded` refuse a configuration, and name the others, which could not store it.
+async fn check_refusal(cluster: &Cluster, upgraded: u64) -> anyhow::Result<()> {
+    for id in 1..=upgraded {
+        let answer = Api::of(cluster, id).send(PUBLISH).await?;
+        let is_named = |old: u64| answer.body.contains(&format!("upgrade member {old}"));
+        ensure!(
+            answer.status != 200 && (upgraded + 1..=3).all(is_named),
+            "node {id} does not refuse a configuration with the names of the old members: {answer:?}"
+        );
+    }
+    Ok(())
+}
+
+/// The applications that use the cluster.
+struct Clients {
+    load: Load,
+    beating: Publisher,
+    _connected: (Naming, muster_sdk::Registration),
+    subscriber: Subscriber,
+}
+
+impl Clients {
+    async fn start(cluster: &Cluster) -> anyhow::Result<Self> {
+        let mut load = Load::default();
+        load.add(&NAMING, &NODES.map(|id| Api::of(cluster, id))).await?;
+        let specs = NODES.map(|id| Spec::ephemeral("beating", &format!("127.0.0.{id}"), 9));
+        let every = Duration::from_secs(2);
+        let naming = Naming::new(cluster.addresses())?;
+        let registration = naming.register("connected", Instance::new("127.0.0.1", 9)).await?;
+        Ok(Self {
+            load,
+            beating: Publisher::start(cluster.http(), &cluster.addresses(), specs.to_vec(), every).await?,
+            _connected: (naming, registration),
+            subscriber: Subscriber::bind(Ipv4Addr::LOCALHOST.into()).await?,
+        })
+    }
+
+    async fn add_records(&mut self, cluster: &Cluster) -> anyhow::Result<()> {
+        let admin = Api::first_admin(cluster).await?;
+        let mut nodes = NODES.map(|id| Api::of(cluster, id));
+        for api in &mut nodes {
+            api.token.clone_from(&admin.token);
+        }
+        self.load.add(&RECORDS, &nodes).await
+    }
+
+    /// Checks what each node has, and that it pushes what another node has received. Returns the rounds of the writers.
+    async fn check(&self, cluster: &Cluster) -> anyhow::Result<usize> {
+        let rounds = self.load.check().await?;
+        for id in NODES {
+            let node = cluster.v1(id);
+            eventually(WITHIN, &format!("node {id} lists the living instances"), || async {
+                let (beating, connected) = (node.list("beating").await?, node.list("connected").await?);
+                ensure!(beating.healthy == self.beating.published().collect(), "{beating:?}");
+                ensure!(connected.healthy.len() == 1, "{connected:?}");
+                Ok(())
+            })
+            .await?;
+            let spec = Spec::ephemeral(&format!("pushed-{id}-{rounds}"), "127.0.0.1", 9);
+            node.subscribe(&spec.service, "127.0.0.1", self.subscriber.port).await?;
+            cluster.v1(id % 3 + 1).register(&spec).await?.ok()?;
+            let has_it =
+                |push: &muster_testkit::Push| push.service.ends_with(&spec.service) && !push.list.all.is_empty();
+            self.subscriber.until(WITHIN, has_it).await?;
+        }
+        Ok(rounds)
+    }
+}

@@ -1,0 +1,97 @@
+//! `cargo xtask upgrade`: builds released commits, and runs the program `releases` of `tests/upgrade` with them.
+
+use crate::cargo::{build, cargo, command};
+use crate::root;
+use anyhow::{Context, ensure};
+use clap::Parser;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// Upgrades a cluster of each release node by node while it serves, and rolls it back.
+#[derive(Parser, Debug)]
+#[command(name = "cargo xtask upgrade", no_binary_name = true)]
+struct Arguments {
+    /// The released commits [default: all in tests/upgrade/releases]
+    commits: Vec<String>,
+    /// The folder with the program of each commit, as COMMIT/muster. Missing ones are built [default: target/releases]
+    #[arg(long, value_name = "DIR")]
+    programs: Option<PathBuf>,
+    /// Records the interfaces and the files of these commits instead
+    #[arg(long, requires = "commits")]
+    record: bool,
+}
+
+/// # Errors
+/// Names the commits for which it has failed.
+pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
+    let mut arguments = Arguments::parse_from(arguments);
+    if arguments.commits.is_empty() {
+        for entry in fs::read_dir(root().join("tests/upgrade/releases"))? {
+            arguments
+                .commits
+                .push(entry?.file_name().to_string_lossy().into_owned());
+        }
+        arguments.commits.sort();
+    }
+    let programs = std::path::absolute(arguments.programs.unwrap_or_else(cache))?;
+    let built = build("dev", &["releases", "muster"])?;
+    let mut failed = Vec::new();
+    for commit in &arguments.commits {
+        println!("==> {commit}");
+        let program = programs.join(commit).join("muster");
+        if !program.exists() {
+            build_release(commit, &program)?;
+        }
+        let mut releases = command(built.join("releases"));
+        releases.env("MUSTER_BIN", built.join("muster"));
+        if arguments.record {
+            releases.args(["record", commit]).arg(program).arg(export(commit)?);
+        } else {
+            releases.arg("upgrade").arg(program);
+        }
+        if !releases.status()?.success() {
+            failed.push(commit.as_str());
+        }
+    }
+    ensure!(failed.is_empty(), "failed for {}", failed.join(", "));
+    Ok(())
+}
+
+fn cache() -> PathBuf {
+    root().join("target/releases")
+}
+
+/// Writes the source code of a commit into the cache, and returns its folder.
+fn export(commit: &str) -> anyhow::Result<PathBuf> {
+    let source = cache().join(commit).join("source");
+    let archive = source.with_extension("tar");
+    fs::create_dir_all(&source)?;
+    succeed(command("git").args(["archive", commit, "--output"]).arg(&archive))
+        .context("a release is built from the history of git")?;
+    // With the times of the commit, cargo would take what it has built of a later release for this one.
+    succeed(command("tar").arg("-xmf").arg(&archive).arg("-C").arg(&source))?;
+    fs::remove_file(archive)?;
+    Ok(source)
+}
+
+/// Builds the program of a commit. All releases share one target folder, so that most libraries are built once.
+fn build_release(commit: &str, program: &Path) -> anyhow::Result<()> {
+    let target = cache().join("target");
+    let mut build = cargo();
+    build
+        .args(["build", "--locked", "--bin", "muster", "--target-dir"])
+        .arg(&target);
+    build.envs([("CARGO_INCREMENTAL", "0"), ("CARGO_PROFILE_DEV_DEBUG", "0")]);
+    succeed(build.current_dir(export(commit)?))?;
+    fs::create_dir_all(program.parent().context("the folder of the program")?)?;
+    fs::copy(target.join("debug/muster"), program)?;
+    Ok(())
+}
+
+fn succeed(command: &mut Command) -> anyhow::Result<()> {
+    let name = command.get_program().display().to_string();
+    let status = command.status().with_context(|| name.clone())?;
+    ensure!(status.success(), "{name}: {status}");
+    Ok(())
+}
