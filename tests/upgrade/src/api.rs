@@ -31,22 +31,22 @@ impl Api {
         }
     }
 
-    /// Creates the first administrator at node 1, and returns a client of that node that is logged in.
+    /// Creates the first administrator at node 1, which is on loopback, and returns a client of that node that is logged in.
     ///
     /// # Errors
     /// Fails if the node refuses it for too long.
     pub async fn first_admin(cluster: &Cluster) -> anyhow::Result<Self> {
         let mut api = Self::of(cluster, 1);
-        let create = || async {
-            let secret = std::fs::read_to_string(cluster.node(1).data_dir.join("bootstrap-token"))?;
-            let secret = secret.trim();
-            api.ok(&format!(
-                "POST /nacos/v3/auth/user/admin?password={PASSWORD}&bootstrapToken={secret}"
-            ))
-            .await
-        };
-        eventually(WITHIN, "the first administrator", create).await?;
-        api.log_in("nacos").await?;
+        let create = format!("POST /nacos/v3/auth/user/admin?password={PASSWORD}");
+        let log_in = format!("POST /nacos/v1/auth/login?username=nacos&password={PASSWORD}");
+        // An attempt that fails with a timeout can have created the user, so the login decides.
+        let token = eventually(WITHIN, "the first administrator", || async {
+            let created = api.send(&create).await?;
+            let login = api.ok(&log_in).await?;
+            let token = login["accessToken"].as_str().filter(|_| login["globalAdmin"] == true);
+            token.map(str::to_owned).context(created.body)
+        });
+        api.token = Some(token.await?);
         Ok(api)
     }
 
