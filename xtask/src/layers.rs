@@ -8,14 +8,20 @@ use std::collections::BTreeMap;
 
 const PACKAGE_PREFIX: &str = "muster-";
 
-const LAYERS: [(&str, u8); 26] = [
-    ("server", 9),
-    ("http", 8),
+const LAYERS: [(&str, u8); 30] = [
+    ("server", 12),
+    ("console", 11),
+    ("nacos-http", 10),
+    ("admin", 10),
+    ("oauth", 10),
+    ("eureka", 10),
+    ("collector", 10),
+    ("http", 9),
+    ("operations", 8),
     ("grpc", 8),
     ("udp", 8),
     ("net", 7),
     ("config", 7),
-    ("eureka", 7),
     ("naming", 6),
     ("auth", 6),
     ("ephemeral", 5),
@@ -29,8 +35,6 @@ const LAYERS: [(&str, u8); 26] = [
     ("push", 3),
     ("transport", 3),
     ("wire", 3),
-    ("collector", 3),
-    ("console", 3),
     ("storage", 3),
     ("runtime", 2),
     ("telemetry", 2),
@@ -46,7 +50,7 @@ type Dependencies = BTreeMap<String, Vec<String>>;
 /// Names the dependencies that do not point to a lower layer.
 pub(crate) fn run() -> anyhow::Result<()> {
     let dependencies = dependencies(&metadata(&["--no-deps"])?)?;
-    for layer in (1..=9).rev() {
+    for layer in (1..=12).rev() {
         let on_it = dependencies.keys().filter(|name| layer_of(name) == Some(layer));
         println!("{layer}  {}", on_it.cloned().collect::<Vec<_>>().join("  "));
     }

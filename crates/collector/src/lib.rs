@@ -1,6 +1,7 @@
 //! A small collector of traces. It keeps the spans that clients send, and answers questions about them.
 //!
-//! Everything is in the memory of one node. When it is full, the oldest traces are deleted.
+//! Everything is in the memory of one node. When it is full, the oldest traces are deleted. [`api()`] serves it with the APIs of
+//! Zipkin and OpenTelemetry.
 //!
 //! ```text
 //! body ──> decode ──> store ──> traces ──> Search        which traces fit
@@ -11,6 +12,7 @@
 //! Clients can shorten the id of a trace to its lower 64 bits. So spans belong to one trace if these bits are equal, and the upper
 //! ones are equal or absent.
 
+mod api;
 mod body;
 mod collector;
 mod dependencies;
@@ -22,6 +24,7 @@ mod store;
 mod trace;
 mod tree;
 
+pub use api::api;
 pub use body::{Error, Sent};
 pub use collector::{Collector, Config};
 pub use dependencies::{Link, dependencies};

@@ -2,94 +2,56 @@
 
 use crate::Texts;
 use crate::format::time_ago;
+use muster_operations::why::Basis;
 
-/// What the health of an instance is based on.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Basis {
-    /// Its health check of this type.
-    Check {
-        protocol: &'static str,
-        healthy: bool,
-    },
-    /// The last health check of this type, by this member, has failed.
-    FailedCheck {
-        protocol: &'static str,
-        member: u64,
-        seconds: u64,
-        error: String,
-    },
-    /// What was set by a request.
-    Set {
-        healthy: bool,
-    },
-    /// The client is connected to this member.
-    Connected(u64),
-    LastBeat {
-        seconds: u64,
-    },
-    NoBeats {
-        seconds: u64,
-        allowed: u64,
-        removed: u64,
-    },
-    /// It is as silent as many others. Therefore its removal is held for up to `held` seconds.
-    Held {
-        seconds: u64,
-        held: u64,
-    },
-    /// The client is connected to this member, but does not answer.
-    NoAnswer(u64),
-    /// What the client reports.
-    Reported {
-        healthy: bool,
-    },
+/// Translates the text of [`Basis`].
+pub(crate) fn in_chinese(basis: &Basis) -> String {
+    match basis {
+        Basis::Check {
+            protocol,
+            healthy: true,
+        } => format!("在 {protocol} 健康检查失败之前视为健康"),
+        Basis::Check {
+            protocol,
+            healthy: false,
+        } => format!("{protocol} 健康检查失败"),
+        Basis::FailedCheck {
+            protocol,
+            member,
+            seconds,
+            error,
+        } => {
+            let error = Texts::Chinese.check_error_of(error);
+            format!("节点 {member} 在 {seconds} 秒前的 {protocol} 健康检查失败：{error}")
+        }
+        Basis::Set { healthy: true } => "已被设为健康".to_owned(),
+        Basis::Set { healthy: false } => "已被设为不健康".to_owned(),
+        Basis::Connected(member) => format!("其客户端已连接到节点 {member}"),
+        Basis::LastBeat { seconds } => format!("最近一次心跳在 {seconds} 秒前"),
+        Basis::NoBeats {
+            seconds,
+            allowed,
+            removed,
+        } => format!("已 {seconds} 秒没有心跳，上限为 {allowed} 秒；满 {removed} 秒将被移除"),
+        Basis::Held { seconds, held } => {
+            format!("已 {seconds} 秒没有响应，许多其他实例也是如此；其移除最多推迟 {held} 秒")
+        }
+        Basis::NoAnswer(member) => format!("其客户端已连接到节点 {member}，但没有响应"),
+        Basis::Reported { healthy: true } => "其客户端报告为健康".to_owned(),
+        Basis::Reported { healthy: false } => "其客户端报告为不健康".to_owned(),
+    }
 }
 
-impl Basis {
-    /// Part of a sentence about the instance.
-    pub(crate) fn text(&self, texts: Texts) -> String {
-        match *self {
-            Basis::Check {
-                protocol,
-                healthy: true,
-            } => texts.healthy_until_check(protocol),
-            Basis::Check {
-                protocol,
-                healthy: false,
-            } => texts.check_fails(protocol),
-            Basis::FailedCheck {
-                protocol,
-                member,
-                seconds,
-                ref error,
-            } => texts.check_failed(protocol, member, seconds, texts.check_error_of(error)),
-            Basis::Set { healthy: true } => texts.set_healthy().to_owned(),
-            Basis::Set { healthy: false } => texts.set_unhealthy().to_owned(),
-            Basis::Connected(member) => texts.client_connected(member),
-            Basis::LastBeat { seconds } => texts.last_beat(seconds),
-            Basis::NoBeats {
-                seconds,
-                allowed,
-                removed,
-            } => texts.no_beats(seconds, allowed, removed),
-            Basis::Held { seconds, held } => texts.removal_held(seconds, held),
-            Basis::NoAnswer(member) => texts.client_silent(member),
-            Basis::Reported { healthy: true } => texts.reported_healthy().to_owned(),
-            Basis::Reported { healthy: false } => texts.reported_unhealthy().to_owned(),
-        }
-    }
-
-    /// The same in a few words, for a row of a table.
-    pub(crate) fn short(&self, texts: Texts) -> String {
-        match *self {
-            Basis::Check { protocol, .. } | Basis::FailedCheck { protocol, .. } => texts.checked_by(protocol),
-            Basis::Set { .. } => texts.not_checked().to_owned(),
-            Basis::Connected(member) => texts.connected_to(member),
-            Basis::NoAnswer(member) => texts.no_answer_at(member),
-            Basis::LastBeat { seconds } => texts.beat_was(&time_ago(texts, seconds)),
-            Basis::NoBeats { seconds, .. } | Basis::Held { seconds, .. } => texts.silent_for(&time_ago(texts, seconds)),
-            Basis::Reported { .. } => texts.reported().to_owned(),
-        }
+/// The basis in a few words, for a row of a table.
+pub(crate) fn short(basis: &Basis, texts: Texts) -> String {
+    match *basis {
+        Basis::Check { protocol, .. } | Basis::FailedCheck { protocol, .. } => texts.checked_by(protocol),
+        Basis::Set { .. } => texts.not_checked().to_owned(),
+        Basis::Connected(member) => texts.connected_to(member),
+        Basis::NoAnswer(member) => texts.no_answer_at(member),
+        Basis::LastBeat { seconds } => texts.beat_was(&time_ago(texts, seconds)),
+        Basis::NoBeats { seconds, .. } | Basis::Held { seconds, .. } => texts.silent_for(&time_ago(texts, seconds)),
+        Basis::Reported { .. } => texts.reported().to_owned(),
     }
 }
 
@@ -112,8 +74,8 @@ mod tests {
                 "已 17 秒没有响应",
             ),
         ] {
-            assert_eq!(basis.short(Texts::English), english);
-            assert_eq!(basis.short(Texts::Chinese), chinese);
+            assert_eq!(short(&basis, Texts::English), english);
+            assert_eq!(short(&basis, Texts::Chinese), chinese);
         }
     }
 }

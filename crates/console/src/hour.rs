@@ -4,22 +4,9 @@ use crate::Texts;
 use crate::format::duration;
 use crate::number::grouped;
 use maud::{Markup, html};
+use muster_operations::last_hour::Minute;
 
 const HEIGHT: u64 = 40;
-
-/// What has happened in one minute.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Minute {
-    /// Changes of instances that the node has learned of.
-    pub changes: u64,
-    /// The average time until a change was pushed, in microseconds. `None` if nothing was pushed.
-    pub delay_us: Option<u64>,
-}
-
-impl Minute {
-    /// The most minutes that are shown.
-    pub const SHOWN: usize = 60;
-}
 
 /// The newest minute is the last one.
 pub(crate) fn charts(texts: Texts, minutes: &[Minute]) -> Markup {

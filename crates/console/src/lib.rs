@@ -1,6 +1,7 @@
-//! The pages of the web console.
+//! The web console.
 //!
-//! The crate is pure: `http` fills a view such as [`ServicesPage`], and `render` returns its HTML. `maud` escapes every text, so names
+//! A function in `handlers` fills a view such as [`ServicesPage`], and the pure function `render` returns its HTML.
+//! `maud` escapes every text, so names
 //! and metadata of hostile clients are shown as they are.
 //!
 //! - A [`Frame`] surrounds each page: navigation, the state of the cluster, the options of the visitor.
@@ -22,6 +23,7 @@ mod connect;
 mod drain;
 mod examples;
 mod format;
+mod handlers;
 mod hour;
 mod icons;
 mod many;
@@ -55,14 +57,13 @@ pub use access::{
 pub use address::AddressPage;
 pub use ask::{Act, InstanceQuestion, delete_service};
 pub use assets::{Asset, SCRIPT, SCRIPT_PATH, STYLE, STYLE_PATH, compressed};
-pub use basis::Basis;
 pub use changes::{ChangeList, ChangePage, ChangeRow, ChangedValue, ChangesPage, Delivery, DeliveryRow, Told};
 pub use checks::{CheckQuestion, CheckView};
 pub use compare::{ComparePage, DifferenceRow, Listed};
 pub use connect::ConnectPage;
 pub use drain::{DrainPage, Serving};
 pub use examples::{Connection, Library};
-pub use hour::Minute;
+pub use handlers::{RegisteredBy, api};
 pub use many::{Effect, ManyQuestion};
 pub use map::{MapEdge, MapNode, MapPage, MapQuery, Relation};
 pub use maud::Markup;
@@ -84,4 +85,4 @@ pub use texts::Texts;
 pub use tokens::{TokenRow, end_tokens};
 pub use trace::{SpanRow, TracePage};
 pub use traces::{TraceRow, TracesPage, TracesQuery};
-pub use why::{Why, WhyPage};
+pub use why::WhyPage;

@@ -3,12 +3,13 @@
 use crate::Texts;
 use crate::ask::question;
 use crate::format::{link, time_ago};
-use crate::hour::{Minute, charts};
+use crate::hour::charts;
 use crate::icons::icon;
 use crate::notice::Refused;
 use crate::number::grouped;
 use crate::page::{Frame, TRAVELLING_MS};
 use maud::{Markup, html};
+use muster_operations::last_hour::Minute;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum NodeState {

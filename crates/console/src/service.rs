@@ -1,6 +1,6 @@
 //! The page of a service: its instances, subscribers, changes and settings.
 
-use crate::basis::Basis;
+use crate::basis;
 use crate::changes::ChangeList;
 use crate::format::{age, hidden_fields, link};
 use crate::icons::{icon, tone};
@@ -13,6 +13,7 @@ use crate::target::{ManyAct, Target};
 use crate::{Texts, bars};
 use maud::{Markup, html};
 use muster_model::{GroupName, Kind, NamespaceId, ServiceState};
+use muster_operations::why::Basis;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub enum Tab {
@@ -296,7 +297,7 @@ impl ServicePage {
                 td.num.mid { (row.weight) }
                 td.wide.term.kind {
                     (kind_of(texts, row.kind)) @if let Some(by) = row.registered_by { " " small { (by) } }
-                    @if let Some(basis) = &row.lives_by { " " small { (basis.short(texts)) } }
+                    @if let Some(basis) = &row.lives_by { " " small { (basis::short(basis, texts)) } }
                 }
                 td.wide.term.dim {
                     @match row.changed_ms { Some(at_ms) => (age(texts, at_ms, self.now_ms)), None => (texts.no_details()) }

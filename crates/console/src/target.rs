@@ -5,6 +5,7 @@ use crate::format::{hidden_fields, link};
 use crate::services::{parameters_of, service_link};
 use maud::Markup;
 use muster_model::ServiceKey;
+use muster_operations::latest_edits::Edit;
 
 /// The most addresses in a title.
 const TITLED_MAX: usize = 3;
@@ -34,6 +35,12 @@ pub fn page_of(service: &ServiceKey) -> String {
 }
 
 impl Target {
+    /// The instances that an edit has changed.
+    pub(crate) fn of_edit(edit: &Edit) -> Self {
+        let (service, addresses) = edit.changed();
+        Target::OfService(service, addresses)
+    }
+
     fn parameters(&self) -> Vec<(&str, &str)> {
         match self {
             Target::OfService(service, addresses) => {

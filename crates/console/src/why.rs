@@ -1,6 +1,6 @@
 //! The page that says whether clients use an instance, and why.
 
-use crate::basis::Basis;
+use crate::basis;
 use crate::changes::ChangeList;
 use crate::format::age;
 use crate::icons::icon;
@@ -10,56 +10,33 @@ use crate::services::{ServiceRow, service_link};
 use crate::target::Target;
 use crate::texts::Texts;
 use maud::{Markup, html};
+use muster_operations::why::Why;
 
-/// Whether clients use an instance, and why.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Why {
-    /// By this operator, or by the client itself.
-    Disabled(Option<String>),
-    /// Its weight is 0.
-    NoWeight(Option<String>),
-    Healthy(Basis),
-    Unhealthy(Basis),
-    /// It is unhealthy, but too few instances are healthy. Therefore clients of these protocols use it.
-    Protected {
-        http: bool,
-        grpc: bool,
-        basis: Basis,
-    },
+/// The reason as a sentence without a full stop.
+fn sentence(why: &Why, texts: Texts) -> String {
+    match texts {
+        Texts::English => why.to_string(),
+        Texts::Chinese => in_chinese(why),
+    }
 }
 
-impl Why {
-    pub fn is_used(&self) -> bool {
-        matches!(self, Why::Healthy(_) | Why::Protected { .. })
-    }
-
-    /// The reason as a word, for programs.
-    pub fn as_str(&self) -> &'static str {
-        match self {
-            Why::Disabled(_) => "disabled",
-            Why::NoWeight(_) => "weight",
-            Why::Healthy(_) => "healthy",
-            Why::Unhealthy(_) => "unhealthy",
-            Why::Protected { .. } => "protected",
+fn in_chinese(why: &Why) -> String {
+    match why {
+        Why::Disabled(Some(operator)) => format!("客户端看不到它：{operator} 已将其下线"),
+        Why::Disabled(None) => "客户端看不到它：它注册时即为下线状态".to_owned(),
+        Why::NoWeight(operator) => {
+            let who = operator.as_deref().unwrap_or("其客户端");
+            format!("客户端不会向它发送请求：{who} 已将权重设为 0")
         }
-    }
-
-    /// The reason as a sentence without a full stop.
-    pub fn sentence(&self, texts: Texts) -> String {
-        match self {
-            Why::Disabled(Some(operator)) => texts.disabled_by(operator),
-            Why::Disabled(None) => texts.disabled_by_client().to_owned(),
-            Why::NoWeight(operator) => texts.no_weight(operator.as_deref().unwrap_or(texts.its_client())),
-            Why::Healthy(basis) => texts.is_used(&basis.text(texts)),
-            Why::Unhealthy(basis) => texts.is_unused(&basis.text(texts)),
-            Why::Protected { http, grpc, basis } => {
-                let clients = match (http, grpc) {
-                    (true, false) => texts.only_http_clients(),
-                    (false, true) => texts.only_grpc_clients(),
-                    _ => texts.all_clients(),
-                };
-                texts.is_protected(clients, &basis.text(texts))
-            }
+        Why::Healthy(basis) => format!("客户端正在使用它：{}", basis::in_chinese(basis)),
+        Why::Unhealthy(basis) => format!("客户端不会使用它：{}", basis::in_chinese(basis)),
+        Why::Protected { http, grpc, basis } => {
+            let clients = match (http, grpc) {
+                (true, false) => "仅 HTTP 客户端",
+                (false, true) => "仅 gRPC 客户端",
+                _ => "客户端",
+            };
+            format!("健康实例过少，{clients}仍会使用它，尽管{}", basis::in_chinese(basis))
         }
     }
 }
@@ -107,7 +84,7 @@ impl WhyPage {
             Why::Disabled(_) | Why::NoWeight(_) => ("off", "draining"),
         };
         html! {
-            p.sum { span.badge.(tone) { (icon(shape, 14)) } span { (capitalized(why.sentence(texts))) (texts.full_stop()) } }
+            p.sum { span.badge.(tone) { (icon(shape, 14)) } span { (capitalized(sentence(why, texts))) (texts.full_stop()) } }
             @if let Some((who, at_ms)) = &instance.edited {
                 p.sum.dim { span { (texts.edited_by(who)) " · " (age(texts, *at_ms, self.changes.now_ms)) } }
             }
@@ -132,6 +109,7 @@ fn capitalized(mut sentence: String) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use muster_operations::why::Basis;
 
     #[test]
     fn a_sentence_begins_with_a_capital_letter_in_english() {
@@ -147,11 +125,11 @@ mod tests {
             removed: 30,
         };
         assert_eq!(
-            Why::Unhealthy(late.clone()).sentence(Texts::English),
+            sentence(&Why::Unhealthy(late.clone()), Texts::English),
             "clients do not use it: it has sent no beat for 17 s, and 15 s are allowed; after 30 s it is removed"
         );
         assert_eq!(
-            Why::Unhealthy(late).sentence(Texts::Chinese),
+            sentence(&Why::Unhealthy(late), Texts::Chinese),
             "客户端不会使用它：已 17 秒没有心跳，上限为 15 秒；满 30 秒将被移除"
         );
         let refused = Basis::FailedCheck {
@@ -161,15 +139,15 @@ mod tests {
             error: "connection refused".to_owned(),
         };
         assert_eq!(
-            Why::Unhealthy(refused.clone()).sentence(Texts::English),
+            sentence(&Why::Unhealthy(refused.clone()), Texts::English),
             "clients do not use it: its TCP health check by member 3 failed 4 s ago: connection refused"
         );
         assert_eq!(
-            Why::Unhealthy(refused).sentence(Texts::Chinese),
+            sentence(&Why::Unhealthy(refused), Texts::Chinese),
             "客户端不会使用它：节点 3 在 4 秒前的 TCP 健康检查失败：连接被拒绝"
         );
         assert_eq!(
-            Why::NoWeight(None).sentence(Texts::English),
+            sentence(&Why::NoWeight(None), Texts::English),
             "clients send it no requests: its client has set its weight to 0"
         );
     }

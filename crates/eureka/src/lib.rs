@@ -1,6 +1,6 @@
 //! Eureka's REST protocol, on the same registry as all other protocols.
 //!
-//! The HTTP server routes requests to [`Eureka`]. Each call reads the request, makes one call to the naming service, and writes
+//! [`api`] routes requests to [`Eureka`]. Each call reads the request, makes one call to the naming service, and writes
 //! the answer as JSON or XML.
 //!
 //! ```text
@@ -25,8 +25,10 @@ mod body;
 mod calls;
 mod changes;
 mod details;
+mod endpoints;
 mod entry;
 mod heartbeats;
+mod loaded;
 mod names;
 mod overview;
 mod placing;
@@ -45,5 +47,7 @@ pub use answer::{Answer, Format, Refusal};
 pub use body::SentBody;
 pub use calls::{Eureka, Request};
 pub use details::registered_by;
+pub use endpoints::api;
+pub use loaded::Loaded;
 pub use rendered::List;
 pub use servers::{IDENTITY, Server};

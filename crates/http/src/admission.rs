@@ -1,13 +1,13 @@
 //! What is checked before a request reaches its endpoint: that it is well formed, that the node has room for its client, and its
 //! body.
 
+use crate::code::Code;
 use crate::config::Config;
 use crate::dialect::Rejection;
 use crate::endpoint::{BodyKind, Endpoint, Handler};
 use crate::failure::Failure;
 use crate::metrics::{HTTP_CONNECTIONS, HTTP_REFUSED};
 use crate::origins;
-use crate::result::Code;
 use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt;
 use hyper::body::Body;

@@ -1,59 +1,83 @@
 //! A request, as handlers see it.
 
 use crate::failure::Failure;
-use crate::result::Code;
+use crate::listings;
 use crate::state::AppState;
 use bytes::Bytes;
+use hyper::Uri;
 use hyper::header::HeaderMap;
-use hyper::{StatusCode, Uri};
 use muster_auth::Auth;
-use muster_collector::Collector;
 use muster_config::Store;
+use muster_consensus::Status;
+use muster_membership::View;
 use muster_model::{ServiceKey, ServiceSnapshot};
 use muster_naming::{Context, Error, Naming};
 use muster_net::request_bytes::RequestBytes;
+use muster_operations::Operations;
+use muster_operations::member_status::{self, MemberStatus};
+use muster_operations::recent_changes::{self, Latest, Query};
 use muster_wire::{Agent, Form, Refusal, v1, v2};
+use std::any::Any;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 /// A request to an endpoint that needs the naming service.
-pub(crate) struct Call<'a> {
-    pub(crate) state: &'a AppState,
-    pub(crate) naming: &'a Naming,
+pub struct Call<'a> {
+    pub state: &'a AppState,
+    pub naming: &'a Naming,
+    pub operations: &'a Operations,
+    pub(crate) api_state: &'a (dyn Any + Send + Sync),
     /// The parameters of path, query and body.
-    pub(crate) form: Form<'a>,
-    pub(crate) uri: &'a Uri,
+    pub form: Form<'a>,
+    pub uri: &'a Uri,
     /// The body, if it is no form.
-    pub(crate) body: &'a Bytes,
-    pub(crate) headers: &'a HeaderMap,
-    pub(crate) peer: SocketAddr,
+    pub body: &'a Bytes,
+    pub headers: &'a HeaderMap,
+    pub peer: SocketAddr,
     /// Counts the memory of the request.
-    pub(crate) bytes: &'a RequestBytes,
-    pub(crate) context: Context,
+    pub bytes: &'a RequestBytes,
+    pub context: Context,
 }
 
 impl Call<'_> {
     /// Access control.
-    pub(crate) fn auth(&self) -> Result<&Auth, Failure> {
+    pub fn auth(&self) -> Result<&Auth, Failure> {
         self.state.auth().ok_or_else(|| self.state.starting())
     }
 
     /// The configuration store.
-    pub(crate) fn configs(&self) -> Result<&Store, Failure> {
+    pub fn configs(&self) -> Result<&Store, Failure> {
         self.state.configs().ok_or_else(|| self.state.starting())
     }
 
-    /// The collector of traces.
-    pub(crate) fn collector(&self) -> Result<&Collector, Failure> {
-        let off = || {
-            let text = "the collector of traces is off; the setting collector.enabled turns it on";
-            Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text)
-        };
-        self.state.collector().ok_or_else(off)
+    /// The value that [`Api::with_state`](crate::api::Api::with_state) has given to the API of this endpoint.
+    ///
+    /// # Panics
+    /// The value has another type.
+    pub fn api_state<T: Any>(&self) -> &T {
+        self.api_state.downcast_ref().expect("the API has a state of this type")
+    }
+
+    /// All members, as this node sees them.
+    pub fn members(&self, status: &Status, view: &View) -> Vec<MemberStatus> {
+        member_status::of_cluster(
+            self.operations,
+            self.naming,
+            self.state.readiness().reasons,
+            status,
+            view,
+        )
+    }
+
+    /// Returns the latest changes that the caller may read, `count` at most. It waits for its turn among the long lists.
+    pub async fn latest_changes(&self, query: Query, count: usize) -> Result<Latest, Failure> {
+        let turns = &self.state.listings.turns;
+        let found = recent_changes::latest(self.operations, self.naming, &self.context, turns, query, count);
+        found.await.map_err(listings::refused)
     }
 
     /// The scheme of the URLs of this node.
-    pub(crate) fn scheme(&self) -> &'static str {
+    pub fn scheme(&self) -> &'static str {
         if self.state.config.tls.is_some() {
             "https"
         } else {
@@ -62,16 +86,16 @@ impl Call<'_> {
     }
 
     /// Returns how many rows the page has for which the client has asked for `size` rows.
-    pub(crate) fn page_rows(&self, size: usize) -> usize {
+    pub fn page_rows(&self, size: usize) -> usize {
         size.min(self.state.config.page_rows_max)
     }
 
-    pub(crate) fn header(&self, name: &str) -> Option<&str> {
+    pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).and_then(|value| value.to_str().ok())
     }
 
     /// Returns the current lists of some services.
-    pub(crate) fn snapshots<'k>(
+    pub fn snapshots<'k>(
         &self,
         services: impl IntoIterator<Item = &'k ServiceKey>,
     ) -> Result<Vec<Arc<ServiceSnapshot>>, Error> {
@@ -80,16 +104,16 @@ impl Call<'_> {
     }
 
     /// Reads an instance from the form. If the form does not say whether it is ephemeral, a switch decides.
-    pub(crate) fn instance_form(&self) -> Result<v1::InstanceForm, Refusal> {
+    pub fn instance_form(&self) -> Result<v1::InstanceForm, Refusal> {
         v2::instance(&self.form, self.naming.switches().default_ephemeral)
     }
 
     /// The client library that sent the request.
-    pub(crate) fn agent(&self) -> Agent {
+    pub fn agent(&self) -> Agent {
         Agent::parse(self.header("user-agent"), self.header("client-version"))
     }
 
-    pub(crate) fn agent_text(&self) -> &str {
+    pub fn agent_text(&self) -> &str {
         Agent::text(self.header("user-agent"), self.header("client-version"))
     }
 }

@@ -33,8 +33,6 @@ pub struct Config {
     pub source_share: SourceShare,
     /// Web pages of other servers that may use the API, such as `https://portal.example`.
     pub allowed_origins: Vec<String>,
-    /// The collector of traces. `None` if it is off.
-    pub collector: Option<muster_collector::Config>,
     /// The networks whose clients may send spans without a login.
     pub span_networks: Networks,
     /// How long a persistent write may take before the answer is "outcome unknown" or "no leader".

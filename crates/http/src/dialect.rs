@@ -7,22 +7,22 @@ use hyper::{Method, StatusCode};
 use std::time::Duration;
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Dialect {
+pub struct Dialect {
     /// The response to a failure of a handler.
-    pub(crate) refuse: fn(Failure, &Asked<'_>) -> Reply,
+    pub refuse: fn(Failure, &Asked<'_>) -> Reply,
     /// The response to a request that reached no handler.
-    pub(crate) reject: fn(Rejection, &Asked<'_>) -> Reply,
+    pub reject: fn(Rejection, &Asked<'_>) -> Reply,
     /// The response to a sender without permission, for this reason.
-    pub(crate) deny: fn(&str, &Asked<'_>) -> Reply,
+    pub deny: fn(&str, &Asked<'_>) -> Reply,
     /// What `refuse` answers, for the OpenAPI document.
-    pub(crate) refusal: FailureBody,
+    pub refusal: FailureBody,
     /// What `reject` answers, for the OpenAPI document.
-    pub(crate) rejection: FailureBody,
+    pub rejection: FailureBody,
 }
 
 /// Why a request reached no handler.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Rejection {
+pub enum Rejection {
     NoSuchPath,
     /// The path exists, but not with this method.
     MethodNotAllowed,
@@ -36,7 +36,7 @@ pub(crate) enum Rejection {
 }
 
 impl Rejection {
-    pub(crate) fn status(self) -> StatusCode {
+    pub fn status(self) -> StatusCode {
         match self {
             Rejection::NoSuchPath => StatusCode::NOT_FOUND,
             Rejection::MethodNotAllowed => StatusCode::METHOD_NOT_ALLOWED,
@@ -46,7 +46,7 @@ impl Rejection {
         }
     }
 
-    pub(crate) fn text(self, method: &Method) -> String {
+    pub fn text(self, method: &Method) -> String {
         match self {
             Rejection::NoSuchPath => "No message available".to_owned(),
             Rejection::MethodNotAllowed => format!("Request method '{method}' not supported"),
@@ -59,18 +59,18 @@ impl Rejection {
 
 /// The head and time of a request that is rejected.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Asked<'a> {
-    pub(crate) method: &'a Method,
-    pub(crate) path: &'a str,
-    pub(crate) query: Option<&'a str>,
-    pub(crate) headers: &'a HeaderMap,
-    pub(crate) now_ms: u64,
+pub struct Asked<'a> {
+    pub method: &'a Method,
+    pub path: &'a str,
+    pub query: Option<&'a str>,
+    pub headers: &'a HeaderMap,
+    pub now_ms: u64,
 }
 
 /// A form of failures, as the OpenAPI document names it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct FailureBody {
-    pub(crate) name: &'static str,
+pub struct FailureBody {
+    pub name: &'static str,
     /// The name of the JSON schema. `None` means plain text.
-    pub(crate) schema: Option<&'static str>,
+    pub schema: Option<&'static str>,
 }

@@ -8,13 +8,13 @@ use serde_json::Value;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// The bytes of the OpenAPI document and their `ETag`.
-pub(crate) struct Document {
+pub struct Document {
     bytes: Bytes,
     tag: HeaderValue,
 }
 
 impl Document {
-    pub(crate) fn new(document: &Value) -> Self {
+    pub fn new(document: &Value) -> Self {
         let bytes = serde_json::to_vec(document).expect("a JSON value can be serialized");
         let mut hasher = DefaultHasher::new();
         bytes.hash(&mut hasher);
@@ -26,7 +26,7 @@ impl Document {
     }
 
     /// Answers the document, or 304 if the client has it already.
-    pub(crate) fn reply(&self, headers: &HeaderMap) -> Reply {
+    pub fn reply(&self, headers: &HeaderMap) -> Reply {
         let reply = if headers.get(header::IF_NONE_MATCH) == Some(&self.tag) {
             Reply::empty(StatusCode::NOT_MODIFIED)
         } else {

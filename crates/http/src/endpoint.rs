@@ -13,16 +13,16 @@ use muster_wire::Parameter;
 use serde_json::Value;
 use std::time::Duration;
 
-pub(crate) const PUBLIC: Access = Access::Public;
-pub(crate) const AUTHENTICATED: Access = Access::Authenticated;
-pub(crate) const READ: Access = Access::Naming(Action::Read);
-pub(crate) const WRITE: Access = Access::Naming(Action::Write);
-pub(crate) const ADMIN_READ: Access = Access::Admin(Action::Read);
-pub(crate) const ADMIN_WRITE: Access = Access::Admin(Action::Write);
+pub const PUBLIC: Access = Access::Public;
+pub const AUTHENTICATED: Access = Access::Authenticated;
+pub const READ: Access = Access::Naming(Action::Read);
+pub const WRITE: Access = Access::Naming(Action::Write);
+pub const ADMIN_READ: Access = Access::Admin(Action::Read);
+pub const ADMIN_WRITE: Access = Access::Admin(Action::Write);
 
 /// The methods that an endpoint answers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Verb {
+pub enum Verb {
     Any,
     /// Also `HEAD`.
     Get,
@@ -33,7 +33,7 @@ pub(crate) enum Verb {
 }
 
 impl Verb {
-    pub(crate) fn matches(self, method: &Method) -> bool {
+    pub fn matches(self, method: &Method) -> bool {
         match self {
             Verb::Any => true,
             Verb::Get => matches!(*method, Method::GET | Method::HEAD),
@@ -47,7 +47,7 @@ impl Verb {
 
 /// The function that answers the requests of an endpoint.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Handler {
+pub enum Handler {
     /// Also answers while the node starts. It sees the state of the server and the headers, but no parameters.
     Always(fn(&AppState, &HeaderMap) -> Reply),
     Sync(for<'c> fn(&'c Call<'c>) -> Result<Reply, Failure>),
@@ -57,19 +57,20 @@ pub(crate) enum Handler {
 }
 
 /// Makes a [`Handler`] from an `async fn(&Call) -> Result<Reply, Failure>`.
+#[macro_export]
 macro_rules! future {
     ($function:path) => {
         $crate::endpoint::Handler::Async(|call| Box::pin($function(call)))
     };
 }
-pub(crate) use future;
+pub use crate::future;
 
 /// Returns a JSON schema.
-pub(crate) type Schema = fn() -> Value;
+pub type Schema = fn() -> Value;
 
 /// The form of a successful answer, with the schema of its content.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Answer {
+pub enum Answer {
     /// Never successful.
     None,
     /// Plain text.
@@ -86,7 +87,7 @@ pub(crate) enum Answer {
 
 /// What the body of a request is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum BodyKind {
+pub enum BodyKind {
     /// Parameters. A body of another content type is ignored, as Nacos does.
     Form,
     /// Anything that the handler reads itself, as long as a form may be.
@@ -97,7 +98,7 @@ pub(crate) enum BodyKind {
 
 /// A response that the OpenAPI document describes in a special way.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Described {
+pub enum Described {
     /// As usual, with this addition to the cases in which it is sent.
     Also(&'static str),
     As(Schema),
@@ -105,40 +106,40 @@ pub(crate) enum Described {
 
 /// One endpoint. Requests are routed by it, and the OpenAPI document is written from it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Endpoint {
-    pub(crate) verb: Verb,
+pub struct Endpoint {
+    pub verb: Verb,
     /// Without the prefix. `{name}` as a whole segment is a parameter.
-    pub(crate) path: &'static str,
+    pub path: &'static str,
     /// Further paths of the same endpoint.
-    pub(crate) aliases: &'static [&'static str],
+    pub aliases: &'static [&'static str],
     /// The label in metrics, and the operation id in the OpenAPI document.
-    pub(crate) name: &'static str,
-    pub(crate) access: Access,
-    pub(crate) handler: Handler,
-    pub(crate) summary: &'static str,
+    pub name: &'static str,
+    pub access: Access,
+    pub handler: Handler,
+    pub summary: &'static str,
     parameters: &'static [&'static [Parameter]],
     /// What Nacos does instead at this method and path if a parameter or header selects it, and muster does not offer.
-    pub(crate) unsupported: &'static [Unsupported],
-    pub(crate) answer: Answer,
+    pub unsupported: &'static [Unsupported],
+    pub answer: Answer,
     /// Statuses of failures beyond those that follow from the method, the parameters and the handler.
-    pub(crate) failures: &'static [u16],
-    pub(crate) responses: &'static [(u16, Described)],
+    pub failures: &'static [u16],
+    pub responses: &'static [(u16, Described)],
     /// A parameter whose values are limited in another way than elsewhere, with that part of its JSON schema.
-    pub(crate) limit: Option<(&'static str, Schema)>,
+    pub limit: Option<(&'static str, Schema)>,
     /// The query is not read, because it appears in the logs of proxies.
-    pub(crate) only_body: bool,
+    pub only_body: bool,
     /// Answers although the node does not serve.
-    pub(crate) while_closed: bool,
-    pub(crate) body: BodyKind,
+    pub while_closed: bool,
+    pub body: BodyKind,
     /// Reads many services, so it waits for its turn. Only for synchronous handlers.
-    pub(crate) is_listing: bool,
+    pub is_listing: bool,
     /// The time for an answer, where it is not the configured write timeout.
-    pub(crate) timeout: Option<Duration>,
+    pub timeout: Option<Duration>,
     /// Renews leases, or tells clients whether the node works. It is answered however many requests its sender makes.
-    pub(crate) is_unlimited: bool,
+    pub is_unlimited: bool,
     /// Clients in [`Config::span_networks`](crate::Config::span_networks) need no login.
-    pub(crate) takes_spans: bool,
-    pub(crate) is_shortcut: bool,
+    pub takes_spans: bool,
+    pub is_shortcut: bool,
 }
 
 impl Endpoint {
@@ -169,127 +170,127 @@ impl Endpoint {
     }
 
     /// An endpoint that any method reaches.
-    pub(crate) const fn any(path: &'static str, access: Access, handler: Handler) -> Self {
+    pub const fn any(path: &'static str, access: Access, handler: Handler) -> Self {
         Self::new(Verb::Any, path, access, handler)
     }
 
-    pub(crate) const fn get(path: &'static str, access: Access, handler: Handler) -> Self {
+    pub const fn get(path: &'static str, access: Access, handler: Handler) -> Self {
         Self::new(Verb::Get, path, access, handler)
     }
 
-    pub(crate) const fn post(path: &'static str, access: Access, handler: Handler) -> Self {
+    pub const fn post(path: &'static str, access: Access, handler: Handler) -> Self {
         Self::new(Verb::Post, path, access, handler)
     }
 
-    pub(crate) const fn put(path: &'static str, access: Access, handler: Handler) -> Self {
+    pub const fn put(path: &'static str, access: Access, handler: Handler) -> Self {
         Self::new(Verb::Put, path, access, handler)
     }
 
-    pub(crate) const fn patch(path: &'static str, access: Access, handler: Handler) -> Self {
+    pub const fn patch(path: &'static str, access: Access, handler: Handler) -> Self {
         Self::new(Verb::Patch, path, access, handler)
     }
 
-    pub(crate) const fn delete(path: &'static str, access: Access, handler: Handler) -> Self {
+    pub const fn delete(path: &'static str, access: Access, handler: Handler) -> Self {
         Self::new(Verb::Delete, path, access, handler)
     }
 
-    pub(crate) const fn also_at(mut self, aliases: &'static [&'static str]) -> Self {
+    pub const fn also_at(mut self, aliases: &'static [&'static str]) -> Self {
         self.aliases = aliases;
         self
     }
 
     /// Sets the label in metrics, which is also the operation id in the OpenAPI document, and a summary.
-    pub(crate) const fn named(mut self, name: &'static str, summary: &'static str) -> Self {
+    pub const fn named(mut self, name: &'static str, summary: &'static str) -> Self {
         self.name = name;
         self.summary = summary;
         self
     }
 
     /// The parameters, in groups that several endpoints share.
-    pub(crate) const fn takes(mut self, parameters: &'static [&'static [Parameter]]) -> Self {
+    pub const fn takes(mut self, parameters: &'static [&'static [Parameter]]) -> Self {
         self.parameters = parameters;
         self
     }
 
     /// Requests that select one of these operations are answered with 501.
-    pub(crate) const fn refuses(mut self, unsupported: &'static [Unsupported]) -> Self {
+    pub const fn refuses(mut self, unsupported: &'static [Unsupported]) -> Self {
         self.unsupported = unsupported;
         self
     }
 
-    pub(crate) const fn answers(mut self, answer: Answer) -> Self {
+    pub const fn answers(mut self, answer: Answer) -> Self {
         self.answer = answer;
         self
     }
 
-    pub(crate) const fn fails_with(mut self, statuses: &'static [u16]) -> Self {
+    pub const fn fails_with(mut self, statuses: &'static [u16]) -> Self {
         self.failures = statuses;
         self
     }
 
-    pub(crate) const fn responds(mut self, responses: &'static [(u16, Described)]) -> Self {
+    pub const fn responds(mut self, responses: &'static [(u16, Described)]) -> Self {
         self.responses = responses;
         self
     }
 
-    pub(crate) const fn limits(mut self, parameter: &'static str, schema: Schema) -> Self {
+    pub const fn limits(mut self, parameter: &'static str, schema: Schema) -> Self {
         self.limit = Some((parameter, schema));
         self
     }
 
-    pub(crate) const fn only_body(mut self) -> Self {
+    pub const fn only_body(mut self) -> Self {
         self.only_body = true;
         self
     }
 
-    pub(crate) const fn while_closed(mut self) -> Self {
+    pub const fn while_closed(mut self) -> Self {
         self.while_closed = true;
         self
     }
 
-    pub(crate) const fn reads(mut self, body: BodyKind) -> Self {
+    pub const fn reads(mut self, body: BodyKind) -> Self {
         self.body = body;
         self
     }
 
     /// The handler reads many services.
-    pub(crate) const fn lists_many(mut self) -> Self {
+    pub const fn lists_many(mut self) -> Self {
         self.is_listing = true;
         self
     }
 
-    pub(crate) const fn unlimited(mut self) -> Self {
+    pub const fn unlimited(mut self) -> Self {
         self.is_unlimited = true;
         self
     }
 
-    pub(crate) const fn takes_spans(mut self) -> Self {
+    pub const fn takes_spans(mut self) -> Self {
         self.takes_spans = true;
         self
     }
 
     /// Finds the endpoint without the router, which saves its boxed futures and bodies (ADR 010). Every request is compared with
     /// each of these endpoints, so only the most frequent calls are marked. The path has no parameters.
-    pub(crate) const fn shortcut(mut self) -> Self {
+    pub const fn shortcut(mut self) -> Self {
         self.is_shortcut = true;
         self
     }
 
-    pub(crate) const fn within(mut self, timeout: Duration) -> Self {
+    pub const fn within(mut self, timeout: Duration) -> Self {
         self.timeout = Some(timeout);
         self
     }
 
-    pub(crate) fn parameters(&self) -> impl Iterator<Item = &'static Parameter> {
+    pub fn parameters(&self) -> impl Iterator<Item = &'static Parameter> {
         self.parameters.iter().flat_map(|group| group.iter())
     }
 
     /// The path and its aliases.
-    pub(crate) fn paths(&self) -> impl Iterator<Item = &'static str> {
+    pub fn paths(&self) -> impl Iterator<Item = &'static str> {
         std::iter::once(self.path).chain(self.aliases.iter().copied())
     }
 
-    pub(crate) fn is_offered(&self) -> bool {
+    pub fn is_offered(&self) -> bool {
         !matches!(self.handler, Handler::NotOffered(_))
     }
 }

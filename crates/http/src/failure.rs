@@ -1,7 +1,7 @@
 //! Why a request was not successful. A [`Dialect`](crate::dialect::Dialect) turns it into a response.
 
+use crate::code::Code;
 use crate::reply::Reply;
-use crate::result::Code;
 use hyper::StatusCode;
 use muster_naming::Error;
 use muster_wire::Refusal;
@@ -11,7 +11,7 @@ use std::time::Duration;
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
-pub(crate) enum Failure {
+pub enum Failure {
     /// A parameter is missing or wrong.
     Refused(Refusal),
     Naming(Error),
@@ -41,7 +41,7 @@ pub(crate) enum Failure {
 
 impl Failure {
     /// The reason, if the sender has no permission.
-    pub(crate) fn denial(&self) -> Option<String> {
+    pub fn denial(&self) -> Option<String> {
         match self {
             Failure::Denied(text) => Some(text.clone()),
             Failure::Naming(error @ Error::Denied { .. }) => Some(error.to_string()),
@@ -50,19 +50,19 @@ impl Failure {
     }
 
     /// A failure with a plain text, as only v1 answers it.
-    pub(crate) fn text(status: StatusCode, text: impl Into<String>) -> Self {
+    pub fn text(status: StatusCode, text: impl Into<String>) -> Self {
         Failure::Reply(Box::new(Reply::text(status, text)))
     }
 
     /// The node is in this state of Nacos's, for no particular reason.
-    pub(crate) fn unavailable(status: &str) -> Self {
+    pub fn unavailable(status: &str) -> Self {
         Failure::Unavailable {
             status: status.to_owned(),
             reasons: Vec::new(),
         }
     }
 
-    pub(crate) fn detailed(status: StatusCode, code: Code, text: impl Into<String>) -> Self {
+    pub fn detailed(status: StatusCode, code: Code, text: impl Into<String>) -> Self {
         Failure::Detailed {
             status,
             code,
@@ -72,7 +72,7 @@ impl Failure {
     }
 
     /// Too many requests of this kind came from the sender.
-    pub(crate) fn limited(retry_after: Duration, text: impl Into<String>) -> Self {
+    pub fn limited(retry_after: Duration, text: impl Into<String>) -> Self {
         Failure::Detailed {
             status: StatusCode::TOO_MANY_REQUESTS,
             code: Code::AccessDenied,
@@ -82,7 +82,7 @@ impl Failure {
     }
 
     /// When the sender may try again, if waiting can help. The answer is then 429 or 503.
-    pub(crate) fn retry_after(&self) -> Duration {
+    pub fn retry_after(&self) -> Duration {
         match self {
             Failure::Detailed {
                 retry_after: Some(wait),

@@ -1,10 +1,10 @@
 //! The HTTP server on a connection in memory, for the fuzz targets.
 
+use crate::Config;
+use crate::api::Api;
 use crate::connections::HEAD_BYTES_MAX;
 use crate::metrics::HTTP_PANICS;
 use crate::service::HttpService;
-use crate::state::AppState;
-use crate::{Config, apis, openapi};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
@@ -13,7 +13,6 @@ use muster_naming::Naming;
 use muster_runtime::{Clock, SourceShare};
 use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -23,7 +22,7 @@ pub struct FuzzedHttp(HttpService);
 
 impl FuzzedHttp {
     /// A server that serves. Has to be called within a runtime.
-    pub fn new(naming: Naming, clock: Clock) -> Self {
+    pub fn new(naming: Naming, clock: Clock, apis: impl FnOnce(&Config) -> Vec<Api>) -> Self {
         let config = Config {
             access: muster_auth::Mode::Open,
             listen: SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0),
@@ -35,7 +34,6 @@ impl FuzzedHttp {
             page_rows_max: crate::PAGE_ROWS_MAX,
             source_share: SourceShare::default(),
             allowed_origins: Vec::new(),
-            collector: Some(muster_collector::Config::default()),
             span_networks: Networks::default(),
             write_timeout: Duration::from_secs(3),
             version: "0".to_owned(),
@@ -43,8 +41,8 @@ impl FuzzedHttp {
             set_log_level: |_, _| Ok(()),
             tls: None,
         };
-        let state = Arc::new(AppState::new(config, clock, openapi::describe));
-        let service = HttpService::new(state, apis::all(true));
+        let apis = apis(&config);
+        let service = HttpService::new(config, clock, apis);
         let _ = service.state.naming.set(naming);
         Self(service)
     }

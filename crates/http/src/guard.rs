@@ -243,7 +243,7 @@ impl Guard {
     async fn handle_in<'r>(
         &'r self,
         span: &Span,
-        route: &Route,
+        route: &'r Route,
         request: &'r Received<'_>,
         form: Form<'r>,
     ) -> Result<Reply, Failure> {
@@ -257,7 +257,7 @@ impl Guard {
         };
         let context = identify(state, route.api.login, endpoint, &sender).await?;
         unsupported::refuse(endpoint.unsupported, &form, &head.headers)?;
-        if let Some(prepare) = route.api.prepare {
+        if let Some(prepare) = &route.api.prepare {
             prepare(state).await?;
         }
         match endpoint.handler {
@@ -283,7 +283,7 @@ impl Guard {
     /// The call of an endpoint that needs the naming service.
     fn call<'r>(
         &'r self,
-        route: &Route,
+        route: &'r Route,
         request: &'r Received<'_>,
         form: Form<'r>,
         context: Context,
@@ -296,6 +296,8 @@ impl Guard {
         Ok(Call {
             state,
             naming,
+            operations: &state.operations,
+            api_state: &*route.api.state,
             form,
             uri: &request.head.uri,
             body: &request.body,

@@ -2,10 +2,10 @@
 //!
 //! Also counts the long responses to all requests. A client that asks for many and reads none is refused.
 
+use crate::code::Code;
 use crate::failure::Failure;
 use crate::metrics::HTTP_REFUSED;
 use crate::reply::Reply;
-use crate::result::Code;
 use bytes::Bytes;
 use hyper::StatusCode;
 use muster_net::turns::{NoTurn, Turn, Turns};
@@ -14,14 +14,14 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 /// The bytes of long responses that clients have not read yet.
-pub(crate) const UNREAD_BYTES_MAX: usize = 256 << 20;
+pub const UNREAD_BYTES_MAX: usize = 256 << 20;
 /// The same for responses whose bytes are also in a cache. Only the share of each source is limited, and not the total.
-pub(crate) const UNREAD_CACHED_BYTES_MAX: usize = 1 << 30;
+pub const UNREAD_CACHED_BYTES_MAX: usize = 1 << 30;
 /// Shorter responses are not counted.
 const COUNTED_BYTES_MIN: usize = 64 * 1_024;
 
-pub(crate) struct Listings {
-    turns: Turns,
+pub struct Listings {
+    pub(crate) turns: Turns,
     /// The requests for which all members collect long lists.
     asking: Turns,
     unread_bytes: Arc<Quota>,
@@ -39,27 +39,23 @@ impl Listings {
     }
 
     /// Calls `handle` when it is the turn of this request.
-    pub(crate) async fn run(
-        &self,
-        source: IpAddr,
-        handle: impl FnOnce() -> Result<Reply, Failure>,
-    ) -> Result<Reply, Failure> {
+    pub async fn run(&self, source: IpAddr, handle: impl FnOnce() -> Result<Reply, Failure>) -> Result<Reply, Failure> {
         self.in_turn(source, handle).await?
     }
 
     /// Does `work` when it is the turn of this request.
-    pub(crate) async fn in_turn<T>(&self, source: IpAddr, work: impl FnOnce() -> T) -> Result<T, Failure> {
+    pub async fn in_turn<T>(&self, source: IpAddr, work: impl FnOnce() -> T) -> Result<T, Failure> {
         self.turns.run(source, work).await.map_err(refused)
     }
 
     /// Waits until this request may ask all members for long lists. The next request may ask when the returned value is dropped.
-    pub(crate) async fn turn_to_ask(&self, source: IpAddr) -> Result<Turn<'_>, Failure> {
+    pub async fn turn_to_ask(&self, source: IpAddr) -> Result<Turn<'_>, Failure> {
         self.asking.take(source).await.map_err(refused)
     }
 
     /// Counts a long response until its last copy is dropped. Bytes that a cache or another response holds, too, are not counted, and
     /// nothing is counted twice.
-    pub(crate) fn count(&self, source: IpAddr, body: Bytes) -> Result<Bytes, Failure> {
+    pub fn count(&self, source: IpAddr, body: Bytes) -> Result<Bytes, Failure> {
         // `is_unique` is false for `Counted` bytes, too.
         if body.len() < COUNTED_BYTES_MIN || !body.is_unique() {
             return Ok(body);
@@ -74,7 +70,7 @@ impl Listings {
     ///
     /// The total does not matter, because all clients that ask between two changes share the bytes. [`Listings::count`] counts a list
     /// for which the cache had no room.
-    pub(crate) fn count_cached(&self, source: IpAddr, body: Bytes) -> Result<Bytes, Failure> {
+    pub fn count_cached(&self, source: IpAddr, body: Bytes) -> Result<Bytes, Failure> {
         if body.len() < COUNTED_BYTES_MIN || body.is_unique() {
             return Ok(body);
         }
@@ -87,7 +83,7 @@ impl Listings {
     }
 }
 
-fn refused(error: NoTurn) -> Failure {
+pub(crate) fn refused(error: NoTurn) -> Failure {
     HTTP_REFUSED.with_label_values(&["listings"]).inc();
     Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, error.to_string())
 }

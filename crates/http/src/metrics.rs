@@ -23,7 +23,7 @@ metric!(pub(crate) HTTP_CONNECTIONS: IntGauge = register_int_gauge!(
     "muster_http_connections",
     "Open HTTP connections."
 ));
-metric!(pub(crate) HTTP_REFUSED: IntCounterVec = register_int_counter_vec!(
+metric!(pub HTTP_REFUSED: IntCounterVec = register_int_counter_vec!(
     "muster_http_refused_total",
     "HTTP requests refused before their endpoint was called, by reason (host, origin, rate, connections, request_bytes, listings, event_streams).",
     &["reason"]
@@ -31,16 +31,6 @@ metric!(pub(crate) HTTP_REFUSED: IntCounterVec = register_int_counter_vec!(
 metric!(pub(crate) HTTP_PANICS: IntCounter = register_int_counter!(
     "muster_http_panics_total",
     "HTTP requests whose handler panicked; each was answered 500."
-));
-metric!(pub(crate) SUBSCRIBERS_MISSED: IntCounterVec = register_int_counter_vec!(
-    "muster_http_subscribers_missed_total",
-    "Responses of members that were missing or incomplete in a list of subscribers, by reason (unreachable, refused, cut).",
-    &["reason"]
-));
-metric!(pub(crate) WEBHOOK_EVENTS: IntCounterVec = register_int_counter_vec!(
-    "muster_webhook_events_total",
-    "Changes of instances for the webhook, by outcome: sent, refused (by its server), lost (too many waited, or another member sends now; also counts changes that the settings leave out).",
-    &["outcome"]
 ));
 
 /// Registers the metrics of the server and of TLS, so that they are exported as 0 from the start.
@@ -58,12 +48,6 @@ pub(crate) fn register() {
         "event_streams",
     ] {
         HTTP_REFUSED.with_label_values(&[reason]);
-    }
-    for reason in ["unreachable", "refused", "cut"] {
-        SUBSCRIBERS_MISSED.with_label_values(&[reason]);
-    }
-    for outcome in ["sent", "refused", "lost"] {
-        WEBHOOK_EVENTS.with_label_values(&[outcome]);
     }
 }
 

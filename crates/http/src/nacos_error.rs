@@ -1,6 +1,7 @@
 //! Nacos's texts and codes for errors of the naming service.
 
-use crate::result::Code;
+use crate::code::Code;
+use crate::failure::Failure;
 use hyper::StatusCode;
 use muster_consensus::ProposeError;
 use muster_naming::Error;
@@ -8,7 +9,7 @@ use muster_wire::naming_errors::{BAD_BEAT_TIMES, kind_mismatch, metadata_too_lon
 use muster_wire::{Refusal, grouped_name};
 use std::time::Duration;
 
-pub(crate) fn status_of(refusal: &Refusal) -> StatusCode {
+pub fn status_of(refusal: &Refusal) -> StatusCode {
     StatusCode::from_u16(refusal.status()).unwrap_or(StatusCode::BAD_REQUEST)
 }
 
@@ -18,7 +19,7 @@ fn runtime_exception(text: &str) -> String {
 }
 
 /// Status, code and text of an error, as v1 answers it.
-pub(crate) fn describe(error: &Error) -> (StatusCode, Code, String) {
+pub fn describe(error: &Error) -> (StatusCode, Code, String) {
     let bad = StatusCode::BAD_REQUEST;
     match error {
         Error::Denied { .. } => (StatusCode::FORBIDDEN, Code::AccessDenied, error.to_string()),
@@ -91,7 +92,7 @@ fn propose_status(error: &ProposeError) -> StatusCode {
 }
 
 /// The text for a node that does not serve. `status` is Nacos's name of its state.
-pub(crate) fn unavailable(status: &str, reasons: &[String]) -> String {
+pub fn unavailable(status: &str, reasons: &[String]) -> String {
     // Nacos has no space before "now".
     if reasons.is_empty() {
         format!("server is {status}now, please try again later!")
@@ -103,8 +104,28 @@ pub(crate) fn unavailable(status: &str, reasons: &[String]) -> String {
     }
 }
 
-pub(crate) fn timed_out(limit: Duration) -> String {
+pub fn timed_out(limit: Duration) -> String {
     format!("outcome unknown: no answer within {limit:?}")
 }
 
-pub(crate) const PANICKED: &str = "the handling of this request failed";
+pub const PANICKED: &str = "the handling of this request failed";
+
+/// Status and sentence of a failure, for people.
+pub fn sentence(failure: &Failure) -> (StatusCode, String) {
+    match failure {
+        // Nacos's text names neither the character nor what is allowed.
+        Failure::Refused(Refusal::IllegalName { why, .. }) => (StatusCode::BAD_REQUEST, why.to_string()),
+        Failure::Refused(refusal) => (status_of(refusal), refusal.to_string()),
+        Failure::Naming(error) => (describe(error).0, error.to_string()),
+        Failure::Denied(reason) => (StatusCode::FORBIDDEN, reason.clone()),
+        Failure::Detailed { status, text, .. } => (*status, text.clone()),
+        Failure::Reply(reply) => (reply.status, String::from_utf8_lossy(&reply.body).into_owned()),
+        Failure::Unavailable { status, reasons } if reasons.is_empty() => {
+            (StatusCode::SERVICE_UNAVAILABLE, format!("its status is {status}"))
+        }
+        Failure::Unavailable { reasons, .. } => (StatusCode::SERVICE_UNAVAILABLE, reasons.join("; ")),
+        Failure::NotOffered(why) => (StatusCode::NOT_IMPLEMENTED, (*why).to_owned()),
+        Failure::TimedOut(limit) => (StatusCode::GATEWAY_TIMEOUT, timed_out(*limit)),
+        Failure::Panicked => (StatusCode::INTERNAL_SERVER_ERROR, PANICKED.to_owned()),
+    }
+}

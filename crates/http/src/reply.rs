@@ -6,7 +6,6 @@ use futures_util::stream::{BoxStream, StreamExt};
 use http_body_util::{Either, Full};
 use hyper::header::{self, HeaderName, HeaderValue};
 use hyper::{Response, StatusCode};
-use muster_eureka::Answer;
 use muster_net::metrics::Outcome;
 use serde::Serialize;
 use std::convert::Infallible;
@@ -25,7 +24,7 @@ pub(crate) const CONTENT_SECURITY: HeaderValue = HeaderValue::from_static("scrip
 const ECHO_BYTES_MAX: usize = 4_096;
 
 /// The start of `text`, at most `bytes_max` bytes long, cut between characters.
-pub(crate) fn start_of(text: &str, bytes_max: usize) -> &str {
+pub fn start_of(text: &str, bytes_max: usize) -> &str {
     let mut end = text.len().min(bytes_max);
     while !text.is_char_boundary(end) {
         end -= 1;
@@ -34,7 +33,7 @@ pub(crate) fn start_of(text: &str, bytes_max: usize) -> &str {
 }
 
 /// The body of a response. A complete one needs no box.
-pub(crate) type ReplyBody = Either<Full<Bytes>, Body>;
+pub type ReplyBody = Either<Full<Bytes>, Body>;
 
 /// Parts of a response that are produced after its head was sent.
 pub(crate) struct Events(BoxStream<'static, Bytes>);
@@ -47,10 +46,10 @@ impl fmt::Debug for Events {
 
 /// A response.
 #[derive(Debug)]
-pub(crate) struct Reply {
-    pub(crate) status: StatusCode,
+pub struct Reply {
+    pub status: StatusCode,
     content_type: Option<HeaderValue>,
-    pub(crate) body: Bytes,
+    pub body: Bytes,
     headers: Vec<(HeaderName, HeaderValue)>,
     /// Sent instead of `body`.
     events: Option<Events>,
@@ -65,7 +64,7 @@ impl Reply {
         }
     }
 
-    pub(crate) fn empty(status: StatusCode) -> Self {
+    pub fn empty(status: StatusCode) -> Self {
         Self {
             status,
             content_type: None,
@@ -76,7 +75,7 @@ impl Reply {
     }
 
     /// Server-sent events. They are taken from the stream when the client has read the ones before.
-    pub(crate) fn events(events: impl futures_util::Stream<Item = Bytes> + Send + 'static) -> Self {
+    pub fn events(events: impl futures_util::Stream<Item = Bytes> + Send + 'static) -> Self {
         Self {
             events: Some(Events(events.boxed())),
             ..Self::new(StatusCode::OK, EVENT_STREAM, Bytes::new())
@@ -95,12 +94,12 @@ impl Reply {
     }
 
     /// The text `ok`. Clients compare it byte by byte.
-    pub(crate) fn ok() -> Self {
+    pub fn ok() -> Self {
         Self::new(StatusCode::OK, TEXT, Bytes::from_static(b"ok"))
     }
 
     /// Plain text. The type is always `text/plain`, because the text can contain what the client sent.
-    pub(crate) fn text(status: StatusCode, text: impl Into<String>) -> Self {
+    pub fn text(status: StatusCode, text: impl Into<String>) -> Self {
         let mut text: String = text.into();
         if text.len() > ECHO_BYTES_MAX {
             text.truncate(start_of(&text, ECHO_BYTES_MAX).len());
@@ -109,81 +108,67 @@ impl Reply {
     }
 
     /// Text of any length that clients have stored. Its type is always `text/plain`, so that no browser runs it.
-    pub(crate) fn plain(text: String) -> Self {
+    pub fn plain(text: String) -> Self {
         Self::new(StatusCode::OK, TEXT, Bytes::from(text))
     }
 
-    pub(crate) fn json(value: &impl Serialize) -> Self {
+    pub fn json(value: &impl Serialize) -> Self {
         Self::json_with(StatusCode::OK, value)
     }
 
-    pub(crate) fn json_with(status: StatusCode, value: &impl Serialize) -> Self {
+    pub fn json_with(status: StatusCode, value: &impl Serialize) -> Self {
         let body = serde_json::to_vec(value).expect("answers have text keys and finite shapes");
         Self::new(status, JSON, Bytes::from(body))
     }
 
     /// JSON that is already encoded.
-    pub(crate) fn rendered_json(body: Bytes) -> Self {
+    pub fn rendered_json(body: Bytes) -> Self {
         Self::new(StatusCode::OK, JSON, body)
     }
 
-    /// An answer in the formats of Eureka.
-    pub(crate) fn of_eureka(answer: Answer) -> Self {
-        let status = StatusCode::from_u16(answer.status).expect("the crate answers with valid statuses");
-        let reply = Self {
-            content_type: answer.content_type.map(HeaderValue::from_static),
-            body: answer.body,
-            ..Self::empty(status)
-        };
-        match answer.is_gzip {
-            true => reply.with_header(header::CONTENT_ENCODING, HeaderValue::from_static("gzip")),
-            false => reply,
-        }
-    }
-
-    pub(crate) fn binary(body: Bytes) -> Self {
+    pub fn binary(body: Bytes) -> Self {
         Self::new(StatusCode::OK, BINARY, body)
     }
 
-    pub(crate) fn prometheus(body: String) -> Self {
+    pub fn prometheus(body: String) -> Self {
         Self::new(StatusCode::OK, PROMETHEUS, Bytes::from(body))
     }
 
     /// A successful response of any type.
-    pub(crate) fn of_type(content_type: &'static str, body: Bytes) -> Self {
+    pub fn of_type(content_type: &'static str, body: Bytes) -> Self {
         Self::new(StatusCode::OK, HeaderValue::from_static(content_type), body)
     }
 
-    pub(crate) fn with_status(mut self, status: StatusCode) -> Self {
+    pub fn with_status(mut self, status: StatusCode) -> Self {
         self.status = status;
         self
     }
 
-    pub(crate) fn with_header(mut self, name: HeaderName, value: HeaderValue) -> Self {
+    pub fn with_header(mut self, name: HeaderName, value: HeaderValue) -> Self {
         self.headers.push((name, value));
         self
     }
 
     /// Adds a note for the operator to a successful answer, in the form that Kubernetes uses too.
-    pub(crate) fn with_warning(self, note: &'static str) -> Self {
+    pub fn with_warning(self, note: &'static str) -> Self {
         let value = HeaderValue::from_str(&format!("299 - \"{note}\"")).expect("notes are plain text");
         self.with_header(header::WARNING, value)
     }
 
     /// Says when the sender may try again, in whole seconds.
-    pub(crate) fn retry_after(self, wait: Duration) -> Self {
+    pub fn retry_after(self, wait: Duration) -> Self {
         let seconds = wait.as_millis().div_ceil(1_000) as u64;
         self.with_header(header::RETRY_AFTER, HeaderValue::from(seconds))
     }
 
     /// Adds the headers of Nacos's parameter filter.
-    pub(crate) fn not_cached(self) -> Self {
+    pub fn not_cached(self) -> Self {
         self.with_header(header::PRAGMA, HeaderValue::from_static("no-cache"))
             .with_header(header::CACHE_CONTROL, HeaderValue::from_static("no-cache,no-store"))
             .with_header(header::EXPIRES, HeaderValue::from_static("0"))
     }
 
-    pub(crate) fn into_http(self) -> Response<ReplyBody> {
+    pub fn into_http(self) -> Response<ReplyBody> {
         let body = match self.events {
             None => Either::Left(Full::new(self.body)),
             Some(Events(events)) => Either::Right(Body::from_stream(events.map(Ok::<_, Infallible>))),

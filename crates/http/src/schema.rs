@@ -2,68 +2,68 @@
 
 use serde_json::{Map, Value, json};
 
-pub(crate) fn text() -> Value {
+pub fn text() -> Value {
     json!({ "type": "string" })
 }
 
-pub(crate) fn just(text: &str) -> Value {
+pub fn just(text: &str) -> Value {
     json!({ "type": "string", "const": text })
 }
 
-pub(crate) fn one_of(texts: &[&str]) -> Value {
+pub fn one_of(texts: &[&str]) -> Value {
     json!({ "type": "string", "enum": texts })
 }
 
-pub(crate) fn whole() -> Value {
+pub fn whole() -> Value {
     json!({ "type": "integer" })
 }
 
 /// An integer that is not negative.
-pub(crate) fn count() -> Value {
+pub fn count() -> Value {
     json!({ "type": "integer", "minimum": 0 })
 }
 
-pub(crate) fn number() -> Value {
+pub fn number() -> Value {
     json!({ "type": "number" })
 }
 
-pub(crate) fn truth() -> Value {
+pub fn truth() -> Value {
     json!({ "type": "boolean" })
 }
 
-pub(crate) fn null() -> Value {
+pub fn null() -> Value {
     json!({ "type": "null" })
 }
 
-pub(crate) fn list(items: Value) -> Value {
+pub fn list(items: Value) -> Value {
     json!({ "type": "array", "items": items })
 }
 
 /// An object with any keys.
-pub(crate) fn map(values: Value) -> Value {
+pub fn map(values: Value) -> Value {
     json!({ "type": "object", "additionalProperties": values })
 }
 
-pub(crate) fn any_of<const N: usize>(schemas: [Value; N]) -> Value {
+pub fn any_of<const N: usize>(schemas: [Value; N]) -> Value {
     json!({ "anyOf": schemas.to_vec() })
 }
 
-pub(crate) fn or_null(schema: Value) -> Value {
+pub fn or_null(schema: Value) -> Value {
     any_of([schema, null()])
 }
 
 /// Refers to a named schema.
-pub(crate) fn see(name: &str) -> Value {
+pub fn see(name: &str) -> Value {
     json!({ "$ref": format!("#/components/schemas/{name}") })
 }
 
 /// Refers to a named response.
-pub(crate) fn see_response(name: &str) -> Value {
+pub fn see_response(name: &str) -> Value {
     json!({ "$ref": format!("#/components/responses/{name}") })
 }
 
 /// An object with these fields. A field whose name ends with `?` is optional. Later versions can add fields.
-pub(crate) fn object<'n>(members: impl AsRef<[(&'n str, Value)]>) -> Value {
+pub fn object<'n>(members: impl AsRef<[(&'n str, Value)]>) -> Value {
     let members = members.as_ref();
     let required: Vec<&str> = members
         .iter()
@@ -78,7 +78,7 @@ pub(crate) fn object<'n>(members: impl AsRef<[(&'n str, Value)]>) -> Value {
 }
 
 /// Adds a description.
-pub(crate) fn said(mut schema: Value, description: &str) -> Value {
+pub fn said(mut schema: Value, description: &str) -> Value {
     if let Some(members) = schema.as_object_mut() {
         members.insert("description".to_owned(), json!(description));
     }
@@ -86,7 +86,7 @@ pub(crate) fn said(mut schema: Value, description: &str) -> Value {
 }
 
 /// A page of a list in v3.
-pub(crate) fn page(items: Value) -> Value {
+pub fn page(items: Value) -> Value {
     object([
         ("totalCount", count()),
         ("pageNumber", count()),
@@ -96,7 +96,7 @@ pub(crate) fn page(items: Value) -> Value {
 }
 
 /// The services in v1's catalog: rows with a count, or an array of services with their instances.
-pub(crate) fn v1_catalog() -> Value {
+pub fn v1_catalog() -> Value {
     any_of([
         object([("serviceList", list(see("ServiceRow"))), ("count", count())]),
         list(see("V1ServiceWithHosts")),
@@ -104,12 +104,12 @@ pub(crate) fn v1_catalog() -> Value {
 }
 
 /// v1's answers about namespaces: a list, one namespace, or whether one exists.
-pub(crate) fn v1_namespaces(rows: Value) -> Value {
+pub fn v1_namespaces(rows: Value) -> Value {
     any_of([rows, see("Namespace"), truth()])
 }
 
 /// v1's `{"code":200,"message":null,"data":…}`.
-pub(crate) fn rest_result(data: Value) -> Value {
+pub fn rest_result(data: Value) -> Value {
     object([
         ("code", json!({ "type": "integer", "const": 200 })),
         ("message", null()),
@@ -118,11 +118,11 @@ pub(crate) fn rest_result(data: Value) -> Value {
 }
 
 /// `{"code":…,"message":…,"data":…}` of v2 and v3. `code` is 0 except for failures with status 200.
-pub(crate) fn result(data: Value) -> Value {
+pub fn result(data: Value) -> Value {
     object([("code", count()), ("message", text()), ("data", data)])
 }
 
 /// Names of clusters, separated by commas.
-pub(crate) fn cluster_names() -> Value {
+pub fn cluster_names() -> Value {
     json!({ "pattern": "^[0-9A-Za-z,_-]+$" })
 }

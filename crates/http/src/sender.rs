@@ -15,7 +15,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
-pub(crate) const SESSION_COOKIE: &str = "muster_session";
+pub const SESSION_COOKIE: &str = "muster_session";
 
 /// Parsed once, because every request is searched for it.
 static ACCESS_TOKEN: HeaderName = HeaderName::from_static("accesstoken");
@@ -122,7 +122,7 @@ fn credentials<'r>(login: Login, endpoint: &Endpoint, headers: &'r HeaderMap, fo
 }
 
 /// The token in the header or parameter `accessToken`.
-pub(crate) fn access_token<'r>(headers: &'r HeaderMap, form: &'r Form<'_>) -> Option<&'r str> {
+pub fn access_token<'r>(headers: &'r HeaderMap, form: &'r Form<'_>) -> Option<&'r str> {
     // Java's maintainer client sends it as a header.
     let header = headers.get(&ACCESS_TOKEN).and_then(|token| token.to_str().ok());
     header.or_else(|| form.optional("accessToken"))
@@ -130,11 +130,11 @@ pub(crate) fn access_token<'r>(headers: &'r HeaderMap, form: &'r Form<'_>) -> Op
 
 /// The token of a person who has signed in to the console. It counts for pages only: browsers also send it with requests that other
 /// pages start.
-pub(crate) fn session_token(headers: &HeaderMap) -> Option<&str> {
+pub fn session_token(headers: &HeaderMap) -> Option<&str> {
     cookie(headers, SESSION_COOKIE)
 }
 
-pub(crate) fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
+pub fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
     let cookies = headers.get_all(header::COOKIE).iter();
     let mut pairs = cookies
         .filter_map(|text| text.to_str().ok())
@@ -142,13 +142,13 @@ pub(crate) fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> 
     pairs.find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
 }
 
-pub(crate) fn bearer(headers: &HeaderMap) -> Option<&str> {
+pub fn bearer(headers: &HeaderMap) -> Option<&str> {
     authorization(headers, "bearer")
 }
 
 /// User and password of `Authorization: Basic`, which Prometheus, OAuth2 and Eureka clients can send. Other endpoints do not accept
-/// it, because browsers add it to requests of other pages. What changes something is protected by [`origins`](crate::origins) then.
-pub(crate) fn basic(headers: &HeaderMap) -> Option<(String, String)> {
+/// it, because browsers add it to requests of other pages. What changes something is protected by `origins` then.
+pub fn basic(headers: &HeaderMap) -> Option<(String, String)> {
     let decoded = STANDARD.decode(authorization(headers, "basic")?).ok()?;
     let text = String::from_utf8(decoded).ok()?;
     let (user, password) = text.split_once(':')?;

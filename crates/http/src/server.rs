@@ -1,22 +1,20 @@
 //! The HTTP server, and the handle to a running one.
 
-use crate::admin::Webhook;
 use crate::api::Api;
 use crate::config::Config;
 use crate::connections;
 use crate::metrics;
 use crate::service::HttpService;
 use crate::state::AppState;
-use crate::{apis, change_progress, failed_checks, openapi, recent_changes, subscriber_counts, subscribers};
-use bytes::Bytes;
 use muster_auth::Auth;
 use muster_config::Store;
-use muster_model::MemberId;
 use muster_naming::Naming;
 use muster_net::connections::ConnectionList;
 use muster_net::listener::listen;
+use muster_operations::peers;
+use muster_operations::webhook::Webhook;
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
-use muster_transport::{Handler, HandlerError, Route, Transport};
+use muster_transport::Transport;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,12 +33,10 @@ impl HttpServer {
     ///
     /// # Errors
     /// The address cannot be bound.
-    pub async fn bind(config: Config, clock: Clock) -> std::io::Result<Self> {
-        let apis = apis::all(config.collector.is_some());
-        Self::bind_apis(config, clock, apis)
-    }
-
-    pub(crate) fn bind_apis(config: Config, clock: Clock, apis: Vec<Api>) -> std::io::Result<Self> {
+    ///
+    /// # Panics
+    /// Two endpoints have the same path and method.
+    pub fn bind(config: Config, clock: Clock, apis: Vec<Api>) -> std::io::Result<Self> {
         metrics::register();
         let listener = listen(config.listen)?;
         let named = |address, error: std::io::Error| std::io::Error::new(error.kind(), format!("{address}: {error}"));
@@ -53,10 +49,7 @@ impl HttpServer {
             listener,
             also,
             local,
-            service: Arc::new(HttpService::new(
-                Arc::new(AppState::new(config, clock, openapi::describe)),
-                apis,
-            )),
+            service: Arc::new(HttpService::new(config, clock, apis)),
         })
     }
 
@@ -106,12 +99,9 @@ impl HttpHandle {
     /// Answers other members that ask for the subscribers and the latest changes of this node, and asks them for theirs.
     pub fn join(&self, transport: Arc<dyn Transport>) {
         let state = &self.0.state;
-        transport.serve(Route::Subscribers, handler(state, subscribers::respond));
-        transport.serve(Route::SubscriberCounts, handler(state, subscriber_counts::respond));
-        transport.serve(Route::RecentChanges, handler(state, recent_changes::respond));
-        transport.serve(Route::ChangeProgress, handler(state, change_progress::respond));
-        transport.serve(Route::FailedCheck, failed_checks::handler(state));
-        let _ = state.peers.set(transport);
+        // Weak, because the state owns the transport, which owns this function.
+        let weak = Arc::downgrade(state);
+        peers::join(&state.operations, transport, move || weak.upgrade()?.naming().cloned());
     }
 
     /// Lists the gRPC connections among the clients. Only the first call has an effect.
@@ -119,27 +109,16 @@ impl HttpHandle {
         let _ = self.0.state.connections.set(connections);
     }
 
-    #[cfg(test)]
-    pub(crate) fn state(&self) -> &AppState {
+    /// What the handlers share.
+    pub fn state(&self) -> &AppState {
         &self.0.state
-    }
-
-    /// Replicates with Eureka servers until shutdown. Call it once, after [`HttpHandle::open`].
-    pub async fn follow_eureka(&self, servers: Vec<muster_eureka::Server>, tasks: &Tasks) {
-        if servers.is_empty() {
-            return;
-        }
-        let state = &self.0.state;
-        if let (Some(naming), Ok(eureka)) = (state.naming(), state.load_eureka().await) {
-            eureka.follow(naming, servers, &state.clock, tasks);
-        }
     }
 
     /// Posts the changes of instances until shutdown. Call it once, after [`HttpHandle::open`].
     pub fn post_changes(&self, webhook: Option<Webhook>, tasks: &Tasks) {
         let state = &self.0.state;
         if let (Some(webhook), Some(naming)) = (webhook, state.naming()) {
-            webhook.start(naming.clone(), state.clock.clone(), state.peers().cloned(), tasks);
+            webhook.start(&state.operations, naming.clone(), tasks);
         }
     }
 
@@ -148,7 +127,7 @@ impl HttpHandle {
         let state = self.0.state.clone();
         tasks.spawn_until_shutdown("minutes", TaskKind::Contained, async move {
             if let Some(naming) = state.naming() {
-                state.last_hour.watch(naming).await;
+                state.operations.last_hour.watch(naming).await;
             }
         });
     }
@@ -158,16 +137,4 @@ impl HttpHandle {
     pub fn drain(&self) {
         self.0.state.drain();
     }
-}
-
-/// Returns a handler that answers other members with `respond`. Its reference is weak because the state owns the transport, which
-/// owns the handler.
-fn handler(state: &Arc<AppState>, respond: fn(&AppState, &Naming, Bytes) -> Result<Bytes, String>) -> Arc<dyn Handler> {
-    let state = Arc::downgrade(state);
-    let answer = move |body: Bytes| {
-        let state = state.upgrade().ok_or(HandlerError::NotReady)?;
-        let naming = state.naming().ok_or(HandlerError::NotReady)?;
-        respond(&state, naming, body).map_err(HandlerError::Failed)
-    };
-    Arc::new(move |_: MemberId, body: Bytes| std::future::ready(answer(body)))
 }

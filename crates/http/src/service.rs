@@ -7,9 +7,11 @@
 
 use crate::admission::{ClientConnection, Limits};
 use crate::api::{Api, Rewrite};
+use crate::config::Config;
 use crate::dialect::Rejection;
 use crate::endpoint::Verb;
 use crate::guard::{Guard, Route};
+use crate::openapi;
 use crate::reply::ReplyBody;
 use crate::state::AppState;
 use axum::Router;
@@ -19,6 +21,7 @@ use axum::routing::{self, MethodRouter};
 use http_body_util::Either;
 use hyper::body::Incoming;
 use hyper::{Response, Uri};
+use muster_runtime::Clock;
 use std::borrow::Cow;
 use std::sync::Arc;
 use tower::ServiceExt;
@@ -39,7 +42,10 @@ pub(crate) struct HttpService {
 impl HttpService {
     /// # Panics
     /// Two endpoints have the same path and method.
-    pub(crate) fn new(state: Arc<AppState>, apis: Vec<Api>) -> Self {
+    pub(crate) fn new(config: Config, clock: Clock, apis: Vec<Api>) -> Self {
+        let described = apis.clone();
+        let describe = move |config: &Config| openapi::document(&described, &config.prefix, &config.version);
+        let state = Arc::new(AppState::new(config, clock, Box::new(describe)));
         let apis: Vec<_> = apis.into_iter().map(Arc::new).collect();
         let prefix = &state.config.prefix;
         let guard = Arc::new(Guard::new(state.clone(), apis.clone()));

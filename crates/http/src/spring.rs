@@ -2,9 +2,11 @@
 
 use crate::dialect::{Asked, FailureBody, Rejection};
 use crate::reply::Reply;
+use crate::schema::{object, said, text, whole};
 use hyper::StatusCode;
 use muster_model::utc_date_time;
 use serde::Serialize;
+use serde_json::Value;
 
 #[derive(Serialize)]
 struct SpringError<'a> {
@@ -15,13 +17,30 @@ struct SpringError<'a> {
     path: &'a str,
 }
 
-pub(crate) const BODY: FailureBody = FailureBody {
+pub const BODY: FailureBody = FailureBody {
     name: "Framework",
     schema: Some("FrameworkError"),
 };
 
+/// The schema that [`BODY`] names.
+pub(crate) fn schema() -> (&'static str, Value) {
+    (
+        "FrameworkError",
+        said(
+            object([
+                ("timestamp", text()),
+                ("status", whole()),
+                ("error", text()),
+                ("message", text()),
+                ("path", text()),
+            ]),
+            "A request that was refused before it reached an endpoint.",
+        ),
+    )
+}
+
 /// `{"timestamp":…,"status":…,"error":…,"message":…,"path":…}`.
-pub(crate) fn error(status: StatusCode, message: &str, asked: &Asked<'_>) -> Reply {
+pub fn error(status: StatusCode, message: &str, asked: &Asked<'_>) -> Reply {
     Reply::json_with(
         status,
         &SpringError {
@@ -35,11 +54,11 @@ pub(crate) fn error(status: StatusCode, message: &str, asked: &Asked<'_>) -> Rep
 }
 
 /// Nacos's filter answers so in every version. The status is never 401, because clients log in again after 403.
-pub(crate) fn deny(reason: &str, asked: &Asked<'_>) -> Reply {
+pub fn deny(reason: &str, asked: &Asked<'_>) -> Reply {
     error(StatusCode::FORBIDDEN, reason, asked)
 }
 
-pub(crate) fn reject(rejection: Rejection, asked: &Asked<'_>) -> Reply {
+pub fn reject(rejection: Rejection, asked: &Asked<'_>) -> Reply {
     error(rejection.status(), &rejection.text(asked.method), asked)
 }
 

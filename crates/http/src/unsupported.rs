@@ -10,7 +10,7 @@ use std::fmt;
 
 /// An operation that muster does not offer, and how a request selects it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Unsupported {
+pub struct Unsupported {
     name: &'static str,
     trigger: Trigger,
     why: &'static str,
@@ -29,19 +29,19 @@ enum Trigger {
 
 impl Unsupported {
     /// Selected by a parameter that is true.
-    pub(crate) const fn flag(name: &'static str, why: &'static str) -> Self {
+    pub const fn flag(name: &'static str, why: &'static str) -> Self {
         let trigger = Trigger::Flag;
         Self { name, trigger, why }
     }
 
     /// Selected by a parameter that is not blank.
-    pub(crate) const fn parameter(name: &'static str, why: &'static str) -> Self {
+    pub const fn parameter(name: &'static str, why: &'static str) -> Self {
         let trigger = Trigger::Parameter;
         Self { name, trigger, why }
     }
 
     /// Selected by a header that is not blank.
-    pub(crate) const fn header(name: &'static str, why: &'static str) -> Self {
+    pub const fn header(name: &'static str, why: &'static str) -> Self {
         let trigger = Trigger::Header;
         Self { name, trigger, why }
     }
@@ -70,7 +70,7 @@ impl fmt::Display for Unsupported {
 }
 
 /// Fails if a request selects one of these operations.
-pub(crate) fn refuse(operations: &[Unsupported], form: &Form<'_>, headers: &HeaderMap) -> Result<(), Failure> {
+pub fn refuse(operations: &[Unsupported], form: &Form<'_>, headers: &HeaderMap) -> Result<(), Failure> {
     match operations.iter().find(|operation| operation.is_selected(form, headers)) {
         Some(selected) => Err(Failure::NotOffered(selected.why)),
         None => Ok(()),

@@ -11,6 +11,7 @@
 
 mod access;
 mod addresses;
+pub mod apis;
 pub mod core;
 pub mod dev;
 pub mod doctor;

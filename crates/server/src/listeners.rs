@@ -1,5 +1,6 @@
 //! The listeners for clients: HTTP and gRPC.
 
+use crate::apis::Apis;
 use crate::limits::ConnectionLimits;
 use crate::settings::Settings;
 use anyhow::Context;
@@ -19,6 +20,7 @@ pub(crate) struct Listeners {
     pub(crate) eureka_address: Option<SocketAddr>,
     pub(crate) grpc_address: SocketAddr,
     pub(crate) http: HttpHandle,
+    pub(crate) eureka: Arc<muster_eureka::Loaded>,
     pub(crate) connections: Connections,
     /// Stops only these servers, long before the other tasks.
     pub(crate) stop: Shutdown,
@@ -38,9 +40,10 @@ impl Listeners {
     ) -> anyhow::Result<Self> {
         let http_tls = load(settings.tls.http_config(), Protocol::Http, tasks)?;
         let grpc_tls = load(settings.tls.grpc_config(), Protocol::Grpc, tasks)?;
-        let http = HttpServer::bind(settings.http(limits.http, http_tls), clock.clone())
-            .await
-            .with_context(|| format!("listen {}", settings.listen))?;
+        let config = settings.http(limits.http, http_tls);
+        let apis = Apis::new(&config.source_share, settings.collector());
+        let http =
+            HttpServer::bind(config, clock.clone(), apis.all).with_context(|| format!("listen {}", settings.listen))?;
         let grpc_listen = settings.grpc_listen();
         let grpc = GrpcServer::bind(settings.grpc(limits.grpc, grpc_tls), clock.clone(), tasks)
             .await
@@ -50,6 +53,7 @@ impl Listeners {
             eureka_address: http.also_local_addr(),
             grpc_address: grpc.local_addr(),
             http: http.handle(),
+            eureka: apis.eureka,
             connections: grpc.connections(),
             stop: Shutdown::new(),
             http_stopped: Shutdown::new(),

@@ -11,9 +11,9 @@ use anyhow::Context;
 use muster_auth::Mode;
 use muster_consensus::Role;
 use muster_eureka::Server;
-use muster_http::Webhook;
 use muster_model::MemberId;
 use muster_net::tls::Members;
+use muster_operations::webhook::Webhook;
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks, Threads};
 use muster_storage::{RealDisk, SledTables};
 use muster_transport::Transport;
@@ -232,7 +232,7 @@ impl Node {
         core.open();
         http.post_changes(webhook, tasks);
         http.watch_minutes(tasks);
-        http.follow_eureka(eureka_servers, tasks).await;
+        self.listeners.eureka.follow(http.state(), eureka_servers, tasks).await;
 
         let took = self.clock.now() - begun;
         metrics::START_SECONDS.set(took.as_secs_f64());

@@ -3,6 +3,7 @@
 use super::node::{node, reading};
 use crate::input::{block_on, split};
 use muster_http::fuzzing::FuzzedHttp;
+use muster_server::apis::Apis;
 
 /// More calls find nothing more and take time.
 const CALLS_MAX: usize = 8;
@@ -15,7 +16,9 @@ pub(crate) fn http(input: &[u8]) {
     let panics = FuzzedHttp::panics();
     block_on(async {
         let node = node();
-        let service = FuzzedHttp::new(node.naming.clone(), node.clock.clone());
+        let service = FuzzedHttp::new(node.naming.clone(), node.clock.clone(), |config| {
+            Apis::new(&config.source_share, Some(muster_collector::Config::default())).all
+        });
         if let Some(raw) = input.strip_prefix(&[RAW]) {
             service.answer(raw).await;
             return;

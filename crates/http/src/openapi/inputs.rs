@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 const OR_IN_THE_BODY: &str = "Here or in the form. The query takes precedence. ";
 
 /// All parameters of an operation, including those that can be in the form.
-pub(crate) fn parameters(endpoint: &Endpoint) -> Vec<Value> {
+pub fn parameters(endpoint: &Endpoint) -> Vec<Value> {
     if endpoint.only_body {
         return Vec::new();
     }
@@ -36,7 +36,7 @@ pub(crate) fn parameters(endpoint: &Endpoint) -> Vec<Value> {
 }
 
 /// The form of an operation that has one.
-pub(crate) fn body(endpoint: &Endpoint) -> Option<Value> {
+pub fn body(endpoint: &Endpoint) -> Option<Value> {
     if endpoint.body != BodyKind::Form {
         let schema = json!({ "type": "string", "format": "binary" });
         return Some(json!({ "required": true, "content": { "application/octet-stream": { "schema": schema } } }));
@@ -109,7 +109,7 @@ fn typed(kind: ParameterKind, text: &str) -> Value {
 }
 
 /// An example value. The examples of all operations fit together: one registers an instance that another shows.
-pub(crate) fn example(endpoint: &Endpoint, parameter: &Parameter) -> Option<Value> {
+pub fn example(endpoint: &Endpoint, parameter: &Parameter) -> Option<Value> {
     let own = endpoint.path.starts_with("/v3/admin/muster/");
     let text = match parameter.name {
         "serviceName" if parameter.summary.contains("as GROUP@@NAME") => "DEFAULT_GROUP@@orders",

@@ -11,7 +11,7 @@ const GROUPED_CHARS_MAX: u32 = 128 + 2 + 512;
 const GROUPED_PATTERN: &str = "^[0-9A-Za-z_:.-]+@@[^@\\s]\\S*$";
 
 /// The part of a parameter's schema that limits its values.
-pub(crate) fn limits(endpoint: &Endpoint, parameter: &Parameter) -> Value {
+pub fn limits(endpoint: &Endpoint, parameter: &Parameter) -> Value {
     if let Some((name, schema)) = endpoint.limit
         && name == parameter.name
     {

@@ -1,16 +1,12 @@
 //! Writes the OpenAPI document from the rows that requests are routed by.
 
 mod failures;
-mod inputs;
-mod limits;
-mod operation;
-mod shapes;
-#[cfg(test)]
-pub(crate) mod tests;
+pub mod inputs;
+pub mod limits;
+pub mod operation;
 
 use crate::api::Api;
-use crate::apis;
-use crate::config::Config;
+use crate::spring;
 use serde_json::{Map, Value, json};
 
 const DESCRIPTION: &str = "A naming and configuration cluster for clients of Nacos 1.x, 2.x and 3.x. \
@@ -22,23 +18,21 @@ const DESCRIPTION: &str = "A naming and configuration cluster for clients of Nac
     If the node limits the requests of an address, all calls except beats and health checks can also be answered 429. \
     x-permission is the permission that a caller needs.";
 
-/// The OpenAPI document of a server with this configuration.
-pub(crate) fn describe(config: &Config) -> Value {
-    document(&config.prefix, &config.version)
-}
-
-fn document(prefix: &str, version: &str) -> Value {
+/// The OpenAPI document of a server with these APIs.
+pub fn document(apis: &[Api], prefix: &str, version: &str) -> Value {
     let prefix = prefix.trim_end_matches('/');
     let (mut paths, mut responses) = (Map::new(), Map::new());
-    for api in apis::all(false) {
-        add(&mut paths, &api, &mut responses);
+    for api in apis {
+        add(&mut paths, api, &mut responses);
     }
     let tags: Vec<Value> = operation::TAGS
         .iter()
         .map(|(name, description)| json!({ "name": name, "description": description }))
         .collect();
-    let schemas: Map<String, Value> = shapes::all()
-        .into_iter()
+    let schemas: Map<String, Value> = apis
+        .iter()
+        .flat_map(|api| (api.schemas)())
+        .chain([spring::schema()])
         .map(|(name, schema)| (name.to_owned(), schema))
         .collect();
     json!({

@@ -7,7 +7,7 @@ use crate::schema::{rest_result, result};
 use serde_json::{Map, Value, json};
 
 /// The groups of operations, with a description.
-pub(crate) const TAGS: [(&str, &str); 6] = [
+pub const TAGS: [(&str, &str); 6] = [
     (
         "v1",
         "Nacos 1.x. Answers are text or JSON, failures a status with a text.",
@@ -20,7 +20,7 @@ pub(crate) const TAGS: [(&str, &str); 6] = [
 ];
 
 /// The method of an operation. An endpoint for all methods is described once, as `get`.
-pub(crate) fn method(verb: Verb) -> &'static str {
+pub fn method(verb: Verb) -> &'static str {
     match verb {
         Verb::Any | Verb::Get => "get",
         Verb::Post => "post",
@@ -43,7 +43,7 @@ fn id(endpoint: &Endpoint, path: &str) -> String {
 }
 
 /// Describes an endpoint at `path`, which is one of its paths.
-pub(crate) fn operation(
+pub fn operation(
     endpoint: &Endpoint,
     path: &str,
     tag: &str,

@@ -8,6 +8,7 @@ use muster_auth::{Mode, TokenSecret};
 use muster_model::{Member, MemberId, Networks, PEER_PORT_OFFSET};
 use muster_naming::{NamePattern, ProbeTargets};
 use muster_net::tls::Tls;
+use muster_operations::webhook::Webhook;
 use muster_runtime::SourceShare;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -187,7 +188,7 @@ impl Settings {
     ///
     /// # Errors
     /// A file of the settings cannot be read, or contains no address or key. No error contains the address.
-    pub fn webhook(&self) -> anyhow::Result<Option<muster_http::Webhook>> {
+    pub fn webhook(&self) -> anyhow::Result<Option<Webhook>> {
         let given = &self.webhook;
         let Some(path) = &given.url_file else {
             return Ok(None);
@@ -208,7 +209,7 @@ impl Settings {
         // `check` has refused wrong patterns.
         let services = NamePattern::parse(&given.services).context("webhook.services")?;
         let (key, events) = (key.as_deref().map(str::as_bytes), given.events.clone());
-        let webhook = muster_http::Webhook::new(url.trim(), key, services, events, tls.as_ref());
+        let webhook = Webhook::new(url.trim(), key, services, events, tls.as_ref());
         webhook.map(Some).with_context(named)
     }
 
@@ -221,7 +222,7 @@ impl Settings {
         }
     }
 
-    fn collector(&self) -> Option<muster_collector::Config> {
+    pub(crate) fn collector(&self) -> Option<muster_collector::Config> {
         self.collector.enabled.then(|| muster_collector::Config {
             bytes_max: self.collector.bytes_max,
             source_share: self.source_share(),
@@ -242,7 +243,6 @@ impl Settings {
             source_share: self.source_share(),
             page_rows_max: muster_http::PAGE_ROWS_MAX,
             allowed_origins: self.http.allowed_origins.clone(),
-            collector: self.collector(),
             // `check` has refused texts that are not networks.
             span_networks: Networks::parse(&self.collector.open_networks).unwrap_or_default(),
             write_timeout: ms(self.http.write_timeout_ms),

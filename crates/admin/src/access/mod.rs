@@ -1,0 +1,8 @@
+//! What Nacos's API for accounts lacks: OAuth2 clients, signing keys, imports of users, and the events of access control.
+
+mod accounts;
+mod clients;
+mod endpoints;
+mod parameters;
+
+pub(crate) use endpoints::ENDPOINTS;

@@ -1,0 +1,124 @@
+//! The changes of instances as server-sent events.
+
+use super::changes::query;
+use crate::state::State;
+use bytes::Bytes;
+use futures_util::stream;
+use hyper::StatusCode;
+use muster_http::call::Call;
+use muster_http::code::Code;
+use muster_http::failure::Failure;
+use muster_http::listings::Listings;
+use muster_http::metrics::HTTP_REFUSED;
+use muster_http::reply::Reply;
+use muster_model::NamespaceId;
+use muster_naming::{ChangeStream, Context, Naming, RequestedChange};
+use muster_operations::recent_changes::{Change, Query, row};
+use muster_runtime::{Permit, Shutdown};
+use muster_wire::v1;
+use serde_json::json;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// After this time without an event, a comment is sent. So proxies keep the connection, and the node notices a dead client.
+const QUIET_MAX: Duration = Duration::from_secs(15);
+
+/// Sends the changes that one client wants and may read.
+struct Follower {
+    changes: ChangeStream,
+    query: Query,
+    namespace: NamespaceId,
+    naming: Naming,
+    context: Context,
+    /// When the stream was opened. Older changes are read in turn with long lists.
+    opened_ms: u64,
+    listings: Arc<Listings>,
+    stopping: Shutdown,
+    _permit: Permit,
+}
+
+pub(crate) fn follow(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (query, namespace) = (query(call)?, v1::namespace(&call.form)?);
+    let refused = |text: &str| Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text);
+    if call.state.stopping.has_begun() {
+        return Err(refused("the node is stopping"));
+    }
+    let permit = call
+        .api_state::<State>()
+        .event_streams
+        .take(call.peer.ip(), 1)
+        .map_err(|_| {
+            HTTP_REFUSED.with_label_values(&["event_streams"]).inc();
+            refused("this node has reached its limit of event streams, for all or for your address")
+        })?;
+    let follower = Follower {
+        changes: call.naming.watch_changes(query.since_ms > 0),
+        query,
+        namespace,
+        naming: call.naming.clone(),
+        context: call.context.clone(),
+        opened_ms: call.state.clock.wall_ms(),
+        listings: call.state.listings.clone(),
+        stopping: call.state.stopping.clone(),
+        _permit: permit,
+    };
+    let events = stream::unfold(Some(follower), |follower| async move {
+        let mut follower = follower?;
+        match follower.next().await {
+            Ok(events) => Some((events, Some(follower))),
+            Err(reason) => Some((event("end", &json!({ "reason": reason })).into(), None)),
+        }
+    });
+    Ok(Reply::events(events))
+}
+
+fn event(name: &str, data: &serde_json::Value) -> String {
+    format!("event: {name}\ndata: {data}\n\n")
+}
+
+impl Follower {
+    /// Returns the events of those changes that the client wants and may read.
+    fn events(&self, changes: Vec<RequestedChange>) -> String {
+        let visible = self.naming.visible(&self.context);
+        let wanted = changes
+            .into_iter()
+            .filter(|(change, _)| self.query.selects(change) && visible.contains(&change.service));
+        wanted
+            .map(|(change, request)| event(change.event.as_str(), &row(&Change::new(change, request))))
+            .collect()
+    }
+
+    /// Returns the next events. The error says why there are no more.
+    async fn next(&mut self) -> Result<Bytes, &'static str> {
+        let quiet = tokio::time::sleep(QUIET_MAX);
+        tokio::pin!(quiet);
+        loop {
+            let changes = tokio::select! {
+                biased;
+                () = self.stopping.begun() => return Err("the node is stopping"),
+                changes = self.changes.next() => Some(changes),
+                () = &mut quiet => None,
+            };
+            // They can have changed at any time since the client was identified.
+            self.naming.renew_rights(&mut self.context);
+            if !self.naming.visible(&self.context).contains_namespace(&self.namespace) {
+                return Err("the client may not read these changes any more");
+            }
+            let Some(changes) = changes else {
+                return Ok(Bytes::from_static(b":\n\n"));
+            };
+            let changes = changes.map_err(|_| "changes were missed, because the client reads too slowly")?;
+            let is_old = |(change, _): &RequestedChange| change.stamp.millis() < self.opened_ms;
+            let events = if changes.first().is_some_and(is_old) {
+                let source = self.context.source;
+                let events = self.listings.in_turn(source, || self.events(changes)).await;
+                events.map_err(|_| "the node is busy with long lists")?
+            } else {
+                self.events(changes)
+            };
+            if !events.is_empty() {
+                return Ok(events.into());
+            }
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! The errors of the admin API: `{"error":…,"message":…}`.
+
+use hyper::StatusCode;
+use muster_consensus::ProposeError;
+use muster_http::dialect::{Asked, Dialect, FailureBody, Rejection};
+use muster_http::failure::Failure;
+use muster_http::nacos_error::{self, PANICKED};
+use muster_http::reply::Reply;
+use muster_naming::Error;
+use muster_wire::Refusal;
+use serde_json::json;
+
+const BODY: FailureBody = FailureBody {
+    name: "Operator",
+    schema: Some("OperatorError"),
+};
+
+pub(crate) const DIALECT: Dialect = Dialect {
+    refuse: |failure, _| refuse(failure),
+    reject,
+    deny: |reason, _| error(StatusCode::FORBIDDEN, "refused", reason),
+    refusal: BODY,
+    rejection: BODY,
+};
+
+fn error(status: StatusCode, kind: &str, message: &str) -> Reply {
+    Reply::json_with(status, &json!({ "error": kind, "message": message }))
+}
+
+fn refuse(failure: Failure) -> Reply {
+    let internal = |text: &str| error(StatusCode::INTERNAL_SERVER_ERROR, "internal", text);
+    match failure {
+        Failure::Refused(Refusal::IllegalName { why, .. }) => {
+            error(StatusCode::BAD_REQUEST, "bad_request", &why.to_string())
+        }
+        Failure::Refused(Refusal::NotANumber(text)) => {
+            let text = format!("{text:?} is not a valid number");
+            error(StatusCode::BAD_REQUEST, "bad_request", &text)
+        }
+        Failure::Refused(refusal) => error(StatusCode::BAD_REQUEST, "bad_request", &refusal.to_string()),
+        Failure::Naming(Error::Consensus(failed)) => {
+            let (status, kind) = match failed {
+                ProposeError::NoLeader { .. } => (StatusCode::SERVICE_UNAVAILABLE, "no_leader"),
+                ProposeError::OutcomeUnknown { .. } => (StatusCode::GATEWAY_TIMEOUT, "outcome_unknown"),
+                ProposeError::Overloaded { .. } => (StatusCode::SERVICE_UNAVAILABLE, "overloaded"),
+                ProposeError::Stopped(_) => (StatusCode::SERVICE_UNAVAILABLE, "not_ready"),
+                ProposeError::DiskFull { .. } => (StatusCode::INSUFFICIENT_STORAGE, "disk_full"),
+                ProposeError::UpgradeNeeded { .. } => (StatusCode::CONFLICT, "upgrade_needed"),
+                ProposeError::TooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "too_large"),
+            };
+            error(status, kind, &failed.to_string())
+        }
+        Failure::Denied(reason) => error(StatusCode::FORBIDDEN, "refused", &reason),
+        Failure::Naming(full @ Error::NotEmpty { .. }) => error(StatusCode::CONFLICT, "refused", &full.to_string()),
+        Failure::Naming(full @ Error::Full(_)) => error(StatusCode::SERVICE_UNAVAILABLE, "full", &full.to_string()),
+        Failure::Naming(wrong @ (Error::MetadataTooLong { .. } | Error::Timings)) => {
+            error(StatusCode::BAD_REQUEST, "bad_request", &wrong.to_string())
+        }
+        Failure::Naming(missing @ (Error::ServiceNotFound(_) | Error::InstanceNotFound { .. })) => {
+            error(StatusCode::NOT_FOUND, "not_found", &missing.to_string())
+        }
+        Failure::Naming(failed) => internal(&nacos_error::describe(&failed).2),
+        Failure::Detailed { status, text, .. } if status == StatusCode::NOT_FOUND => error(status, "not_found", &text),
+        Failure::Detailed { status, text, .. } if status == StatusCode::SERVICE_UNAVAILABLE => {
+            error(status, "overloaded", &text)
+        }
+        Failure::Detailed { status, text, .. } => error(status, "refused", &text),
+        Failure::Reply(reply) => *reply,
+        Failure::Unavailable { status, reasons } => {
+            let mut text = format!("this node is {}", status.to_lowercase());
+            if !reasons.is_empty() {
+                text = format!("{text}: {}", reasons.join("; "));
+            }
+            error(StatusCode::SERVICE_UNAVAILABLE, "not_ready", &text)
+        }
+        Failure::NotOffered(why) => error(StatusCode::NOT_IMPLEMENTED, "not_offered", why),
+        Failure::TimedOut(limit) => {
+            let text = nacos_error::timed_out(limit);
+            error(StatusCode::GATEWAY_TIMEOUT, "outcome_unknown", &text)
+        }
+        Failure::Panicked => internal(PANICKED),
+    }
+}
+
+fn reject(rejection: Rejection, asked: &Asked<'_>) -> Reply {
+    let (kind, text) = match rejection {
+        Rejection::NoSuchPath => ("not_found", "no such path".to_owned()),
+        Rejection::MethodNotAllowed => ("method_not_allowed", format!("{} is not offered here", asked.method)),
+        Rejection::BodyTooLarge { .. } => ("too_large", rejection.text(asked.method)),
+        Rejection::BodyTooSlow { .. } | Rejection::BodyIncomplete => ("bad_request", rejection.text(asked.method)),
+    };
+    error(rejection.status(), kind, &text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    #[test]
+    fn only_an_unknown_outcome_is_504() {
+        let waited = Duration::from_secs(1);
+        let status = |error: ProposeError| refuse(Error::Consensus(error).into()).status.as_u16();
+        assert_eq!(status(ProposeError::OutcomeUnknown { waited }), 504);
+        assert_eq!(status(ProposeError::NoLeader { waited }), 503);
+        assert_eq!(status(ProposeError::Stopped("x".to_owned())), 503);
+    }
+
+    #[test]
+    fn a_full_cluster_is_no_internal_error() {
+        assert_eq!(refuse(Error::Full("x".to_owned()).into()).status.as_u16(), 503);
+    }
+}

@@ -1,0 +1,18 @@
+//! The admin API: calls for operators and tools that are specific to muster.
+
+mod access;
+mod changes;
+mod cluster;
+mod edits;
+mod endpoints;
+mod events;
+mod failure;
+mod instance;
+mod node;
+mod services;
+mod shapes;
+mod snapshot;
+mod state;
+mod subscribers;
+
+pub use endpoints::apis;

@@ -1,0 +1,131 @@
+//! The latest changes, the subscribers that have learned of one, and why clients use an instance.
+
+use super::change_list::{SHOWN, list, row};
+use super::deliveries::delivery;
+use super::service::{instance_row, key, read};
+use super::switcher::{listed_namespace, namespaces};
+use super::visit::{frame, options, page};
+use crate::{ChangePage, ChangesPage, DeliveryRow, Section, WhyPage};
+use hyper::StatusCode;
+use muster_http::call::Call;
+use muster_http::code::Code;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::Resource;
+use muster_operations::change_progress;
+use muster_operations::failed_checks;
+use muster_operations::recent_changes::{CHANGES_MAX, Query};
+use muster_operations::subscribers::{self, by_member};
+
+/// The changes of one instance on its page.
+const OF_INSTANCE: usize = 20;
+
+pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
+    let namespace = listed_namespace(call)?;
+    call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
+    let query = Query {
+        namespace: namespace.to_string(),
+        ..Query::default()
+    };
+    let search = call.form.optional("q").unwrap_or_default();
+    let is_long = call.form.is_true("all") || !search.is_empty();
+    let mut changes = list(call, query, if is_long { CHANGES_MAX } else { SHOWN }).await?;
+    changes.search(options(call.headers).texts, search);
+    let view = ChangesPage {
+        namespaces: namespaces(call, &namespace)?,
+        namespace: namespace.to_string(),
+        search: search.to_owned(),
+        changes,
+        is_long,
+    };
+    Ok(page(view.render(&frame(call, Some(Section::Changes)))))
+}
+
+fn not_found(text: String) -> Failure {
+    Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text)
+}
+
+/// Shows one change, and which subscribers have the newest list.
+pub(super) async fn show_one(call: &Call<'_>) -> Result<Reply, Failure> {
+    let key = key(&call.form)?;
+    call.naming.check_read(&call.context, Resource::Service(&key))?;
+    let id = call.form.required("id")?;
+    let found = call.latest_changes(Query::of(&key), CHANGES_MAX).await?;
+    let place = found.changes.iter().position(|change| change.id().to_string() == id);
+    let place = place.ok_or_else(|| not_found("no node remembers this change".to_owned()))?;
+    let newest = if place == 0 { &found.changes[..1] } else { &[] };
+    let progress = change_progress::of_newest(call.operations, call.naming, newest).await?;
+    let change = &found.changes[place];
+    let members = by_member(
+        call.operations,
+        call.naming,
+        &subscribers::Query::exactly(&key, Vec::new()),
+        None,
+    )
+    .await?;
+    let mut rows: Vec<DeliveryRow> = members
+        .iter()
+        .filter_map(|(id, told)| Some((*id, told.as_ref().ok()?)))
+        .flat_map(|(id, told)| {
+            told.subscribers
+                .iter()
+                .map(move |subscriber| delivery(id, told, subscriber))
+        })
+        .collect();
+    rows.sort_by(|a, b| (a.delivery, &a.address).cmp(&(b.delivery, &b.address)));
+    let total = rows.len();
+    rows.truncate(ChangePage::SIZE);
+    let view = ChangePage {
+        change: row(change, progress.get(&change.id())),
+        is_newest: place == 0,
+        subscribers: rows,
+        total,
+        silent: members
+            .iter()
+            .filter(|(_, told)| told.is_err())
+            .map(|(id, _)| id.0)
+            .collect(),
+        now_ms: call.state.clock.wall_ms(),
+    };
+    Ok(page(view.render(&frame(call, Some(Section::Changes)))))
+}
+
+/// Shows whether clients use an instance, why, and what has happened to it.
+pub(super) async fn why(call: &Call<'_>) -> Result<Reply, Failure> {
+    let key = key(&call.form)?;
+    let shown = read(call, &key).await?;
+    let address = call.form.required("address")?;
+    let snapshot = &shown.overview.snapshot;
+    let mut instances = snapshot.instances.iter();
+    let listed = match instances.find(|instance| instance.key.to_string() == address) {
+        Some(instance) => {
+            let lease = call.naming.lease(&call.context, &key, &instance.key)?;
+            let checks = failed_checks::of_instance(call.operations, call.naming, snapshot, instance).await?;
+            let why = muster_operations::why::why(snapshot, instance, lease.as_ref(), &checks);
+            Some((instance_row(instance), why))
+        }
+        None => None,
+    };
+    let mut changes = list(call, Query::of(&key), CHANGES_MAX).await?;
+    changes.rows.retain(|row| row.address == address);
+    if changes.rows.len() > OF_INSTANCE {
+        changes.rows.truncate(OF_INSTANCE);
+        // The page does not show all since then.
+        changes.known_since_ms = None;
+    }
+    if listed.is_none() && changes.rows.is_empty() {
+        return Err(not_found(format!("service {key} has no instance {address}")));
+    }
+    // The page of an instance that has left says when and why.
+    let status = match listed {
+        Some(_) => StatusCode::OK,
+        None => StatusCode::NOT_FOUND,
+    };
+    let view = WhyPage {
+        service: shown.row,
+        address: address.to_owned(),
+        listed,
+        changes,
+    };
+    Ok(page(view.render(&frame(call, Some(Section::Services)))).with_status(status))
+}

@@ -1,0 +1,35 @@
+//! Handles the page that shows how to connect an application to this cluster.
+
+use super::service::group;
+use super::switcher::namespace;
+use super::visit::{frame, page};
+use crate::{ConnectPage, Connection, Library, Section};
+use muster_auth::Mode;
+use muster_http::call::Call;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::Resource;
+
+pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
+    call.naming.check_read(&call.context, Resource::Anything)?;
+    let (form, config) = (&call.form, &call.state.config);
+    let members = call.naming.membership().view();
+    let connection = Connection {
+        nodes: members
+            .members
+            .iter()
+            .map(|seen| seen.member.client_address.clone())
+            .collect(),
+        prefix: config.prefix.trim_end_matches('/').to_owned(),
+        has_tls: config.tls.is_some(),
+        needs_login: config.access == Mode::Enforced,
+        namespace: namespace(form)?,
+        group: group(form)?,
+        name: form.optional("name").unwrap_or_default().to_owned(),
+    };
+    let view = ConnectPage {
+        connection,
+        library: Library::parse(form.optional("with").unwrap_or_default()),
+    };
+    Ok(page(view.render(&frame(call, Some(Section::Services)))))
+}

@@ -1,0 +1,160 @@
+//! Draining instances: disabling them, and telling when all subscribers know it, as `muster instance drain` does.
+
+use super::chosen::{self, Chosen};
+use super::deliveries::delivery;
+use super::visit::{frame, may, page};
+use crate::{ChangePage, Delivery, DeliveryRow, DrainPage, Section, Serving};
+use futures_util::future::join_all;
+use muster_http::call::Call;
+use muster_http::endpoint::READ;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{Instance, InstanceEdit, InstanceKey, Resource, ServiceSnapshot};
+use muster_operations::drain_reports::{Members, told};
+use muster_operations::drains::{Confirmations, Disabled};
+use muster_operations::selection::{select, serving};
+use muster_operations::subscribers::{OfMember, Query, by_member};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tokio::time::Instant;
+
+async fn members(call: &Call<'_>, chosen: &Chosen) -> Result<Members, Failure> {
+    let addresses = chosen.addresses.iter().map(InstanceKey::to_string).collect();
+    let query = Query::exactly(&chosen.service, addresses);
+    Ok(by_member(call.operations, call.naming, &query, None).await?)
+}
+
+fn disabled(snapshot: &ServiceSnapshot, chosen: &Chosen) -> Disabled {
+    let changed_ms = |key: &InstanceKey| {
+        let instance = snapshot.instances.iter().find(|instance| instance.key == *key)?;
+        Some(instance.edited.as_ref()?.by.at_ms)
+    };
+    let instances = chosen.addresses.iter().map(|key| (key.clone(), changed_ms(key)));
+    Disabled {
+        service: chosen.service.clone(),
+        instances: instances.collect(),
+    }
+}
+
+/// Disables instances of a service. [`show`] then tells when they can be stopped.
+pub(super) async fn disable(call: &Call<'_>, chosen: &Chosen) -> Result<(), Failure> {
+    let (naming, service) = (call.naming, &chosen.service);
+    // First, because all members work for the answer.
+    naming.check_write(&call.context, Resource::Service(service))?;
+    let mut progress = Confirmations::default();
+    // A subscriber that leaves during the change may come back with an old list.
+    progress.begin(&told(&members(call, chosen).await?));
+    let before = naming.snapshot(&call.context, service)?;
+    let selection = select(&before, Some(chosen.addresses.clone()))?;
+    let edit = InstanceEdit {
+        enabled: Some(false),
+        ..InstanceEdit::default()
+    };
+    naming.edit_selected(&call.context, service, &selection, &edit).await?;
+    let members = members(call, chosen).await?;
+    progress.look(&told(&members), Instant::from_std(call.state.clock.now()));
+    let snapshot = naming.snapshot(&call.context, service)?;
+    call.operations.drains.begin(disabled(&snapshot, chosen), progress);
+    Ok(())
+}
+
+/// How far the drain of the instances of one service has got.
+struct Progress {
+    serving: Serving,
+    is_safe: bool,
+    /// Whether this node lists one of the instances as enabled.
+    is_enabled: bool,
+    confirmations: Confirmations,
+    members: Members,
+}
+
+async fn progress(call: &Call<'_>, chosen: &Chosen) -> Result<Progress, Failure> {
+    let snapshot = call.naming.snapshot(&call.context, &chosen.service)?;
+    let members = members(call, chosen).await?;
+    let drain = call.operations.drains.find(disabled(&snapshot, chosen));
+    let (is_safe, confirmations) = {
+        let mut drain = drain.lock();
+        let is_safe = drain.look(&told(&members), &call.state.clock);
+        (is_safe, drain.progress.clone())
+    };
+    let is_enabled = |instance: &Arc<Instance>| instance.enabled && chosen.addresses.contains(&instance.key);
+    Ok(Progress {
+        serving: Serving {
+            service: chosen.service.clone(),
+            now: serving(&snapshot.instances),
+            total: snapshot.instances.len(),
+        },
+        is_safe,
+        is_enabled: !is_safe && snapshot.instances.iter().any(is_enabled),
+        confirmations,
+        members,
+    })
+}
+
+impl Progress {
+    /// The subscribers that have not confirmed a list without the instances.
+    fn missing(&self) -> Vec<DeliveryRow> {
+        let mut missing = Vec::new();
+        for (id, told) in &self.members {
+            let Ok(told) = told else { continue };
+            let gone_ms = self.confirmations.gone_ms.get(&id.0);
+            let has_confirmed = |acked_ms: u64| gone_ms.is_some_and(|gone_ms| acked_ms >= *gone_ms);
+            let waiting = told
+                .subscribers
+                .iter()
+                .filter(|(_, info)| !info.acked_ms.is_some_and(has_confirmed));
+            missing.extend(waiting.map(|subscriber| {
+                let row = delivery(*id, told, subscriber);
+                DeliveryRow {
+                    // The newest list of this member can still have the instances.
+                    delivery: row.delivery.min(Delivery::Behind),
+                    ..row
+                }
+            }));
+        }
+        missing
+    }
+}
+
+/// The members of which this is true.
+fn members_that(all: &[Progress], is: impl Fn(&Result<OfMember, String>) -> bool) -> Vec<u64> {
+    let members = all.iter().flat_map(|progress| &progress.members);
+    let found: BTreeSet<u64> = members.filter(|(_, told)| is(told)).map(|(id, _)| id.0).collect();
+    found.into_iter().collect()
+}
+
+/// Shows whether instances can be stopped, or who may still use them.
+pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (target, chosen) = chosen::read(call).await?;
+    let _turn = chosen::turn(call, &target).await?;
+    let asked: Vec<_> = chosen.iter().map(|chosen| progress(call, chosen)).collect();
+    let all: Vec<Progress> = join_all(asked).await.into_iter().collect::<Result<_, Failure>>()?;
+    let mut missing: Vec<DeliveryRow> = all.iter().flat_map(Progress::missing).collect();
+    // One can subscribe to several of the services.
+    missing.sort_by(|a, b| (&a.address, a.member, a.delivery).cmp(&(&b.address, b.member, b.delivery)));
+    missing.dedup_by(|a, b| (&a.address, a.member) == (&b.address, b.member));
+    missing.sort_by_key(|row| row.delivery);
+    let missing_total = missing.len();
+    missing.truncate(ChangePage::SIZE);
+    // Whoever may only change the service learns who has not confirmed, and nothing else about them.
+    let may_read = |chosen: &Chosen| may(call, READ, Resource::Service(&chosen.service));
+    if !chosen.iter().all(may_read) {
+        missing.iter_mut().for_each(|row| row.application.clear());
+    }
+    let left: BTreeSet<&String> = all.iter().flat_map(|progress| &progress.confirmations.left).collect();
+    let view = DrainPage {
+        target,
+        is_safe: all.iter().all(|progress| progress.is_safe),
+        is_enabled: all.iter().any(|progress| progress.is_enabled),
+        confirmed: all.iter().map(|progress| progress.confirmations.confirmed).sum(),
+        missing,
+        missing_total,
+        left: left.into_iter().take(ChangePage::SIZE).cloned().collect(),
+        polling: all.iter().any(|progress| progress.confirmations.polling),
+        silent: members_that(&all, Result::is_err),
+        showing: members_that(&all, |told| told.as_ref().is_ok_and(|told| told.head.shows)),
+        crowded: members_that(&all, |told| told.as_ref().is_ok_and(|told| told.head.cut)),
+        services: all.into_iter().map(|progress| progress.serving).collect(),
+    };
+    Ok(page(view.render(&frame(call, Some(Section::Services)))))
+}

@@ -1,0 +1,147 @@
+//! Signs visitors in and out, changes their passwords, and stores their options.
+
+use super::access::author;
+use super::failure::why_refused;
+use super::visit::{OPTIONS_COOKIE, frame, page, see_other, visitor};
+use crate::{SignIn, Texts, Theme, Visitor, change_password};
+use hyper::StatusCode;
+use hyper::header::{self, HeaderValue};
+use muster_auth::{Auth, Credentials, LoginError, NO_TOKEN, Session};
+use muster_http::call::Call;
+use muster_http::failure::Failure;
+use muster_http::nacos_error::sentence;
+use muster_http::reply::Reply;
+use muster_http::sender::{SESSION_COOKIE, session_token};
+use std::time::Duration;
+
+/// How the audit names this console.
+const CONSOLE: &str = "web console";
+/// How long a browser keeps the options.
+const OPTIONS_KEPT: Duration = Duration::from_secs(365 * 24 * 3_600);
+
+pub(super) async fn show_sign_in(call: &Call<'_>) -> Result<Reply, Failure> {
+    let to = call.form.optional("to").unwrap_or("services");
+    let wants_other = call.form.optional("again").is_some();
+    if !wants_other && matches!(visitor(call), Visitor::User(_)) {
+        return Ok(see_other(to));
+    }
+    Ok(sign_in_page(call, None))
+}
+
+fn sign_in_page(call: &Call<'_>, refused: Option<String>) -> Reply {
+    let text = |name| call.form.optional(name).unwrap_or_default().to_owned();
+    let view = SignIn {
+        to: text("to"),
+        user: text("username"),
+        has_users: call.state.auth().is_none_or(Auth::has_users),
+        refused,
+    };
+    page(view.render(&frame(call, None)))
+}
+
+/// Checks the password like the logins of Nacos's API.
+pub(super) async fn sign_in(call: &Call<'_>) -> Result<Reply, Failure> {
+    let user = call.form.optional("username").unwrap_or_default();
+    let password = call.form.verbatim("password").unwrap_or_default();
+    let auth = call.state.auth().ok_or_else(|| Failure::unavailable("STARTING"))?;
+    let login = auth.login(user, password, call.peer.ip(), call.context.deadline).await;
+    match login {
+        Ok(Session { token, ttl, .. }) if token != NO_TOKEN => {
+            auth.record_session(user, call.peer.ip(), "log in", CONSOLE);
+            let to = call.form.optional("to").unwrap_or_default();
+            Ok(see_other(to).with_header(header::SET_COOKIE, cookie(call, SESSION_COOKIE, &token, ttl)))
+        }
+        // While access control is off, a wrong login succeeds without a token.
+        Ok(_) => Ok(refused(call, &LoginError::Refused)),
+        Err(error) => Ok(refused(call, &error)),
+    }
+}
+
+fn refused(call: &Call<'_>, error: &LoginError) -> Reply {
+    sign_in_page(call, Some(error.to_string())).with_status(StatusCode::FORBIDDEN)
+}
+
+/// Ends the login on all members, because somebody may have copied the cookie.
+pub(super) async fn sign_out(call: &Call<'_>) -> Result<Reply, Failure> {
+    let ended = match session_token(call.headers) {
+        Some(token) => call.auth()?.log_out(token, call.context.deadline).await,
+        None => Ok(None),
+    };
+    let reply = match ended {
+        Ok(user) => {
+            if let Some(user) = user {
+                call.auth()?.record_session(&user, call.peer.ip(), "log out", CONSOLE);
+            }
+            see_other("services")
+        }
+        Err(error) => {
+            let (status, reason) = sentence(&error.into());
+            let reason = format!("this browser is signed out, but the login stays valid until it expires: {reason}");
+            sign_in_page(call, Some(reason)).with_status(status)
+        }
+    };
+    Ok(reply.with_header(header::SET_COOKIE, no_session(call)))
+}
+
+/// Shows the form for a new password to everybody who has signed in.
+pub(super) async fn ask_password(call: &Call<'_>) -> Result<Reply, Failure> {
+    match visitor(call) {
+        Visitor::User(_) => Ok(page(change_password(&frame(call, None), None))),
+        Visitor::Anybody | Visitor::SignedOut => Err(signed_out()),
+    }
+}
+
+fn signed_out() -> Failure {
+    Failure::Denied("sign in first".to_owned())
+}
+
+/// Changes the password of the visitor. All logins with the old one end, also this one.
+pub(super) async fn save_password(call: &Call<'_>) -> Result<Reply, Failure> {
+    match set_password(call).await {
+        Ok(()) => Ok(see_other("sign-in").with_header(header::SET_COOKIE, no_session(call))),
+        Err(failure) => {
+            let (status, refused) = why_refused(failure)?;
+            Ok(page(change_password(&frame(call, None), Some(&refused))).with_status(status))
+        }
+    }
+}
+
+async fn set_password(call: &Call<'_>) -> Result<(), Failure> {
+    let (visitor, auth) = (author(call).await?, call.auth()?);
+    let user = visitor.caller.principal.user().ok_or_else(signed_out)?;
+    let typed = |name| call.form.verbatim(name).unwrap_or_default();
+    // Somebody else may use this browser.
+    let old = Credentials::Password {
+        user,
+        password: typed("old"),
+    };
+    auth.identify(old, visitor.source, visitor.deadline).await?;
+    Ok(auth.set_password(&visitor, user, typed("new")).await?)
+}
+
+pub(super) async fn set_options(call: &Call<'_>) -> Result<Reply, Failure> {
+    let text = |name| call.form.optional(name).unwrap_or_default();
+    let language = Texts::of_code(text("language")).unwrap_or_default();
+    let theme = Theme::parse(text("theme")).unwrap_or_default();
+    let keys = if text("keys").is_empty() { "off" } else { "on" };
+    let value = format!("{}.{}.{keys}", language.code(), theme.as_str());
+    Ok(see_other(text("to")).with_header(header::SET_COOKIE, cookie(call, OPTIONS_COOKIE, &value, OPTIONS_KEPT)))
+}
+
+/// Removes the cookie of a login.
+fn no_session(call: &Call<'_>) -> HeaderValue {
+    cookie(call, SESSION_COOKIE, "", Duration::ZERO)
+}
+
+/// A cookie that no script can read, and that browsers send only with requests that the console itself starts.
+fn cookie(call: &Call<'_>, name: &str, value: &str, kept: Duration) -> HeaderValue {
+    let folder = format!("{}/ui/", call.state.config.prefix.trim_end_matches('/'));
+    // The origin tells whether the browser uses TLS, also if a proxy ends it.
+    let origin = call.header(header::ORIGIN.as_str()).unwrap_or_default();
+    let secure = if origin.starts_with("https:") { "; Secure" } else { "" };
+    let text = format!(
+        "{name}={value}; Path={folder}; Max-Age={}; HttpOnly; SameSite=Strict{secure}",
+        kept.as_secs()
+    );
+    HeaderValue::try_from(text).unwrap_or(HeaderValue::from_static("invalid="))
+}

@@ -1,0 +1,43 @@
+//! Handles the form that ends the tokens of an application.
+
+use super::access::{administrator, token};
+use super::failure::why_refused;
+use super::visit::{frame, page, see_other};
+use crate::{Refused, Section, end_tokens};
+use hyper::StatusCode;
+use muster_auth::Request;
+use muster_http::call::Call;
+use muster_http::code::Code;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+
+pub(super) async fn ask(call: &Call<'_>) -> Result<Reply, Failure> {
+    let visitor = administrator(call).await?;
+    question(call, &visitor, None)
+}
+
+fn question(call: &Call<'_>, visitor: &Request, refused: Option<&Refused>) -> Result<Reply, Failure> {
+    let id = call.form.required("id")?;
+    let held = call.auth()?.authorizations(visitor, 1, |held| held.id == id)?;
+    let held = held.into_iter().next().ok_or_else(|| {
+        let text = "these tokens have ended".to_owned();
+        Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text)
+    })?;
+    let frame = frame(call, Some(Section::Access));
+    Ok(page(end_tokens(&frame, &token(held), refused)))
+}
+
+pub(super) async fn end(call: &Call<'_>) -> Result<Reply, Failure> {
+    let visitor = administrator(call).await?;
+    let ended = call
+        .auth()?
+        .end_authorization(&visitor, call.form.required("id")?)
+        .await;
+    match ended {
+        Ok(()) => Ok(see_other("access?tab=tokens")),
+        Err(error) => {
+            let (status, refused) = why_refused(error)?;
+            Ok(question(call, &visitor, Some(&refused))?.with_status(status))
+        }
+    }
+}

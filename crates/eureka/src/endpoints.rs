@@ -1,0 +1,343 @@
+//! Eureka's REST API, which stands at the root of the server.
+//!
+//! [`Eureka`] implements the protocol. This module only routes requests to it. The endpoints are not in the OpenAPI
+//! document: the clients exist already, and OpenAPI cannot describe all forms of the protocol.
+
+use crate::loaded::Loaded;
+use crate::{Answer, Eureka, Format, IDENTITY, List, Refusal, Request, SentBody};
+use hyper::StatusCode;
+use hyper::header::{self, HeaderValue};
+use muster_consensus::ProposeError;
+use muster_http::api::{Api, Login};
+use muster_http::call::Call;
+use muster_http::dialect::{Asked, Dialect, FailureBody};
+use muster_http::endpoint::Handler::{NotOffered, Sync};
+use muster_http::endpoint::{ADMIN_READ, BodyKind, Endpoint, READ, WRITE, future};
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_naming::Error;
+use std::borrow::Cow;
+use std::sync::Arc;
+
+/// The start of all paths.
+const ROOT: &str = "/eureka";
+
+const NO_SERVERS: &str = "this node does not replicate with Eureka servers: the setting eureka.peers is empty";
+const NO_SCALING_GROUPS: &str = "muster does not know Amazon's scaling groups";
+
+/// Eureka's API. It loads the registry at the first request.
+pub fn api(loaded: Arc<Loaded>) -> Api {
+    Api::new(ENDPOINTS, DIALECT, Login::Basic)
+        .at_root()
+        .needs_serving()
+        .claims(&[ROOT])
+        .rewrites(plain_path)
+        .with_state(loaded.clone())
+        .prepares(move |state| {
+            let loaded = loaded.clone();
+            Box::pin(async move { loaded.load(state).await.map(drop) })
+        })
+}
+
+static ENDPOINTS: &[Endpoint] = &[
+    Endpoint::get("/eureka/apps", READ, future!(applications)).named("eureka_apps", "Lists all applications"),
+    Endpoint::get("/eureka/apps/delta", READ, future!(changes)).named("eureka_delta", "Lists what has changed"),
+    Endpoint::get("/eureka/apps/{app}", READ, Sync(application))
+        .named("eureka_app", "Shows an application")
+        .lists_many(),
+    Endpoint::post("/eureka/apps/{app}", WRITE, future!(register))
+        .named("eureka_register", "Registers an instance")
+        .reads(BodyKind::Bytes),
+    Endpoint::get("/eureka/apps/{app}/{id}", READ, Sync(instance)).named("eureka_instance", "Shows an instance"),
+    Endpoint::put("/eureka/apps/{app}/{id}", WRITE, future!(renew))
+        .named("eureka_renew", "Renews a lease")
+        .unlimited(),
+    Endpoint::delete("/eureka/apps/{app}/{id}", WRITE, future!(cancel)).named("eureka_cancel", "Removes an instance"),
+    Endpoint::put("/eureka/apps/{app}/{id}/status", WRITE, future!(set_status))
+        .named("eureka_status_set", "Sets a status instead of the client"),
+    Endpoint::delete("/eureka/apps/{app}/{id}/status", WRITE, future!(remove_status))
+        .named("eureka_status_remove", "Lets the client decide on its status again"),
+    Endpoint::put("/eureka/apps/{app}/{id}/metadata", WRITE, future!(add_metadata))
+        .named("eureka_metadata", "Adds metadata"),
+    Endpoint::get("/eureka/instances/{id}", READ, Sync(instance_anywhere))
+        .named("eureka_instance_by_id", "Shows an instance of any application")
+        .lists_many(),
+    Endpoint::get("/eureka/vips/{vip}", READ, Sync(virtual_host))
+        .named("eureka_vip", "Lists the instances of a virtual host")
+        .lists_many(),
+    Endpoint::get("/eureka/svips/{vip}", READ, Sync(secure_virtual_host))
+        .named("eureka_svip", "Lists the instances of a virtual host with TLS")
+        .lists_many(),
+    Endpoint::get("/eureka/status", ADMIN_READ, Sync(server_status))
+        .named("eureka_status", "Shows this node and the other members"),
+    Endpoint::get("/eureka/serverinfo/statusoverrides", READ, Sync(overrides))
+        .named("eureka_overrides", "Lists each status that an operator has set")
+        .lists_many(),
+    Endpoint::get("/eureka", READ, Sync(page))
+        .also_at(&["/eureka/lastn"])
+        .named(
+            "eureka_page",
+            "Shows members, applications and the last changes in a browser",
+        )
+        .lists_many(),
+    Endpoint::put("/eureka/asg/{asg}/status", WRITE, NotOffered(NO_SCALING_GROUPS)).named("eureka_asg", ""),
+    Endpoint::post("/eureka/peerreplication/batch", WRITE, future!(replicate))
+        .named("eureka_peers", "Takes over what clients of Eureka servers have done")
+        .unlimited()
+        .reads(BodyKind::LongBytes),
+];
+
+const EMPTY: FailureBody = FailureBody {
+    name: "Eureka",
+    schema: None,
+};
+
+/// Failures have no body. Java's client reads any body of a heartbeat's answer as an instance, and fails.
+const DIALECT: Dialect = Dialect {
+    refuse: |failure, _| Reply::empty(status(&failure)),
+    reject: |rejection, _| Reply::empty(rejection.status()),
+    deny,
+    refusal: EMPTY,
+    rejection: EMPTY,
+};
+
+fn status(failure: &Failure) -> StatusCode {
+    match failure {
+        Failure::Refused(_) | Failure::Naming(Error::KindMismatch { .. } | Error::MetadataTooLong { .. }) => {
+            StatusCode::BAD_REQUEST
+        }
+        Failure::Naming(Error::InstanceNotFound { .. } | Error::ServiceNotFound(_)) => StatusCode::NOT_FOUND,
+        Failure::Naming(Error::Consensus(ProposeError::OutcomeUnknown { .. })) | Failure::TimedOut(_) => {
+            StatusCode::GATEWAY_TIMEOUT
+        }
+        // Clients then ask another node.
+        Failure::Naming(Error::Full(_) | Error::Consensus(_)) | Failure::Unavailable { .. } => {
+            StatusCode::SERVICE_UNAVAILABLE
+        }
+        Failure::NotOffered(_) => StatusCode::NOT_IMPLEMENTED,
+        Failure::Detailed { status, .. } => *status,
+        Failure::Reply(reply) => reply.status,
+        Failure::Denied(_) => StatusCode::UNAUTHORIZED,
+        Failure::Naming(_) | Failure::Panicked => StatusCode::INTERNAL_SERVER_ERROR,
+    }
+}
+
+/// Browsers then ask for a user and a password. Clients have them in the address of the server.
+fn deny(_: &str, _: &Asked<'_>) -> Reply {
+    let basic = HeaderValue::from_static("Basic realm=\"muster\"");
+    Reply::empty(StatusCode::UNAUTHORIZED).with_header(header::WWW_AUTHENTICATE, basic)
+}
+
+/// Returns the path in the form of the rows above. Clients also send `/eureka/v2`, double slashes and a slash at the end, and ids
+/// may contain slashes.
+fn plain_path(path: &str) -> Cow<'_, str> {
+    let Some(below) = path
+        .strip_prefix(ROOT)
+        .filter(|below| below.is_empty() || below.starts_with('/'))
+    else {
+        return path.into();
+    };
+    let mut segments: Vec<_> = below.split('/').filter(|segment| !segment.is_empty()).collect();
+    if matches!(segments.first(), Some(&("v1" | "v2"))) {
+        segments.remove(0);
+    }
+    let mut plain = String::with_capacity(path.len());
+    plain.push_str(ROOT);
+    // Slashes before these segments belong to an id or a name.
+    let rest = match segments[..] {
+        ["apps", _, _, .., "status" | "metadata"] => 3..segments.len() - 1,
+        ["apps", _, _, ..] => 3..segments.len(),
+        ["instances" | "vips" | "svips", ..] => 2..segments.len(),
+        _ => 0..0,
+    };
+    for (at, segment) in segments.iter().enumerate() {
+        plain.push_str(if rest.contains(&at) { "%2F" } else { "/" });
+        plain.push_str(segment);
+    }
+    plain.into()
+}
+
+fn eureka<'c>(call: &'c Call<'_>) -> Result<(&'c Eureka, Request<'c>), Failure> {
+    if call.header(IDENTITY.0) == Some(IDENTITY.1) {
+        let reply = Reply::empty(StatusCode::MISDIRECTED_REQUEST);
+        return Err(Failure::Reply(Box::new(reply)));
+    }
+    let request = Request {
+        naming: call.naming,
+        context: &call.context,
+        form: &call.form,
+        format: Format::of(
+            call.header("accept"),
+            call.header("x-eureka-accept"),
+            call.header("accept-encoding"),
+        ),
+    };
+    let eureka = call.api_state::<Loaded>().get().ok_or_else(|| call.state.starting())?;
+    Ok((eureka, request))
+}
+
+fn sent_body<'c>(call: &'c Call<'_>) -> SentBody<'c> {
+    SentBody {
+        content_type: call.header("content-type").unwrap_or_default(),
+        is_gzip: call
+            .header("content-encoding")
+            .is_some_and(|encoding| encoding.contains("gzip")),
+        bytes: call.body,
+        bytes_max: call.state.config.body_bytes_max,
+    }
+}
+
+fn encoded(answer: Answer) -> Reply {
+    let status = StatusCode::from_u16(answer.status).expect("the crate answers with valid statuses");
+    let reply = match answer.content_type {
+        Some(content_type) => Reply::of_type(content_type, answer.body).with_status(status),
+        None => Reply::empty(status),
+    };
+    match answer.is_gzip {
+        true => reply.with_header(header::CONTENT_ENCODING, HeaderValue::from_static("gzip")),
+        false => reply,
+    }
+}
+
+fn reply(answered: Result<Answer, Refusal>) -> Result<Reply, Failure> {
+    let text = |status, text: String| Ok(Reply::text(status, text));
+    match answered {
+        Ok(answer) => Ok(encoded(answer)),
+        Err(Refusal::Invalid(why)) => text(StatusCode::BAD_REQUEST, why),
+        Err(Refusal::NotFound) => Ok(Reply::empty(StatusCode::NOT_FOUND)),
+        Err(Refusal::UnknownType) => Ok(Reply::empty(StatusCode::UNSUPPORTED_MEDIA_TYPE)),
+        Err(Refusal::Naming(error)) => Err(error.into()),
+    }
+}
+
+/// Makes the function of an endpoint from the one of [`Eureka`].
+macro_rules! forward {
+    ($($name:ident),*) => {
+        $(async fn $name(call: &Call<'_>) -> Result<Reply, Failure> {
+            let (eureka, request) = eureka(call)?;
+            reply(eureka.$name(&request).await)
+        })*
+    };
+}
+
+forward!(renew, cancel, set_status, remove_status);
+
+async fn applications(call: &Call<'_>) -> Result<Reply, Failure> {
+    list(call, List::Everything).await
+}
+
+async fn changes(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (eureka, _) = eureka(call)?;
+    list(call, eureka.changes(call.context.received)).await
+}
+
+/// Sends a list. Most lists are cached. Encoding one takes long, so it waits for its turn.
+async fn list(call: &Call<'_>, list: List) -> Result<Reply, Failure> {
+    let (eureka, request) = eureka(call)?;
+    let version = eureka.version();
+    if let Some(written) = eureka.written(&request, list).transpose() {
+        return reply(written);
+    }
+    let (listings, source) = (&call.state.listings, call.peer.ip());
+    let write = || eureka.write(&request, list, version, |body| listings.count(source, body).ok());
+    reply(listings.in_turn(source, write).await?)
+}
+
+async fn register(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (eureka, request) = eureka(call)?;
+    reply(
+        eureka
+            .register(&request, &sent_body(call), call.state.clock.wall_ms())
+            .await,
+    )
+}
+
+async fn replicate(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (eureka, request) = eureka(call)?;
+    if !eureka.has_servers() {
+        return Err(Failure::NotOffered(NO_SERVERS));
+    }
+    let sent = SentBody {
+        // The memory of a decompressed body is counted only after it was allocated, so one body may not use all of the limit.
+        bytes_max: call.state.config.request_bytes_max / 4,
+        ..sent_body(call)
+    };
+    let count = |bytes| call.bytes.receive(bytes);
+    let answered = eureka.replicate(&request, &sent, call.state.clock.wall_ms(), count);
+    reply(answered.await)
+}
+
+async fn add_metadata(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (eureka, request) = eureka(call)?;
+    reply(
+        eureka
+            .add_metadata(&request, call.uri.query().unwrap_or_default())
+            .await,
+    )
+}
+
+fn virtual_host(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (eureka, request) = eureka(call)?;
+    reply(eureka.virtual_host(&request, false))
+}
+
+fn secure_virtual_host(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (eureka, request) = eureka(call)?;
+    reply(eureka.virtual_host(&request, true))
+}
+
+fn application(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (eureka, request) = eureka(call)?;
+    reply(eureka.application(&request))
+}
+
+fn instance(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (eureka, request) = eureka(call)?;
+    reply(eureka.instance(&request))
+}
+
+fn instance_anywhere(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (eureka, request) = eureka(call)?;
+    reply(eureka.instance_anywhere(&request))
+}
+
+fn server_status(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (eureka, request) = eureka(call)?;
+    reply(eureka.status(&request, call.state.started))
+}
+
+fn overrides(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (eureka, request) = eureka(call)?;
+    reply(eureka.overrides(&request))
+}
+
+fn page(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (eureka, request) = eureka(call)?;
+    reply(eureka.page(&request, call.state.clock.wall_ms(), call.state.started))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_are_found_however_clients_write_them() {
+        for (sent, plain) in [
+            ("/eureka", "/eureka"),
+            ("/eureka/", "/eureka"),
+            ("/eureka/apps/", "/eureka/apps"),
+            ("/eureka/v2/apps/delta", "/eureka/apps/delta"),
+            ("/eureka//apps//A/", "/eureka/apps/A"),
+            ("/eureka/apps/A/h:a:80", "/eureka/apps/A/h:a:80"),
+            ("/eureka/apps/A/a/b/c", "/eureka/apps/A/a%2Fb%2Fc"),
+            ("/eureka/v2/apps/A/a/b/status", "/eureka/apps/A/a%2Fb/status"),
+            ("/eureka/apps/A/status", "/eureka/apps/A/status"),
+            ("/eureka/instances/a/b", "/eureka/instances/a%2Fb"),
+            ("/eureka/v2/vips/a/b/", "/eureka/vips/a%2Fb"),
+            ("/eurekas/apps/", "/eurekas/apps/"),
+            ("/nacos/v1//x/", "/nacos/v1//x/"),
+        ] {
+            assert_eq!(plain_path(sent), plain, "{sent}");
+        }
+    }
+}

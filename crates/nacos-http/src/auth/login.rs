@@ -1,0 +1,31 @@
+//! Handles logins. The answer is the same in all versions.
+
+use crate::auth::parameters::{PASSWORD, PERSON, USERNAME};
+use hyper::header::{self, HeaderValue};
+use muster_auth::{NO_TOKEN, Session};
+use muster_http::call::Call;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use serde_json::json;
+
+pub(super) async fn login(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (user, password) = (USERNAME.value(&call.form)?, PASSWORD.value(&call.form)?);
+    let is_person = PERSON.truth(&call.form)?.unwrap_or(false);
+    let (auth, source) = (call.auth()?, call.peer.ip());
+    let login = auth.login(user, password, source, call.context.deadline);
+    let Session { token, ttl, is_admin } = login.await?;
+    if is_person && token != NO_TOKEN {
+        auth.record_session(user, source, "log in", "command line");
+    }
+    let bearer = HeaderValue::try_from(format!("Bearer {token}")).expect("a token has only letters, digits and dots");
+    let body = json!({
+        "accessToken": token,
+        // A number.
+        "tokenTtl": ttl.as_secs(),
+        "globalAdmin": is_admin,
+        "username": user,
+    });
+    Ok(Reply::json(&body)
+        .not_cached()
+        .with_header(header::AUTHORIZATION, bearer))
+}

@@ -1,0 +1,28 @@
+//! Nacos's HTTP API: naming, configurations and accounts, each in the versions v1, v2 and v3.
+//!
+//! Every endpoint is one row in an `endpoints.rs`: method, path, required permission, handler, parameters and answer. A handler reads
+//! the parameters, makes one call to the domain and encodes the answer.
+
+mod auth;
+mod clients;
+mod configs;
+mod result;
+mod shapes;
+mod state;
+mod v1;
+mod v2;
+mod v3;
+
+use muster_http::api::Api;
+use std::sync::Arc;
+
+pub use state::State;
+
+/// All versions of the API.
+pub fn apis(state: &Arc<State>) -> Vec<Api> {
+    let all = [v1::apis(), v2::apis(), v3::apis(), auth::apis(), configs::apis()];
+    all.into_iter()
+        .flatten()
+        .map(|api| api.with_state(state.clone()))
+        .collect()
+}

@@ -1,0 +1,143 @@
+//! `/v1/ns/catalog`: lists for consoles.
+
+use crate::v1::service::{existing, pattern};
+use hyper::StatusCode;
+use muster_http::call::Call;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{Instance, ServiceSnapshot};
+use muster_naming::ServiceFilter;
+use muster_wire::{Pairs, Refusal, v1};
+use serde_json::{Map, Value, json};
+use std::sync::Arc;
+
+/// Rows of a page if the request does not say.
+const PAGE_SIZE: i32 = 20;
+/// The most services of a page that contains their instances. Nacos has the same limit for pages of v2.
+pub(crate) const WITH_INSTANCES_MAX: usize = 500;
+
+struct PageRequest {
+    /// From 1.
+    number: usize,
+    size: usize,
+}
+
+impl PageRequest {
+    fn read(call: &Call<'_>) -> Result<Self, Refusal> {
+        let at_least_one = |value: i32| usize::try_from(value).unwrap_or(1).max(1);
+        Ok(Self {
+            number: at_least_one(call.form.int("pageNo")?.unwrap_or(1)),
+            size: call.page_rows(at_least_one(call.form.int("pageSize")?.unwrap_or(PAGE_SIZE))),
+        })
+    }
+
+    fn of<T>(&self, all: Vec<T>) -> Vec<T> {
+        // If all rows fit into one page, every page holds all of them, as in Nacos.
+        if self.size >= all.len() {
+            return all;
+        }
+        let offset = (self.number - 1).saturating_mul(self.size);
+        all.into_iter().skip(offset).take(self.size).collect()
+    }
+}
+
+pub(crate) fn services(call: &Call<'_>) -> Result<Reply, Failure> {
+    let form = &call.form;
+    let with_instances = form.strict_flag("withInstances")?.unwrap_or(false);
+    let mut page = PageRequest::read(call)?;
+    if with_instances {
+        page.size = page.size.min(WITH_INSTANCES_MAX);
+    }
+    let hide_empty = form.strict_flag("hasIpCount")?.unwrap_or(false);
+    let name = pattern(form.optional("serviceNameParam"))?;
+    let group = pattern(form.optional("groupNameParam"))?;
+    let address = form.optional("instance");
+    let filter = ServiceFilter {
+        namespace: v1::namespace(form)?,
+        group: None,
+    };
+    let mut keys = call.naming.services(&call.context, &filter, 0, usize::MAX)?.services;
+    keys.retain(|key| name.matches(key.name().as_str()) && group.matches(key.group().as_str()));
+    if hide_empty || address.is_some() {
+        let serves = |instance: &Arc<Instance>| {
+            address.is_none_or(|asked| instance.key.host.as_str() == asked || instance.key.to_string() == asked)
+        };
+        let found = call.snapshots(&keys)?;
+        keys = found
+            .iter()
+            .filter(|snapshot| snapshot.instances.iter().any(serves))
+            .map(|snapshot| snapshot.key.clone())
+            .collect();
+    }
+    let count = keys.len();
+    let shown = call.snapshots(&page.of(keys))?;
+    if with_instances {
+        let rows: Vec<Value> = shown.iter().map(|snapshot| with_hosts(snapshot)).collect();
+        return Ok(Reply::json(&rows));
+    }
+    let rows: Vec<_> = shown.iter().map(|snapshot| v1::CatalogRow::new(snapshot)).collect();
+    Ok(Reply::json(&json!({ "serviceList": rows, "count": count })))
+}
+
+fn with_hosts(snapshot: &ServiceSnapshot) -> Value {
+    let mut clusters: Map<String, Value> = snapshot
+        .clusters()
+        .into_keys()
+        .map(|name| (name.to_string(), json!({ "hosts": [] })))
+        .collect();
+    for instance in &snapshot.instances {
+        let host = json!({
+            "ip": instance.key.host.as_str(),
+            "port": instance.key.port,
+            "valid": instance.healthy,
+            "healthy": instance.healthy,
+            "weight": instance.weight.get(),
+            "enabled": instance.enabled,
+            "metadata": Pairs(instance.metadata.clone()),
+        });
+        if let Some(Value::Array(hosts)) = clusters
+            .get_mut(instance.cluster.as_str())
+            .and_then(|cluster| cluster.get_mut("hosts"))
+        {
+            hosts.push(host);
+        }
+    }
+    json!({
+        "serviceName": snapshot.key.name().as_str(),
+        "groupName": snapshot.key.group().as_str(),
+        "clusterMap": clusters,
+        "metadata": Pairs(snapshot.settings.metadata.clone()),
+    })
+}
+
+pub(crate) fn service(call: &Call<'_>) -> Result<Reply, Failure> {
+    let snapshot = existing(call)?;
+    Ok(Reply::json(&v1::CatalogService::new(&snapshot)))
+}
+
+/// Lists the instances of one cluster of a service, including disabled and unhealthy ones.
+pub(crate) fn instances(call: &Call<'_>) -> Result<Reply, Failure> {
+    let cluster = call.form.declared("clusterName")?.to_owned();
+    call.form.declared("pageNo")?;
+    call.form.declared("pageSize")?;
+    let page = PageRequest::read(call)?;
+    let snapshot = existing(call)?;
+    if !snapshot.clusters().contains_key(cluster.as_str()) {
+        return Err(Failure::text(
+            StatusCode::NOT_FOUND,
+            format!("cluster {cluster} is not found!"),
+        ));
+    }
+    let all: Vec<&Arc<Instance>> = snapshot
+        .instances
+        .iter()
+        .filter(|instance| instance.cluster.as_str() == cluster)
+        .collect();
+    let count = all.len();
+    let list: Vec<_> = page
+        .of(all)
+        .into_iter()
+        .map(|instance| v1::CatalogHost::new(&snapshot.key, instance))
+        .collect();
+    Ok(Reply::json(&json!({ "list": list, "count": count })))
+}

@@ -1,0 +1,393 @@
+//! The table of all endpoints of v1: method, path, permission, handler, parameters and answer.
+
+use crate::v1::failure::NAMING_DIALECT;
+use crate::v1::{
+    beat, catalog, cluster, console, health, instance, list as lists, metadata, namespaces, operator, service,
+};
+use crate::v2::parameters::{
+    AGGREGATION, APP, BEAT, BEAT_PORT, CHECK_PORT, CLUSTER_ASKED, ENTRY, GROUP_PATTERN, HEALTHY_ONLY, LOG_LEVEL,
+    LOG_NAME, NAME_PATTERN, NAMESPACE_ASKED, NAMESPACE_DESCRIPTION, NAMESPACE_NAME, SELECTOR, SERVICE_METADATA,
+    THRESHOLD, USE_INSTANCE_PORT, VALUE, WEIGHT_SENT,
+};
+use muster_http::api::{Api, Login};
+use muster_http::endpoint::Answer::{Json, RestResult, Text};
+use muster_http::endpoint::Described::Also;
+use muster_http::endpoint::Handler::{Always, Sync};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, Endpoint, PUBLIC, READ, WRITE, future};
+use muster_http::reply::Reply;
+use muster_http::schema::{
+    count, just, list, map, number, object, one_of, or_null, rest_result, said, see, text, truth, v1_catalog,
+    v1_namespaces,
+};
+use muster_http::text_errors::DIALECT;
+use muster_wire::Parameter;
+use serde_json::{Value, json};
+
+const SERVICE: &[Parameter] = &[
+    Parameter::text("serviceName", "NAME, or GROUP@@NAME").required(),
+    muster_wire::v2::GROUP,
+    muster_wire::v2::NAMESPACE,
+];
+const ADDRESS: &[Parameter] = &[
+    muster_wire::v2::IP,
+    muster_wire::v2::PORT,
+    Parameter::text("clusterName", "cluster of the instance, also as cluster").or("DEFAULT"),
+];
+const INSTANCE: &[Parameter] = &[
+    muster_wire::v2::WEIGHT,
+    Parameter::flag("enabled", "whether clients see the instance, also as enable").or("true"),
+    muster_wire::v2::HEALTHY,
+    muster_wire::v2::EPHEMERAL,
+    muster_wire::v2::METADATA,
+];
+const CHANGED_INSTANCE: &[Parameter] = &[
+    WEIGHT_SENT,
+    Parameter::flag("enabled", "also as enable; unchanged if absent"),
+    muster_wire::v2::EPHEMERAL,
+    Parameter::json("metadata", "merged over the metadata of the instance"),
+];
+const LIST: &[Parameter] = &[
+    Parameter::text("clusters", "names of clusters, separated by commas; all if absent"),
+    HEALTHY_ONLY,
+    Parameter::text("clientIP", "address for pushes; that of the client if absent"),
+    Parameter::integer("udpPort", "UDP port for pushes; 0 means no subscription").or("0"),
+    APP,
+];
+const BATCH: &[Parameter] = &[
+    muster_wire::v2::METADATA.required(),
+    Parameter::text(
+        "consistencyType",
+        "ephemeral or persist: changes all instances of this kind",
+    ),
+    Parameter::json("instances", "an array of {ip,port,ephemeral}"),
+];
+const SETTINGS: &[Parameter] = &[THRESHOLD, SERVICE_METADATA, SELECTOR];
+const CHANGED_SETTINGS: &[Parameter] = &[THRESHOLD.required(), SERVICE_METADATA, SELECTOR];
+const PAGE: &[Parameter] = &[
+    Parameter::integer("pageNo", "number of the page, from 1").required(),
+    Parameter::integer("pageSize", "rows of a page").required(),
+];
+const PAGE_OR_FIRST: &[Parameter] = &[
+    Parameter::integer("pageNo", "number of the page, from 1").or("1"),
+    Parameter::integer("pageSize", "rows of a page").or("1000"),
+];
+
+fn namespace_done() -> Value {
+    said(
+        truth(),
+        "false if the id or the name is not allowed, the id is taken, or the namespace does not exist",
+    )
+}
+
+const OK: Answer = Text(|| just("ok"));
+
+pub(crate) fn apis() -> Vec<Api> {
+    let api = |endpoints, dialect| Api::new(endpoints, dialect, Login::Nacos).documented("v1");
+    vec![
+        api(NAMING, NAMING_DIALECT).needs_serving().claims(&["/v1/ns/"]),
+        api(CORE, DIALECT).claims(&["/v1/"]).with_schemas(crate::shapes::all),
+    ]
+}
+
+static NAMING: &[Endpoint] = &[
+    Endpoint::put("/v1/ns/instance/beat", WRITE, Sync(beat::beat))
+        .named("instance_beat", "Renews the lease of an instance")
+        .shortcut()
+        .unlimited()
+        .takes(&[
+            SERVICE,
+            &[
+                BEAT,
+                Parameter::text("ip", "address of the instance, if beat is absent; 20404 without both"),
+                BEAT_PORT,
+            ],
+        ])
+        .answers(Json(|| see("BeatAnswer")))
+        .responds(&[(500, Also("for a beat that is not JSON"))]),
+    Endpoint::get("/v1/ns/instance/list", READ, Sync(lists::list))
+        .named(
+            "instance_list",
+            "Lists the instances of a service, and subscribes to it",
+        )
+        .shortcut()
+        .takes(&[SERVICE, LIST])
+        .answers(Json(|| see("ServiceList"))),
+    Endpoint::post("/v1/ns/instance", WRITE, future!(instance::register))
+        .named("instance_register", "Registers an instance")
+        .shortcut()
+        .takes(&[SERVICE, ADDRESS, INSTANCE])
+        .answers(OK),
+    Endpoint::delete("/v1/ns/instance", WRITE, future!(instance::deregister))
+        .named("instance_deregister", "Deregisters an instance")
+        .takes(&[SERVICE, ADDRESS, INSTANCE])
+        .answers(OK),
+    Endpoint::put("/v1/ns/instance", WRITE, future!(instance::update))
+        .named(
+            "instance_update",
+            "Changes the fields of an instance that are sent, and merges metadata",
+        )
+        .takes(&[SERVICE, ADDRESS, CHANGED_INSTANCE])
+        .answers(OK),
+    Endpoint::patch("/v1/ns/instance", WRITE, future!(instance::patch))
+        .named("instance_patch", "Changes the fields of an instance that are sent")
+        .takes(&[
+            SERVICE,
+            ADDRESS,
+            &[
+                WEIGHT_SENT,
+                Parameter::flag("enabled", "unchanged if absent"),
+                Parameter::flag("healthy", "unchanged if absent"),
+                Parameter::json("metadata", "replaces all metadata; unchanged if absent"),
+            ],
+        ])
+        .answers(OK),
+    Endpoint::get("/v1/ns/instance", READ, Sync(instance::detail))
+        .named("instance_detail", "Shows an instance")
+        .takes(&[SERVICE, &[muster_wire::v2::IP, muster_wire::v2::PORT, CLUSTER_ASKED]])
+        .answers(Json(|| see("V1Instance")))
+        .fails_with(&[404]),
+    Endpoint::any("/v1/ns/instance/statuses", READ, Sync(instance::statuses))
+        .named("instance_statuses", "Lists the health of a service's instances")
+        .takes(&[&[Parameter::text("key", "NAMESPACE##GROUP@@NAME, or GROUP@@NAME").required()]])
+        .answers(Json(|| see("States")))
+        .fails_with(&[404]),
+    Endpoint::put("/v1/ns/instance/metadata/batch", WRITE, future!(metadata::update))
+        .named("metadata_update", "Adds metadata to instances")
+        .takes(&[SERVICE, BATCH])
+        .answers(Json(|| see("Updated"))),
+    Endpoint::delete("/v1/ns/instance/metadata/batch", WRITE, future!(metadata::delete))
+        .named("metadata_delete", "Removes metadata of instances")
+        .takes(&[SERVICE, BATCH])
+        .answers(Json(|| see("Updated"))),
+    Endpoint::post("/v1/ns/service", WRITE, future!(service::create))
+        .named("service_create", "Creates a service")
+        .takes(&[SERVICE, SETTINGS])
+        .answers(OK),
+    Endpoint::put("/v1/ns/service", WRITE, future!(service::update))
+        .named("service_update", "Changes the settings of a service")
+        .takes(&[SERVICE, CHANGED_SETTINGS])
+        .answers(OK),
+    Endpoint::get("/v1/ns/service", READ, Sync(service::detail))
+        .named("service_detail", "Shows a service")
+        .takes(&[SERVICE])
+        .answers(Json(|| see("V1Service")))
+        .fails_with(&[404]),
+    Endpoint::delete("/v1/ns/service", WRITE, future!(service::delete))
+        .named("service_delete", "Deletes a service without instances")
+        .takes(&[SERVICE])
+        .answers(OK),
+    Endpoint::get("/v1/ns/service/list", READ, Sync(service::list))
+        .lists_many()
+        .named("service_list", "Lists the services of a group")
+        .takes(&[PAGE, &[muster_wire::v2::GROUP, muster_wire::v2::NAMESPACE]])
+        .answers(Json(|| object([("count", count()), ("doms", list(text()))])))
+        .limits(
+            "groupName",
+            || json!({ "maxLength": 128, "pattern": "^([0-9A-Za-z_:.-]+|[*])$" }),
+        ),
+    Endpoint::any("/v1/ns/service/names", READ, Sync(service::names))
+        .lists_many()
+        .named("service_names", "Lists all names of services")
+        .takes(&[&[
+            Parameter::text("namespaceId", "all if absent"),
+            Parameter::text("expr", "regular expression that a part of the name matches"),
+        ]])
+        .answers(Json(|| {
+            let by_namespace = || said(map(list(text())), "by namespace");
+            object([
+                ("services", by_namespace()),
+                ("META-INF/services", by_namespace()),
+                ("count", count()),
+            ])
+        })),
+    Endpoint::get("/v1/ns/service/subscribers", READ, future!(service::subscribers))
+        .named("service_subscribers", "Lists who subscribes to a service")
+        .takes(&[SERVICE, PAGE_OR_FIRST, &[AGGREGATION]])
+        .answers(Json(|| {
+            object([("count", count()), ("subscribers", list(see("V1Subscriber")))])
+        })),
+    Endpoint::get(
+        "/v1/ns/service/selector/types",
+        AUTHENTICATED,
+        Sync(service::selector_types),
+    )
+    .named("selector_types", "Lists the supported selectors")
+    .answers(RestResult(|| list(one_of(&service::SELECTOR_TYPES)))),
+    Endpoint::get("/v1/ns/catalog/services", READ, Sync(catalog::services))
+        .lists_many()
+        .named("catalog_services", "Lists services for a console")
+        .takes(&[&[
+            muster_wire::v2::NAMESPACE,
+            Parameter::integer("pageNo", "number of the page, from 1").or("1"),
+            Parameter::integer("pageSize", "rows of a page").or("20"),
+            NAME_PATTERN,
+            GROUP_PATTERN,
+            Parameter::text("instance", "only services with an instance at this ip or ip:port"),
+            Parameter::flag("hasIpCount", "only services with instances").or("false"),
+            Parameter::flag("withInstances", "include the instances").or("false"),
+        ]])
+        .answers(Json(v1_catalog)),
+    Endpoint::get("/v1/ns/catalog/service", READ, Sync(catalog::service))
+        .named("catalog_service", "Shows a service for a console")
+        .takes(&[SERVICE])
+        .answers(Json(|| see("V1CatalogService")))
+        .fails_with(&[404]),
+    Endpoint::any("/v1/ns/catalog/instances", READ, Sync(catalog::instances))
+        .lists_many()
+        .named("catalog_instances", "Lists the instances of a cluster")
+        .takes(&[
+            SERVICE,
+            &[Parameter::text("clusterName", "name of the cluster").required()],
+            PAGE,
+        ])
+        .answers(Json(|| {
+            object([("list", list(see("V1CatalogHost"))), ("count", count())])
+        }))
+        .fails_with(&[404]),
+    Endpoint::get("/v1/ns/operator/metrics", AUTHENTICATED, Sync(operator::metrics))
+        .named("operator_metrics", "Shows the status of the node")
+        .unlimited()
+        .also_at(&["/v1/ns/ops/metrics"])
+        .takes(&[&[Parameter::flag("onlyStatus", "without the counters").or("false")]])
+        .answers(Json(|| see("V1Metrics"))),
+    Endpoint::get("/v1/ns/operator/switches", ADMIN_READ, Sync(operator::switches))
+        .named("switches", "Shows the switches")
+        .also_at(&["/v1/ns/ops/switches"])
+        .answers(Json(|| see("Switches")))
+        .while_closed(),
+    Endpoint::put(
+        "/v1/ns/operator/switches",
+        ADMIN_WRITE,
+        future!(operator::update_switch),
+    )
+    .named("switch_update", "Sets a switch on every node")
+    .also_at(&["/v1/ns/ops/switches"])
+    .takes(&[&[ENTRY, VALUE]])
+    .refuses(operator::LOCAL_SWITCH)
+    .answers(OK)
+    .while_closed(),
+    Endpoint::put(
+        "/v1/ns/operator/log",
+        ADMIN_WRITE,
+        Sync(|call| operator::set_log_level(call, Reply::ok())),
+    )
+    .named("log_level", "Sets a log level of this node")
+    .also_at(&["/v1/ns/ops/log", "/v1/core/ops/log"])
+    .takes(&[&[LOG_NAME, LOG_LEVEL]])
+    .answers(OK),
+    Endpoint::get("/v1/ns/operator/servers", ADMIN_READ, Sync(operator::servers))
+        .named("operator_servers", "Lists the members")
+        .also_at(&["/v1/ns/ops/servers"])
+        .takes(&[&[Parameter::flag("healthy", "only living members").or("false")]])
+        .answers(Json(|| object([("servers", list(see("Member")))]))),
+    Endpoint::any("/v1/ns/operator/push/state", ADMIN_READ, Sync(operator::push_state))
+        .named("push_state", "Counts pushes")
+        .also_at(&["/v1/ns/ops/push/state"])
+        .refuses(operator::PUSH_RESET)
+        .answers(Json(|| {
+            object([
+                ("succeed", count()),
+                ("total", count()),
+                ("ratio", number()),
+                ("reset", truth()),
+            ])
+        }))
+        .fails_with(&[400]),
+    Endpoint::any("/v1/ns/health/server", PUBLIC, Sync(health::server))
+        .named("health_server", "Checks that the node answers")
+        .unlimited()
+        .answers(Json(|| object([("msg", text())]))),
+    Endpoint::put("/v1/ns/health", WRITE, future!(health::update))
+        .named(
+            "health_update",
+            "Sets the health of a persistent instance without health checks",
+        )
+        .also_at(&["/v1/ns/health/instance"])
+        .takes(&[
+            SERVICE,
+            ADDRESS,
+            &[Parameter::flag("healthy", "the new health, also as valid").required()],
+        ])
+        .answers(OK),
+    Endpoint::get("/v1/ns/health/checkers", AUTHENTICATED, Sync(health::checkers))
+        .named("health_checkers", "Lists the supported health checks")
+        .answers(Json(|| see("Checkers"))),
+    Endpoint::put("/v1/ns/cluster", WRITE, future!(health::update_cluster))
+        .named("cluster_update", "Sets the health check of a cluster")
+        .takes(&[
+            SERVICE,
+            &[
+                Parameter::text("clusterName", "name of the cluster").required(),
+                CHECK_PORT,
+                USE_INSTANCE_PORT,
+                Parameter::json("healthChecker", "TCP, HTTP or NONE").required(),
+                SERVICE_METADATA,
+            ],
+        ])
+        .answers(OK),
+];
+
+/// Members, namespaces and the state of the node.
+static CORE: &[Endpoint] = &[
+    Endpoint::get("/v1/core/cluster/self", ADMIN_READ, Sync(cluster::local))
+        .named("core_self", "Shows this member")
+        .answers(RestResult(|| {
+            said(or_null(see("Member")), "null until the cluster has accepted this node")
+        })),
+    Endpoint::get("/v1/core/cluster/nodes", ADMIN_READ, Sync(cluster::nodes))
+        .named("core_nodes", "Lists the members")
+        .takes(&[&[Parameter::text("keyword", "only addresses that begin with this text")]])
+        .answers(RestResult(|| list(see("Member")))),
+    Endpoint::get("/v1/core/cluster/simple/nodes", ADMIN_READ, Sync(cluster::simple_nodes))
+        .named("core_simple_nodes", "Lists the members' addresses")
+        .answers(RestResult(|| list(text()))),
+    Endpoint::get("/v1/core/cluster/health", PUBLIC, Sync(cluster::health))
+        .named("core_health", "Shows whether this node is up")
+        .unlimited()
+        .answers(RestResult(|| one_of(&["UP", "STARTING"]))),
+    Endpoint::get("/v1/console/server/state", AUTHENTICATED, Always(console::state))
+        .named("console_state", "Shows version and mode of the node")
+        .answers(Json(|| see("State"))),
+    Endpoint::get("/v1/console/health/liveness", PUBLIC, Always(console::liveness))
+        .named("console_liveness", "Checks that the process runs")
+        .answers(Text(|| just("OK"))),
+    Endpoint::get("/v1/console/health/readiness", PUBLIC, Always(console::readiness))
+        .named("console_readiness", "Checks that the node is ready")
+        .answers(Text(|| just("OK"))),
+    Endpoint::get("/v1/console/namespaces", READ, Sync(namespaces::list))
+        .lists_many()
+        .named("console_namespaces", "Lists the namespaces")
+        .takes(&[&[
+            Parameter::text("show", "all: shows only the namespace of namespaceId"),
+            Parameter::text("namespaceId", "with show=all"),
+            Parameter::flag("checkNamespaceIdExist", "answers whether customNamespaceId exists").or("false"),
+            Parameter::text("customNamespaceId", "with checkNamespaceIdExist"),
+        ]])
+        .answers(Json(|| v1_namespaces(rest_result(list(see("Namespace")))))),
+    Endpoint::post("/v1/console/namespaces", ADMIN_WRITE, future!(namespaces::create))
+        .named("console_namespace_create", "Creates a namespace")
+        .takes(&[&[
+            Parameter::text("customNamespaceId", "id of the namespace; random if absent"),
+            NAMESPACE_NAME,
+            NAMESPACE_DESCRIPTION,
+        ]])
+        .answers(Json(namespace_done)),
+    Endpoint::put("/v1/console/namespaces", ADMIN_WRITE, future!(namespaces::update))
+        .named(
+            "console_namespace_update",
+            "Changes name and description of a namespace",
+        )
+        .takes(&[&[
+            Parameter::text("namespace", "id of the namespace").required(),
+            Parameter::text("namespaceShowName", "name that consoles show").required(),
+            NAMESPACE_DESCRIPTION,
+        ]])
+        .answers(Json(namespace_done)),
+    Endpoint::delete("/v1/console/namespaces", ADMIN_WRITE, future!(namespaces::delete))
+        .named(
+            "console_namespace_delete",
+            "Deletes name and description of a namespace; its services stay",
+        )
+        .takes(&[&[NAMESPACE_ASKED]])
+        .answers(Json(namespace_done)),
+];

@@ -1,0 +1,76 @@
+//! `/v1/ns/health` and `/v1/ns/cluster`: health checks, and health that is set by hand.
+
+use hyper::StatusCode;
+use muster_http::call::Call;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{ClusterSettings, InstanceKey, Metadata};
+use muster_naming::Error;
+use muster_wire::{Refusal, grouped_name, parse_checker, parse_host, parse_metadata, v1};
+use serde_json::json;
+
+pub(crate) fn server(call: &Call<'_>) -> Result<Reply, Failure> {
+    let services = call.naming.counts().services;
+    let port = call.state.config.listen.port();
+    Ok(Reply::json(&json!({
+        "msg": format!("Hello! I am Nacos-Naming and healthy! total services: {services}, local port:{port}")
+    })))
+}
+
+/// Sets the health of a persistent instance in a cluster without health checks.
+pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {
+    let form = &call.form;
+    let service = v1::service(form, v1::ServiceParam::Required)?;
+    let key = InstanceKey::new(parse_host(form.required("ip")?)?, v1::port(form)?);
+    v1::cluster(form)?;
+    let healthy = form
+        .flag("healthy")
+        .or_else(|| form.flag("valid"))
+        .ok_or(Refusal::Required("healthy"))?;
+    call.naming.set_health(&call.context, &service, &key, healthy).await?;
+    Ok(Reply::ok())
+}
+
+pub(crate) fn checkers(_: &Call<'_>) -> Result<Reply, Failure> {
+    Ok(Reply::json(&known_checkers()))
+}
+
+/// The types of health checks. Nacos also lists `MYSQL`, which muster does not support.
+pub(crate) fn known_checkers() -> serde_json::Value {
+    json!({
+        "TCP": {"type": "TCP"},
+        "HTTP": {"type": "HTTP", "path": "", "headers": "", "expectedResponseCode": 200},
+        "NONE": {"type": "NONE"},
+    })
+}
+
+/// Sets how the persistent instances of a cluster are checked.
+pub(crate) async fn update_cluster(call: &Call<'_>) -> Result<Reply, Failure> {
+    let form = &call.form;
+    let service = v1::service(form, v1::ServiceParam::Required)?;
+    form.required("clusterName")?;
+    let cluster = v1::cluster(form)?;
+    form.required("checkPort")?;
+    let check_port = u16::try_from(form.int("checkPort")?.unwrap_or(0)).map_err(|_| Refusal::Port)?;
+    form.required("useInstancePort4Check")?;
+    let settings = ClusterSettings {
+        checker: parse_checker(form.required("healthChecker")?)?,
+        check_port,
+        use_instance_port: form.flag("useInstancePort4Check").unwrap_or(true),
+        metadata: form
+            .optional("metadata")
+            .map_or(Ok(Metadata::default()), parse_metadata)?,
+    };
+    match call
+        .naming
+        .set_cluster(&call.context, &service, &cluster, settings)
+        .await
+    {
+        Ok(()) => Ok(Reply::ok()),
+        Err(Error::ServiceNotFound(service)) => Err(Failure::text(
+            StatusCode::BAD_REQUEST,
+            format!("service not found:{}", grouped_name(&service)),
+        )),
+        Err(error) => Err(error.into()),
+    }
+}

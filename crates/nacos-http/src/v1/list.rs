@@ -1,0 +1,146 @@
+//! `GET /v1/ns/instance/list`: queries a service, and subscribes to it.
+
+use bytes::Bytes;
+use muster_http::call::Call;
+use muster_http::failure::Failure;
+use muster_http::reply::{Reply, start_of};
+use muster_model::{RenderKey, ServiceKey, ServiceSnapshot};
+use muster_naming::Switches;
+use muster_push::{Subscribed, SubscriptionInfo, SubscriptionKey, Target};
+use muster_wire::{Agent, ListFilter, Refusal, check_cluster_filter, service_hosts, service_list, v1};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+
+/// Identifies lists for HTTP among the cached encodings of a snapshot. The lower bits say which list. UDP begins at 0x100, gRPC
+/// at 0x300.
+const DIALECT: u16 = 0x200;
+const HEALTHY_ONLY: u16 = 1;
+const BARE_NAMES: u16 = 2;
+const HOSTS_ALONE: u16 = 4;
+
+/// The longest text, in bytes, that is kept of what a subscriber says about itself.
+const TEXT_BYTES_MAX: usize = 128;
+
+/// A query for the instances of a service, in any version of the API.
+pub(crate) struct ListQuery<'a> {
+    pub(crate) service: ServiceKey,
+    /// Separated by commas, and already checked.
+    pub(crate) clusters: &'a str,
+    pub(crate) healthy_only: bool,
+    pub(crate) bare_names: bool,
+    /// Where pushes go. Without a port there is no subscription.
+    pub(crate) push_ip: Option<&'a str>,
+    pub(crate) push_port: Option<u16>,
+}
+
+/// Lists the instances of a service. If the client listens for pushes on a port, it is also subscribed. An unknown service has
+/// an empty list, and a client can subscribe to it.
+pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
+    let service = v1::service(&call.form, v1::ServiceParam::Required)?;
+    let clusters = call.form.optional("clusters").unwrap_or("");
+    check_cluster_filter(clusters)?;
+    let query = ListQuery {
+        service,
+        clusters,
+        healthy_only: call.form.is_true("healthyOnly"),
+        bare_names: !call.agent().grouped_names(),
+        push_ip: call.form.optional("clientIP"),
+        push_port: push_port(call.form.int("udpPort")?)?,
+    };
+    let list = answer(call, query)?;
+    Ok(Reply::rendered_json(
+        call.state.listings.count_cached(call.peer.ip(), list)?,
+    ))
+}
+
+/// The list as JSON. Subscribes the client if it asks for that.
+pub(crate) fn answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<Bytes, Failure> {
+    let switches = call.naming.switches();
+    let (clusters, healthy_only, bare_names) = (query.clusters, query.healthy_only, query.bare_names);
+    let (snapshot, cache_ms) = match query.push_port.map(|port| (port, call.agent())) {
+        Some((port, agent)) if agent.pushes() => subscribe(call, query, port, agent, &switches)?,
+        _ => (
+            call.naming.snapshot(&call.context, &query.service)?,
+            switches.default_cache_ms,
+        ),
+    };
+    let filter = ListFilter {
+        clusters,
+        healthy_only,
+        cache_ms,
+        bare_names,
+    };
+    Ok(rendered(&snapshot, &filter))
+}
+
+/// The port for pushes. 0 and negative numbers mean none.
+pub(crate) fn push_port(port: Option<i32>) -> Result<Option<u16>, Refusal> {
+    match port {
+        Some(port) if port > 0 => match u16::try_from(port) {
+            Ok(port) => Ok(Some(port)),
+            Err(_) => Err(Refusal::Text(format!("port out of range:{port}"))),
+        },
+        _ => Ok(None),
+    }
+}
+
+fn subscribe(
+    call: &Call<'_>,
+    query: ListQuery<'_>,
+    port: u16,
+    agent: Agent,
+    switches: &Switches,
+) -> Result<(Arc<ServiceSnapshot>, u64), Failure> {
+    let key = SubscriptionKey {
+        service: query.service,
+        clusters: query.clusters.into(),
+        target: Target::Udp(SocketAddr::new(push_ip(call, query.push_ip), port)),
+    };
+    let info = SubscriptionInfo {
+        agent: shortened(call.agent_text()),
+        app: shortened(call.form.optional("app").unwrap_or("unknown")),
+        principal: call.context.caller.principal.clone(),
+        datagram_bytes_max: agent.datagram_bytes_max(),
+        source: call.peer.ip(),
+    };
+    let (snapshot, subscribed) = call.naming.subscribe(&call.context, key, info)?;
+    let pushed = subscribed == Subscribed::Pushed && switches.push;
+    let cache_ms = if pushed {
+        switches.push_cache_ms
+    } else {
+        switches.default_cache_ms
+    };
+    Ok((snapshot, cache_ms))
+}
+
+/// The address for pushes: the one that the client reports if it is an IP address, else the source of the request.
+fn push_ip(call: &Call<'_>, said: Option<&str>) -> IpAddr {
+    said.and_then(|text| text.parse().ok())
+        .filter(|ip: &IpAddr| !ip.is_unspecified() && !ip.is_multicast())
+        .unwrap_or_else(|| call.peer.ip().to_canonical())
+}
+
+fn shortened(text: &str) -> Box<str> {
+    start_of(text, TEXT_BYTES_MAX).into()
+}
+
+/// The encoded list, cached per snapshot and filter.
+fn rendered(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) -> Bytes {
+    let render = || Bytes::from(service_list(snapshot, filter));
+    snapshot.renders.get_or_render(&key(filter, 0), render)
+}
+
+/// The instances as a JSON array, cached per snapshot and filter.
+pub(crate) fn hosts(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) -> Bytes {
+    let render = || Bytes::from(service_hosts(snapshot, filter));
+    snapshot.renders.get_or_render(&key(filter, HOSTS_ALONE), render)
+}
+
+fn key(filter: &ListFilter<'_>, shape: u16) -> RenderKey {
+    let bit = |is: bool, bit: u16| if is { bit } else { 0 };
+    RenderKey {
+        dialect: DIALECT | shape | bit(filter.healthy_only, HEALTHY_ONLY) | bit(filter.bare_names, BARE_NAMES),
+        // The name of a cluster cannot contain `;`.
+        filter: format!("{};{}", filter.cache_ms, filter.clusters).into(),
+    }
+}

@@ -1,0 +1,19 @@
+//! Nacos's API v1. Successful answers are text or bare JSON, failures are a status and a text.
+//!
+//! Later versions answer much the same in another form. They use the functions of this module.
+
+pub(crate) mod beat;
+pub(crate) mod catalog;
+pub(crate) mod cluster;
+pub(crate) mod console;
+mod endpoints;
+mod failure;
+pub(crate) mod health;
+pub(crate) mod instance;
+pub(crate) mod list;
+pub(crate) mod metadata;
+pub(crate) mod namespaces;
+pub(crate) mod operator;
+pub(crate) mod service;
+
+pub(crate) use endpoints::apis;

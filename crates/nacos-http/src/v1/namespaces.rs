@@ -1,0 +1,92 @@
+//! `/v1/console/namespaces`. A namespace exists if it was created or has services. `public` always exists.
+
+use crate::v1::cluster::rest_result;
+use muster_http::call::Call;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{NamespaceId, NamespaceInfo};
+use muster_naming::{Error, Namespace};
+use muster_operations::namespaces::new_id;
+use muster_wire::{Refusal, v1};
+use serde_json::{Value, json};
+
+const PUBLIC: &str = "public";
+
+/// A namespace in Nacos's form. `public_id` is the id of `public`: empty in 1.4 and 2.x, `public` in 3.x.
+pub(crate) fn row(id: &str, namespace: &Namespace, public_id: &str) -> Value {
+    let is_public = id == PUBLIC;
+    let info = namespace.info.as_ref();
+    json!({
+        "namespace": if is_public { public_id } else { id },
+        "namespaceShowName": info.map_or(id, |info| &info.name),
+        "namespaceDesc": info.map(|info| &info.description),
+        "quota": 200,
+        "configCount": 0,
+        "type": if is_public { 0 } else { 2 },
+        "serviceCount": namespace.services,
+    })
+}
+
+/// All namespaces in which the caller may read something, `public` first.
+pub(crate) fn rows(call: &Call<'_>, public_id: &str) -> Result<Vec<Value>, Error> {
+    let mut all: Vec<_> = call.naming.list_namespaces(&call.context)?.into_iter().collect();
+    all.sort_by_key(|(id, _)| id.as_str() != PUBLIC);
+    let rows = all.iter().map(|(id, namespace)| row(id.as_str(), namespace, public_id));
+    Ok(rows.collect())
+}
+
+/// The namespace with this id, if it exists for the caller.
+pub(crate) fn find(call: &Call<'_>, id: &str) -> Result<Option<Namespace>, Error> {
+    let mut all = call.naming.list_namespaces(&call.context)?;
+    Ok(NamespaceId::parse(id).ok().and_then(|id| all.remove(&id)))
+}
+
+pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
+    if call.form.is_true("checkNamespaceIdExist") {
+        let asked = call.form.optional("customNamespaceId").unwrap_or(PUBLIC);
+        return Ok(Reply::json(&find(call, asked)?.is_some()));
+    }
+    if call.form.optional("show") == Some("all") {
+        let id = v1::namespace(&call.form)?;
+        let namespace = find(call, id.as_str())?.unwrap_or_default();
+        return Ok(Reply::json(&row(id.as_str(), &namespace, "")));
+    }
+    Ok(rest_result(rows(call, "")?))
+}
+
+/// Answers `true`, or `false` if the id or the name is not allowed, as in Nacos.
+fn answer(done: Result<(), Error>) -> Result<Reply, Failure> {
+    match done {
+        Ok(()) => Ok(Reply::json(&true)),
+        Err(Error::NamespaceExists(_) | Error::NamespaceNotFound(_) | Error::BadNamespace(_)) => {
+            Ok(Reply::json(&false))
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn info(call: &Call<'_>, name: &'static str) -> Result<NamespaceInfo, Refusal> {
+    Ok(NamespaceInfo {
+        name: call.form.required(name)?.to_owned(),
+        description: call.form.optional("namespaceDesc").unwrap_or("").to_owned(),
+    })
+}
+
+pub(crate) async fn create(call: &Call<'_>) -> Result<Reply, Failure> {
+    let info = info(call, "namespaceName")?;
+    let Ok(id) = new_id(call.form.optional("customNamespaceId")) else {
+        return Ok(Reply::json(&false));
+    };
+    answer(call.naming.create_namespace(&call.context, &id, info).await)
+}
+
+pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (id, info) = (call.form.required("namespace")?, info(call, "namespaceShowName")?);
+    let id = NamespaceId::parse(id).map_err(Refusal::from)?;
+    answer(call.naming.update_namespace(&call.context, &id, info).await)
+}
+
+pub(crate) async fn delete(call: &Call<'_>) -> Result<Reply, Failure> {
+    let id = NamespaceId::parse(call.form.required("namespaceId")?).map_err(Refusal::from)?;
+    answer(call.naming.delete_namespace(&call.context, &id).await)
+}

@@ -1,0 +1,18 @@
+//! `/v2/ns/health`: health that is set by hand.
+
+use crate::result;
+use crate::v2::parameters::HEALTH;
+use muster_http::call::Call;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_wire::v2;
+
+/// Sets the health of a persistent instance in a cluster without health checks.
+pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {
+    let form = &call.form;
+    let healthy = HEALTH.truth(form)?.unwrap_or(true);
+    let (service, key) = (v2::service(form)?, v2::instance_key(form)?);
+    v2::cluster(form)?;
+    call.naming.set_health(&call.context, &service, &key, healthy).await?;
+    Ok(result::ok())
+}

@@ -1,0 +1,43 @@
+//! `/v2/ns/operator`: status and switches.
+
+use crate::result;
+use crate::v1::operator::{connections, set_switch, status};
+use crate::v2::parameters::{DEBUG, ENTRY, ONLY_STATUS, VALUE};
+use muster_http::call::Call;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_operations::switches::switch_object;
+use serde_json::json;
+
+pub(crate) fn switches(call: &Call<'_>) -> Result<Reply, Failure> {
+    Ok(result::success(&switch_object(&call.naming.switches())))
+}
+
+pub(crate) async fn update_switch(call: &Call<'_>) -> Result<Reply, Failure> {
+    let form = &call.form;
+    let (entry, value) = (ENTRY.value(form)?, VALUE.value(form)?);
+    DEBUG.truth(form)?;
+    set_switch(call, entry, value, result::ok()).await
+}
+
+/// Shows the status of the node, with `onlyStatus=false` also the counters. CPU, load and memory are not measured and left out.
+pub(crate) fn metrics(call: &Call<'_>) -> Result<Reply, Failure> {
+    let only_status = ONLY_STATUS.truth(&call.form)?.unwrap_or(true);
+    let switches = call.naming.switches();
+    let status = status(&switches);
+    if only_status {
+        return Ok(result::success(&json!({ "status": status })));
+    }
+    let (counts, connections) = (call.naming.counts(), connections(call));
+    Ok(result::success(&json!({
+        "status": status,
+        "serviceCount": counts.services,
+        "instanceCount": counts.instances,
+        "subscribeCount": counts.subscriptions,
+        "clientCount": connections + counts.ephemeral_instances + counts.persistent_instances,
+        "connectionBasedClientCount": connections,
+        "ephemeralIpPortClientCount": counts.ephemeral_instances,
+        "persistentIpPortClientCount": counts.persistent_instances,
+        "responsibleClientCount": connections + counts.responsible_instances,
+    })))
+}

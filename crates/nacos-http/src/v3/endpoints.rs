@@ -1,0 +1,367 @@
+//! The endpoints of v3: for light clients, for operators, and for the core.
+
+use crate::result;
+use crate::v1::health::known_checkers;
+use crate::v1::operator::{LOCAL_SWITCH, set_log_level};
+use crate::v1::service::SELECTOR_TYPES;
+use crate::v2;
+use crate::v2::DIALECT;
+use crate::v2::not_offered::*;
+use crate::v2::parameters::*;
+use crate::v3::{clients, cluster, instance, light, loader, service};
+use muster_http::api::{Api, Login};
+use muster_http::endpoint::Answer::Result;
+use muster_http::endpoint::Handler::{Always, NotOffered, Sync};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, Endpoint, PUBLIC, READ, WRITE, future};
+use muster_http::schema::{any_of, cluster_names, just, list, map, one_of, or_null, page, said, see, text, truth};
+use muster_wire::v2::{CLUSTER, CLUSTERS, INSTANCE, NAMESPACE};
+use serde_json::json;
+
+const OK: Answer = Result(|| just("ok"));
+
+pub(crate) fn apis() -> Vec<Api> {
+    let api = |endpoints| Api::new(endpoints, DIALECT, Login::Nacos).documented("v3");
+    vec![api(NAMING).needs_serving(), api(CORE).claims(&["/v3/"])]
+}
+
+static NAMING: &[Endpoint] = &[
+    Endpoint::post("/v3/client/ns/instance", WRITE, future!(light::register))
+        .named("v3_light_register", "Registers an instance, or renews its lease")
+        .unlimited()
+        .takes(&[INSTANCE, &[HEART_BEAT]])
+        .answers(Result(|| {
+            said(
+                or_null(just("ok")),
+                "null with code 21003: the instance is unknown and has to be registered again",
+            )
+        })),
+    Endpoint::delete("/v3/client/ns/instance", WRITE, future!(v2::instance::deregister))
+        .named("v3_light_deregister", "Deregisters an instance")
+        .takes(&[INSTANCE])
+        .answers(OK),
+    Endpoint::get("/v3/client/ns/instance/list", READ, Sync(light::list))
+        .named("v3_light_list", "Lists the enabled instances of a service")
+        .takes(&[SERVICE_PARTS, &[CLUSTERS, HEALTHY_ONLY]])
+        .answers(Result(|| list(see("Host"))))
+        .limits("clusterName", cluster_names),
+    Endpoint::post("/v3/admin/ns/instance", WRITE, future!(instance::register))
+        .named("v3_instance_register", "Registers an instance")
+        .takes(&[INSTANCE])
+        .answers(OK),
+    Endpoint::delete("/v3/admin/ns/instance", WRITE, future!(instance::deregister))
+        .named("v3_instance_deregister", "Deregisters an instance")
+        .takes(&[INSTANCE])
+        .answers(OK),
+    Endpoint::put("/v3/admin/ns/instance", WRITE, future!(v2::instance::update))
+        .named(
+            "v3_instance_update",
+            "Changes the fields of an instance that are sent, and merges metadata",
+        )
+        .takes(&[ADDRESS, &[CLUSTER, WEIGHT_SENT, ENABLED_SENT, METADATA_MERGED]])
+        .answers(OK),
+    Endpoint::get("/v3/admin/ns/instance", READ, Sync(instance::detail))
+        .named("v3_instance_detail", "Shows an instance")
+        .takes(&[ADDRESS, &[CLUSTER_ASKED]])
+        .answers(Result(|| see("Host")))
+        .fails_with(&[404]),
+    Endpoint::put("/v3/admin/ns/instance/partial", WRITE, future!(instance::partial))
+        .named("v3_instance_partial", "Changes the fields of an instance that are sent")
+        .takes(&[ADDRESS, &[CLUSTER, WEIGHT_SENT, ENABLED_SENT, METADATA_SENT]])
+        .answers(OK)
+        .fails_with(&[404]),
+    Endpoint::get("/v3/admin/ns/instance/list", READ, Sync(instance::list))
+        .lists_many()
+        .named("v3_instance_list", "Lists the instances of a service")
+        .takes(&[SERVICE_PARTS, &[CLUSTERS, HEALTHY_ONLY]])
+        .answers(Result(|| list(see("Host"))))
+        .fails_with(&[404])
+        .limits("clusterName", cluster_names),
+    Endpoint::put(
+        "/v3/admin/ns/instance/metadata/batch",
+        WRITE,
+        future!(v2::metadata::update),
+    )
+    .named("v3_metadata_update", "Adds metadata to instances")
+    .takes(&[SERVICE_PARTS, BATCH])
+    .answers(Result(|| see("Updated"))),
+    Endpoint::delete(
+        "/v3/admin/ns/instance/metadata/batch",
+        WRITE,
+        future!(v2::metadata::delete),
+    )
+    .named("v3_metadata_delete", "Removes metadata of instances")
+    .takes(&[SERVICE_PARTS, BATCH])
+    .answers(Result(|| see("Updated"))),
+    Endpoint::post("/v3/admin/ns/service", WRITE, future!(v2::service::create))
+        .named("v3_service_create", "Creates a service")
+        .takes(&[SERVICE_PARTS, SETTINGS])
+        .answers(OK),
+    Endpoint::put("/v3/admin/ns/service", WRITE, future!(v2::service::update))
+        .named("v3_service_update", "Changes the settings of a service")
+        .takes(&[SERVICE_PARTS, SETTINGS])
+        .answers(OK),
+    Endpoint::get("/v3/admin/ns/service", READ, Sync(service::detail))
+        .named("v3_service_detail", "Shows a service")
+        .takes(&[SERVICE_PARTS])
+        .answers(Result(|| see("V3Service"))),
+    Endpoint::delete("/v3/admin/ns/service", WRITE, future!(v2::service::delete))
+        .named("v3_service_delete", "Deletes a service without instances")
+        .takes(&[SERVICE_PARTS])
+        .answers(OK),
+    Endpoint::get("/v3/admin/ns/service/list", READ, Sync(service::list))
+        .lists_many()
+        .named("v3_service_list", "Lists services")
+        .takes(&[&[
+            NAMESPACE,
+            NAME_PATTERN,
+            GROUP_PATTERN,
+            IGNORE_EMPTY,
+            WITH_INSTANCES,
+            PAGE,
+            PAGE_SIZE_100,
+        ]])
+        .answers(Result(|| page(any_of([see("ServiceRow"), see("V3Service")])))),
+    Endpoint::get("/v3/admin/ns/service/subscribers", READ, future!(service::subscribers))
+        .named("v3_subscribers", "Lists who subscribes to a service")
+        .takes(&[SERVICE_PARTS, &[PAGE, PAGE_SIZE_100, AGGREGATION]])
+        .answers(Result(|| page(see("V3ServiceSubscriber")))),
+    Endpoint::get(
+        "/v3/admin/ns/service/selector/types",
+        AUTHENTICATED,
+        Sync(|_| Ok(result::success(&SELECTOR_TYPES))),
+    )
+    .named("v3_selector_types", "Lists the supported selectors")
+    .answers(Result(|| list(one_of(&SELECTOR_TYPES)))),
+    Endpoint::put("/v3/admin/ns/cluster", WRITE, future!(cluster::update))
+        .named("v3_cluster_update", "Sets the health check of a cluster")
+        .takes(&[
+            SERVICE_PARTS,
+            &[
+                CLUSTER_REQUIRED,
+                CHECK_PORT,
+                USE_INSTANCE_PORT,
+                CHECKER,
+                SERVICE_METADATA,
+            ],
+        ])
+        .answers(OK),
+    Endpoint::put("/v3/admin/ns/health/instance", WRITE, future!(v2::health::update))
+        .named(
+            "v3_health_update",
+            "Sets the health of an instance without health checks",
+        )
+        .takes(&[ADDRESS, &[CLUSTER, HEALTH]])
+        .answers(OK)
+        .fails_with(&[404]),
+    Endpoint::get(
+        "/v3/admin/ns/health/checkers",
+        AUTHENTICATED,
+        Sync(|_| Ok(result::success(&known_checkers()))),
+    )
+    .named("v3_health_checkers", "Lists the supported health checks")
+    .answers(Result(|| see("Checkers"))),
+    Endpoint::get("/v3/admin/ns/ops/switches", ADMIN_READ, Sync(cluster::switches))
+        .named("v3_switches", "Shows the switches")
+        .answers(Result(|| {
+            said(
+                see("Switches"),
+                "As in v2, but with fields such as pushVersionOfGo instead of pushGoVersion.",
+            )
+        }))
+        .while_closed(),
+    Endpoint::put(
+        "/v3/admin/ns/ops/switches",
+        ADMIN_WRITE,
+        future!(v2::operator::update_switch),
+    )
+    .named("v3_switch_update", "Sets a switch on every node")
+    .takes(&[&[ENTRY, VALUE, DEBUG]])
+    .refuses(LOCAL_SWITCH)
+    .answers(OK)
+    .while_closed(),
+    Endpoint::get("/v3/admin/ns/ops/metrics", AUTHENTICATED, Sync(v2::operator::metrics))
+        .named("v3_operator_metrics", "Shows the status of the node")
+        .takes(&[&[ONLY_STATUS]])
+        .answers(Result(|| see("Metrics"))),
+    Endpoint::put(
+        "/v3/admin/ns/ops/log",
+        ADMIN_WRITE,
+        Sync(|call| set_log_level(call, result::ok())),
+    )
+    .named("v3_log_level", "Sets a log level of this node")
+    .takes(&[&[LOG_NAME, LOG_LEVEL]])
+    .answers(OK),
+    Endpoint::get("/v3/admin/ns/client/list", ADMIN_READ, Sync(v2::clients::list))
+        .lists_many()
+        .named("v3_client_list", "Lists the clients of this node")
+        .answers(Result(|| list(text()))),
+    Endpoint::get("/v3/admin/ns/client", ADMIN_READ, Sync(clients::detail))
+        .lists_many()
+        .named("v3_client_detail", "Shows a client")
+        .takes(&[&[CLIENT_ID]])
+        .answers(Result(|| see("V3Client")))
+        .fails_with(&[404]),
+    Endpoint::get("/v3/admin/ns/client/publish/list", ADMIN_READ, Sync(clients::published))
+        .lists_many()
+        .named("v3_client_published", "Lists what a client publishes")
+        .takes(&[&[CLIENT_ID]])
+        .answers(Result(|| list(see("V3ClientService"))))
+        .fails_with(&[404]),
+    Endpoint::get(
+        "/v3/admin/ns/client/subscribe/list",
+        ADMIN_READ,
+        Sync(clients::subscribed),
+    )
+    .lists_many()
+    .named("v3_client_subscribed", "Lists what a client subscribes to")
+    .takes(&[&[CLIENT_ID]])
+    .answers(Result(|| list(see("V3ClientService"))))
+    .fails_with(&[404]),
+    Endpoint::get(
+        "/v3/admin/ns/client/service/publisher/list",
+        READ,
+        Sync(clients::publishers),
+    )
+    .lists_many()
+    .named("v3_service_publishers", "Lists the clients that publish a service")
+    .takes(&[SERVICE_PARTS, &[PUBLISHER_EPHEMERAL], FILTER])
+    .answers(Result(|| list(see("V3Publisher")))),
+    Endpoint::get(
+        "/v3/admin/ns/client/service/subscriber/list",
+        READ,
+        Sync(clients::subscribers),
+    )
+    .lists_many()
+    .named(
+        "v3_service_subscribers",
+        "Lists the clients that subscribe to a service",
+    )
+    .takes(&[SERVICE_PARTS, FILTER])
+    .answers(Result(|| list(see("V3Subscriber")))),
+    Endpoint::get("/v3/admin/ns/client/distro", ADMIN_READ, NotOffered(RESPONSIBLE))
+        .named("v3_disabled", "Shows the member that is responsible for a client"),
+];
+
+/// Members, namespaces and the state of the node.
+static CORE: &[Endpoint] = &[
+    Endpoint::get("/v3/admin/core/state", AUTHENTICATED, Always(v2::console::state))
+        .named("v3_state", "Shows version and mode of the node")
+        .answers(Result(|| see("State"))),
+    Endpoint::get("/v3/admin/core/state/liveness", PUBLIC, Always(v2::console::liveness))
+        .named("state_liveness", "Checks that the process runs")
+        .answers(OK),
+    Endpoint::get("/v3/admin/core/state/readiness", PUBLIC, Always(v2::console::readiness))
+        .named("state_readiness", "Checks that the node is ready")
+        .answers(Result(|| {
+            said(text(), "`ok`; with code 30000 the reason why the node is not ready")
+        })),
+    Endpoint::get(
+        "/v3/admin/core/cluster/node/self",
+        ADMIN_READ,
+        Sync(v2::cluster::this_node),
+    )
+    .named("v3_core_self", "Shows this member")
+    .answers(Result(|| {
+        said(or_null(see("Member")), "null until the cluster has accepted this node")
+    })),
+    Endpoint::get(
+        "/v3/admin/core/cluster/node/self/health",
+        PUBLIC,
+        Sync(v2::cluster::health),
+    )
+    .named("v3_core_health", "Shows whether this node is up")
+    .unlimited()
+    .answers(Result(|| one_of(&["UP", "STARTING"]))),
+    Endpoint::get("/v3/admin/core/cluster/node/list", ADMIN_READ, Sync(v2::cluster::nodes))
+        .named("v3_core_nodes", "Lists the members")
+        .takes(&[&[ADDRESS_START, STATE]])
+        .answers(Result(|| list(see("Member")))),
+    Endpoint::put("/v3/admin/core/cluster/node/list", ADMIN_WRITE, NotOffered(MEMBERS))
+        .named("v3_disabled", "Reports members"),
+    Endpoint::put("/v3/admin/core/cluster/lookup", ADMIN_WRITE, NotOffered(LOOKUP))
+        .named("v3_disabled", "Changes the member lookup"),
+    Endpoint::get(
+        "/v3/admin/core/namespace/list",
+        READ,
+        Sync(|call| v2::namespaces::list(call, "public")),
+    )
+    .lists_many()
+    .named("v3_namespaces", "Lists the namespaces")
+    .answers(Result(|| list(see("Namespace")))),
+    Endpoint::get(
+        "/v3/admin/core/namespace",
+        READ,
+        Sync(|call| v2::namespaces::one(call, "public")),
+    )
+    .lists_many()
+    .named("v3_namespace", "Shows a namespace")
+    .takes(&[&[NAMESPACE_ASKED]])
+    .answers(Result(|| see("Namespace")))
+    .fails_with(&[404]),
+    Endpoint::get("/v3/admin/core/namespace/check", READ, Sync(v2::namespaces::count))
+        .lists_many()
+        .named("v3_namespace_check", "Counts the namespaces of an id: 0 or 1")
+        .takes(&[&[NAMESPACE_ASKED]])
+        .answers(Result(|| json!({ "type": "integer", "enum": [0, 1] }))),
+    Endpoint::post("/v3/admin/core/namespace", ADMIN_WRITE, future!(v2::namespaces::create))
+        .named("v3_namespace_create", "Creates a namespace")
+        .takes(&[&[NEW_NAMESPACE, NAMESPACE_NAME, NAMESPACE_DESCRIPTION]])
+        .answers(Result(truth)),
+    Endpoint::put("/v3/admin/core/namespace", ADMIN_WRITE, future!(v2::namespaces::update))
+        .named("v3_namespace_update", "Changes name and description of a namespace")
+        .takes(&[&[NAMESPACE_ASKED, NAMESPACE_NAME, NAMESPACE_DESCRIPTION]])
+        .answers(Result(truth))
+        .fails_with(&[404]),
+    Endpoint::delete("/v3/admin/core/namespace", ADMIN_WRITE, future!(v2::namespaces::delete))
+        .named(
+            "v3_namespace_delete",
+            "Deletes name and description of a namespace; its services stay",
+        )
+        .takes(&[&[NAMESPACE_ASKED]])
+        .answers(Result(truth))
+        .fails_with(&[404]),
+    Endpoint::get("/v3/admin/core/loader/current", ADMIN_READ, Sync(loader::current))
+        .lists_many()
+        .named("v3_connections", "Lists the gRPC connections of this node")
+        .answers(Result(|| map(see("Connection")))),
+    Endpoint::get("/v3/admin/core/loader/cluster", ADMIN_READ, Sync(loader::counts))
+        .named("v3_connection_counts", "Counts the gRPC connections of this node")
+        .answers(Result(|| see("ConnectionCounts"))),
+    Endpoint::post("/v3/admin/core/loader/reloadCurrent", ADMIN_WRITE, NotOffered(LOADER))
+        .named("v3_disabled", "Moves connections"),
+    Endpoint::post(
+        "/v3/admin/core/loader/smartReloadCluster",
+        ADMIN_WRITE,
+        NotOffered(LOADER),
+    )
+    .named("v3_disabled", "Balances connections"),
+    Endpoint::post("/v3/admin/core/loader/reloadClient", ADMIN_WRITE, NotOffered(LOADER))
+        .named("v3_disabled", "Moves a connection"),
+    Endpoint::post("/v3/admin/core/ops/raft", ADMIN_WRITE, NotOffered(RAFT))
+        .named("v3_disabled", "Commands Nacos's Raft"),
+    Endpoint::get(
+        "/v3/admin/core/ops/ids",
+        ADMIN_READ,
+        Sync(|_| Ok(result::success(&[(); 0]))),
+    )
+    .named("v3_ids", "Lists the id generators: there are none")
+    .answers(Result(|| json!({ "type": "array", "maxItems": 0 }))),
+    Endpoint::put(
+        "/v3/admin/core/ops/log",
+        ADMIN_WRITE,
+        Sync(|call| set_log_level(call, result::ok())),
+    )
+    .named("v3_core_log_level", "Sets a log level of this node")
+    .takes(&[&[LOG_NAME, LOG_LEVEL]])
+    .answers(OK),
+    Endpoint::get("/v3/console/health/liveness", PUBLIC, Always(v2::console::liveness))
+        .named("v3_liveness", "Checks that the process runs")
+        .answers(OK),
+    Endpoint::get(
+        "/v3/console/health/readiness",
+        PUBLIC,
+        Always(v2::console::v3_readiness),
+    )
+    .named("v3_readiness", "Checks that the node is ready")
+    .answers(OK),
+];

@@ -1,0 +1,44 @@
+//! `/v3/client/ns/instance`: for clients without a full SDK.
+
+use crate::result;
+use crate::v1::list::hosts;
+use crate::v2::parameters::{HEALTHY_ONLY, HEART_BEAT};
+use muster_http::call::Call;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_naming::{Beat, BeatAnswer};
+use muster_wire::{ListFilter, check_cluster_filter, v2};
+
+/// Registers an instance, or renews its lease with `heartBeat=true`. If the instance is then unknown, the client has to register
+/// it again, which it is told with status 200.
+pub(crate) async fn register(call: &Call<'_>) -> Result<Reply, Failure> {
+    let form = call.instance_form()?;
+    if !HEART_BEAT.truth(&call.form)?.unwrap_or(false) {
+        call.naming
+            .register(&call.context, &form.service, form.instance)
+            .await?;
+        return Ok(result::ok());
+    }
+    let beat = Beat::Light(form.instance.key);
+    match call.naming.beat(&call.context, &form.service, beat)? {
+        BeatAnswer::Renewed { .. } => Ok(result::ok()),
+        BeatAnswer::Unknown { .. } => Ok(result::instance_not_found()),
+    }
+}
+
+/// Lists the enabled instances, healthy or not. If the protection threshold is reached, all are shown as healthy, as in every list
+/// for clients.
+pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
+    let service = v2::service(&call.form)?;
+    let clusters = v2::CLUSTERS.read(&call.form)?.unwrap_or("");
+    check_cluster_filter(clusters)?;
+    HEALTHY_ONLY.truth(&call.form)?;
+    let filter = ListFilter {
+        clusters,
+        healthy_only: false,
+        cache_ms: 0,
+        bare_names: false,
+    };
+    let hosts = hosts(&*call.naming.snapshot(&call.context, &service)?, &filter);
+    Ok(result::success_rendered(&hosts))
+}

@@ -1,0 +1,122 @@
+//! `/v3/admin/ns/service`, where it differs from v2.
+
+use crate::result;
+use crate::v1::catalog::WITH_INSTANCES_MAX;
+use crate::v1::service::{pattern, subscribed};
+use crate::v2::parameters::{
+    AGGREGATION, GROUP_PATTERN, IGNORE_EMPTY, NAME_PATTERN, PAGE, PAGE_SIZE_100, WITH_INSTANCES,
+};
+use crate::v2::service::existing;
+use muster_http::call::Call;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_naming::ServiceFilter;
+use muster_operations::subscribers::{SubscriberInfo, SubscriberKey, Subscribers};
+use muster_wire::{Refusal, v1, v2, v3};
+use serde_json::{Value, json};
+
+/// The requested page.
+pub(crate) struct PageRequest {
+    number: usize,
+    pub(crate) size: usize,
+}
+
+impl PageRequest {
+    /// Number and size have to be positive, as in Nacos.
+    pub(crate) fn read(call: &Call<'_>) -> Result<Self, Refusal> {
+        let form = &call.form;
+        let positive = |value: Option<i32>, name: &str| {
+            let value = value.unwrap_or(1);
+            let said = || format!("Required parameter '{name}' should be positive integer, current is {value}");
+            usize::try_from(value)
+                .ok()
+                .filter(|value| *value > 0)
+                .ok_or_else(|| Refusal::Text(said()))
+        };
+        Ok(Self {
+            number: positive(PAGE.int(form)?, "pageNo")?,
+            size: call.page_rows(positive(PAGE_SIZE_100.int(form)?, "pageSize")?),
+        })
+    }
+
+    /// The same page, with at most `rows_max` rows.
+    pub(crate) fn of_at_most(self, rows_max: usize) -> Self {
+        Self {
+            size: self.size.min(rows_max),
+            ..self
+        }
+    }
+
+    /// The number of rows before the page.
+    pub(crate) fn offset(&self) -> usize {
+        (self.number - 1).saturating_mul(self.size)
+    }
+
+    pub(crate) fn of<'a, T>(&self, all: impl Iterator<Item = T> + 'a) -> impl Iterator<Item = T> + 'a {
+        all.skip(self.offset()).take(self.size)
+    }
+
+    pub(crate) fn answer<T>(&self, total: usize, items: Vec<T>) -> v3::Page<T> {
+        v3::Page::new(total, self.number, self.size, items)
+    }
+}
+
+pub(crate) fn detail(call: &Call<'_>) -> Result<Reply, Failure> {
+    Ok(result::success(&v3::ServiceDetail::new(&*existing(call)?, false)))
+}
+
+/// Lists services as rows, or with `withInstances` in detail.
+pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
+    let form = &call.form;
+    let mut page = PageRequest::read(call)?;
+    let (name, group) = (pattern(NAME_PATTERN.read(form)?)?, pattern(GROUP_PATTERN.read(form)?)?);
+    let hide_empty = IGNORE_EMPTY.truth(form)?.unwrap_or(false);
+    let with_instances = WITH_INSTANCES.truth(form)?.unwrap_or(false);
+    if with_instances {
+        page = page.of_at_most(WITH_INSTANCES_MAX);
+    }
+    let filter = ServiceFilter {
+        namespace: v2::namespace(form)?,
+        group: None,
+    };
+    let mut keys = call.naming.services(&call.context, &filter, 0, usize::MAX)?.services;
+    keys.retain(|key| name.matches(key.name().as_str()) && group.matches(key.group().as_str()));
+    if hide_empty {
+        let found = call.snapshots(&keys)?;
+        let used = found.iter().filter(|snapshot| !snapshot.instances.is_empty());
+        keys = used.map(|snapshot| snapshot.key.clone()).collect();
+    }
+    let total = keys.len();
+    let shown = call.snapshots(page.of(keys.iter()))?;
+    let shown = shown.iter();
+    if with_instances {
+        let items = shown.map(|snapshot| v3::ServiceDetail::new(snapshot, true)).collect();
+        return Ok(result::success(&page.answer(total, items)));
+    }
+    let items = shown.map(|snapshot| v1::CatalogRow::new(snapshot)).collect();
+    Ok(result::success(&page.answer(total, items)))
+}
+
+/// Lists the subscribers of a service on all members or, with `aggregation=false`, on this node.
+pub(crate) async fn subscribers(call: &Call<'_>) -> Result<Reply, Failure> {
+    let service = v2::service(&call.form)?;
+    let page = PageRequest::read(call)?;
+    let of_all_members = AGGREGATION.truth(&call.form)?.unwrap_or(true);
+    let answer = |found: Subscribers| {
+        let items: Vec<Value> = page.of(found.iter()).map(subscriber).collect();
+        result::success(&page.answer(found.len(), items))
+    };
+    subscribed(call, &service, of_all_members, answer).await
+}
+
+fn subscriber((key, info): (&SubscriberKey, &SubscriberInfo)) -> Value {
+    json!({
+        "namespaceId": key.service.namespace().as_str(),
+        "groupName": key.service.group().as_str(),
+        "serviceName": key.service.name().as_str(),
+        "ip": key.target.ip().to_string(),
+        "port": key.target.port(),
+        "agent": info.agent,
+        "appName": info.app,
+    })
+}

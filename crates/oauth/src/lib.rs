@@ -1,0 +1,16 @@
+//! OAuth2: tokens for services and users, and what other servers need to check them.
+//!
+//! Errors have the form of RFC 6749, section 5.2. The paths have no prefix, because clients look for `/.well-known` at the root.
+
+mod authorize;
+mod client;
+mod endpoints;
+mod failure;
+mod issuer;
+mod page;
+mod parameters;
+mod shapes;
+mod token;
+mod tokens;
+
+pub use endpoints::apis;

@@ -1,0 +1,180 @@
+//! How many subscribers have learned of a change, on all members.
+//!
+//! Only the newest change of a service can be followed: `push` knows which list each subscriber has, and not which lists it had
+//! before. A member answers [`Route::ChangeProgress`] with one [`Progress`] for each change that it is asked about.
+
+use crate::ask_members::ask_members;
+use crate::operations::Operations;
+use crate::recent_changes::{Change, IdRecord};
+use crate::selection::address;
+use bytes::Bytes;
+use muster_model::{ChangeId, InstanceKey, ServiceKey};
+use muster_naming::{Context, Error, Naming};
+use muster_transport::Route;
+use prost::Message;
+use std::collections::{HashMap, HashSet};
+use std::time::Instant;
+
+/// Enough for 1,000 services with the longest names.
+const MESSAGE_BYTES_MAX: usize = 2 << 20;
+
+#[derive(Clone, PartialEq, Message)]
+struct Query {
+    #[prost(message, repeated, tag = "1")]
+    asked: Vec<Asked>,
+}
+
+/// The newest change of a service.
+#[derive(Clone, PartialEq, Message)]
+struct Asked {
+    #[prost(string, tag = "1")]
+    namespace: String,
+    #[prost(string, tag = "2")]
+    group: String,
+    #[prost(string, tag = "3")]
+    name: String,
+    #[prost(message, required, tag = "4")]
+    id: IdRecord,
+    /// The instance that has changed.
+    #[prost(string, tag = "5")]
+    address: String,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct ProgressResponse {
+    /// In the order of the query.
+    #[prost(message, repeated, tag = "1")]
+    progress: Vec<Progress>,
+}
+
+/// How far a change has got.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct Progress {
+    /// The subscribers of the service.
+    #[prost(uint64, tag = "1")]
+    pub subscribers: u64,
+    /// Those that have confirmed a list with the change.
+    #[prost(uint64, tag = "2")]
+    pub confirmed: u64,
+    /// The time until the last of them had confirmed it, in microseconds. Each member counts from the moment when it learned of the
+    /// change. `None` if it was pushed to nobody, or if the list has changed again since.
+    #[prost(uint64, optional, tag = "3")]
+    pub slowest_us: Option<u64>,
+}
+
+impl Progress {
+    pub fn slowest_ms(&self) -> Option<u64> {
+        self.slowest_us.map(|us| us.div_ceil(1_000))
+    }
+
+    fn add(&mut self, other: &Self) {
+        self.subscribers += other.subscribers;
+        self.confirmed += other.confirmed;
+        self.slowest_us = self.slowest_us.max(other.slowest_us);
+    }
+}
+
+/// The newest change of a service.
+struct Newest {
+    service: ServiceKey,
+    instance: InstanceKey,
+    id: ChangeId,
+}
+
+impl Newest {
+    /// Returns `None` if the address is not valid. Other members may have told it.
+    fn of(change: &Change) -> Option<Self> {
+        Some(Self {
+            service: change.service.clone(),
+            instance: address(&change.record.address)?,
+            id: change.id(),
+        })
+    }
+}
+
+impl Asked {
+    fn new(newest: &Newest) -> Self {
+        let Newest { service, instance, id } = newest;
+        Self {
+            namespace: service.namespace().to_string(),
+            group: service.group().to_string(),
+            name: service.name().to_string(),
+            id: (*id).into(),
+            address: instance.to_string(),
+        }
+    }
+
+    fn read(&self) -> Option<Newest> {
+        let service = ServiceKey::parse(&self.namespace, &self.group, &self.name).ok()?;
+        Some(Newest {
+            service,
+            instance: address(&self.address)?,
+            id: self.id.into(),
+        })
+    }
+}
+
+/// Returns how far the newest change of each service has got. `changes` begins with the newest change.
+pub async fn of_newest(
+    operations: &Operations,
+    naming: &Naming,
+    changes: &[Change],
+) -> Result<HashMap<ChangeId, Progress>, Error> {
+    let mut seen = HashSet::new();
+    let newest = changes.iter().filter(|change| seen.insert(&change.service));
+    let newest: Vec<Newest> = newest.filter_map(Newest::of).collect();
+    if newest.is_empty() {
+        return Ok(HashMap::new());
+    }
+    let query = Query {
+        asked: newest.iter().map(Asked::new).collect(),
+    };
+    let question = Bytes::from(query.encode_to_vec());
+    let ask = |_| question.clone();
+    let read = |answer: Bytes| {
+        let answer = ProgressResponse::decode(&*answer).ok()?;
+        (answer.progress.len() == newest.len()).then_some(answer.progress)
+    };
+    let told = ask_members(operations, naming, Route::ChangeProgress, ask, read).await;
+    let mut all = local(naming, &newest, operations.clock.now())?;
+    for of_member in told.into_values().flatten() {
+        all.iter_mut().zip(&of_member).for_each(|(sum, more)| sum.add(more));
+    }
+    Ok(newest.iter().map(|newest| newest.id).zip(all).collect())
+}
+
+/// How far the changes have got on this node.
+fn local(naming: &Naming, newest: &[Newest], now: Instant) -> Result<Vec<Progress>, Error> {
+    let context = Context::unrestricted(now, now);
+    let progress = |Newest { service, instance, id }: &Newest| -> Result<Progress, Error> {
+        // The list first: what a subscriber has confirmed can then only look older than it is.
+        let list = naming.snapshot(&context, service)?;
+        let is_known = naming.contains_change(&list, instance, *id);
+        // Nobody has confirmed a list that this node does not have yet.
+        let reach = naming
+            .push()
+            .reach(service, if is_known { list.stamp_ms } else { u64::MAX });
+        let is_latest = list.trace.is_some_and(|trace| trace.id == *id);
+        Ok(Progress {
+            subscribers: reach.subscribers as u64,
+            confirmed: reach.confirmed as u64,
+            slowest_us: reach
+                .slowest
+                .filter(|_| is_latest)
+                .map(|taken| taken.as_micros() as u64),
+        })
+    };
+    newest.iter().map(progress).collect()
+}
+
+/// Answers another member that asks about the subscribers of this node.
+pub(crate) fn respond(operations: &Operations, naming: &Naming, body: Bytes) -> Result<Bytes, String> {
+    if body.len() > MESSAGE_BYTES_MAX {
+        return Err("the query is too long".to_owned());
+    }
+    let query = Query::decode(body).map_err(|error| error.to_string())?;
+    let newest: Option<Vec<Newest>> = query.asked.iter().map(Asked::read).collect();
+    let newest = newest.ok_or("the query names no service or no instance")?;
+    let progress = local(naming, &newest, operations.clock.now()).map_err(|error| error.to_string())?;
+    Ok(ProgressResponse { progress }.encode_to_vec().into())
+}

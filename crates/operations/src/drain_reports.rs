@@ -1,0 +1,38 @@
+//! What the members report about their subscribers during a drain.
+
+use crate::subscribers::OfMember;
+use muster_model::MemberId;
+use muster_sdk::answers::{MemberSubscribers, Subscriber};
+use std::collections::BTreeMap;
+
+/// The subscribers of a service on each member, or why a member does not tell them.
+pub type Members = BTreeMap<MemberId, Result<OfMember, String>>;
+
+/// Converts the subscribers to the form that [`Confirmations`](crate::drains::Confirmations) reads.
+pub fn told(members: &Members) -> Vec<MemberSubscribers> {
+    let silent = OfMember::default();
+    let member = |(id, told): (&MemberId, &Result<OfMember, String>)| {
+        let OfMember { subscribers, head } = told.as_ref().unwrap_or(&silent);
+        let subscribers = subscribers.iter().map(|(key, info)| Subscriber {
+            address: key.target.to_string(),
+            app: info.app.to_string(),
+            agent: info.agent.to_string(),
+            clusters: key.clusters.to_string(),
+            connected: info.connected,
+            acked_ms: info.acked_ms,
+            failures: info.failures,
+            last_push: None,
+        });
+        MemberSubscribers {
+            id: id.0,
+            error: told.as_ref().err().cloned(),
+            newest_ms: head.newest_ms,
+            shows: head.shows,
+            cut: head.cut,
+            waiting: head.waiting,
+            polled: head.polled,
+            subscribers: subscribers.collect(),
+        }
+    };
+    members.iter().map(member).collect()
+}

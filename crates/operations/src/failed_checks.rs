@@ -1,0 +1,128 @@
+//! Why the health check of a persistent instance fails. Only the member that checks the instance knows it.
+
+use crate::ask_members::ask_members;
+use crate::operations::Operations;
+use crate::selection::address;
+use bytes::Bytes;
+use muster_model::{HealthChecker, Instance, InstanceKey, Kind, MemberId, ServiceKey, ServiceSnapshot};
+use muster_naming::{Context, Error, Naming};
+use muster_transport::Route;
+use prost::Message;
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+#[derive(Clone, PartialEq, Message)]
+struct Query {
+    #[prost(string, tag = "1")]
+    namespace: String,
+    #[prost(string, tag = "2")]
+    group: String,
+    #[prost(string, tag = "3")]
+    name: String,
+    #[prost(string, tag = "4")]
+    address: String,
+}
+
+/// The last health check of an instance, if it has failed.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct FailedCheck {
+    /// Empty if the check has passed, or if the member has not checked the instance.
+    #[prost(string, tag = "1")]
+    pub error: String,
+    /// The time since the check.
+    #[prost(uint64, tag = "2")]
+    pub ago_ms: u64,
+}
+
+/// What each member knows, or why it does not answer.
+pub type Checks = BTreeMap<MemberId, Result<FailedCheck, String>>;
+
+impl Query {
+    fn of(service: &ServiceKey, instance: &InstanceKey) -> Self {
+        Self {
+            namespace: service.namespace().to_string(),
+            group: service.group().to_string(),
+            name: service.name().to_string(),
+            address: instance.to_string(),
+        }
+    }
+
+    fn read(&self) -> Option<(ServiceKey, InstanceKey)> {
+        let service = ServiceKey::parse(&self.namespace, &self.group, &self.name).ok()?;
+        Some((service, address(&self.address)?))
+    }
+}
+
+/// Asks all members why the health check of an instance fails. Asks none if no health check says that it is unhealthy.
+pub async fn of_instance(
+    operations: &Operations,
+    naming: &Naming,
+    snapshot: &ServiceSnapshot,
+    instance: &Instance,
+) -> Result<Checks, Error> {
+    let is_checked = *snapshot.settings.checker(&instance.cluster) != HealthChecker::None;
+    if instance.healthy || instance.kind != Kind::Persistent || !is_checked {
+        return Ok(Checks::new());
+    }
+    let question = Bytes::from(Query::of(&snapshot.key, &instance.key).encode_to_vec());
+    let ask = |_| question.clone();
+    let read = |answer: Bytes| FailedCheck::decode(answer).ok();
+    let mut told = ask_members(operations, naming, Route::FailedCheck, ask, read).await;
+    let own = local(naming, &snapshot.key, &instance.key, operations.clock.now()).await?;
+    told.insert(naming.membership().view().local, Ok(own));
+    Ok(told)
+}
+
+/// Returns the newest failure, and the member that has seen it.
+pub fn newest(checks: &Checks) -> Option<(MemberId, &FailedCheck)> {
+    let known = checks.iter().filter_map(|(id, told)| Some((*id, told.as_ref().ok()?)));
+    known
+        .filter(|(_, check)| !check.error.is_empty())
+        .min_by_key(|(_, check)| check.ago_ms)
+}
+
+/// What this node knows.
+async fn local(
+    naming: &Naming,
+    service: &ServiceKey,
+    instance: &InstanceKey,
+    now: Instant,
+) -> Result<FailedCheck, Error> {
+    let context = Context::unrestricted(now, now);
+    let failed = naming.failed_probe(&context, service, instance).await?;
+    Ok(failed.map_or_else(FailedCheck::default, |failed| FailedCheck {
+        error: failed.error.to_string(),
+        ago_ms: now.saturating_duration_since(failed.at).as_millis() as u64,
+    }))
+}
+
+/// Answers another member that asks what this node knows.
+pub(crate) async fn respond(operations: &Operations, naming: &Naming, body: Bytes) -> Result<Bytes, String> {
+    let query = Query::decode(body).map_err(|error| error.to_string())?;
+    let (service, instance) = query.read().ok_or("the query names no service or no instance")?;
+    let known = local(naming, &service, &instance, operations.clock.now()).await;
+    Ok(known.map_err(|error| error.to_string())?.encode_to_vec().into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_newest_failure_of_all_members_is_shown() {
+        let check = |error: &str, ago_ms| {
+            Ok(FailedCheck {
+                error: error.to_owned(),
+                ago_ms,
+            })
+        };
+        let checks = Checks::from([
+            (MemberId(1), check("", 0)),
+            (MemberId(2), check("HTTP 500", 9_000)),
+            (MemberId(3), check("timed out", 40)),
+            (MemberId(4), Err("unreachable".to_owned())),
+        ]);
+        let found = newest(&checks).map(|(member, check)| (member, check.error.as_str()));
+        assert_eq!(found, Some((MemberId(3), "timed out")));
+    }
+}

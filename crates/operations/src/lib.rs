@@ -1,0 +1,35 @@
+//! What operators ask about a cluster and do to it. The admin API, Nacos's API and the console share it. It knows no HTTP request.
+//!
+//! - [`subscribers`], [`subscriber_counts`], [`recent_changes`], [`change_progress`] and [`failed_checks`] collect what each member
+//!   alone knows. [`ask_members`] sends their questions, and [`peers`] answers them.
+//! - [`why`] says whether clients use an instance. [`selection`] finds the instances that an operator names.
+//! - [`drains`] says when disabled instances can be stopped, and [`latest_edits`] takes an edit back.
+//! - [`members`] changes the members of the cluster, and [`member_status`] shows them.
+//! - [`webhook`] posts the changes of instances.
+
+pub mod ask_members;
+pub mod change_progress;
+pub mod drain_reports;
+pub mod drains;
+mod error;
+pub mod failed_checks;
+pub mod last_hour;
+pub mod latest_edits;
+pub mod member_status;
+pub mod members;
+mod metrics;
+pub mod namespaces;
+mod operations;
+mod peer_counts;
+pub mod peers;
+pub mod recent_changes;
+pub mod selection;
+pub mod shared_answers;
+pub mod subscriber_counts;
+pub mod subscribers;
+pub mod switches;
+pub mod webhook;
+pub mod why;
+
+pub use error::Error;
+pub use operations::{Operations, Polling};

@@ -1,0 +1,214 @@
+//! The members, as Raft and the failure detector of this node see them.
+
+use crate::operations::Operations;
+use muster_consensus::{RaftMember, Role, Status};
+use muster_membership::{Known, MemberView, Report, View};
+use muster_model::{Member, MemberId};
+use muster_naming::Naming;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+/// A member, and what it tells about itself.
+#[derive(Clone, PartialEq, Debug, Serialize)]
+pub struct MemberStatus {
+    pub id: u64,
+    pub client_address: String,
+    pub peer_address: String,
+    pub role: &'static str,
+    pub voter: bool,
+    pub alive: bool,
+    pub ready: bool,
+    pub last_seen_ms: Option<u64>,
+    pub skew_ms: i64,
+    pub matched_index: Option<u64>,
+    pub version: Option<String>,
+    /// Why it does not serve clients, or only in part.
+    pub reasons: Vec<String>,
+    pub applied_index: Option<u64>,
+    /// The committed entries of the Raft log that it has not applied yet.
+    pub lag: Option<u64>,
+    /// Why it does not answer.
+    pub ping_error: Option<String>,
+    /// These are only for the console.
+    #[serde(skip)]
+    pub ephemeral_instances: Option<u64>,
+    #[serde(skip)]
+    pub subscriptions: Option<u64>,
+}
+
+pub fn role_name(role: Role) -> &'static str {
+    match role {
+        Role::Leader => "leader",
+        Role::Follower => "follower",
+        Role::Candidate => "candidate",
+        Role::Learner => "learner",
+        Role::Stopped => "stopped",
+    }
+}
+
+/// The role of a member, as far as this node knows.
+fn role_of(id: MemberId, local: MemberId, status: &Status, raft: Option<&RaftMember>) -> &'static str {
+    if id == local {
+        return role_name(status.role);
+    }
+    match raft {
+        None => "unknown",
+        Some(_) if status.leader == Some(id) => "leader",
+        Some(member) if member.voter => "follower",
+        Some(_) => "learner",
+    }
+}
+
+/// All members. This node adds its own report, with the `reasons` why it is not ready.
+pub fn of_cluster(
+    operations: &Operations,
+    naming: &Naming,
+    reasons: Vec<String>,
+    status: &Status,
+    view: &View,
+) -> Vec<MemberStatus> {
+    let mut known = naming.membership().known();
+    known.entry(view.local).or_default().report = Some(Report {
+        version: operations.version.clone(),
+        reasons,
+        applied_index: Some(status.applied_index),
+        ephemeral_instances: Some(naming.ephemeral().counts().instances as u64),
+        subscriptions: Some(naming.push().subscriptions_count() as u64),
+    });
+    members(status, view, &known, operations.clock.now())
+}
+
+fn members(status: &Status, view: &View, known: &BTreeMap<MemberId, Known>, now: Instant) -> Vec<MemberStatus> {
+    let raft = |id| status.members.iter().find(|raft| raft.member.id == id);
+    let status_of = |member: &Member, seen: Option<&MemberView>| {
+        let (id, raft) = (member.id, raft(member.id));
+        let (known, alive) = (known.get(&id), seen.is_some_and(|seen| seen.alive));
+        let report = known.and_then(|known| known.report.as_ref());
+        let applied_index = report.and_then(|report| report.applied_index);
+        let lag = applied_index.map(|applied| status.committed_index.saturating_sub(applied));
+        let last_seen = seen.and_then(|seen| seen.last_seen);
+        let counted = report.filter(|_| alive);
+        MemberStatus {
+            id: id.0,
+            client_address: member.client_address.clone(),
+            peer_address: member.peer_address.clone(),
+            role: role_of(id, view.local, status, raft),
+            voter: raft.is_some_and(|raft| raft.voter),
+            alive,
+            ready: seen.is_some_and(|seen| seen.ready),
+            last_seen_ms: last_seen.map(|at| now.saturating_duration_since(at).as_millis() as u64),
+            skew_ms: seen.map_or(0, |seen| seen.skew_ms),
+            matched_index: raft.and_then(|raft| raft.matched_index),
+            version: report.map(|report| report.version.clone()),
+            reasons: report
+                .filter(|_| alive)
+                .map_or_else(Vec::new, |report| report.reasons.clone()),
+            applied_index,
+            lag: lag.filter(|_| alive),
+            ping_error: known.and_then(|known| known.ping_error.clone()),
+            ephemeral_instances: counted.and_then(|report| report.ephemeral_instances),
+            subscriptions: counted.and_then(|report| report.subscriptions),
+        }
+    };
+    let seen = view.members.iter().map(|seen| status_of(&seen.member, Some(seen)));
+    // The failure detector may not know them yet.
+    let unseen = status.members.iter().filter(|raft| {
+        let is_same = |seen: &MemberView| seen.member.id == raft.member.id;
+        !view.members.iter().any(is_same)
+    });
+    seen.chain(unseen.map(|raft| status_of(&raft.member, None))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{Value, json};
+    use std::time::Duration;
+
+    fn member(id: u64) -> Member {
+        Member {
+            id: MemberId(id),
+            client_address: format!("10.0.0.{id}:8848"),
+            peer_address: format!("10.0.0.{id}:9849"),
+        }
+    }
+
+    fn raft(id: u64, voter: bool) -> RaftMember {
+        RaftMember {
+            member: member(id),
+            voter,
+            matched_index: None,
+        }
+    }
+
+    fn follower_of_2() -> Status {
+        Status {
+            role: Role::Follower,
+            term: 3,
+            leader: Some(MemberId(2)),
+            last_log_index: 9,
+            committed_index: 8,
+            applied_index: 7,
+            snapshot_index: 6,
+            purged_index: 0,
+            quorum_silent: None,
+            members: vec![raft(1, true), raft(2, true), raft(3, false)],
+            initialized: true,
+            disputed: false,
+            diverged_states: 0,
+            levels: muster_consensus::LevelStatus::default(),
+            fatal: None,
+        }
+    }
+
+    #[test]
+    fn a_node_reports_the_state_of_each_member_in_raft_and_in_the_membership() {
+        let now = muster_runtime::Clock::system().now();
+        let seen = |id, alive, last_seen| MemberView {
+            member: member(id),
+            alive,
+            ready: alive,
+            last_seen,
+            skew_ms: 0,
+        };
+        let view = View {
+            local: MemberId(1),
+            members: vec![seen(1, true, None), seen(2, true, Some(now)), seen(4, false, None)],
+            belongs: true,
+            quorum: true,
+            epoch: 4,
+            since: now,
+        };
+        let report = |reason: &str| Known {
+            report: Some(Report {
+                version: "9".to_owned(),
+                reasons: vec![reason.to_owned()],
+                applied_index: Some(5),
+                ephemeral_instances: Some(7),
+                subscriptions: None,
+            }),
+            ping_error: None,
+        };
+        let mut known = BTreeMap::from([(MemberId(2), report("loading")), (MemberId(4), report("old"))]);
+        known.get_mut(&MemberId(4)).unwrap().ping_error = Some("refused".to_owned());
+        let shown = members(&follower_of_2(), &view, &known, now + Duration::from_millis(12));
+        let of = |field: &str| -> Vec<Value> {
+            let members = shown.iter().map(|member| json!(member));
+            members.map(|member| member[field].clone()).collect()
+        };
+        assert_eq!(of("id"), [1, 2, 4, 3]);
+        assert_eq!(of("role"), ["follower", "leader", "unknown", "learner"]);
+        assert_eq!(of("alive"), [true, true, false, false]);
+        assert_eq!(of("last_seen_ms"), [json!(null), json!(12), json!(null), json!(null)]);
+        assert_eq!(of("version"), [json!(null), json!("9"), json!("9"), json!(null)]);
+        assert_eq!(of("reasons"), [json!([]), json!(["loading"]), json!([]), json!([])]);
+        assert_eq!(of("lag"), [json!(null), json!(3), json!(null), json!(null)]);
+        let instances: Vec<_> = shown.iter().map(|member| member.ephemeral_instances).collect();
+        assert_eq!(instances, [None, Some(7), None, None]);
+        assert_eq!(
+            of("ping_error"),
+            [json!(null), json!(null), json!("refused"), json!(null)]
+        );
+    }
+}

@@ -1,0 +1,636 @@
+//! The subscribers of services, on this node and on all members.
+//!
+//! A member answers [`Route::Subscribers`] with a [`Head`] and one [`Record`] for each subscriber. Each message has its length in
+//! front, so that the reader can stop after too many.
+
+use crate::ask_members::ask_members;
+use crate::metrics::SUBSCRIBERS_MISSED;
+use crate::operations::{Operations, Polling};
+use bytes::{Bytes, BytesMut};
+use muster_model::{GroupName, Instance, MemberId, NamespaceId, ServiceKey, ServiceName};
+use muster_naming::{Context, Error, Naming};
+use muster_push::{LastPush, Push, SubscriptionStatus, Target};
+use muster_transport::Route;
+use prost::Message;
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::time::{Duration, Instant};
+
+/// The most subscribers in one response. Further ones are left out, and a metric counts the response.
+const RECORDS_MAX: usize = 10_000;
+/// Enough for 10,000 records of 400 bytes. Usually they have 120.
+const RESPONSE_BYTES_MAX: usize = 4 << 20;
+/// Enough for 3,000 addresses of instances. Namespace, group and service name have at most 1,000 bytes together.
+const QUERY_BYTES_MAX: usize = 64 * 1_024;
+
+/// Identifies a subscriber. Lists are sorted by it.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct SubscriberKey {
+    pub service: ServiceKey,
+    /// The target of pushes by UDP, or the peer of the gRPC connection.
+    pub target: SocketAddr,
+    pub clusters: Box<str>,
+}
+
+/// What a subscriber reports about itself, and what it has received.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct SubscriberInfo {
+    pub agent: Box<str>,
+    pub app: Box<str>,
+    /// Whether it is connected by gRPC. Others get datagrams, and poll.
+    pub connected: bool,
+    /// The time of the newest list that it has acknowledged.
+    pub acked_ms: Option<u64>,
+    /// Pushes in a row that it has not acknowledged.
+    pub failures: u32,
+    /// The newest list is too large to push it to this subscriber. Members of older versions do not tell it.
+    pub is_too_large: bool,
+    pub last_push: Option<LastPush>,
+}
+
+pub type Subscribers = BTreeMap<SubscriberKey, SubscriberInfo>;
+
+/// The subscribers of one service on one member.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct OfMember {
+    pub subscribers: Subscribers,
+    pub head: Head,
+}
+
+/// Selects services. As in Nacos, group and name match if they contain the text.
+#[derive(Clone, PartialEq, Message)]
+pub struct Query {
+    #[prost(string, tag = "1")]
+    namespace: String,
+    #[prost(string, tag = "2")]
+    group: String,
+    #[prost(string, tag = "3")]
+    name: String,
+    /// Selects only the service with exactly this group and name. The head of the response describes its list.
+    #[prost(bool, tag = "4")]
+    exact: bool,
+    /// The response says whether clients still see an instance with one of these addresses.
+    #[prost(string, repeated, tag = "5")]
+    addresses: Vec<String>,
+    /// The response to an exact query only counts the subscribers that have acknowledged no list from this time on.
+    #[prost(uint64, optional, tag = "6")]
+    since_ms: Option<u64>,
+    /// If not empty, selects only subscribers at this IP address.
+    #[prost(string, tag = "7")]
+    ip: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Message)]
+pub struct Head {
+    /// Whether some subscribers were left out.
+    #[prost(bool, tag = "1")]
+    pub cut: bool,
+    /// The time of the newest list.
+    #[prost(uint64, tag = "2")]
+    pub newest_ms: u64,
+    /// Whether the newest list shows one of the addresses to clients.
+    #[prost(bool, tag = "3")]
+    pub shows: bool,
+    /// The number of subscribers that wait for a list, if the query asks for it.
+    #[prost(uint64, tag = "4")]
+    pub waiting: u64,
+    /// Whether clients use lists of this service that learn of a change only when they ask again.
+    #[prost(bool, tag = "5")]
+    pub polled: bool,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct Record {
+    #[prost(string, tag = "1")]
+    group: String,
+    #[prost(string, tag = "2")]
+    name: String,
+    #[prost(string, tag = "3")]
+    target: String,
+    #[prost(string, tag = "4")]
+    clusters: String,
+    #[prost(string, tag = "5")]
+    agent: String,
+    #[prost(string, tag = "6")]
+    app: String,
+    #[prost(bool, tag = "7")]
+    connected: bool,
+    #[prost(uint64, optional, tag = "8")]
+    acked_ms: Option<u64>,
+    #[prost(uint32, tag = "9")]
+    failures: u32,
+    #[prost(message, optional, tag = "10")]
+    last_push: Option<PushRecord>,
+    #[prost(bool, tag = "11")]
+    is_too_large: bool,
+}
+
+/// The newest list that was pushed to a subscriber.
+#[derive(Clone, Copy, PartialEq, Message)]
+struct PushRecord {
+    #[prost(uint64, tag = "1")]
+    list_ms: u64,
+    #[prost(uint32, tag = "2")]
+    attempts: u32,
+    #[prost(uint64, optional, tag = "3")]
+    sent_after_us: Option<u64>,
+    #[prost(uint64, optional, tag = "4")]
+    acked_after_us: Option<u64>,
+}
+
+/// Milliseconds, rounded up because most pushes take less than one.
+pub fn whole_ms(time: Duration) -> u64 {
+    time.as_micros().div_ceil(1_000) as u64
+}
+
+impl From<LastPush> for PushRecord {
+    fn from(push: LastPush) -> Self {
+        let us = |time: Duration| time.as_micros() as u64;
+        Self {
+            list_ms: push.list_ms,
+            attempts: push.attempts,
+            sent_after_us: push.sent_after.map(us),
+            acked_after_us: push.acked_after.map(us),
+        }
+    }
+}
+
+impl From<PushRecord> for LastPush {
+    fn from(record: PushRecord) -> Self {
+        Self {
+            list_ms: record.list_ms,
+            attempts: record.attempts,
+            sent_after: record.sent_after_us.map(Duration::from_micros),
+            acked_after: record.acked_after_us.map(Duration::from_micros),
+        }
+    }
+}
+
+/// Why the response of a member is not valid.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum DecodeError {
+    #[error("more than {RESPONSE_BYTES_MAX} bytes")]
+    TooLong,
+    #[error("more than {RECORDS_MAX} subscribers")]
+    TooMany,
+    #[error("not decodable: {0}")]
+    Undecodable(String),
+    #[error("{0} is not usable")]
+    Unusable(&'static str),
+    #[error("a service that was not asked for")]
+    NotAsked,
+}
+
+impl Query {
+    pub fn of(service: &ServiceKey) -> Self {
+        Self {
+            namespace: service.namespace().to_string(),
+            group: service.group().to_string(),
+            name: service.name().to_string(),
+            ..Self::default()
+        }
+    }
+
+    /// Selects all services of a namespace.
+    pub fn of_namespace(namespace: &NamespaceId) -> Self {
+        Self {
+            namespace: namespace.to_string(),
+            ..Self::default()
+        }
+    }
+
+    /// Selects one service, and asks whether clients still see one of its instances at `addresses`.
+    pub fn exactly(service: &ServiceKey, addresses: Vec<String>) -> Self {
+        Self {
+            exact: true,
+            addresses,
+            ..Self::of(service)
+        }
+    }
+
+    /// Selects the subscribers at an IP address, of all services of a namespace.
+    pub fn at_host(namespace: &NamespaceId, ip: IpAddr) -> Self {
+        Self {
+            ip: ip.to_canonical().to_string(),
+            ..Self::of_namespace(namespace)
+        }
+    }
+
+    /// The query for a member. With `since_ms`, it asks about lists from the time of that member on.
+    fn for_member(&self, member: MemberId, since_ms: Option<&BTreeMap<MemberId, u64>>) -> Self {
+        Self {
+            since_ms: since_ms.map(|times| times.get(&member).copied().unwrap_or_default()),
+            ..self.clone()
+        }
+    }
+
+    fn read(body: Bytes) -> Result<Self, String> {
+        if body.len() > QUERY_BYTES_MAX {
+            return Err("the query is too long".to_owned());
+        }
+        Self::decode(body).map_err(|error| error.to_string())
+    }
+
+    /// The service of an exact query. `None` for other queries.
+    fn service(&self) -> Option<ServiceKey> {
+        if !self.exact {
+            return None;
+        }
+        ServiceKey::parse(&self.namespace, &self.group, &self.name).ok()
+    }
+
+    fn is_about(&self, subscriber: SocketAddr) -> bool {
+        self.ip.is_empty() || self.ip == subscriber.ip().to_canonical().to_string()
+    }
+
+    fn matches(&self, service: &ServiceKey) -> bool {
+        let fits = |text: &str, asked: &str| match self.exact {
+            true => text == asked,
+            false => text.contains(asked),
+        };
+        service.namespace().as_str() == self.namespace
+            && fits(service.group().as_str(), &self.group)
+            && fits(service.name().as_str(), &self.name)
+    }
+}
+
+/// The subscribers on this node.
+pub fn local(push: &Push, query: &Query) -> Subscribers {
+    let entry = |listed: SubscriptionStatus| {
+        let key = SubscriberKey {
+            service: listed.key.service.clone(),
+            target: listed.key.target.address(),
+            clusters: listed.key.clusters.clone(),
+        };
+        let info = SubscriberInfo {
+            agent: listed.info.agent.clone(),
+            app: listed.info.app.clone(),
+            connected: matches!(listed.key.target, Target::Connection { .. }),
+            acked_ms: listed.acked_ms,
+            failures: listed.failures_in_a_row,
+            is_too_large: listed.is_too_large,
+            last_push: listed.last_push,
+        };
+        (key, info)
+    };
+    let found = match query.service() {
+        Some(service) => push.subscriptions_to(&service),
+        None => push.subscriptions(&|service| query.matches(service)),
+    };
+    let found = found
+        .into_iter()
+        .filter(|listed| query.is_about(listed.key.target.address()));
+    found.map(entry).collect()
+}
+
+/// The subscribers on this node, and for an exact query what its newest list shows.
+fn local_state(naming: &Naming, polling: Option<&dyn Polling>, query: &Query, now: Instant) -> Result<OfMember, Error> {
+    let mut head = Head::default();
+    let service = query.service();
+    if let Some(service) = &service {
+        // The list first: what a subscriber has acknowledged can then only look older than it is.
+        let snapshot = naming.snapshot(&Context::unrestricted(now, now), service)?;
+        let is_asked = |instance: &Instance| query.addresses.contains(&instance.key.to_string());
+        head.newest_ms = snapshot.stamp_ms;
+        head.shows = snapshot.instances.iter().any(|one| one.enabled && is_asked(one));
+        head.polled = polling.is_some_and(|polling| polling.has_clients_of(service, now));
+    }
+    let Some((service, since_ms)) = service.zip(query.since_ms) else {
+        let subscribers = local(naming.push(), query);
+        return Ok(OfMember { subscribers, head });
+    };
+    let reach = naming.push().reach(&service, since_ms);
+    head.waiting = (reach.subscribers - reach.confirmed) as u64;
+    Ok(OfMember {
+        subscribers: Subscribers::new(),
+        head,
+    })
+}
+
+/// The subscribers of one service on each member, or why a member does not tell them. With `since_ms`, each member only counts
+/// those that have acknowledged no list from its time on.
+pub async fn by_member(
+    operations: &Operations,
+    naming: &Naming,
+    query: &Query,
+    since_ms: Option<&BTreeMap<MemberId, u64>>,
+) -> Result<BTreeMap<MemberId, Result<OfMember, String>>, Error> {
+    let here = naming.membership().view().local;
+    let query_here = query.for_member(here, since_ms);
+    let local = local_state(naming, operations.polling(), &query_here, operations.clock.now())?;
+    let mut all = ask(operations, naming, query, since_ms).await;
+    all.insert(here, Ok(local));
+    Ok(all)
+}
+
+/// The subscribers on other members, and whether these are all: a member can fail to respond, or have too many.
+pub async fn of_peers(operations: &Operations, naming: &Naming, query: &Query) -> (Subscribers, bool) {
+    let (mut all, mut is_complete) = (Subscribers::new(), true);
+    for told in ask(operations, naming, query, None).await.into_values() {
+        let Ok(told) = told else {
+            is_complete = false;
+            continue;
+        };
+        is_complete &= !told.head.cut;
+        for (key, info) in told.subscribers {
+            all.entry(key).or_insert(info);
+        }
+    }
+    (all, is_complete)
+}
+
+/// Asks the other members, as [`by_member`].
+pub async fn ask(
+    operations: &Operations,
+    naming: &Naming,
+    query: &Query,
+    since_ms: Option<&BTreeMap<MemberId, u64>>,
+) -> BTreeMap<MemberId, Result<OfMember, String>> {
+    let question = |member| Bytes::from(query.for_member(member, since_ms).encode_to_vec());
+    let read = |answer| Some(decode(answer, query));
+    let told = ask_members(operations, naming, Route::Subscribers, question, read).await;
+    let told = told.into_iter();
+    told.map(|(member, told)| (member, counted(member, told))).collect()
+}
+
+/// Counts the answer of a member in a metric if it is missing or not complete.
+fn counted(member: MemberId, told: Result<Result<OfMember, DecodeError>, String>) -> Result<OfMember, String> {
+    let missed = |reason: &str| SUBSCRIBERS_MISSED.with_label_values(&[reason]).inc();
+    match told {
+        Err(error) => {
+            missed("unreachable");
+            tracing::debug!(peer = member.0, %error, "a member does not list its subscribers");
+            Err(error)
+        }
+        Ok(Err(error)) => {
+            missed("refused");
+            tracing::warn!(peer = member.0, %error, "a member lists its subscribers in an invalid form");
+            Err(error.to_string())
+        }
+        Ok(Ok(told)) => {
+            if told.head.cut {
+                missed("cut");
+            }
+            Ok(told)
+        }
+    }
+}
+
+fn encode(OfMember { subscribers, head }: &OfMember) -> Bytes {
+    let mut records = BytesMut::new();
+    let mut told = 0;
+    for (key, info) in subscribers.iter().take(RECORDS_MAX) {
+        let record = Record {
+            group: key.service.group().to_string(),
+            name: key.service.name().to_string(),
+            target: key.target.to_string(),
+            clusters: key.clusters.to_string(),
+            agent: info.agent.to_string(),
+            app: info.app.to_string(),
+            connected: info.connected,
+            acked_ms: info.acked_ms,
+            failures: info.failures,
+            last_push: info.last_push.map(PushRecord::from),
+            is_too_large: info.is_too_large,
+        }
+        .encode_length_delimited_to_vec();
+        // The head needs some bytes, too.
+        if records.len() + record.len() > RESPONSE_BYTES_MAX - 32 {
+            break;
+        }
+        records.extend_from_slice(&record);
+        told += 1;
+    }
+    let head = Head {
+        cut: told < subscribers.len(),
+        ..*head
+    };
+    let mut answer = BytesMut::from(&*head.encode_length_delimited_to_vec());
+    answer.extend_from_slice(&records);
+    answer.freeze()
+}
+
+fn decode(mut answer: Bytes, query: &Query) -> Result<OfMember, DecodeError> {
+    if answer.len() > RESPONSE_BYTES_MAX {
+        return Err(DecodeError::TooLong);
+    }
+    let undecodable = |error: prost::DecodeError| DecodeError::Undecodable(error.to_string());
+    let namespace = NamespaceId::parse(&query.namespace).map_err(|_| DecodeError::Unusable("namespace"))?;
+    let head = Head::decode_length_delimited(&mut answer).map_err(undecodable)?;
+    let mut subscribers = Subscribers::new();
+    let mut told = 0;
+    while !answer.is_empty() {
+        told += 1;
+        if told > RECORDS_MAX {
+            return Err(DecodeError::TooMany);
+        }
+        let record = Record::decode_length_delimited(&mut answer).map_err(undecodable)?;
+        let (key, info) = record.checked(&namespace)?;
+        if !query.matches(&key.service) {
+            return Err(DecodeError::NotAsked);
+        }
+        // A member of an older version names the subscribers at all addresses.
+        if query.is_about(key.target) {
+            subscribers.insert(key, info);
+        }
+    }
+    Ok(OfMember { subscribers, head })
+}
+
+impl Record {
+    fn checked(self, namespace: &NamespaceId) -> Result<(SubscriberKey, SubscriberInfo), DecodeError> {
+        let group = GroupName::parse(&self.group).map_err(|_| DecodeError::Unusable("group"))?;
+        let name = ServiceName::parse(&self.name).map_err(|_| DecodeError::Unusable("name"))?;
+        let key = SubscriberKey {
+            service: ServiceKey::new(namespace.clone(), group, name),
+            target: self.target.parse().map_err(|_| DecodeError::Unusable("address"))?,
+            clusters: self.clusters.into(),
+        };
+        let info = SubscriberInfo {
+            agent: self.agent.into(),
+            app: self.app.into(),
+            connected: self.connected,
+            acked_ms: self.acked_ms,
+            failures: self.failures,
+            is_too_large: self.is_too_large,
+            last_push: self.last_push.map(LastPush::from),
+        };
+        Ok((key, info))
+    }
+}
+
+/// Answers another member that asks for the subscribers of this node.
+pub(crate) fn respond(operations: &Operations, naming: &Naming, body: Bytes) -> Result<Bytes, String> {
+    let query = Query::read(body)?;
+    let told = local_state(naming, operations.polling(), &query, operations.clock.now());
+    Ok(encode(&told.map_err(|error| error.to_string())?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use muster_model::{ConnectionId, Principal};
+    use muster_naming::testing::{Parts, Testbed};
+    use muster_push::{SubscriptionInfo, SubscriptionKey};
+    use std::sync::Arc;
+
+    fn service(name: &str) -> ServiceKey {
+        muster_naming::testing::service(name)
+    }
+
+    fn subscribers(count: usize) -> Subscribers {
+        let entry = |place: usize| {
+            let key = SubscriberKey {
+                service: service("svc"),
+                target: format!("10.0.{}.{}:80", place / 256, place % 256).parse().unwrap(),
+                clusters: "".into(),
+            };
+            let info = SubscriberInfo {
+                agent: "a".into(),
+                app: "b".into(),
+                connected: place.is_multiple_of(2),
+                acked_ms: (place > 0).then_some(place as u64),
+                failures: place as u32,
+                is_too_large: place == 1,
+                last_push: (place > 0).then_some(LastPush {
+                    list_ms: 7,
+                    attempts: 2,
+                    sent_after: None,
+                    acked_after: Some(Duration::from_micros(place as u64)),
+                }),
+            };
+            (key, info)
+        };
+        (0..count).map(entry).collect()
+    }
+
+    fn of_member(subscribers: Subscribers) -> OfMember {
+        let head = Head {
+            cut: false,
+            newest_ms: 7,
+            shows: true,
+            waiting: 0,
+            polled: true,
+        };
+        OfMember { subscribers, head }
+    }
+
+    fn record(change: impl FnOnce(&mut Record)) -> Bytes {
+        let mut record = Record {
+            group: "DEFAULT_GROUP".to_owned(),
+            name: "svc".to_owned(),
+            target: "10.0.0.1:80".to_owned(),
+            ..Record::default()
+        };
+        change(&mut record);
+        let mut answer = Head::default().encode_length_delimited_to_vec();
+        answer.extend(record.encode_length_delimited_to_vec());
+        answer.into()
+    }
+
+    struct Nowhere;
+
+    impl muster_push::Sink for Nowhere {
+        fn deliver(&self, _: &muster_push::Delivery) -> muster_push::SendOutcome {
+            muster_push::SendOutcome::Sent
+        }
+    }
+
+    #[tokio::test]
+    async fn a_subscriber_on_a_connection_is_listed_with_the_address_of_its_peer() {
+        let clock = muster_runtime::Clock::system();
+        let bed = Testbed::start_with(Parts {
+            clock: clock.clone(),
+            push: Some(Box::new(move |changes, tasks| {
+                let config = muster_push::Config::default();
+                Push::start(config, Arc::new(changes), Arc::new(Nowhere), clock, tasks)
+            })),
+            ..Parts::default()
+        });
+        let peers = ["10.0.0.1:50001", "10.0.0.1:50002"];
+        for (number, peer) in (1..).zip(peers) {
+            let key = SubscriptionKey {
+                service: service("svc"),
+                clusters: "east".into(),
+                target: Target::Connection {
+                    id: ConnectionId(number),
+                    peer: peer.parse().unwrap(),
+                },
+            };
+            let info = SubscriptionInfo {
+                agent: "Nacos-Rust-Client:0.5.1".into(),
+                app: "shop".into(),
+                principal: Principal::Anonymous,
+                datagram_bytes_max: 0,
+                source: std::net::Ipv4Addr::LOCALHOST.into(),
+            };
+            bed.naming.subscribe(&bed.context(), key, info).unwrap();
+        }
+        let query = Query::of(&service("svc"));
+        let told = decode(
+            encode(&local_state(&bed.naming, None, &query, bed.context().received).unwrap()),
+            &query,
+        )
+        .unwrap();
+        let (told, head) = (told.subscribers, told.head);
+        let targets: Vec<_> = told.keys().map(|key| key.target.to_string()).collect();
+        assert_eq!((targets, head.cut), (peers.map(str::to_owned).to_vec(), false));
+        assert!(told.values().all(|info| &*info.agent == "Nacos-Rust-Client:0.5.1"));
+        assert!(told.keys().all(|key| &*key.clusters == "east"));
+        bed.naming.push().end(ConnectionId(1));
+        assert_eq!(local(bed.naming.push(), &query).len(), 1);
+    }
+
+    #[test]
+    fn a_response_is_decoded_and_too_many_subscribers_are_cut() {
+        let query = Query::of(&service("svc"));
+        let few = of_member(subscribers(3));
+        assert_eq!(decode(encode(&few), &query), Ok(few));
+        let told = decode(encode(&of_member(subscribers(RECORDS_MAX + 1))), &query).unwrap();
+        assert_eq!((told.subscribers.len(), told.head.cut), (RECORDS_MAX, true));
+    }
+
+    #[test]
+    fn only_the_subscribers_at_one_address_are_read_also_if_a_member_names_all() {
+        let query = Query::at_host(&NamespaceId::public(), IpAddr::from([10, 0, 0, 1]));
+        let told = decode(encode(&of_member(subscribers(3))), &query).unwrap();
+        let targets: Vec<_> = told.subscribers.keys().map(|key| key.target.to_string()).collect();
+        assert_eq!(targets, ["10.0.0.1:80"]);
+    }
+
+    #[test]
+    fn invalid_responses_are_refused() {
+        let query = Query::of(&service("svc"));
+        let refused = |answer: Bytes| decode(answer, &query).unwrap_err();
+        assert_eq!(refused(vec![0; RESPONSE_BYTES_MAX + 1].into()), DecodeError::TooLong);
+        // Empty records of one byte each.
+        let unusable = refused(vec![0; RESPONSE_BYTES_MAX].into());
+        assert_eq!(unusable, DecodeError::Unusable("group"));
+        let mut many = Head::default().encode_length_delimited_to_vec();
+        let one = record(|_| {}).slice(1..);
+        many.extend(one.repeat(RECORDS_MAX + 1));
+        assert_eq!(refused(many.into()), DecodeError::TooMany);
+        assert!(matches!(
+            refused(Bytes::from_static(&[0xff; 20])),
+            DecodeError::Undecodable(_)
+        ));
+        assert!(matches!(refused(Bytes::new()), DecodeError::Undecodable(_)));
+        assert_eq!(
+            refused(record(|r| r.target = "host:80".to_owned())),
+            DecodeError::Unusable("address")
+        );
+        assert_eq!(
+            refused(record(|r| r.name = "a@@b".to_owned())),
+            DecodeError::Unusable("name")
+        );
+        assert_eq!(refused(record(|r| r.name = "other".to_owned())), DecodeError::NotAsked);
+        assert!(decode(record(|_| {}), &query).is_ok());
+    }
+
+    #[test]
+    fn invalid_queries_are_refused() {
+        for body in [vec![0; QUERY_BYTES_MAX + 1], vec![0xff; 9]] {
+            assert!(Query::read(body.into()).is_err());
+        }
+    }
+}

@@ -1,0 +1,350 @@
+//! Posts the changes of instances to a server of the operator.
+//!
+//! Every node knows all changes. One of them posts: of those that serve clients, the one with the lowest id. If it cannot connect to the
+//! server, the others post for it. If it is connected and gets no answer, the same node repeats the changes at first: the server may have
+//! got them, and is perhaps slow because it has too much to do. After some attempts the next node tries it, because the network between
+//! the first one and the server can be broken. When another node takes over, it repeats the changes of the last seconds, because the one
+//! before may have failed with them.
+//!
+//! There is no queue. The changes that wait are in the history of the node, which drops the oldest ones when it is full.
+
+use crate::metrics::WEBHOOK_EVENTS;
+use crate::operations::Operations;
+use crate::recent_changes::{Change, row};
+use bytes::Bytes;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::header::CONTENT_TYPE;
+use hyper::{Request, StatusCode, Uri};
+use hyper_util::client::legacy::Client;
+use hyper_util::client::legacy::connect::capture_connection;
+use hyper_util::rt::TokioExecutor;
+use muster_model::{InstanceChange, MemberId};
+use muster_naming::{NamePattern, Naming, RequestedChange};
+use muster_runtime::{Clock, TaskKind, Tasks};
+use muster_sdk::{Connector, Tls, innermost};
+use muster_transport::{HandlerError, Route, Transport};
+use ring::hmac;
+use serde_json::{Value, json};
+use std::iter::once;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How often a node looks whether it is its turn to post.
+const CHECK_EVERY: Duration = Duration::from_secs(1);
+/// How old the changes are that a node repeats when it takes over. A dead member is noticed within 4 s.
+const REPEATED_MS: u64 = 15_000;
+/// The pause after the first failure. It doubles with each further one.
+const PAUSE: Duration = Duration::from_secs(1);
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+/// How often a server can answer that it fails before the changes count as refused. It takes ten minutes. A server that does not
+/// answer can get them later.
+const FAILURES_MAX: u32 = 25;
+const ANSWER_WITHIN: Duration = Duration::from_secs(10);
+/// The same for another member that posts. It needs some time itself.
+const MEMBER_WITHIN: Duration = Duration::from_secs(12);
+/// How many requests in a row a member sends without an answer, before the next member tries it. It takes about half a minute.
+const UNANSWERED_MAX: u32 = 3;
+/// The longest answer that is read, so that the connection can be used again.
+const ANSWER_BYTES_MAX: usize = 64 << 10;
+/// Contains `sha256=` and the signature of the body, as the webhooks of GitHub.
+const SIGNATURE: &str = "x-muster-signature";
+
+/// The status that the server has answered with, or why it has not answered. It may have got the changes nevertheless.
+type Answer = Result<StatusCode, String>;
+
+/// The server that gets the changes.
+struct Server {
+    /// Often contains a secret, so no log and no error shows it.
+    url: Uri,
+    key: Option<hmac::Key>,
+    http: Client<Connector, Full<Bytes>>,
+}
+
+/// The server that gets the changes, and which ones it gets.
+pub struct Webhook {
+    server: Arc<Server>,
+    services: NamePattern,
+    events: Vec<String>,
+    /// The member that has reached the server last.
+    reached_by: Option<MemberId>,
+    /// The requests in a row that this member has sent without an answer.
+    unanswered: u32,
+    /// [`PAUSE`], except in tests.
+    pub pause: Duration,
+    /// The server has refused the last changes. Only the first refusal is logged.
+    is_refused: bool,
+}
+
+/// A webhook cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum WebhookError {
+    #[error("contains no URL such as https://hooks.example/muster, without a login")]
+    NotAUrl,
+    #[error("contains a URL with https, which needs the authority that signs the certificate of the server")]
+    NoAuthority,
+    #[error(transparent)]
+    Tls(#[from] muster_sdk::Error),
+}
+
+impl Webhook {
+    /// `services` must match a part of `NAMESPACE/GROUP/SERVICE`, and `events` are the names of the wanted events. If there is none,
+    /// all are wanted. Requests are signed with `key`. A URL with `https` needs `tls`.
+    ///
+    /// # Errors
+    /// [`WebhookError`].
+    pub fn new(
+        url: &str,
+        key: Option<&[u8]>,
+        services: NamePattern,
+        events: Vec<String>,
+        tls: Option<&Tls>,
+    ) -> Result<Self, WebhookError> {
+        let url: Uri = url.parse().map_err(|_| WebhookError::NotAUrl)?;
+        let is_clean = url.authority().is_some_and(|server| !server.as_str().contains('@'));
+        match url.scheme_str() {
+            Some("http") if is_clean => {}
+            Some("https") if is_clean && tls.is_some() => {}
+            Some("https") if is_clean => return Err(WebhookError::NoAuthority),
+            _ => return Err(WebhookError::NotAUrl),
+        }
+        let server = Server {
+            url,
+            key: key.map(|key| hmac::Key::new(hmac::HMAC_SHA256, key)),
+            http: Client::builder(TokioExecutor::new()).build(Connector::new(tls)?),
+        };
+        Ok(Self {
+            server: Arc::new(server),
+            services,
+            events,
+            reached_by: None,
+            unanswered: 0,
+            pause: PAUSE,
+            is_refused: false,
+        })
+    }
+
+    /// Posts the changes until shutdown, also for other members that do not reach the server.
+    pub fn start(self, operations: &Operations, naming: Naming, tasks: &Tasks) {
+        let (clock, peers) = (operations.clock.clone(), operations.peers().cloned());
+        if let Some(peers) = &peers {
+            let server = self.server.clone();
+            let handler = move |_: MemberId, body: Bytes| respond(server.clone(), body);
+            peers.serve(Route::Webhook, Arc::new(handler));
+        }
+        let posting = async move { self.run(&naming, &clock, peers.as_deref()).await };
+        tasks.spawn_until_shutdown("webhook", TaskKind::Contained, posting);
+    }
+
+    async fn run(mut self, naming: &Naming, clock: &Clock, peers: Option<&dyn Transport>) {
+        loop {
+            if naming.membership().view().is_first_serving() {
+                self.post_changes(naming, clock, peers).await;
+            }
+            tokio::time::sleep(CHECK_EVERY).await;
+        }
+    }
+
+    /// Posts the changes of the last seconds and all further ones, until another node takes over.
+    async fn post_changes(&mut self, naming: &Naming, clock: &Clock, peers: Option<&dyn Transport>) {
+        let repeated_from_ms = || clock.wall_ms().saturating_sub(REPEATED_MS);
+        let mut since_ms = repeated_from_ms();
+        let mut changes = naming.watch_changes(true);
+        while naming.membership().view().is_first_serving() {
+            match tokio::time::timeout(CHECK_EVERY, changes.next()).await {
+                Ok(Ok(mut found)) => {
+                    // The clock was ahead if it shows less now. New changes must not count as old ones then.
+                    since_ms = since_ms.min(repeated_from_ms());
+                    found.retain(|(change, _)| change.stamp.millis() >= since_ms && self.wants(change));
+                    self.deliver(found, naming, peers).await;
+                }
+                Ok(Err(_)) => {
+                    let lost = changes.resume();
+                    WEBHOOK_EVENTS.with_label_values(&["lost"]).inc_by(lost);
+                    tracing::warn!(lost, "the webhook was too slow: the oldest changes were not sent");
+                }
+                // Nothing has changed.
+                Err(_) => {}
+            }
+        }
+    }
+
+    fn wants(&self, change: &InstanceChange) -> bool {
+        let is_wanted = self.events.is_empty() || self.events.iter().any(|event| event == change.event.as_str());
+        is_wanted && self.services.matches(&change.service.to_string())
+    }
+
+    /// Posts changes until the server takes or refuses them, or until another node takes over.
+    pub async fn deliver(&mut self, changes: Vec<RequestedChange>, naming: &Naming, peers: Option<&dyn Transport>) {
+        if changes.is_empty() {
+            return;
+        }
+        let count = changes.len() as u64;
+        let changes = changes
+            .into_iter()
+            .map(|(change, request)| Change::new(change, request));
+        let events: Vec<Value> = changes.map(|change| row(&change)).collect();
+        let body = Bytes::from(json!({ "events": events }).to_string());
+        let (mut pause, mut failures) = (self.pause, 0);
+        let status = loop {
+            let reason = match self.post(&body, naming, peers).await {
+                Ok(status) => {
+                    failures += 1;
+                    if !is_temporary(status) || failures == FAILURES_MAX {
+                        break status;
+                    }
+                    format!("it answers {status}")
+                }
+                Err(reason) => reason,
+            };
+            if pause == self.pause {
+                tracing::warn!(reason, "the webhook does not accept changes; they are sent again");
+            }
+            tokio::time::sleep(pause).await;
+            pause = (pause * 2).min(PAUSE_MAX);
+            // The other node has begun with the changes of the last seconds. Older ones must not follow them.
+            if !naming.membership().view().is_first_serving() {
+                WEBHOOK_EVENTS.with_label_values(&["lost"]).inc_by(count);
+                tracing::warn!(
+                    lost = count,
+                    "another member sends to the webhook now, and repeats only the changes of the last seconds"
+                );
+                return;
+            }
+        };
+        let is_refused = !status.is_success();
+        if is_refused && !self.is_refused {
+            tracing::warn!(%status, "the webhook refuses changes; they are not sent again");
+        } else if !is_refused && (self.is_refused || pause > self.pause) {
+            tracing::info!("the webhook accepts changes again");
+        }
+        self.is_refused = is_refused;
+        let outcome = if is_refused { "refused" } else { "sent" };
+        WEBHOOK_EVENTS.with_label_values(&[outcome]).inc_by(count);
+    }
+
+    /// Posts changes. If this node cannot connect to the server or gets no answers, the other members try it.
+    async fn post(&mut self, body: &Bytes, naming: &Naming, peers: Option<&dyn Transport>) -> Answer {
+        let view = naming.membership().view();
+        let others = view.living_peers().map(|member| member.id);
+        let mut members: Vec<MemberId> = once(view.local).chain(others).collect();
+        if let Some(place) = members.iter().position(|id| self.reached_by == Some(*id)) {
+            members.rotate_left(place + usize::from(self.unanswered >= UNANSWERED_MAX));
+        }
+        let mut own_reason = String::new();
+        for id in members {
+            let answer = match peers {
+                Some(peers) if id != view.local => post_by(peers, id, body.clone()).await,
+                _ => self.server.post(body.clone()).await,
+            };
+            match answer {
+                Ok(answer) => {
+                    self.unanswered = match answer {
+                        Ok(_) => 0,
+                        Err(_) if self.reached_by == Some(id) => self.unanswered + 1,
+                        Err(_) => 1,
+                    };
+                    self.reached_by = Some(id);
+                    return answer;
+                }
+                Err(reason) if id == view.local => own_reason = reason,
+                Err(reason) => tracing::debug!(member = id.0, reason, "the member cannot post to the webhook"),
+            }
+        }
+        Err(own_reason)
+    }
+}
+
+/// Lets another member post changes. Fails if that member does not answer, or cannot connect to the server.
+async fn post_by(peers: &dyn Transport, member: MemberId, body: Bytes) -> Result<Answer, String> {
+    let told = peers.call(member, Route::Webhook, body, MEMBER_WITHIN).await;
+    let told = told.map_err(|error| error.to_string())?;
+    Ok(StatusCode::from_bytes(&told).map_err(|_| String::from_utf8_lossy(&told).into_owned()))
+}
+
+/// Posts the changes of another member. Responds with the status of the server, or with the reason why it has not answered.
+async fn respond(server: Arc<Server>, body: Bytes) -> Result<Bytes, HandlerError> {
+    match server.post(body).await.map_err(HandlerError::Failed)? {
+        Ok(status) => Ok(Bytes::copy_from_slice(status.as_str().as_bytes())),
+        Err(reason) => Ok(Bytes::from(reason)),
+    }
+}
+
+impl Server {
+    /// Fails if there is no connection, so that the server has certainly got nothing. Follows no redirect.
+    async fn post(&self, body: Bytes) -> Result<Answer, String> {
+        let mut request = Request::post(&self.url).header(CONTENT_TYPE, "application/json");
+        if let Some(key) = &self.key {
+            request = request.header(SIGNATURE, signature(key, &body));
+        }
+        let mut request = request
+            .body(Full::new(body))
+            .expect("the URL and the headers are valid");
+        let connection = capture_connection(&mut request);
+        let exchange = async {
+            let response = self.http.request(request).await.map_err(|error| {
+                // Errors of TLS name the host.
+                let host = self.url.host().unwrap_or_default();
+                innermost(&error).replace(host, "***")
+            })?;
+            let status = response.status();
+            drop(Limited::new(response.into_body(), ANSWER_BYTES_MAX).collect().await);
+            Ok(status)
+        };
+        let answered = tokio::time::timeout(ANSWER_WITHIN, exchange).await;
+        let answer = answered.unwrap_or_else(|_| Err(format!("no answer within {ANSWER_WITHIN:?}")));
+        let is_connected = connection.connection_metadata().is_some();
+        match answer {
+            Err(reason) if !is_connected => Err(reason),
+            answer => Ok(answer),
+        }
+    }
+}
+
+/// Whether the same request can succeed later.
+fn is_temporary(status: StatusCode) -> bool {
+    status.is_server_error() || [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS].contains(&status)
+}
+
+fn signature(key: &hmac::Key, body: &[u8]) -> String {
+    let signed = hmac::sign(key, body);
+    let digits = signed.as_ref().iter().map(|byte| format!("{byte:02x}"));
+    format!("sha256={}", digits.collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_webhook_needs_a_url_without_a_login_and_an_authority_for_https() {
+        let error = |url: &str| {
+            let everything = NamePattern::parse("").unwrap();
+            Webhook::new(url, None, everything, Vec::new(), None)
+                .err()
+                .map(|error| error.to_string())
+        };
+        assert_eq!(error("http://hooks.example/muster?key=secret"), None);
+        assert_eq!(
+            error("https://hooks.example/secret"),
+            Some(WebhookError::NoAuthority.to_string())
+        );
+        for url in [
+            "",
+            "hooks.example/secret",
+            "http://ann:secret@hooks.example/",
+            "ftp://hooks.example",
+        ] {
+            assert_eq!(error(url), Some(WebhookError::NotAUrl.to_string()), "{url}");
+        }
+    }
+
+    #[test]
+    fn a_signature_is_the_hmac_of_the_body() {
+        // The second example of RFC 4231.
+        let key = hmac::Key::new(hmac::HMAC_SHA256, b"Jefe");
+        assert_eq!(
+            signature(&key, b"what do ya want for nothing?"),
+            "sha256=5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843"
+        );
+    }
+}

@@ -1,0 +1,227 @@
+//! Whether clients use an instance, and why.
+
+use crate::failed_checks::{self, Checks};
+use muster_model::{Edited, HealthChecker, Instance, Kind, ServiceSnapshot};
+use muster_naming::LeaseStatus;
+use muster_wire::Protection;
+use std::fmt;
+
+/// Whether clients use an instance, and why.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Why {
+    /// By this operator, or by the client itself.
+    Disabled(Option<String>),
+    /// Its weight is 0.
+    NoWeight(Option<String>),
+    Healthy(Basis),
+    Unhealthy(Basis),
+    /// It is unhealthy, but too few instances are healthy. Therefore clients of these protocols use it.
+    Protected {
+        http: bool,
+        grpc: bool,
+        basis: Basis,
+    },
+}
+
+impl Why {
+    pub fn is_used(&self) -> bool {
+        matches!(self, Why::Healthy(_) | Why::Protected { .. })
+    }
+
+    /// The reason as a word, for programs.
+    pub fn as_str(&self) -> &'static str {
+        match self {
+            Why::Disabled(_) => "disabled",
+            Why::NoWeight(_) => "weight",
+            Why::Healthy(_) => "healthy",
+            Why::Unhealthy(_) => "unhealthy",
+            Why::Protected { .. } => "protected",
+        }
+    }
+}
+
+/// What the health of an instance is based on.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Basis {
+    /// Its health check of this type.
+    Check {
+        protocol: &'static str,
+        healthy: bool,
+    },
+    /// The last health check of this type, by this member, has failed.
+    FailedCheck {
+        protocol: &'static str,
+        member: u64,
+        seconds: u64,
+        error: String,
+    },
+    /// What was set by a request.
+    Set {
+        healthy: bool,
+    },
+    /// The client is connected to this member.
+    Connected(u64),
+    LastBeat {
+        seconds: u64,
+    },
+    NoBeats {
+        seconds: u64,
+        allowed: u64,
+        removed: u64,
+    },
+    /// It is as silent as many others. Therefore its removal is held for up to `held` seconds.
+    Held {
+        seconds: u64,
+        held: u64,
+    },
+    /// The client is connected to this member, but does not answer.
+    NoAnswer(u64),
+    /// What the client reports.
+    Reported {
+        healthy: bool,
+    },
+}
+
+/// Whether clients send requests to an instance, and why.
+pub fn why(snapshot: &ServiceSnapshot, instance: &Instance, lease: Option<&LeaseStatus>, checks: &Checks) -> Why {
+    let edited = instance.edited.as_deref();
+    let operator = |edited: &Edited| edited.by.name.to_string();
+    if !instance.enabled {
+        return Why::Disabled(edited.filter(|edited| edited.registered.enabled).map(operator));
+    }
+    if instance.weight.get() == 0.0 {
+        let by = edited.filter(|edited| edited.registered.weight.get() > 0.0);
+        return Why::NoWeight(by.map(operator));
+    }
+    let basis = basis(snapshot, instance, lease, checks);
+    if instance.healthy {
+        return Why::Healthy(basis);
+    }
+    match Protection::of(snapshot) {
+        Protection {
+            http: false,
+            grpc: false,
+        } => Why::Unhealthy(basis),
+        Protection { http, grpc } => Why::Protected { http, grpc, basis },
+    }
+}
+
+/// What the health of an instance is based on.
+pub fn basis(snapshot: &ServiceSnapshot, instance: &Instance, lease: Option<&LeaseStatus>, checks: &Checks) -> Basis {
+    let healthy = instance.healthy;
+    let seconds = |ms: u64| ms / 1_000;
+    if instance.kind == Kind::Persistent {
+        let protocol = match snapshot.settings.checker(&instance.cluster) {
+            HealthChecker::Tcp => "TCP",
+            HealthChecker::Http { .. } => "HTTP",
+            HealthChecker::None => return Basis::Set { healthy },
+        };
+        return match failed_checks::newest(checks) {
+            Some((member, check)) => Basis::FailedCheck {
+                protocol,
+                member: member.0,
+                seconds: seconds(check.ago_ms),
+                error: check.error.clone(),
+            },
+            None => Basis::Check { protocol, healthy },
+        };
+    }
+    match lease {
+        Some(lease) if healthy => match lease.connected_to {
+            Some(member) => Basis::Connected(member.0),
+            None => Basis::LastBeat {
+                seconds: seconds(lease.idle_ms),
+            },
+        },
+        Some(LeaseStatus {
+            held_ms: Some(held_ms),
+            idle_ms,
+            ..
+        }) => Basis::Held {
+            seconds: seconds(*idle_ms),
+            held: seconds(*held_ms),
+        },
+        Some(LeaseStatus {
+            connected_to: Some(member),
+            is_silent: true,
+            ..
+        }) => Basis::NoAnswer(member.0),
+        Some(lease) if lease.connected_to.is_none() && lease.idle_ms > lease.timeout_ms => Basis::NoBeats {
+            seconds: seconds(lease.idle_ms),
+            allowed: seconds(lease.timeout_ms),
+            removed: seconds(lease.delete_ms),
+        },
+        _ => Basis::Reported { healthy },
+    }
+}
+
+/// A sentence without a full stop.
+impl fmt::Display for Why {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Why::Disabled(Some(operator)) => write!(f, "clients do not see it: {operator} has disabled it"),
+            Why::Disabled(None) => write!(f, "clients do not see it: its client has registered it as disabled"),
+            Why::NoWeight(operator) => {
+                let who = operator.as_deref().unwrap_or("its client");
+                write!(f, "clients send it no requests: {who} has set its weight to 0")
+            }
+            Why::Healthy(basis) => write!(f, "clients use it: {basis}"),
+            Why::Unhealthy(basis) => write!(f, "clients do not use it: {basis}"),
+            Why::Protected { http, grpc, basis } => {
+                let clients = match (http, grpc) {
+                    (true, false) => "only HTTP clients",
+                    (false, true) => "only gRPC clients",
+                    _ => "clients",
+                };
+                write!(
+                    f,
+                    "{clients} use it, because too few instances are healthy, although {basis}"
+                )
+            }
+        }
+    }
+}
+
+/// Part of a sentence about the instance.
+impl fmt::Display for Basis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Basis::Check {
+                protocol,
+                healthy: true,
+            } => write!(f, "it counts as healthy until its {protocol} health check fails"),
+            Basis::Check {
+                protocol,
+                healthy: false,
+            } => write!(f, "its {protocol} health check fails"),
+            Basis::FailedCheck {
+                protocol,
+                member,
+                seconds,
+                error,
+            } => write!(
+                f,
+                "its {protocol} health check by member {member} failed {seconds} s ago: {error}"
+            ),
+            Basis::Set { healthy: true } => write!(f, "it was set to healthy"),
+            Basis::Set { healthy: false } => write!(f, "it was set to unhealthy"),
+            Basis::Connected(member) => write!(f, "its client is connected to member {member}"),
+            Basis::LastBeat { seconds } => write!(f, "its last beat was {seconds} s ago"),
+            Basis::NoBeats {
+                seconds,
+                allowed,
+                removed,
+            } => write!(
+                f,
+                "it has sent no beat for {seconds} s, and {allowed} s are allowed; after {removed} s it is removed"
+            ),
+            Basis::Held { seconds, held } => write!(
+                f,
+                "it has been silent for {seconds} s, as many others; its removal is held for up to {held} s"
+            ),
+            Basis::NoAnswer(member) => write!(f, "its client is connected to member {member}, but does not answer"),
+            Basis::Reported { healthy: true } => write!(f, "its client reports it as healthy"),
+            Basis::Reported { healthy: false } => write!(f, "its client reports it as unhealthy"),
+        }
+    }
+}

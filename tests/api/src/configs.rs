@@ -1,0 +1,162 @@
+//! The configuration store over HTTP.
+
+use super::rig::{Answer, Rig};
+use muster_http::listings::UNREAD_BYTES_MAX;
+use muster_runtime::TaskKind;
+use std::sync::Arc;
+
+const CONFIG: &str = "/v1/cs/configs?dataId=a.yaml&group=G";
+
+async fn publish(rig: &Rig, content: &str) {
+    let path = format!("{CONFIG}&content={content}");
+    rig.call("POST", &path).await.is(200, "true");
+}
+
+/// A long poll of a client whose copy has this MD5.
+async fn poll(rig: &Rig, md5: &str, headers: &str) -> Answer {
+    let body = format!("Listening-Configs=a.yaml%02G%02{md5}%01");
+    let length = body.len();
+    let request = format!(
+        "POST /nacos/v1/cs/configs/listener HTTP/1.1\r\nHost: h\r\nContent-Length: {length}\r\n{headers}\r\n{body}"
+    );
+    rig.raw(request.as_bytes()).await
+}
+
+#[tokio::test]
+async fn a_configuration_is_returned_as_it_was_published_until_it_is_removed() {
+    let rig = Rig::open().await;
+    rig.call("GET", CONFIG).await.is(404, "config data not exist");
+    let long = "line: größe\n".repeat(1_000);
+    let body = format!("type=yaml&content={}", long.replace('\n', "%0A"));
+    rig.form("POST", CONFIG, &body).await.is(200, "true");
+    let found = rig.call("GET", CONFIG).await;
+    found.is(200, &long);
+    assert_eq!(found.header("config-type"), Some("yaml"));
+    assert_eq!(found.header("content-type"), Some("text/plain;charset=UTF-8"));
+    rig.call("DELETE", CONFIG).await.is(200, "true");
+    assert_eq!(rig.call("GET", "/v2/cs/config?dataId=a.yaml&group=G").await.status, 404);
+}
+
+#[tokio::test]
+async fn a_long_answer_is_refused_while_clients_leave_too_many_unread() {
+    let rig = Rig::open().await;
+    let published = rig
+        .form("POST", CONFIG, &format!("content={}", "x".repeat(70_000)))
+        .await;
+    published.is(200, "true");
+    let unread = vec![0; UNREAD_BYTES_MAX].into();
+    let unread = rig
+        .handle
+        .state()
+        .listings
+        .count([127, 0, 0, 1].into(), unread)
+        .unwrap();
+    assert_eq!(rig.call("GET", CONFIG).await.status, 503);
+    drop(unread);
+    assert_eq!(rig.call("GET", CONFIG).await.status, 200);
+}
+
+#[tokio::test]
+async fn what_one_version_publishes_every_version_returns() {
+    let rig = Rig::open().await;
+    let (v2, v3) = (
+        "/v2/cs/config?dataId=a.yaml&group=G",
+        "/v3/admin/cs/config?dataId=a.yaml&groupName=G",
+    );
+    for (path, content) in [(v2, "größe: 2"), (v3, "größe: 3")] {
+        let published = rig.form("POST", path, &format!("content={content}")).await;
+        published.is(200, r#"{"code":0,"message":"success","data":true}"#);
+        rig.call("GET", CONFIG).await.is(200, content);
+        for (path, pointer) in [
+            (v2, "/data"),
+            (v3, "/data/content"),
+            ("/v3/client/cs/config?dataId=a.yaml&groupName=G", "/data/content"),
+        ] {
+            let found = rig.call("GET", path).await.json();
+            assert_eq!(found.pointer(pointer), Some(&serde_json::json!(content)), "{path}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_publish_with_an_old_md5_is_refused_in_the_form_of_each_version() {
+    let rig = Rig::open().await;
+    publish(&rig, "one").await;
+    for path in [
+        "/v1/cs/configs?group=G",
+        "/v2/cs/config?group=G",
+        "/v3/admin/cs/config?groupName=G",
+    ] {
+        let request = format!(
+            "POST /nacos{path}&dataId=a.yaml&content=two HTTP/1.1\r\nHost: h\r\ncasMd5: 0\r\nContent-Length: 0\r\n\r\n"
+        );
+        let refused = rig.raw(request.as_bytes()).await;
+        assert_eq!(refused.status, 409, "{path}");
+        assert!(refused.body.contains("has changed"), "{}", refused.body);
+    }
+    rig.call("GET", CONFIG).await.is(200, "one");
+}
+
+#[tokio::test]
+async fn a_long_poll_answers_when_the_configuration_changes() {
+    let rig = Arc::new(Rig::open().await);
+    publish(&rig, "one").await;
+    let md5 = rig.call("GET", CONFIG).await.header("content-md5").unwrap().to_owned();
+    poll(&rig, "old", "Long-Pulling-Timeout: 30000\r\n")
+        .await
+        .is(200, "a.yaml%02G%01");
+    poll(&rig, &md5, "").await.is(200, "");
+    poll(&rig, &md5, "Long-Pulling-Timeout: 600\r\n").await.is(200, "");
+    let (told, answer) = tokio::sync::oneshot::channel();
+    let polling = rig.clone();
+    rig.tasks.spawn("poll", TaskKind::Contained, async move {
+        let _ = told.send(poll(&polling, &md5, "Long-Pulling-Timeout: 30000\r\n").await);
+    });
+    while rig.apis.nacos.config_polls.used() == 0 {
+        tokio::task::yield_now().await;
+    }
+    publish(&rig, "two").await;
+    answer.await.unwrap().is(200, "a.yaml%02G%01");
+}
+
+#[tokio::test]
+async fn requests_that_would_wait_beyond_the_limit_are_refused() {
+    let rig = Rig::open().await;
+    publish(&rig, "one").await;
+    let md5 = rig.call("GET", CONFIG).await.header("content-md5").unwrap().to_owned();
+    // Each client 1.x has one waiting request, and thousands of clients can share an address.
+    let mut others = rig.apis.nacos.config_polls.take([10, 0, 0, 1].into(), 5_000).unwrap();
+    others.grow_anyway(1 << 20);
+    let refused = poll(&rig, &md5, "Long-Pulling-Timeout: 30000\r\n").await;
+    assert_eq!(refused.status, 503, "{}", refused.body);
+}
+
+#[tokio::test]
+async fn a_node_that_stops_answers_waiting_requests() {
+    let rig = Rig::open().await;
+    rig.handle.drain();
+    poll(&rig, "", "Long-Pulling-Timeout: 30000\r\n").await.is(200, "");
+}
+
+#[tokio::test]
+async fn a_search_returns_pages_and_shows_contents_only_in_v1() {
+    let rig = Rig::open().await;
+    for number in 0..5 {
+        let path = format!("/v1/cs/configs?dataId=app-{number}&group=G&content=x&config_tags=t{number}");
+        rig.call("POST", &path).await.is(200, "true");
+    }
+    let search = "/v1/cs/configs?search=blur&dataId=app*&group=&pageNo=2&pageSize=2";
+    let page = rig.call("GET", search).await.json();
+    assert_eq!((&page["totalCount"], &page["pagesAvailable"]), (&5.into(), &3.into()));
+    assert_eq!(
+        (&page["pageItems"][0]["dataId"], &page["pageItems"][0]["content"]),
+        (&"app-2".into(), &"x".into())
+    );
+    let list = "/v3/admin/cs/config/list?configTags=t4";
+    let page = rig.call("GET", list).await.json()["data"].clone();
+    assert_eq!(
+        (&page["totalCount"], &page["pageItems"][0]["dataId"]),
+        (&1.into(), &"app-4".into())
+    );
+    assert!(page["pageItems"][0].get("content").is_none());
+}

@@ -1,0 +1,44 @@
+//! Tests of all HTTP APIs over loopback, with in-memory stores. Most of them write through one API and read through another.
+#![cfg(test)]
+
+mod access;
+mod accounts;
+mod admin;
+mod bad_input;
+mod beats;
+mod bypasses;
+mod changes;
+mod clients;
+mod configs;
+mod connections;
+mod consoles;
+mod drains;
+mod endpoints;
+mod eureka;
+mod eureka_servers;
+mod instances;
+mod lists;
+mod namespaces;
+mod oauth;
+mod oauth_users;
+mod openapi;
+mod operators;
+mod pages;
+mod recorded;
+mod rig;
+mod routing;
+mod scripts;
+mod sdk_shapes;
+mod services;
+mod subscribers;
+mod tls;
+mod traces;
+mod unsupported;
+mod v2_bad_input;
+mod v2_instances;
+mod v2_operators;
+mod v2_services;
+mod v3_admin;
+mod v3_light;
+mod webhook;
+mod zipkin;
