@@ -1,9 +1,10 @@
-//! Keeps the log within its limits, and moves the leadership away from a member whose disk is almost full.
+//! Keeps the log within its limits, replaces a damaged snapshot, and moves the leadership away from a member whose disk is almost full.
 
 use crate::disk_space::{Free, Refusal};
 use crate::membership_change::{matched, next_leader};
 use crate::node::Node;
 use crate::raft::current;
+use muster_storage::Snapshots;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,11 +16,15 @@ const KEPT_SHARE: u64 = 4;
 /// Timeout for handing over the leadership.
 const HAND_OVER_WITHIN: Duration = Duration::from_secs(5);
 
-pub(crate) async fn run(node: Arc<Node>) {
+pub(crate) async fn run(node: Arc<Node>, snapshots: Arc<Snapshots>) {
     loop {
         tokio::select! {
             () = tokio::time::sleep(CHECK_EVERY) => {}
             () = node.ending.begun() => return,
+        }
+        if snapshots.is_newest_damaged() {
+            // This fails only if Raft has stopped, and the status task reports that.
+            let _ = node.raft.trigger().snapshot().await;
         }
         let free = node.space.free();
         limit_log(&node, free).await;

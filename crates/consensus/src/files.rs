@@ -1,4 +1,5 @@
-//! Opens the files of this member. If its log is damaged, the member sets it aside and gets its data from the others.
+//! Opens the files of this member. If its log is damaged or missing, or if the state before the log is, the member sets the log
+//! aside and gets its data from the others.
 //!
 //! Such a member no longer knows its votes, as if it had lost its disk. So it rejoins in the same way (`bootstrap`): the leader
 //! removes it and adds it again as a learner, and it votes when it has caught up. Unlike a member with an empty disk, it knows
@@ -9,7 +10,9 @@
 use crate::config::{Config, StartError};
 use crate::fatal::FatalError;
 use crate::level_guard::check_folder;
-use muster_storage::{Disk, Identity, IdentityError, LogConfig, LogError, RaftLog, Snapshots};
+use muster_storage::{
+    Disk, DryRunDisk, Identity, IdentityError, LogConfig, LogError, Position, RaftLog, Snapshots, Sync,
+};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,6 +27,20 @@ pub struct Files {
     pub(crate) snapshots: Arc<Snapshots>,
     pub(crate) identity: Identity,
     pub(crate) fatal: FatalError,
+    /// Why this start has set the log aside.
+    damage: Option<String>,
+}
+
+/// What the next start of a member would find; see [`Files::dry_run`].
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Findings {
+    /// The identity as it is before the start.
+    pub identity: Option<Identity>,
+    /// Why the start would set the log aside.
+    pub damage: Option<String>,
+    /// The last entry that the log has certainly lost at its end.
+    pub lost_entry: Option<Position>,
 }
 
 pub(crate) fn refused(error: impl ToString) -> StartError {
@@ -43,6 +60,34 @@ fn identity_error(folder: &Path) -> impl FnOnce(IdentityError) -> StartError {
     }
 }
 
+/// Returns the position of the checkpoint of the state machine; `None` if it has none that can be read. Blocks.
+type Checkpoint<'a> = &'a dyn Fn() -> io::Result<Option<Position>>;
+
+/// What a start needs to know to open the files.
+struct Opening<'a> {
+    disk: Arc<dyn Disk>,
+    folder: &'a Path,
+    member: u64,
+    /// Whether there are other members that can send the data.
+    has_peers: bool,
+    sync: Sync,
+    checkpoint: Option<Checkpoint<'a>>,
+    fatal: FatalError,
+}
+
+/// Why the log and the snapshots cannot be used.
+enum Unusable {
+    /// Other members can replace them.
+    Damaged(String),
+    Failed(StartError),
+}
+
+impl From<StartError> for Unusable {
+    fn from(error: StartError) -> Self {
+        Self::Failed(error)
+    }
+}
+
 impl Files {
     /// Opens the files below `config.data_dir`, and creates missing ones.
     ///
@@ -50,8 +95,48 @@ impl Files {
     /// The data folder belongs to another member, the disk fails, or the log is damaged and there is no other member.
     pub async fn open(disk: Arc<dyn Disk>, config: &Config) -> Result<Self, StartError> {
         let config = config.clone();
-        let opening = muster_runtime::blocking(move || Self::open_blocking(disk, &config));
+        let opening = muster_runtime::blocking(move || Opening::new(disk, &config, None).open());
         opening.await.map_err(refused)?
+    }
+
+    /// As [`Files::open`], and also checks that the log continues the snapshot or the checkpoint of the state machine.
+    /// `checkpoint` returns the position of that, and may block. It is called only if the other files leave the question open.
+    ///
+    /// # Errors
+    /// As [`Files::open`].
+    pub async fn open_with_checkpoint(
+        disk: Arc<dyn Disk>,
+        config: &Config,
+        checkpoint: impl Fn() -> io::Result<Option<Position>> + Send + 'static,
+    ) -> Result<Self, StartError> {
+        let config = config.clone();
+        let opening = muster_runtime::blocking(move || Opening::new(disk, &config, Some(&checkpoint)).open());
+        opening.await.map_err(refused)?
+    }
+
+    /// Opens the files of a stopped member as its next start would, but changes nothing. Assumes that there are other members.
+    /// `checkpoint` is the position of the checkpoint of the state machine. Blocks.
+    ///
+    /// # Errors
+    /// What the start would fail with.
+    pub fn dry_run(disk: Arc<dyn Disk>, folder: &Path, checkpoint: Option<Position>) -> Result<Findings, StartError> {
+        let identity = Identity::load(&*disk, folder).map_err(identity_error(folder))?;
+        let opening = Opening {
+            disk: Arc::new(DryRunDisk::new(disk)),
+            folder,
+            member: identity.map_or(0, |identity| identity.member),
+            has_peers: true,
+            sync: Sync::Always,
+            checkpoint: Some(&|| Ok(checkpoint)),
+            fatal: FatalError::default(),
+        };
+        let files = opening.open()?;
+        let lost = files.log.doubt().and_then(|doubt| doubt.lost);
+        Ok(Findings {
+            identity,
+            lost_entry: lost.filter(|lost| Some(*lost) > files.log.state().last),
+            damage: files.damage,
+        })
     }
 
     /// Whether the log was set aside, and the other members have not sent their data yet. A state that this member still has
@@ -59,79 +144,111 @@ impl Files {
     pub fn lost_log(&self) -> bool {
         self.identity.lost_log && self.log.state().is_pristine()
     }
+}
 
-    fn open_blocking(disk: Arc<dyn Disk>, config: &Config) -> Result<Self, StartError> {
-        let folder = &config.data_dir;
+impl<'a> Opening<'a> {
+    fn new(disk: Arc<dyn Disk>, config: &'a Config, checkpoint: Option<Checkpoint<'a>>) -> Self {
+        Self {
+            disk,
+            folder: &config.data_dir,
+            member: config.local.id.0,
+            has_peers: config.founders.len() > 1,
+            sync: config.sync,
+            checkpoint,
+            fatal: FatalError::default(),
+        }
+    }
+
+    fn open(self) -> Result<Files, StartError> {
+        let (disk, folder) = (&*self.disk, self.folder);
         disk.create_folder(folder).map_err(io_error(folder))?;
-        let mut identity = Identity::load(&*disk, folder).map_err(identity_error(folder))?;
-        check_folder(&*disk, folder)?;
+        let mut identity = Identity::load(disk, folder).map_err(identity_error(folder))?;
+        check_folder(disk, folder)?;
         if let Some(own) = identity {
-            check_identity(&*disk, own, config)?;
+            if own.member != self.member {
+                let (found, asked) = (own.member, self.member);
+                return Err(refused(IdentityError::OtherMember { found, asked }));
+            }
             if own.discards_log {
-                identity = Some(discard_log(&*disk, folder, own).map_err(io_error(folder))?);
+                identity = Some(discard_log(disk, folder, own).map_err(io_error(folder))?);
             }
         }
-        let fatal = FatalError::default();
-        let mut log = open_log(&disk, config, &fatal);
-        if let (Err(error @ LogError::Damaged { .. }), Some(own)) = (&log, identity)
-            && config.founders.len() > 1
+        let mut opened = self.open_replicated(identity);
+        let mut damage = None;
+        if let (Err(Unusable::Damaged(error)), Some(own)) = (&opened, identity)
+            && self.has_peers
         {
             tracing::error!(
-                %error,
+                error,
                 "the damaged log is set aside; this member gets all data from the others, and votes again afterwards"
             );
-            identity = Some(discard_log(&*disk, folder, own).map_err(io_error(folder))?);
-            log = open_log(&disk, config, &fatal);
+            damage = Some(error.clone());
+            identity = Some(discard_log(disk, folder, own).map_err(io_error(folder))?);
+            opened = self.open_replicated(identity);
         }
-        let log = log.map_err(|error| match error {
-            LogError::Io(source) => io_error(&log_folder(folder))(source),
-            error => refused(format!(
+        let (log, snapshots) = opened.map_err(|error| match error {
+            Unusable::Failed(error) => error,
+            Unusable::Damaged(error) => refused(format!(
                 "{error}; keep the data folder, start the node with an empty one, and restore the newest backup"
             )),
         })?;
-        let snapshot_folder = folder.join(SNAPSHOTS);
-        let snapshots = Snapshots::open(disk.clone(), snapshot_folder.clone()).map_err(io_error(&snapshot_folder))?;
-        let identity = Identity::claim(&*disk, folder, config.local.id.0, identity, log.state().is_pristine());
-        Ok(Self {
+        let identity = Identity::claim(disk, folder, self.member, identity, log.state().is_pristine());
+        Ok(Files {
             log: Arc::new(log),
             snapshots: Arc::new(snapshots),
             identity: identity.map_err(identity_error(folder))?,
-            disk,
-            fatal,
+            damage,
+            disk: self.disk,
+            fatal: self.fatal,
         })
     }
-}
 
-/// Called before the log is opened, which creates a missing one.
-fn check_identity(disk: &dyn Disk, identity: Identity, config: &Config) -> Result<(), StartError> {
-    let log_folder = log_folder(&config.data_dir);
-    let names = disk.list(&log_folder).map_err(io_error(&log_folder))?;
-    let error = if !names.iter().any(|name| name.ends_with(".log")) && !identity.lost_log && !identity.discards_log {
-        IdentityError::LogMissing {
-            member: identity.member,
+    /// Opens the log and the snapshots, and checks that the state can be rebuilt from them and the checkpoint.
+    fn open_replicated(&self, identity: Option<Identity>) -> Result<(RaftLog, Snapshots), Unusable> {
+        let (log_folder, snapshot_folder) = (log_folder(self.folder), self.folder.join(SNAPSHOTS));
+        let had_log = identity.is_some_and(|identity| !identity.lost_log);
+        let log_missing = || Unusable::Damaged(IdentityError::LogMissing { member: self.member }.to_string());
+        // Before the log is opened, which creates a missing one.
+        let names = self.disk.list(&log_folder).map_err(io_error(&log_folder))?;
+        if had_log && !names.iter().any(|name| name.ends_with(".log")) {
+            return Err(log_missing());
         }
-    } else if identity.member != config.local.id.0 {
-        IdentityError::OtherMember {
-            found: identity.member,
-            asked: config.local.id.0,
+        let config = LogConfig {
+            sync: self.sync,
+            ..LogConfig::new(log_folder.clone())
+        };
+        let fatal = self.fatal.clone();
+        let log = RaftLog::open(config, self.disk.clone(), Box::new(move |reason| fatal.set(reason)));
+        let log = log.map_err(|error| match error {
+            LogError::Io(source) => io_error(&log_folder)(source).into(),
+            error => Unusable::Damaged(error.to_string()),
+        })?;
+        let snapshots = Snapshots::open(self.disk.clone(), snapshot_folder.clone());
+        let snapshots = snapshots.map_err(io_error(&snapshot_folder))?;
+
+        let Some(checkpoint) = self.checkpoint else {
+            return Ok((log, snapshots));
+        };
+        let checkpoint = || checkpoint().map_err(io_error(self.folder));
+        let state = log.state();
+        if had_log && state.is_pristine() && checkpoint()?.is_some() {
+            return Err(log_missing());
         }
-    } else {
-        return Ok(());
-    };
-    Err(refused(error))
+        if let Some(purged) = state.purged
+            && snapshots.newest().and_then(|file| file.meta.position) < state.purged
+            && checkpoint()? < state.purged
+        {
+            return Err(Unusable::Damaged(format!(
+                "the raft log starts after entry {}, and neither a snapshot nor the checkpoint has the entries before",
+                purged.index
+            )));
+        }
+        Ok((log, snapshots))
+    }
 }
 
 fn log_folder(folder: &Path) -> PathBuf {
     folder.join(LOG)
-}
-
-fn open_log(disk: &Arc<dyn Disk>, config: &Config, fatal: &FatalError) -> Result<RaftLog, LogError> {
-    let log_config = LogConfig {
-        sync: config.sync,
-        ..LogConfig::new(log_folder(&config.data_dir))
-    };
-    let fatal = fatal.clone();
-    RaftLog::open(log_config, disk.clone(), Box::new(move |reason| fatal.set(reason)))
 }
 
 /// Makes the next start set the log aside, because this member has left the group or has diverged from it.
@@ -187,6 +304,7 @@ fn aside(folder: &Path) -> PathBuf {
 }
 
 fn move_files(disk: &dyn Disk, from: &Path, to: &Path) -> io::Result<()> {
+    disk.create_folder(from)?;
     disk.create_folder(to)?;
     for name in disk.list(from)? {
         disk.rename(&from.join(&name), &to.join(&name))?;

@@ -100,7 +100,7 @@ mod wire;
 
 pub use config::{Config, StartError};
 pub use error::{FailedProposal, MemberChangeError, ProposeError};
-pub use files::Files;
+pub use files::{Files, Findings};
 pub use handle::{Committed, Consensus};
 pub use hash_history::HashHistory;
 pub use level::{Level, LevelStatus, MemberLevel};

@@ -1,5 +1,6 @@
 //! The log storage of openraft, on [`RaftLog`].
 
+use crate::fatal::FatalError;
 use crate::types::{Entry, LogId, Types, Vote};
 use crate::wire;
 use muster_storage::{Done, LogEntry, RaftLog, Reading};
@@ -19,13 +20,18 @@ pub(crate) struct LogStore {
     log: Arc<RaftLog>,
     /// The member that may not continue to lead after a restart; see [`LogStore::of_member`].
     local: Option<u64>,
+    fatal: FatalError,
 }
 
 impl LogStore {
     /// Creates a store that returns the vote as it was saved.
     #[cfg(test)]
     pub(crate) fn new(log: Arc<RaftLog>) -> Self {
-        Self { log, local: None }
+        Self {
+            log,
+            local: None,
+            fatal: FatalError::default(),
+        }
     }
 
     /// Creates the store of member `local`. After a restart this member does not continue to lead in its old term.
@@ -35,17 +41,22 @@ impl LogStore {
     ///   the leader then loses power, it would write a different entry with the same term and index.
     /// - The leader no longer knows which entries are committed. Without a first entry in a new term, a linearizable
     ///   read could get an index below an acknowledged write.
-    pub(crate) fn of_member(log: Arc<RaftLog>, local: u64) -> Self {
+    pub(crate) fn of_member(log: Arc<RaftLog>, local: u64, fatal: FatalError) -> Self {
         Self {
             log,
             local: Some(local),
+            fatal,
         }
     }
 
     async fn read(&self, range: Range<u64>, bytes_max: usize) -> io::Result<Vec<Entry>> {
         let found = match self.log.read(range, bytes_max) {
             Reading::Ready(found) => found,
-            Reading::OnDisk(reading) => blocking(move || reading.run()).await?,
+            Reading::OnDisk(reading) => blocking(move || reading.run()).await.inspect_err(|error| {
+                if matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof) {
+                    self.fatal.reload(format!("the raft log is damaged: {error}"));
+                }
+            })?,
         };
         found.into_iter().map(|entry| Ok(wire::decode_entry(entry)?)).collect()
     }

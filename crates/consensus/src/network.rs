@@ -12,7 +12,7 @@ use crate::wire::{
 };
 use bytes::Bytes;
 use muster_model::MemberId;
-use muster_storage::SnapshotFile;
+use muster_storage::{SnapshotFile, Snapshots};
 use muster_transport::{Error, Route, Transport};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::RPCOption;
@@ -41,6 +41,7 @@ pub(crate) struct Network {
     pub(crate) votes: Arc<VoteGuard>,
     pub(crate) space: Arc<DiskSpace>,
     pub(crate) levels: Arc<LevelGuard>,
+    pub(crate) snapshots: Arc<Snapshots>,
     /// Smallest timeout for an append: the receiver has to sync its disk.
     pub(crate) append_within: Duration,
 }
@@ -51,6 +52,7 @@ pub(crate) struct Connection {
     votes: Arc<VoteGuard>,
     space: Arc<DiskSpace>,
     levels: Arc<LevelGuard>,
+    snapshots: Arc<Snapshots>,
     to: MemberId,
     append_within: Duration,
 }
@@ -67,6 +69,7 @@ impl RaftNetworkFactory<Types> for Network {
             votes: self.votes.clone(),
             space: self.space.clone(),
             levels: self.levels.clone(),
+            snapshots: self.snapshots.clone(),
             to: MemberId(target),
             append_within: self.append_within,
         }
@@ -201,19 +204,32 @@ impl RaftNetworkV2<Types> for Connection {
 }
 
 impl Connection {
+    /// Finds out whether a transfer has failed because of the own file. `disk_task` replaces a damaged one.
+    async fn verify_snapshot(&self) {
+        let snapshots = self.snapshots.clone();
+        // After a panic, the next transfer fails too, and tries again.
+        let _ = muster_runtime::blocking(move || snapshots.verify_newest()).await;
+    }
+
     async fn send_snapshot(
         &self,
         vote: Vote,
         file: SnapshotFile,
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
         self.levels.admit(self.to).await.map_err(unreachable)?;
+        if self.snapshots.is_newest_damaged() {
+            let text = "the snapshot is damaged, and the next one is not written yet";
+            return Err(StreamingError::Unreachable(Unreachable::from_string(text)));
+        }
         let transfer = muster_storage::random_id();
         let mut offset = 0;
         loop {
             let reading = file.clone();
-            let bytes = crate::log_store::blocking(move || reading.read_raw(offset, CHUNK_BYTES))
-                .await
-                .map_err(|error| StreamingError::Network(NetworkError::new(&error)))?;
+            let read = crate::log_store::blocking(move || reading.read_raw(offset, CHUNK_BYTES)).await;
+            if read.is_err() {
+                self.verify_snapshot().await;
+            }
+            let bytes = read.map_err(|error| StreamingError::Network(NetworkError::new(&error)))?;
             let next = offset + bytes.len() as u64;
             let is_last = next == file.length();
             let chunk = SnapshotChunkMessage {
@@ -224,15 +240,19 @@ impl Connection {
                 bytes,
             };
             let within = if is_last { INSTALL_WITHIN } else { CHUNK_WITHIN };
-            let answer: SnapshotResponseMessage = self
+            let answer: Result<SnapshotResponseMessage, _> = self
                 .call(
                     Route::RaftSnapshot,
                     RPCTypes::InstallSnapshot,
                     wire::encode(&chunk),
                     within,
                 )
-                .await?;
-            if let Some(vote) = answer.vote {
+                .await;
+            // The receiver verifies the checksum after the last chunk.
+            if is_last && answer.is_err() {
+                self.verify_snapshot().await;
+            }
+            if let Some(vote) = answer?.vote {
                 let vote: Vote = vote.into();
                 self.check(&vote)?;
                 return Ok(SnapshotResponse::new(vote));

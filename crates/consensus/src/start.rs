@@ -58,6 +58,7 @@ impl Consensus {
             snapshots,
             identity,
             fatal,
+            ..
         } = files;
         let io_error = |source| StartError::Io {
             path: config.data_dir.clone(),
@@ -94,11 +95,12 @@ impl Consensus {
             votes: votes.clone(),
             space: space.clone(),
             levels: levels.clone(),
+            snapshots: snapshots.clone(),
             append_within: config.election_min,
         };
         let local = config.local.id;
         let last_leader = log.state().vote.map(|vote| vote.leader);
-        let store = LogStore::of_member(log.clone(), local.0);
+        let store = LogStore::of_member(log.clone(), local.0, fatal.clone());
         let raft = Raft::new(local.0, Arc::new(config.raft()?), network, store, applier)
             .await
             .map_err(refused)?;
@@ -159,7 +161,11 @@ impl Consensus {
         node.transport.serve(Route::RaftForward, handler);
         spawn_batcher(&node, waiting, tasks);
         tasks.spawn("raft-status", TaskKind::Critical, status_task::run(node.clone()));
-        tasks.spawn("raft-disk", TaskKind::Critical, disk_task::run(node.clone()));
+        tasks.spawn(
+            "raft-disk",
+            TaskKind::Critical,
+            disk_task::run(node.clone(), snapshots.clone()),
+        );
         tasks.spawn("raft-state-check", TaskKind::Critical, state_check::run(node.clone()));
         tasks.spawn("raft-doubt", TaskKind::Critical, doubt_task::run(node.clone()));
         let joining = bootstrap::run(node.clone(), snapshots, identity, is_empty);

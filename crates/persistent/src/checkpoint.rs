@@ -126,6 +126,12 @@ impl Checkpointer {
 
 type Loaded = (Box<dyn StateTable>, ReplicatedState, Option<Applied>);
 
+/// Returns the position of the checkpoint, after reading all of it.
+pub(crate) fn position(tables: &dyn Tables, config: &TableConfig) -> Result<Option<Position>, TableError> {
+    let (_, _, applied) = load(tables, config)?;
+    Ok(applied.map(|applied| applied.position))
+}
+
 fn load(tables: &dyn Tables, config: &TableConfig) -> Result<Loaded, TableError> {
     let table = tables.open(config)?;
     let mut loading = Loading::default();

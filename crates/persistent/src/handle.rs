@@ -15,7 +15,7 @@ use muster_model::{
     ServiceSettings,
 };
 use muster_runtime::{HybridClock, TaskKind, Tasks};
-use muster_storage::{TableConfig, TableError, Tables};
+use muster_storage::{Position, TableConfig, TableError, Tables};
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::io;
@@ -78,6 +78,14 @@ impl Persistent {
         let (persistent, store) = Self::open_store(tables, &config, hybrid, changes)?;
         persistent.spawn_checkpoints(config.checkpoint_every, tasks);
         Ok((persistent, store))
+    }
+
+    /// Reads the checkpoint as [`Persistent::open`] does, and returns its position in the log. Blocks.
+    ///
+    /// # Errors
+    /// [`io::ErrorKind::InvalidData`] if it is damaged, and disk errors.
+    pub fn checkpoint_position(tables: &dyn Tables, config: &Config) -> io::Result<Option<Position>> {
+        crate::checkpoint::position(tables, &config.table()).map_err(table_error)
     }
 
     /// Moves the state on disk aside, for a member that gets all data from the others again. Blocks.

@@ -257,7 +257,13 @@ async fn start_raft(
         ..
     } = world;
     let raft = settings.consensus();
-    let files = Files::open(disk, &raft).await?;
+    let (stored, config) = (tables.clone(), settings.persistent());
+    let checkpoint = move || match Persistent::checkpoint_position(&*stored, &config) {
+        // `Persistent::open` reports the damage.
+        Err(error) if error.kind() == std::io::ErrorKind::InvalidData => Ok(None),
+        found => found,
+    };
+    let files = Files::open_with_checkpoint(disk, &raft, checkpoint).await?;
     let (config, lost_log, tasks) = (settings.persistent(), files.lost_log(), peer_tasks.clone());
     // In a blocking task, because it reads the whole checkpoint.
     let opening = blocking(move || {

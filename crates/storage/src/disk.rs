@@ -224,6 +224,18 @@ impl Disk for RealDisk {
     }
 }
 
+/// Creates a file, and its folder if somebody has deleted it.
+pub(crate) fn create_file(disk: &dyn Disk, folder: &Path, name: &str) -> io::Result<Arc<dyn DiskFile>> {
+    match disk.create(&folder.join(name)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            tracing::error!(folder = %folder.display(), "a folder of this node was deleted, and is created again");
+            disk.create_folder(folder)?;
+            disk.create(&folder.join(name))
+        }
+        created => created,
+    }
+}
+
 /// Writes the file `name` in `folder`, syncs it and returns it. After a crash the folder holds the old file or the new one.
 pub(crate) fn replace_file(disk: &dyn Disk, folder: &Path, name: &str, bytes: &[u8]) -> io::Result<Arc<dyn DiskFile>> {
     let draft = format!("{name}.draft");

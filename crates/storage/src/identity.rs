@@ -1,7 +1,7 @@
 //! Which member a data folder belongs to.
 //!
 //! The file `identity` beside the log holds the id of the member and a random marker of the folder. A member that
-//! starts with the folder of another member, or without its log, could vote twice in one term. So it refuses to start.
+//! starts with the folder of another member, or without its log, could vote twice in one term.
 
 use crate::disk::{Disk, replace_file};
 use crate::random_id::random_id;
@@ -49,10 +49,7 @@ pub enum IdentityError {
         "the data folder belongs to member {found}, not to member {asked}: start with --id {found}, or use another folder"
     )]
     OtherMember { found: u64, asked: u64 },
-    #[error(
-        "the data folder holds the identity of member {member}, but not its log: restore the log, or empty the \
-         folder so that the member joins the cluster again"
-    )]
+    #[error("the data folder holds the identity of member {member}, but not its log")]
     LogMissing { member: u64 },
     #[error(
         "the data folder holds a log, but not the file {FILE} that names its member: restore it, or empty the folder"

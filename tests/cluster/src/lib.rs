@@ -12,6 +12,7 @@
 
 mod beating;
 mod clients;
+mod damage;
 mod holders;
 mod hosts;
 mod metric;
@@ -20,6 +21,7 @@ mod watch;
 
 pub use beating::Beating;
 pub use clients::{Clients, Written};
+pub use damage::{damage_something, paths_below};
 pub use holders::Holders;
 pub use hosts::cluster_on_hosts;
 pub use metric::metric;

@@ -2,11 +2,11 @@
 //! and are skipped without it.
 //!
 //! A node with an almost full disk refuses persistent writes and keeps running. A node with a damaged file names it in its log,
-//! and either exits or continues without it. A damaged log is restored from the other nodes. No list lacks an acknowledged
+//! and continues without it. A damaged log is restored from the other nodes. No list lacks an acknowledged
 //! instance, and the other nodes keep running.
 
 use anyhow::ensure;
-use muster_cluster::{nothing_lost, written};
+use muster_cluster::{nothing_lost, paths_below, written};
 use muster_testkit::{
     Cluster, Listed, SmallDisk, Spec, Writer, always, cluster, cluster_prepared, eventually, log_lines,
     small_disks_missing,
@@ -110,16 +110,7 @@ async fn when_all_disks_are_almost_full_only_persistent_writes_are_refused_and_n
 
 /// The files of a folder and its subfolders.
 fn files_below(folder: &Path) -> Vec<PathBuf> {
-    let mut found = Vec::new();
-    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
-        let path = entry.path();
-        if path.is_dir() {
-            found.extend(files_below(&path));
-        } else {
-            found.push(path);
-        }
-    }
-    found
+    paths_below(folder).into_iter().filter(|path| path.is_file()).collect()
 }
 
 /// Flips a bit in every `every`-th byte, beginning at `from`.
@@ -231,21 +222,9 @@ async fn a_damaged_snapshot_and_a_damaged_checkpoint_are_named_and_no_list_lacks
     let ended = refuses_or_shows_all(&mut cluster, victim, &acknowledged).await;
     let log = cluster.node(victim).log();
     assert!(log.contains(log_lines::CHECKPOINT_DAMAGED), "{log}");
-    eprintln!("with a damaged checkpoint and no snapshot: exit status {ended:?}");
-    if ended.is_some() {
-        taken_in_with_an_empty_folder(&mut cluster, victim, &acknowledged).await;
-    }
+    assert!(ended.is_none(), "{}", cluster.node(victim).log_tail());
     cluster.converged(SOON).await.unwrap();
     nothing_lost(&cluster, "kept", &acknowledged).await.unwrap();
-}
-
-async fn taken_in_with_an_empty_folder(cluster: &mut Cluster, node: u64, acknowledged: &BTreeSet<String>) {
-    cluster.empty(node).unwrap();
-    cluster.start(node).unwrap();
-    let ended = refuses_or_shows_all(cluster, node, acknowledged).await;
-    assert!(ended.is_none(), "{}", cluster.node(node).log_tail());
-    cluster.voters(SOON).await.unwrap();
-    assert!(cluster.node(node).log().contains(log_lines::READMITTED));
 }
 
 /// Flips one bit in the middle of the log of a node that does not run. Returns the name of the file.

@@ -9,6 +9,7 @@ mod crowds;
 mod cuts;
 mod disks;
 mod divergence;
+mod file_faults;
 mod hostile;
 mod kills;
 mod late;

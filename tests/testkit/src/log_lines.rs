@@ -7,6 +7,7 @@ pub const CHECKPOINT_DAMAGED: &str = "the checkpoint is damaged and was moved as
 pub const DISK_SPACE_LOW: &str = "disk space is low; persistent writes are refused";
 pub const EPHEMERAL_SNAPSHOT_IGNORED: &str = "ignored the snapshot file of the ephemeral store";
 pub const INCOMPLETE_WRITE_REMOVED: &str = "removed an incomplete last write";
+pub const LOG_END_IN_DOUBT: &str = "the end of the raft log is in doubt";
 pub const LOG_FAILED: &str = "cannot write the raft log";
 pub const LOG_SET_ASIDE: &str = "the damaged log is set aside";
 pub const MEMBER_ALIVE: &str = "member is alive";

@@ -1,6 +1,6 @@
-//! Members whose log files have flipped bits.
+//! Members whose logs or snapshots have flipped bits.
 
-use crate::cluster::{Cluster, SILENCE};
+use crate::cluster::{Cluster, SILENCE, eventually};
 use std::fs;
 use std::path::Path;
 
@@ -70,4 +70,40 @@ async fn the_only_member_does_not_start_with_a_damaged_log() {
     damage(&cluster.data_dir(1));
     let error = cluster.start_at(crate::cluster::member(1)).await.unwrap_err();
     assert!(error.to_string().contains("the raft log is damaged"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_replaces_its_damaged_snapshot_for_a_member_that_needs_it() {
+    let mut cluster = Cluster::new(3);
+    cluster.configure = |config| config.snapshot_every_entries = 20;
+    cluster.start_all(3).await;
+    let mut entries = Vec::new();
+    let damages: [fn(&mut Vec<u8>); 2] = [|bytes| bytes[60] ^= 1, |bytes| bytes.truncate(60)];
+    for damage in damages {
+        let emptied = cluster.follower().await;
+        cluster.crash(emptied).await;
+        fs::remove_dir_all(cluster.data_dir(emptied)).unwrap();
+        let leader = cluster.leader().await;
+        // Stop right after a snapshot, so that the next regular one is far away.
+        let before = cluster.status(leader).snapshot_index;
+        while cluster.status(leader).last_log_index < before + 20 {
+            entries.push(format!("entry {}", entries.len()));
+            cluster.propose(leader, &entries[entries.len() - 1]).await.unwrap();
+        }
+        eventually("a snapshot and a purged log", || async {
+            (cluster.status(leader).purged_index > before).then_some(())
+        })
+        .await;
+        for file in fs::read_dir(cluster.data_dir(leader).join("snapshots")).unwrap() {
+            let path = file.unwrap().path();
+            let mut bytes = fs::read(&path).unwrap();
+            damage(&mut bytes);
+            fs::write(path, bytes).unwrap();
+        }
+        cluster.start(emptied).await;
+        let expected: Vec<_> = entries.iter().map(String::as_str).collect();
+        cluster.holds(emptied, &expected).await;
+        cluster.voters(emptied, &[1, 2, 3]).await;
+    }
+    cluster.stop().await;
 }

@@ -1,9 +1,13 @@
-//! Examines the data folder of a node that does not run.
+//! Examines the data folder of a node that does not run, with the checks of a start.
 
 use crate::settings::Settings;
 use anyhow::{Context, bail, ensure};
-use muster_storage::{Disk, Identity, IdentityError, LogError, RealDisk, inspect_log, inspect_snapshots};
-use std::fs::{File, TryLockError};
+use muster_consensus::{Files, Findings, StartError};
+use muster_persistent::Persistent;
+use muster_storage::{Disk, Identity, Position, RealDisk, SledTables, inspect_snapshots, random_id};
+use std::fs::{self, DirBuilder, File, TryLockError};
+use std::io;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -19,24 +23,18 @@ pub(super) fn examine(folder: &Path) -> anyhow::Result<Vec<String>> {
     }
     let disk = Arc::new(RealDisk);
     let mut problems = Vec::new();
-    match Identity::load(&*disk, &raft) {
-        Ok(Some(identity)) => problems.extend(about_identity(&identity)),
-        Ok(None) => problems.push(
-            "the folder does not say which member it belongs to: restore the file raft/identity, or start the node with an \
-             empty folder, so that it gets its data from the other nodes"
-                .to_owned(),
-        ),
-        Err(IdentityError::Io(error)) => return Err(error).context("raft/identity"),
-        Err(error) => problems.push(error.to_string()),
-    }
-    match inspect_log(disk.clone(), &raft.join("log")) {
-        Ok(_) => {}
-        Err(LogError::Damaged { path, offset, reason }) => problems.push(format!(
-            "the Raft log is damaged in {} at byte {offset}: {reason}. Check the disk, and start the node while a majority of the \
-             other nodes runs: it sets the log aside and gets its data from them. If there are no other nodes, restore a backup",
-            path.display()
-        )),
-        Err(LogError::Io(error)) => return Err(error).context("raft/log"),
+    let checkpoint = match checkpoint_position(folder) {
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+            problems
+                .push("the checkpoint in the folder state is damaged and will not be used: check the disk".to_owned());
+            None
+        }
+        found => found.context("state")?,
+    };
+    match Files::dry_run(disk.clone(), &raft, checkpoint) {
+        Ok(found) => problems.extend(about_findings(found)),
+        Err(StartError::Refused(reason)) => problems.push(reason),
+        Err(error) => return Err(error.into()),
     }
     for path in inspect_snapshots(disk.clone(), &raft.join("snapshots")).context("raft/snapshots")? {
         problems.push(format!(
@@ -62,6 +60,61 @@ pub(super) fn examine(folder: &Path) -> anyhow::Result<Vec<String>> {
     Ok(problems)
 }
 
+/// Reads a copy of the checkpoint, because sled changes the files that it opens.
+fn checkpoint_position(folder: &Path) -> io::Result<Option<Position>> {
+    if !folder.join("state").exists() {
+        return Ok(None);
+    }
+    let config = muster_persistent::Config {
+        data_dir: std::env::temp_dir().join(format!("muster-doctor-{:016x}", random_id())),
+        ..Settings::default().persistent()
+    };
+    DirBuilder::new().mode(0o700).create(&config.data_dir)?;
+    let found = copy_folder(&folder.join("state"), &config.data_dir.join("state"))
+        .and_then(|()| Persistent::checkpoint_position(&SledTables, &config));
+    fs::remove_dir_all(&config.data_dir)?;
+    found
+}
+
+fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let copy = to.join(entry.file_name());
+        if entry.file_type()?.is_dir() {
+            copy_folder(&entry.path(), &copy)?;
+        } else {
+            fs::copy(entry.path(), copy)?;
+        }
+    }
+    Ok(())
+}
+
+fn about_findings(found: Findings) -> impl Iterator<Item = String> {
+    let of_identity = match &found.identity {
+        Some(identity) => about_identity(identity),
+        None => Some(
+            "the folder does not say which member it belongs to: restore the file raft/identity, or start the node with an \
+             empty folder, so that it gets its data from the other nodes"
+                .to_owned(),
+        ),
+    };
+    let of_damage = found.damage.map(|damage| {
+        format!(
+            "{damage}. Check the disk, and start the node while a majority of the other nodes runs: it sets the log aside and \
+             gets its data from them. If there are no other nodes, restore a backup"
+        )
+    });
+    let of_end = found.lost_entry.map(|lost| {
+        format!(
+            "the Raft log has lost its end, up to entry {}. Check the disk, and start all nodes: this one gets the entries from \
+             the others. If there are no other nodes, it starts without these writes",
+            lost.index
+        )
+    });
+    [of_identity, of_damage, of_end].into_iter().flatten()
+}
+
 fn about_identity(identity: &Identity) -> Option<String> {
     let member = identity.member;
     let returns = "start it while a majority of the other nodes runs: it gets its data from them";
@@ -84,7 +137,7 @@ mod tests {
     use muster_storage::{LogConfig, RaftLog};
 
     #[test]
-    fn a_damaged_log_is_found_and_nothing_is_changed() {
+    fn a_damaged_or_deleted_log_is_found_and_nothing_is_changed() {
         let folder = tempfile::tempdir().unwrap();
         let raft = folder.path().join("raft");
         assert!(examine(folder.path()).is_err(), "it is no data folder yet");
@@ -112,9 +165,16 @@ mod tests {
         std::fs::write(&segment, &damaged).unwrap();
         let problems = of_files(examine(folder.path()).unwrap());
         assert!(
-            problems.len() == 1 && problems[0].contains("the Raft log is damaged"),
+            problems.len() == 1 && problems[0].contains("the raft log is damaged"),
             "{problems:?}"
         );
         assert_eq!(std::fs::read(&segment).unwrap(), damaged);
+        std::fs::remove_dir_all(raft.join("log")).unwrap();
+        let problems = of_files(examine(folder.path()).unwrap());
+        assert!(
+            problems.len() == 1 && problems[0].contains("but not its log"),
+            "{problems:?}"
+        );
+        assert!(!raft.join("log").exists());
     }
 }

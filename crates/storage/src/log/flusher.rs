@@ -10,7 +10,7 @@ use super::memtable::MemTable;
 use super::queue::{Batch, Job, Queue};
 use super::record::Encoder;
 use super::segment::{Place, Segment, segment_name};
-use crate::disk::{Disk, DiskFile};
+use crate::disk::{Disk, DiskFile, create_file};
 use crate::metrics;
 use crate::random_id::random_id;
 use muster_runtime::panic_text;
@@ -120,7 +120,7 @@ impl Flusher {
         if let Some(purged) = self.purged {
             encoder.purge(purged);
         }
-        let file = self.disk.create(&path)?;
+        let file = create_file(&*self.disk, &self.config.folder, &segment_name(number))?;
         file.write_at(0, &head)?;
         file.sync()?;
         self.disk.sync_folder(&self.config.folder)?;

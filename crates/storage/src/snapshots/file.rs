@@ -131,6 +131,11 @@ pub(super) fn encode_head(meta: &SnapshotMeta) -> Vec<u8> {
 pub(super) fn verify(disk: &dyn Disk, path: &Path) -> io::Result<SnapshotFile> {
     let file = disk.open(path)?;
     let length = file.length()?;
+    verify_open(file, path, length)
+}
+
+/// Verifies the first `length` bytes of an open file.
+pub(super) fn verify_open(file: Arc<dyn DiskFile>, path: &Path, length: u64) -> io::Result<SnapshotFile> {
     let damaged = |what: &str| io::Error::new(io::ErrorKind::InvalidData, format!("{}: {what}", path.display()));
     if length < FIXED_BYTES as u64 + FOOTER_BYTES {
         return Err(damaged("too short"));

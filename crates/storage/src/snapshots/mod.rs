@@ -8,19 +8,21 @@ mod file;
 
 pub use file::{SnapshotFile, SnapshotMeta, SnapshotReader};
 
-use crate::disk::{Disk, DiskFile};
+use crate::disk::{Disk, DiskFile, create_file};
 use crate::random_id::random_id;
-use file::{BUFFER_BYTES, END, encode_head, name, verify};
+use file::{BUFFER_BYTES, END, encode_head, name, verify, verify_open};
 use parking_lot::Mutex;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 /// The snapshots of one folder.
 pub struct Snapshots {
     disk: Arc<dyn Disk>,
     folder: PathBuf,
     newest: Mutex<Option<SnapshotFile>>,
+    /// The file that [`Snapshots::verify_newest`] has last found damaged.
+    damaged: Mutex<Weak<dyn DiskFile>>,
 }
 
 /// Returns the damaged snapshots in `folder`.
@@ -72,11 +74,27 @@ impl Snapshots {
             disk,
             folder,
             newest: Mutex::new(newest),
+            damaged: Mutex::new(Weak::<std::fs::File>::new()),
         })
     }
 
     pub fn newest(&self) -> Option<SnapshotFile> {
         self.newest.lock().clone()
+    }
+
+    /// Reads the newest snapshot again, and verifies its checksum. Blocks.
+    pub fn verify_newest(&self) {
+        let Some(newest) = self.newest() else { return };
+        if let Err(error) = verify_open(newest.file.clone(), &newest.path, newest.length) {
+            tracing::error!(file = %newest.path.display(), %error, "a snapshot is damaged; this member writes a new one");
+            *self.damaged.lock() = Arc::downgrade(&newest.file);
+        }
+    }
+
+    /// Whether [`Snapshots::verify_newest`] has found damage, and no other snapshot has been written since.
+    pub fn is_newest_damaged(&self) -> bool {
+        let damaged = self.damaged.lock().upgrade();
+        (self.newest().zip(damaged)).is_some_and(|(newest, damaged)| Arc::ptr_eq(&newest.file, &damaged))
     }
 
     /// Returns the names of all complete snapshots.
@@ -135,11 +153,11 @@ impl Snapshots {
     }
 
     fn draft(&self) -> io::Result<Draft> {
-        let path = self.folder.join(format!("{:016x}.draft", random_id()));
+        let name = format!("{:016x}.draft", random_id());
         Ok(Draft {
-            file: self.disk.create(&path)?,
+            file: create_file(&*self.disk, &self.folder, &name)?,
             disk: self.disk.clone(),
-            path,
+            path: self.folder.join(name),
             length: 0,
             buffer: Vec::with_capacity(BUFFER_BYTES),
             crc: crc32fast::Hasher::new(),
