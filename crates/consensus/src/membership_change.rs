@@ -61,7 +61,11 @@ impl Node {
         if let Err(failed) = self.record(&node, may_be_new, deadline).await {
             return failed;
         }
-        if voters(&current(&self.raft)).contains(&node.id) {
+        // A promotion has two steps, and an earlier request may have timed out after the first. Then only the new configuration
+        // has the member, and this request does the second step.
+        let membership = current(&self.raft).membership_config;
+        let configurations = membership.membership().get_joint_config();
+        if configurations.first().is_some_and(|old| old.contains(&node.id)) {
             return Outcome::Member(node.id);
         }
         // Do not hold the lock here: a member with an empty folder asks to be readmitted before it accepts entries.
