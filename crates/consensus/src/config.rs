@@ -5,6 +5,10 @@ use muster_storage::Sync;
 use std::path::PathBuf;
 use std::time::Duration;
 
+/// Timeout for the last chunk of a snapshot. The receiver verifies and installs the snapshot before it answers, which takes a few
+/// seconds for a million instances.
+pub(crate) const INSTALL_WITHIN: Duration = Duration::from_secs(60);
+
 #[derive(Clone, Debug)]
 pub struct Config {
     pub data_dir: PathBuf,
@@ -75,7 +79,7 @@ impl Config {
             heartbeat_interval: self.heartbeat.as_millis() as u64,
             election_timeout_min: self.election_min.as_millis() as u64,
             election_timeout_max: self.election_max.as_millis() as u64,
-            install_snapshot_timeout: crate::network::INSTALL_WITHIN.as_millis() as u64,
+            install_snapshot_timeout: INSTALL_WITHIN.as_millis() as u64,
             // The log store limits the bytes of a request. This limits the number of entries.
             max_payload_entries: 1024,
             snapshot_policy: openraft::SnapshotPolicy::LogsSinceLast(self.snapshot_every_entries),

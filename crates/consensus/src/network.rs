@@ -1,5 +1,6 @@
 //! The calls that openraft makes to other members.
 
+use crate::config::INSTALL_WITHIN;
 use crate::disk_space::DiskSpace;
 use crate::doubt::VoteGuard;
 use crate::level::Level;
@@ -30,9 +31,6 @@ use std::time::Duration;
 pub(crate) const CHUNK_BYTES: usize = 512 << 10;
 /// Timeout for one chunk.
 const CHUNK_WITHIN: Duration = Duration::from_secs(10);
-/// Timeout for the last chunk. The receiver verifies and installs the snapshot before it answers, which takes a few
-/// seconds for a million instances.
-pub(crate) const INSTALL_WITHIN: Duration = Duration::from_secs(60);
 
 /// Creates a [`Connection`] to each member.
 pub(crate) struct Network {
