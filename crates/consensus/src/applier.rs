@@ -60,7 +60,8 @@ impl Applier {
         match (&self.levels, &changed) {
             (Some(levels), Ok(_)) => levels.protect_folder(index).await?,
             (Some(levels), Err(error)) if error.kind() == io::ErrorKind::Unsupported => levels.halt(error),
-            _ => {}
+            (_, Err(error)) => self.guard.fail(error),
+            (None, Ok(_)) => {}
         }
         changed
     }

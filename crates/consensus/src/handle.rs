@@ -290,12 +290,17 @@ impl Node {
     /// See [`Consensus::read_barrier`]. After a success, this member has all its data, and no longer counts as catching up.
     pub(crate) async fn read_barrier(&self, deadline: Instant) -> Result<u64, ProposeError> {
         let started = self.clock.now();
-        let asked = self.ask_leader(Operation::ReadIndex(()), deadline, Retry::Always).await;
-        let index = match asked {
-            Ok(Outcome::Index(index)) => index,
-            Ok(Outcome::Refused(reason)) => return Err(ProposeError::Stopped(reason)),
-            Err(error @ (ProposeError::Overloaded { .. } | ProposeError::Stopped(_))) => return Err(error),
-            Ok(_) | Err(_) => return Err(self.no_leader(started)),
+        let applied = self.guard.applied().map_or(0, |applied| applied.index);
+        let mut pause = BACK_OFF_MIN;
+        let index = loop {
+            match self.ask_leader(Operation::ReadIndex(()), deadline, Retry::Always).await {
+                Ok(Outcome::Index(index)) if index >= applied => break index,
+                // This member has applied more than the leader has committed. If it has diverged, the next entries show that.
+                Ok(Outcome::Index(_)) => self.back_off(&mut pause, started, deadline).await?,
+                Ok(Outcome::Refused(reason)) => return Err(ProposeError::Stopped(reason)),
+                Err(error @ (ProposeError::Overloaded { .. } | ProposeError::Stopped(_))) => return Err(error),
+                Ok(_) | Err(_) => return Err(self.no_leader(started)),
+            }
         };
         if self.wait_applied(index, deadline).await {
             self.catches_up.store(false, Ordering::Release);

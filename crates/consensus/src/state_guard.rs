@@ -78,6 +78,11 @@ impl StateGuard {
         false
     }
 
+    /// Stops this member, because its state machine has failed. openraft stops too, but may report only a consequence.
+    pub(crate) fn fail(&self, error: &io::Error) {
+        self.fatal.set(format!("cannot change the replicated state: {error}"));
+    }
+
     /// Stops this member, so that it reloads its state from the others.
     pub(crate) fn diverge(&self, evidence: &str) {
         let mut diverged = self.diverged.lock();

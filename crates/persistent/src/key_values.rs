@@ -139,7 +139,7 @@ impl KeyValues {
     pub(crate) fn insert(&mut self, key: Arc<str>, value: KeyValue) {
         self.remove(&key);
         self.bytes += bytes_of(&key, &value);
-        self.hash += state_hash::of_key_value(&key, &value);
+        self.hash += state_hash::of_key_value(&key, &value.value, value.revision);
         self.values.insert_mut(key, value);
     }
 
@@ -148,7 +148,7 @@ impl KeyValues {
             return false;
         };
         self.bytes -= bytes_of(key, held);
-        self.hash -= state_hash::of_key_value(key, held);
+        self.hash -= state_hash::of_key_value(key, &held.value, held.revision);
         self.values.remove_mut(key)
     }
 }

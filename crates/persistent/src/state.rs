@@ -81,7 +81,7 @@ impl ReplicatedState {
         let services_before = shard.len();
         let held = shard
             .entry(key.clone())
-            .and_modify(|held| self.services_hash -= state_hash::of_service(key, held));
+            .and_modify(|held| self.services_hash -= held.hash(key));
         let service = Arc::make_mut(held.or_default());
         let instances_before = service.instances.len();
         let answer = change(service);
@@ -89,7 +89,7 @@ impl ReplicatedState {
         if service.is_unused() {
             shard.remove(key);
         } else {
-            self.services_hash += state_hash::of_service(key, service);
+            self.services_hash += service.hash(key);
         }
         self.services = self.services + shard.len() as u64 - services_before as u64;
         answer
@@ -99,7 +99,7 @@ impl ReplicatedState {
         let shard = Arc::make_mut(&mut self.shards[shard_of(key)]);
         if let Some(service) = shard.remove(key) {
             self.services -= 1;
-            self.services_hash -= state_hash::of_service(key, &service);
+            self.services_hash -= service.hash(key);
             self.instances -= service.instances.len() as u64;
         }
     }
@@ -108,7 +108,7 @@ impl ReplicatedState {
     pub(crate) fn insert(&mut self, key: ServiceKey, service: PersistentService) {
         self.remove(&key);
         self.services += 1;
-        self.services_hash += state_hash::of_service(&key, &service);
+        self.services_hash += service.hash(&key);
         self.instances += service.instances.len() as u64;
         let shard = Arc::make_mut(&mut self.shards[shard_of(&key)]);
         shard.insert(key, Arc::new(service));

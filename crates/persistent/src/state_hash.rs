@@ -6,7 +6,6 @@
 //! Members of different versions compare it, so the hash of a state must never change. A new field may add to the hash only
 //! if it does not have its default.
 
-use crate::{KeyValue, PersistentService};
 use muster_model::{
     ClusterName, ClusterSettings, Edited, Editor, HealthChecker, Instance, Metadata, Registered, Selector, ServiceKey,
     ServiceSettings,
@@ -83,22 +82,17 @@ fn edit(fields: Fields, Edited { by, registered }: &Edited) -> Fields {
     fields.float(weight.get()).number(*enabled).metadata(metadata)
 }
 
-/// Hashes a service with its instances. Does not read the instances, because they know their sum.
-pub(crate) fn of_service(key: &ServiceKey, service: &PersistentService) -> Sum {
-    let PersistentService {
-        created,
-        settings,
-        instances,
-    } = service;
+/// `instances` is the sum of the hashes of its instances.
+pub(crate) fn of_service(key: &ServiceKey, created: bool, settings: &ServiceSettings, instances: Sum) -> Sum {
     let ServiceSettings {
         protect_threshold,
         metadata,
         clusters,
         selector,
-    } = &**settings;
+    } = settings;
     let names = [key.namespace().as_str(), key.group().as_str(), key.name().as_str()];
     let fields = names.into_iter().fold(Fields::of("service"), Fields::bytes);
-    let fields = fields.number(*created).number(instances.hash().0);
+    let fields = fields.number(created).number(instances.0);
     let fields = fields.float((*protect_threshold).into()).metadata(metadata);
     let fields = match selector {
         Selector::None => fields,
@@ -127,8 +121,8 @@ fn cluster(fields: Fields, settings: &ClusterSettings) -> Fields {
     }
 }
 
-pub(crate) fn of_key_value(key: &str, KeyValue { value, revision }: &KeyValue) -> Sum {
-    Fields::of("key").bytes(key).bytes(value).number(*revision).sum()
+pub(crate) fn of_key_value(key: &str, value: &[u8], revision: u64) -> Sum {
+    Fields::of("key").bytes(key).bytes(value).number(revision).sum()
 }
 
 pub(crate) fn of_switches(switches: &BTreeMap<String, String>) -> Sum {

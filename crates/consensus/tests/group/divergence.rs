@@ -120,6 +120,7 @@ async fn a_member_notices_at_once_that_the_leader_lacks_what_it_has_applied() {
 
     // The others have not reached its index, so the hashes cannot be compared.
     cluster.start(old_leader).await;
+    assert!(cluster.node(old_leader).read_barrier(cluster.soon()).await.is_err());
     assert!(reload(&mut cluster, old_leader).await.contains("lost"));
     cluster.holds(old_leader, &["first", "second"]).await;
     cluster.stop().await;
