@@ -27,7 +27,7 @@ metric!(pub(crate) OPEN_FILES_MAX: IntGauge = register_int_gauge!(
 
 /// The configured limit for HTTP and for gRPC, or less if the system does not allow so many open files.
 ///
-/// The alert rules of the release 46b4f80 use the label `door`, so each value has two series. Prometheus drops a label that is empty.
+/// Queries written for the release 46b4f80 use the label `door`, so each value has two series. Prometheus drops a label that is empty.
 /// A vector would take the two for one, because it joins the values of the labels.
 pub(crate) static CONNECTIONS_MAX: LazyLock<[[IntGauge; 2]; 2]> = LazyLock::new(|| {
     let series = |(door, listener): (&str, &str)| {

@@ -220,3 +220,25 @@ async fn the_new_address_of_a_returning_member_is_recorded() {
     cluster.propose(moved_id, "a").await.unwrap();
     cluster.stop().await;
 }
+
+/// A promotion has two steps. The request ends after the first, because the leader does not hear the new member.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_repeated_request_finishes_a_promotion_that_has_timed_out_halfway() {
+    let mut cluster = Cluster::started(1).await;
+    cluster.start(2).await;
+    cluster
+        .network
+        .delay(MemberId(1), MemberId(2), Duration::from_millis(200));
+    let adding = cluster.node(1).add_member(member(2), cluster.clock.now() + 2 * SILENCE);
+    let cutting = async {
+        let has_caught_up = || async { cluster.status(1).members.get(1)?.matched_index };
+        eventually("the new member has the log", has_caught_up).await;
+        cluster.network.cut(MemberId(2), MemberId(1));
+    };
+    let _ = tokio::join!(adding, cutting);
+    cluster.network.heal();
+    let is_added = || async { cluster.node(1).add_member(member(2), cluster.soon()).await.ok() };
+    eventually("the member is added", is_added).await;
+    cluster.voters(1, &[1, 2]).await;
+    cluster.stop().await;
+}
