@@ -92,7 +92,7 @@ impl Naming {
     /// [`Error::Consensus`].
     pub async fn read_barrier(&self, context: &Context) -> Result<(), Error> {
         let answer = self.persistent().read_barrier(context.deadline).await;
-        let answer = answer.map(|_index| ()).map_err(Error::from);
+        let answer = answer.map(|_index| self.refresh_switches()).map_err(Error::from);
         REQUESTS.read_barrier.count(answer)
     }
 
@@ -286,6 +286,11 @@ impl Naming {
 
     pub fn switches(&self) -> Arc<Switches> {
         self.0.switches.current()
+    }
+
+    /// Makes the switches of the replicated state take effect at once. Otherwise that can take half a second.
+    pub fn refresh_switches(&self) {
+        self.0.switches.refresh();
     }
 
     /// Returns the status of the Raft group as this member knows it.

@@ -30,6 +30,8 @@ impl Naming {
         if services > 0 && !overwrite {
             return Err(Error::NotEmpty { services });
         }
-        Ok(self.persistent().restore(saved, context.deadline).await?)
+        self.persistent().restore(saved, context.deadline).await?;
+        self.refresh_switches();
+        Ok(())
     }
 }

@@ -198,6 +198,7 @@ impl Core {
         while !self.consensus.check_state().await {
             tokio::time::sleep(BARRIER_TIMEOUT).await;
         }
+        self.naming.refresh_switches();
     }
 
     /// False for a node that belongs to no group, because it has no instances.

@@ -6,6 +6,18 @@ use muster_model::Kind;
 use std::time::Duration;
 
 #[tokio::test(start_paused = true)]
+async fn the_switches_of_a_backup_are_in_effect_when_it_is_restored() {
+    let (old, new) = (Testbed::start(), Testbed::start());
+    old.naming
+        .set_switch(&old.context(), "healthCheckTimes", "5")
+        .await
+        .unwrap();
+    let saved = old.naming.saved_state(&old.context(), true).await.unwrap();
+    new.naming.restore_state(&new.context(), &saved, false).await.unwrap();
+    assert_eq!(new.naming.switches().check_times, 5);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_switch_takes_effect_and_can_be_reset() {
     let bed = Testbed::start();
     let (s, context) = (service("s"), bed.context());
