@@ -86,7 +86,8 @@ impl Node {
     pub(crate) fn current_status(&self) -> Status {
         let metrics = current(&self.raft);
         let mut status = Status::new(&metrics, self.leader.leader_of(&metrics), self.fatal.get());
-        status.disputed = self.is_disputed.load(Ordering::Acquire);
+        let vote = (metrics.vote.leader_id.term, metrics.vote.leader_id.node_id);
+        status.disputed = self.is_disputed.load(Ordering::Acquire) || self.guard.refused_leader() >= Some(vote);
         status.diverged_states = self.guard.kept();
         let followers = metrics.replication.iter().flat_map(BTreeMap::keys);
         status.levels = self.levels.status(followers.map(|id| MemberId(*id)));

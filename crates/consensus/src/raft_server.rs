@@ -127,15 +127,20 @@ impl RaftServer {
     }
 
     /// Checks that the entries of a leader fit what this member has applied. Those of an old leader need not: openraft refuses it.
-    fn check_history(&self, vote: &Vote, entries: impl Iterator<Item = Position>) -> Result<(), HandlerError> {
+    fn check_history(
+        &self,
+        vote: &Vote,
+        entries: impl Iterator<Item = Position>,
+        committed: Option<Position>,
+    ) -> Result<(), HandlerError> {
         // Read before the vote, which is then at least as new as the leader that has committed this entry.
         let Some(applied) = self.guard.applied() else {
             return Ok(());
         };
         let newest = self.log.state().vote.map(|own| (own.term, own.leader));
         let newest = newest.max(Some((applied.term, applied.leader)));
-        let is_old = Some((vote.leader_id.term, vote.leader_id.node_id)) < newest;
-        if is_old || self.guard.accepts(applied, entries) {
+        let leader = (vote.leader_id.term, vote.leader_id.node_id);
+        if Some(leader) < newest || self.guard.accepts(leader, applied, entries, committed) {
             return Ok(());
         }
         Err(HandlerError::NotReady)
@@ -163,7 +168,12 @@ impl RaftServer {
         self.check(from, &request.vote)?;
         level.map_or(Ok(()), |level| self.check_level(level, request.vote.leader_id.term))?;
         let ids = request.entries.iter().map(|entry| &entry.log_id);
-        self.check_history(&request.vote, request.prev_log_id.iter().chain(ids).map(wire::position))?;
+        let positions = request.prev_log_id.iter().chain(ids).map(wire::position);
+        self.check_history(
+            &request.vote,
+            positions,
+            request.leader_commit.as_ref().map(wire::position),
+        )?;
         let free = self.space.free();
         if free == Free::Critical && !request.entries.is_empty() {
             return Err(failed("the disk is almost full"));
@@ -230,7 +240,7 @@ impl RaftServer {
             return Ok(SnapshotResponseMessage { vote: None });
         };
         tracing::info!(bytes = file.length(), position = ?file.meta.position, "snapshot received");
-        self.check_history(&vote, file.meta.position.into_iter())?;
+        self.check_history(&vote, file.meta.position.into_iter(), file.meta.position)?;
         let snapshot = to_raft(file).map_err(failed)?;
         let response = self.raft.install_full_snapshot(vote, snapshot).await.map_err(failed)?;
         Ok(SnapshotResponseMessage {

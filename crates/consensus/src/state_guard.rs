@@ -20,6 +20,9 @@ const DRAFT: &str = "draft";
 /// show the first fault.
 const KEPT_MAX: usize = 5;
 
+/// A term, and the member that leads in it.
+pub(crate) type LeaderId = (u64, u64);
+
 pub(crate) struct StateGuard {
     machine: Arc<dyn StateMachine>,
     disk: Arc<dyn Disk>,
@@ -27,6 +30,8 @@ pub(crate) struct StateGuard {
     fatal: FatalError,
     /// The last applied entry. The state machine knows it too, but is locked while it applies entries.
     applied: Mutex<Option<Position>>,
+    /// See [`StateGuard::refused_leader`]. The text describes the contradiction.
+    refused: Mutex<Option<(LeaderId, String)>>,
     /// The state at the moment when the divergence was noticed.
     diverged: Mutex<Option<Box<dyn Frozen>>>,
     kept: AtomicUsize,
@@ -45,6 +50,7 @@ impl StateGuard {
             disk,
             data_dir,
             fatal,
+            refused: Mutex::default(),
             diverged: Mutex::default(),
             kept: AtomicUsize::new(usize::MAX),
         };
@@ -64,18 +70,41 @@ impl StateGuard {
         self.machine.hash_at(index)
     }
 
-    /// Checks entries of the current leader against `applied`. Returns `false` if this member has diverged.
+    /// Checks a message of the current `leader` against `applied`. Returns `false` if this member must not follow that leader.
+    /// openraft does not check this: it takes an entry with a committed index for one that it has already.
     ///
-    /// openraft does not check this. It takes an entry with a committed index for one that it has already.
-    pub(crate) fn accepts(&self, applied: Position, mut leaders: impl Iterator<Item = Position>) -> bool {
-        let Some(other) = leaders.find(|entry| contradicts(applied, *entry)) else {
+    /// The leader can be the one that differs. So this member gives up its data only when the leader has committed an entry of
+    /// its own, which takes a majority of other members. Otherwise the members that refuse it elect another one.
+    pub(crate) fn accepts(
+        &self,
+        leader: LeaderId,
+        applied: Position,
+        mut entries: impl Iterator<Item = Position>,
+        committed: Option<Position>,
+    ) -> bool {
+        let mut refused = self.refused.lock();
+        if let Some(other) = entries.find(|entry| contradicts(applied, *entry))
+            && refused.as_ref().is_none_or(|(earlier, _)| *earlier < leader)
+        {
+            let evidence = format!(
+                "the leader has entry {} of member {} in term {}, but this member has applied entry {} of member {} in term {}",
+                other.index, other.leader, other.term, applied.index, applied.leader, applied.term
+            );
+            tracing::warn!(leader = leader.1, evidence, "this member does not follow the leader");
+            *refused = Some((leader, evidence));
+        }
+        let Some((_, evidence)) = refused.as_ref().filter(|(refused, _)| *refused == leader) else {
             return true;
         };
-        self.diverge(&format!(
-            "the leader has entry {} of term {}, but this member has applied entry {} of term {}",
-            other.index, other.term, applied.index, applied.term
-        ));
+        if committed.is_some_and(|entry| (entry.term, entry.leader) == leader) {
+            self.diverge(evidence);
+        }
         false
+    }
+
+    /// The last leader whose log contradicts what this member has applied.
+    pub(crate) fn refused_leader(&self) -> Option<LeaderId> {
+        self.refused.lock().as_ref().map(|(leader, _)| *leader)
     }
 
     /// Stops this member, because its state machine has failed. openraft stops too, but may report only a consequence.

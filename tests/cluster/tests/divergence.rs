@@ -86,6 +86,7 @@ async fn a_node_with_writes_that_the_cluster_has_lost_reloads_and_the_operator_g
     cluster.start(behind).unwrap();
     cluster.start(reverted).unwrap();
     publish(&cluster, behind, "later", 3).await;
+    cluster.converged(SOON).await.unwrap();
 
     cluster.start(holder).unwrap();
     let pid = cluster.node(holder).pid();

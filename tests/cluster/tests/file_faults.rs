@@ -260,8 +260,21 @@ async fn a_leader_that_reads_a_damaged_entry_reloads_and_heals() {
     rig.write(1).await.unwrap();
     rig.cluster.stop(1).await.unwrap();
     rig.cluster.restart(1).await.unwrap();
-    rig.make_leader(1).await.unwrap();
+    // A leader reads the entry for node 2 in advance, so the damage must come first.
+    rig.make_leader(3).await.unwrap();
     fs::write(rig.folder(1).join("raft/log/00000000000000000001.log"), "").unwrap();
+    let (cluster, logged) = (&rig.cluster, rig.cluster.node(1).log().len());
+    eventually(SOON, "node 1 has led", || async {
+        let path = "/nacos/v3/admin/muster/cluster/transfer-leader";
+        let moved = cluster.http().post(&cluster.address(3), path, &[("to", "1")]).await?;
+        ensure!(
+            moved.status == 200 || cluster.node(1).log()[logged..].contains("reloads its data"),
+            "{moved:?}"
+        );
+        Ok(())
+    })
+    .await
+    .unwrap();
     rig.healed().await.unwrap();
     assert!(rig.cluster.node(1).log().contains(log_lines::LOG_SET_ASIDE));
 }

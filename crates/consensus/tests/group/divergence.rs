@@ -1,6 +1,7 @@
 //! Members whose states differ at the same index (G14).
 
 use crate::cluster::{Cluster, eventually};
+use muster_model::MemberId;
 use std::fs;
 use std::path::Path;
 
@@ -94,34 +95,71 @@ async fn a_member_that_differs_without_a_majority_waits_with_its_data_until_one_
     cluster.stop().await;
 }
 
-/// The disk of one member goes back in time, as after the restore of a virtual machine.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_notices_at_once_that_the_leader_lacks_what_it_has_applied() {
-    let mut cluster = Cluster::started(3).await;
+/// The disk of one member goes back in time, as after the restore of a virtual machine. Returns the stopped member that alone has
+/// ten lost writes, and the two others, which have gone on without them. The lost writes come after `elections` further terms.
+async fn lose_writes(cluster: &mut Cluster, elections: usize) -> [u64; 3] {
     cluster.propose(1, "first").await.unwrap();
     cluster.settled().await;
-    let old_leader = cluster.leader().await;
-    let [behind, reverted] = [1, 2].map(|step| (old_leader + step - 1) % 3 + 1);
+    let holder = cluster.leader().await;
+    let [behind, reverted] = [1, 2].map(|step| (holder + step - 1) % 3 + 1);
     let backup = cluster.folder.path().join("backup");
     cluster.crash(behind).await;
     cluster.crash(reverted).await;
     copy(&cluster.data_dir(reverted), &backup);
     cluster.start(reverted).await;
-    for _ in 0..10 {
-        cluster.propose(old_leader, "lost").await.unwrap();
+    let term = cluster.status(holder).term + elections as u64;
+    while cluster.status(holder).term < term {
+        // A transfer that fails is repeated.
+        let _ = cluster.node(holder).transfer_leader(None, cluster.soon()).await;
     }
+    for _ in 0..10 {
+        cluster.propose(holder, "lost").await.unwrap();
+    }
+    cluster.settled().await;
     cluster.crash(reverted).await;
-    cluster.crash(old_leader).await;
+    cluster.crash(holder).await;
     fs::remove_dir_all(cluster.data_dir(reverted)).unwrap();
     fs::rename(&backup, cluster.data_dir(reverted)).unwrap();
     cluster.start(behind).await;
     cluster.start(reverted).await;
     cluster.propose(behind, "second").await.unwrap();
+    cluster.settled().await;
+    [holder, behind, reverted]
+}
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_notices_at_once_that_the_leader_lacks_what_it_has_applied() {
+    let mut cluster = Cluster::started(3).await;
+    let [holder, ..] = lose_writes(&mut cluster, 0).await;
     // The others have not reached its index, so the hashes cannot be compared.
-    cluster.start(old_leader).await;
-    assert!(cluster.node(old_leader).read_barrier(cluster.soon()).await.is_err());
-    assert!(reload(&mut cluster, old_leader).await.contains("lost"));
-    cluster.holds(old_leader, &["first", "second"]).await;
+    cluster.start(holder).await;
+    assert!(cluster.node(holder).read_barrier(cluster.soon()).await.is_err());
+    assert!(reload(&mut cluster, holder).await.contains("lost"));
+    cluster.holds(holder, &["first", "second"]).await;
+    cluster.stop().await;
+}
+
+/// The log with the lost writes has the higher term, so its member wins an election. If both others dropped their logs, no
+/// majority could add them again.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn members_keep_their_data_against_a_leader_that_differs_from_all_of_them() {
+    let mut cluster = Cluster::started(3).await;
+    let [holder, one, other] = lose_writes(&mut cluster, 10).await;
+    cluster.start(holder).await;
+    cluster.network.cut(MemberId(one), MemberId(other));
+    cluster.network.cut(MemberId(other), MemberId(one));
+    let both_refuse = || async { (cluster.status(one).disputed && cluster.status(other).disputed).then_some(()) };
+    eventually("both refuse the leader, and do not serve", both_refuse).await;
+    assert!(!cluster.node(one).reloads() && !cluster.node(other).reloads());
+
+    cluster.network.heal();
+    assert!(reload(&mut cluster, holder).await.contains("lost"));
+    for id in 1..=3 {
+        cluster.holds(id, &["first", "second"]).await;
+    }
+    eventually("both serve again", || async {
+        (!cluster.status(one).disputed && !cluster.status(other).disputed).then_some(())
+    })
+    .await;
     cluster.stop().await;
 }
