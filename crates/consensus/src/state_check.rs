@@ -51,8 +51,15 @@ impl Node {
         let mut answers: FuturesUnordered<_> = voters.iter().copied().map(ask).collect();
         let mut hashes = BTreeMap::new();
         while let Some((voter, outcome)) = answers.next().await {
-            if let Outcome::StateHash(theirs) = outcome {
-                hashes.insert(voter.0, theirs);
+            match outcome {
+                Outcome::StateHash(theirs) => drop(hashes.insert(voter.0, theirs)),
+                Outcome::Index(last) => {
+                    let evidence = format!(
+                        "the log of the leader ends at entry {last}, but this member has applied entry {index}"
+                    );
+                    return self.guard.diverge(&evidence);
+                }
+                _ => {}
             }
             // A member that is down must not delay the start.
             if hashes.values().filter(|theirs| **theirs == hash).count() * 2 > voters.len() {
@@ -94,8 +101,11 @@ impl Node {
         metrics::STATE_CHECKS.with_label_values(&[outcome]).inc();
     }
 
-    /// Answers [`Operation::CompareState`] with the hash of this member.
+    /// Answers [`Operation::CompareState`] with the hash of this member, or with the index at which the log of the leader ends.
     pub(crate) async fn compare_state(&self, theirs: StateHash, deadline: Instant) -> Outcome {
+        if let Some(last) = self.log_ends_before(theirs.index, deadline).await {
+            return Outcome::Index(last);
+        }
         let has_applied = self.wait_applied(theirs.index, deadline).await;
         let Some(hash) = self.guard.hash_at(theirs.index).filter(|_| has_applied) else {
             return Outcome::NotDone(());
@@ -106,5 +116,24 @@ impl Node {
             self.purge_through.fetch_max(theirs.index, Ordering::AcqRel);
         }
         Outcome::StateHash(hash)
+    }
+
+    /// Returns the last index of the log if it is below `index` although this member leads and has committed in its term.
+    ///
+    /// A member whose disk has gone back in time can lead in the same term twice. Its new entries then have the positions of
+    /// lost ones, so they contradict nothing.
+    async fn log_ends_before(&self, index: u64, deadline: Instant) -> Option<u64> {
+        let last = || {
+            self.log
+                .state()
+                .last
+                .map(|last| last.index)
+                .filter(|last| *last < index)
+        };
+        last()?;
+        let Outcome::Index(committed) = self.read_index(deadline).await else {
+            return None;
+        };
+        self.wait_applied(committed, deadline).await.then(last)?
     }
 }

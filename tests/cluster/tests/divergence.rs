@@ -70,7 +70,8 @@ fn run(cluster: &Cluster, arguments: &[&str]) -> (bool, String) {
 async fn a_node_with_writes_that_the_cluster_has_lost_reloads_and_the_operator_gets_them_back() {
     let mut cluster = cluster(3).await.unwrap();
     cluster.voters(SOON).await.unwrap();
-    let (holder, behind, reverted) = (1, 2, 3);
+    let holder = cluster.leader(SOON).await.unwrap();
+    let (behind, reverted) = (holder % 3 + 1, (holder + 1) % 3 + 1);
     publish(&cluster, holder, "first", 1).await;
     cluster.converged(SOON).await.unwrap();
     cluster.kill(behind).await.unwrap();
@@ -79,8 +80,8 @@ async fn a_node_with_writes_that_the_cluster_has_lost_reloads_and_the_operator_g
     copy(&data_dir(&cluster, reverted), &backup);
     cluster.start(reverted).unwrap();
     publish(&cluster, holder, "lost", 10).await;
-    cluster.stop(holder).await.unwrap();
     cluster.kill(reverted).await.unwrap();
+    cluster.stop(holder).await.unwrap();
     fs::remove_dir_all(data_dir(&cluster, reverted)).unwrap();
     fs::rename(&backup, data_dir(&cluster, reverted)).unwrap();
     cluster.start(behind).unwrap();
@@ -107,7 +108,10 @@ async fn a_node_with_writes_that_the_cluster_has_lost_reloads_and_the_operator_g
         1
     );
     let (is_well, advice) = run(&cluster, &["doctor"]);
-    assert!(!is_well && advice.contains("member 1 had other data"), "{advice}");
+    assert!(
+        !is_well && advice.contains(&format!("member {holder} had other data")),
+        "{advice}"
+    );
 
     let folder = data_dir(&cluster, holder).join("raft/diverged");
     let file = fs::read_dir(&folder).unwrap().next().unwrap().unwrap().path();

@@ -40,7 +40,8 @@ pub(crate) enum Operation {
     /// operator may have removed it. For member 0, it asks any member for its feature level.
     #[prost(message, tag = "10")]
     MoveMember(NodeMessage),
-    /// Tells any member the hash of the caller's state, and asks for its hash at the same index.
+    /// Tells any member the hash of the caller's state, and asks for its hash at the same index. A leader whose log ends
+    /// before that index answers with [`Outcome::Index`].
     #[prost(message, tag = "30")]
     CompareState(StateHash),
 }

@@ -98,12 +98,11 @@ async fn a_member_that_differs_without_a_majority_waits_with_its_data_until_one_
 /// The disk of one member goes back in time, as after the restore of a virtual machine. Returns the stopped member that alone has
 /// ten lost writes, and the two others, which have gone on without them. The lost writes come after `elections` further terms.
 async fn lose_writes(cluster: &mut Cluster, elections: usize) -> [u64; 3] {
-    cluster.propose(1, "first").await.unwrap();
-    cluster.settled().await;
     let holder = cluster.leader().await;
     let [behind, reverted] = [1, 2].map(|step| (holder + step - 1) % 3 + 1);
     let backup = cluster.folder.path().join("backup");
     cluster.crash(behind).await;
+    cluster.propose(holder, "first").await.unwrap();
     cluster.crash(reverted).await;
     copy(&cluster.data_dir(reverted), &backup);
     cluster.start(reverted).await;
@@ -116,8 +115,10 @@ async fn lose_writes(cluster: &mut Cluster, elections: usize) -> [u64; 3] {
         cluster.propose(holder, "lost").await.unwrap();
     }
     cluster.settled().await;
-    cluster.crash(reverted).await;
-    cluster.crash(holder).await;
+    // The leader stops last, so that it cannot hand over and begin another term.
+    let follower = cluster.follower().await;
+    cluster.crash(follower).await;
+    cluster.crash(holder + reverted - follower).await;
     fs::remove_dir_all(cluster.data_dir(reverted)).unwrap();
     fs::rename(&backup, cluster.data_dir(reverted)).unwrap();
     cluster.start(behind).await;
@@ -136,6 +137,23 @@ async fn a_member_notices_at_once_that_the_leader_lacks_what_it_has_applied() {
     assert!(cluster.node(holder).read_barrier(cluster.soon()).await.is_err());
     assert!(reload(&mut cluster, holder).await.contains("lost"));
     cluster.holds(holder, &["first", "second"]).await;
+    cluster.stop().await;
+}
+
+/// The reverted member has written the lost entries as the leader, and wins the same term again.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_notices_a_leader_that_has_led_in_the_same_term_before() {
+    let mut cluster = Cluster::started(3).await;
+    let [holder, ..] = lose_writes(&mut cluster, 1).await;
+    cluster.start(holder).await;
+    assert!(reload(&mut cluster, holder).await.contains("lost"));
+    cluster.voters(holder, &[1, 2, 3]).await;
+    cluster.settled().await;
+    let [one, two, three] = [1, 2, 3].map(|id| cluster.nodes[&id].journal.commands());
+    assert!(
+        one == two && two == three && one[1] == "second",
+        "{one:?} {two:?} {three:?}"
+    );
     cluster.stop().await;
 }
 
