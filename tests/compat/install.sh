@@ -116,7 +116,7 @@ install_zipkin_java() {
 }
 
 # What lies in a folder of its own and says itself how it is installed.
-for own in dubbo eureka java2 spring; do
+for own in dubbo eureka java2 nacos spring; do
   # shellcheck source=/dev/null
   if [ -f "$own/install.sh" ]; then . "$own/install.sh"; fi
 done
@@ -141,6 +141,7 @@ install_one() {
     eureka-server) install_eureka_server ;;
     eureka-netflix-*) install_eureka_netflix "${1#eureka-netflix-}" ;;
     eureka-node) install_node eureka-node eureka ;;
+    nacos-*) install_nacos "${1#nacos-}" ;;
     zipkin) install_zipkin ;;
     zipkin-java) install_zipkin_java ;;
     eureka-python) install_python eureka-python eureka/requirements.txt ;;
@@ -161,7 +162,7 @@ for name in "$@"; do
     dubbo* | java* | *spring* | eureka-server | zipkin | zipkin-java) lane=java ;;
     *python*) lane=python ;;
     go*) lane=go ;;
-    eureka-netflix*) lane=java ;;
+    eureka-netflix* | nacos-*) lane=java ;;
     *) lane=$name ;;
   esac
   lanes[$lane]+=" $name"
