@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 const PACKAGE_PREFIX: &str = "muster-";
 
-const LAYERS: [(&str, u8); 30] = [
+const LAYERS: [(&str, u8); 31] = [
     ("server", 12),
     ("console", 11),
     ("nacos-http", 10),
@@ -39,6 +39,7 @@ const LAYERS: [(&str, u8); 30] = [
     ("runtime", 2),
     ("telemetry", 2),
     ("model", 1),
+    ("text", 1),
 ];
 
 /// Each crate with the crates that it uses, without the prefix of the package names.

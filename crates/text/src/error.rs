@@ -1,0 +1,42 @@
+//! Why a text cannot be read.
+
+use std::io;
+
+/// A file or standard input cannot be read. The message starts with its name.
+#[derive(Debug, thiserror::Error)]
+#[error("{name}: {cause}")]
+pub struct Error {
+    /// The path, or `standard input`.
+    pub name: String,
+    pub cause: Cause,
+}
+
+impl Error {
+    /// Whether the file does not exist.
+    pub fn is_not_found(&self) -> bool {
+        matches!(&self.cause, Cause::Io(error) if error.kind() == io::ErrorKind::NotFound)
+    }
+}
+
+/// What is wrong with a text, without its name.
+#[derive(Debug, thiserror::Error)]
+pub enum Cause {
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    #[error("is larger than the limit of {bytes_max} bytes")]
+    TooLarge { bytes_max: usize },
+    #[error("line {line} is not valid UTF-8; save the file as UTF-8")]
+    UnknownEncoding { line: usize },
+    #[error("starts as UTF-16, but is cut off or damaged")]
+    DamagedUtf16,
+    /// What the file is, and what helps.
+    #[error("is {0}")]
+    OtherFormat(&'static str),
+    #[error("is empty")]
+    Empty,
+    #[error("has several lines, but must have one")]
+    SeveralLines,
+    /// Examples of the expected first line.
+    #[error("is neither an SQL dump nor a CSV file whose first line names the columns, such as {0}")]
+    NoTable(String),
+}

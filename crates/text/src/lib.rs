@@ -1,0 +1,17 @@
+//! Reads text as people and their tools save it. Every command and setting reads its files through this crate.
+//!
+//! - [`read`] reads a file or standard input, and [`decode`] takes bytes that came another way. Both accept UTF-8 and UTF-16, with or
+//!   without a byte order mark, and GBK if the result looks like Chinese. Both keep line ends; [`read_lines`] unifies them.
+//! - [`read_secret`] reads a password or a key, and never guesses GBK.
+//! - [`tables`] reads the rows of SQL dumps and CSV files.
+//!
+//! Every read has a size limit and takes linear time. An error names the file and the cause, and never quotes the content.
+
+mod encoding;
+mod error;
+mod source;
+pub mod tables;
+
+pub use encoding::{Decoded, Encoding, decode, unify_line_ends};
+pub use error::{Cause, Error};
+pub use source::{SMALL_BYTES_MAX, Source, read, read_bytes, read_lines, read_secret, read_secret_line};

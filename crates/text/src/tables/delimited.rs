@@ -1,0 +1,98 @@
+//! Reads CSV files.
+
+use super::rows::{Columns, Rows, Table, Value};
+use super::sql;
+use crate::encoding::LineCounter;
+use csv::{Reader, ReaderBuilder, StringRecord};
+
+const SEPARATORS: [u8; 4] = *b",;\t|";
+/// The header can follow a title, comments, or the line `sep=;` of Excel.
+const LINES_BEFORE_HEADER_MAX: usize = 10;
+
+/// The line that names the columns.
+pub(super) struct Header {
+    table: Table,
+    columns: Columns,
+    separator: u8,
+    /// Whether a space follows each separator, as in files that people type.
+    is_spaced: bool,
+}
+
+impl Header {
+    pub(super) fn find(text: &str, tables: &[Table]) -> Option<Self> {
+        let lines = text.split(['\r', '\n']).filter(|line| !line.trim().is_empty());
+        let mut lines = lines
+            .take(LINES_BEFORE_HEADER_MAX + 1)
+            .take_while(|line| !sql::has_insert(line));
+        lines.find_map(|line| SEPARATORS.iter().find_map(|&it| Self::parse(line, it, tables)))
+    }
+
+    fn parse(line: &str, separator: u8, tables: &[Table]) -> Option<Self> {
+        let record = reader(line, separator).into_records().next()?.ok()?;
+        let mut columns: Vec<_> = record.iter().map(column_name).collect();
+        while columns.pop_if(|name| name.is_empty()).is_some() {}
+        let fits = |table: &&Table| table.required.iter().all(|it| columns.iter().any(|name| name == it));
+        let table = *tables.iter().rev().filter(fits).max_by_key(|it| it.required.len())?;
+        Some(Self {
+            table,
+            columns: columns.into(),
+            separator,
+            is_spaced: record.iter().any(|name| name.trim() != name),
+        })
+    }
+
+    fn is(&self, record: &StringRecord) -> bool {
+        record.len() >= self.columns.len() && self.columns.iter().zip(record).all(|(a, b)| *a == column_name(b))
+    }
+
+    fn value(&self, field: &str) -> Value {
+        match if self.is_spaced { unpadded(field) } else { field } {
+            "NULL" | "\\N" => Value::Null,
+            text => Value::Text(text.to_owned()),
+        }
+    }
+}
+
+pub(super) fn read(text: &str, header: &Header, mut rows: Rows) -> Rows {
+    let mut reader = reader(text, header.separator);
+    let (mut lines, mut record) = (LineCounter::new(text.as_bytes()), StringRecord::new());
+    let (mut end, mut is_below_header) = (0, false);
+    // The text is valid UTF-8 and in memory, so the reader has no errors.
+    while !rows.has_given_up() && reader.read_record(&mut record).is_ok_and(|has_more| has_more) {
+        let start = std::mem::replace(&mut end, reader.position().byte() as usize);
+        let written = text.as_bytes()[start..end].trim_ascii_start();
+        let line = lines.line_of(end - written.len());
+        let is_filled = |field: &&str| !field.trim().is_empty();
+        let filled = record.iter().filter(is_filled).count();
+        if written.iter().filter(|&&byte| byte == b'"').count() % 2 == 1 {
+            rows.report(line, "a quotation mark is not closed");
+        } else if header.is(&record) {
+            is_below_header = true;
+        } else if is_below_header && filled > 0 {
+            let has_more = record.iter().skip(header.columns.len()).any(|it| is_filled(&it));
+            let count = if has_more { record.len() } else { header.columns.len() };
+            let values = record.iter().take(count).map(|field| header.value(field));
+            rows.add(header.table.name, line, &header.columns, values.collect());
+        } else if filled >= header.columns.len() {
+            rows.report(line, "a row stands above the names of the columns");
+        }
+    }
+    rows
+}
+
+fn reader(text: &str, separator: u8) -> Reader<&[u8]> {
+    let mut builder = ReaderBuilder::new();
+    builder.has_headers(false).flexible(true).delimiter(separator);
+    builder.from_reader(text.as_bytes())
+}
+
+fn column_name(field: &str) -> String {
+    field.trim().trim_matches(['"', '`', '\'']).to_ascii_lowercase()
+}
+
+/// The reader takes a quotation mark after a space for text.
+fn unpadded(field: &str) -> &str {
+    let trimmed = field.trim();
+    let inner = trimmed.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
+    inner.filter(|_| field.starts_with(' ')).unwrap_or(trimmed)
+}

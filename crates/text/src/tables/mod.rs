@@ -1,0 +1,53 @@
+//! Reads rows with named columns from SQL dumps and CSV files.
+//!
+//! The caller describes the tables that it wants ([`Table`]), and [`read`] finds out what kind of file it has. Dumps can come from
+//! mysqldump, SQLyog, Navicat, DBeaver or pg_dump. CSV files can use commas, semicolons or tabs. Values keep their spaces and line ends.
+//! Whatever is not understood becomes a [`Problem`] with its line.
+
+mod delimited;
+mod rows;
+mod sql;
+mod tokens;
+
+pub use rows::{Problem, Row, Rows, Table};
+
+use crate::{Cause, Decoded, Encoding, decode};
+
+/// Reads the rows of `tables`. Time and memory are linear in the size of `bytes`, which the caller limits.
+///
+/// # Errors
+/// The bytes are no text, or neither a dump nor a CSV file of one of the tables.
+pub fn read(bytes: &[u8], tables: &[Table]) -> Result<Rows, Cause> {
+    let Decoded { text, encoding } = match decode(bytes) {
+        Ok(decoded) => decoded,
+        // mysqldump writes binary columns as they are. They matter only in values that the caller asks for.
+        Err(cause @ Cause::UnknownEncoding { .. }) => {
+            let text = String::from_utf8_lossy(bytes);
+            let text = text.trim_start_matches('\u{feff}');
+            if !sql::has_insert(text) {
+                return Err(cause);
+            }
+            let mut rows = sql::read(text, tables, Rows::new(Encoding::Utf8));
+            rows.rows.iter_mut().for_each(Row::refuse_replaced_bytes);
+            return Ok(rows);
+        }
+        Err(cause) => return Err(cause),
+    };
+    if text.trim().is_empty() {
+        return Err(Cause::Empty);
+    }
+    let rows = Rows::new(encoding);
+    if sql::starts_with_statement(&text) {
+        Ok(sql::read(&text, tables, rows))
+    } else if let Some(header) = delimited::Header::find(&text, tables) {
+        Ok(delimited::read(&text, &header, rows))
+    } else if sql::has_insert(&text) {
+        Ok(sql::read(&text, tables, rows))
+    } else {
+        let examples: Vec<_> = tables.iter().map(|table| table.required.join(",")).collect();
+        Err(Cause::NoTable(examples.join(" or ")))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,173 @@
+//! Tables, their rows, and what is not understood in them.
+
+use crate::Encoding;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Reading stops after so many problems.
+const PROBLEMS_MAX: usize = 1_000;
+/// The most names in [`Rows::other_tables`].
+const OTHER_TABLES_MAX: usize = 1_000;
+
+/// A table that the caller wants. All names are in lower case; files can use any case.
+#[derive(Clone, Copy, Debug)]
+pub struct Table {
+    pub name: &'static str,
+    /// The usual order of the columns, for a dump that names them neither in `INSERT` nor in `CREATE TABLE`. Empty if there is none.
+    pub columns: &'static [&'static str],
+    /// The columns by which a CSV file is recognized. If it fits several tables, the one that requires most wins.
+    pub required: &'static [&'static str],
+}
+
+/// What a file contains.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Rows {
+    /// The rows of the wanted tables, in the order of the file.
+    pub rows: Vec<Row>,
+    /// The rows and statements that are not understood.
+    pub problems: Vec<Problem>,
+    /// The number of rows of each other table.
+    pub other_tables: BTreeMap<String, usize>,
+    pub encoding: Encoding,
+}
+
+impl Rows {
+    pub(super) fn new(encoding: Encoding) -> Self {
+        Self {
+            encoding,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the rows of one table.
+    pub fn of<'a>(&'a self, table: &'a str) -> impl Iterator<Item = &'a Row> {
+        self.rows.iter().filter(move |row| row.table == table)
+    }
+
+    pub(super) fn add(&mut self, table: &'static str, line: usize, columns: &Columns, values: Vec<Value>) {
+        if values.len() != columns.len() {
+            let (values, columns) = (values.len(), columns.len());
+            return self.report(
+                line,
+                format!("a row of {table} has {values} values for {columns} columns"),
+            );
+        }
+        let columns = Arc::clone(columns);
+        self.rows.push(Row {
+            table,
+            line,
+            columns,
+            values,
+        });
+    }
+
+    pub(super) fn count_other(&mut self, table: &str) {
+        if let Some(count) = self.other_tables.get_mut(table) {
+            *count += 1;
+        } else if self.other_tables.len() < OTHER_TABLES_MAX {
+            self.other_tables.insert(table.to_owned(), 1);
+        }
+    }
+
+    pub(super) fn report(&mut self, line: usize, message: impl Into<String>) {
+        let message = match self.problems.len() {
+            ..PROBLEMS_MAX => message.into(),
+            PROBLEMS_MAX => format!("the rest is not read, after {PROBLEMS_MAX} problems"),
+            _ => return,
+        };
+        self.problems.push(Problem { line, message });
+    }
+
+    pub(super) fn has_given_up(&self) -> bool {
+        self.problems.len() > PROBLEMS_MAX
+    }
+}
+
+/// Something that is not understood. The message quotes no value, because values can be secrets.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("line {line}: {message}")]
+pub struct Problem {
+    pub line: usize,
+    pub message: String,
+}
+
+pub(super) type Columns = Arc<[String]>;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Value {
+    Null,
+    Text(String),
+    /// For example `now()`.
+    Expression,
+    Binary,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Row {
+    /// The name of its [`Table`].
+    pub table: &'static str,
+    /// Where the row starts. The first line is 1.
+    pub line: usize,
+    columns: Columns,
+    values: Vec<Value>,
+}
+
+impl Row {
+    /// Returns a value, or `None` for `NULL` and for a column that the file does not have. Numbers are text, too.
+    ///
+    /// # Errors
+    /// The value is binary, or an expression such as `now()`.
+    pub fn optional(&self, column: &str) -> Result<Option<&str>, Problem> {
+        let position = self.columns.iter().position(|name| name == column);
+        match position.map(|position| &self.values[position]) {
+            None | Some(Value::Null) => Ok(None),
+            Some(Value::Text(text)) => Ok(Some(text)),
+            Some(Value::Expression) => Err(self.wrong(column, "is an expression, not a value")),
+            Some(Value::Binary) => Err(self.wrong(column, "is not valid UTF-8")),
+        }
+    }
+
+    /// Returns a value that must exist. It can be empty.
+    ///
+    /// # Errors
+    /// Those of [`Self::optional`], or there is no value.
+    pub fn text(&self, column: &str) -> Result<&str, Problem> {
+        self.optional(column)?.ok_or_else(|| self.wrong(column, "is missing"))
+    }
+
+    /// Returns a truth value in any spelling of databases and spreadsheets, or `None` if the file does not have the column.
+    ///
+    /// # Errors
+    /// The value is `NULL`, empty, or anything else.
+    pub fn flag(&self, column: &str) -> Result<Option<bool>, Problem> {
+        if !self.columns.iter().any(|name| name == column) {
+            return Ok(None);
+        }
+        match self.text(column)?.trim().to_ascii_lowercase().as_str() {
+            "1" | "1.0" | "true" | "t" | "yes" | "y" | "on" | "\u{1}" | "b'1'" => Ok(Some(true)),
+            "0" | "0.0" | "false" | "f" | "no" | "n" | "off" | "\0" | "b'0'" => Ok(Some(false)),
+            _ => Err(self.wrong(column, "is neither true nor false; write 1 or 0")),
+        }
+    }
+
+    /// Returns a problem at the line of this row.
+    pub fn problem(&self, message: impl Into<String>) -> Problem {
+        Problem {
+            line: self.line,
+            message: message.into(),
+        }
+    }
+
+    fn wrong(&self, column: &str, what: &str) -> Problem {
+        self.problem(format!("{}.{column} {what}", self.table))
+    }
+
+    /// Marks the values in which decoding has replaced bytes.
+    pub(super) fn refuse_replaced_bytes(&mut self) {
+        for value in &mut self.values {
+            if matches!(value, Value::Text(text) if text.contains(char::REPLACEMENT_CHARACTER)) {
+                *value = Value::Binary;
+            }
+        }
+    }
+}

@@ -1,0 +1,419 @@
+//! Reads the statements of a dump. It collects rows and executes nothing, so it reports statements that would change them.
+
+use super::rows::{Columns, Rows, Table, Value};
+use super::tokens::{Escapes, Token, Tokens, unescape};
+use std::collections::BTreeMap;
+
+const INSERTS: [&str; 2] = ["insert", "replace"];
+/// The statements that [`Dump::statement`] reads, apart from inserts.
+const READ: [&str; 12] = [
+    "create",
+    "copy",
+    "use",
+    "set",
+    "delimiter",
+    "alter",
+    "drop",
+    "truncate",
+    "delete",
+    "update",
+    "merge",
+    "load",
+];
+/// Statements that change no rows.
+const HARMLESS: [&str; 12] = [
+    "begin", "start", "commit", "end", "lock", "unlock", "select", "comment", "grant", "revoke", "flush", "go",
+];
+/// Words between the first one of a statement and its table.
+const MODIFIERS: [&str; 13] = [
+    "low_priority",
+    "high_priority",
+    "delayed",
+    "quick",
+    "ignore",
+    "or",
+    "replace",
+    "into",
+    "from",
+    "if",
+    "not",
+    "exists",
+    "only",
+];
+/// The parts of `CREATE TABLE` that are no columns.
+const CONSTRAINTS: [&str; 9] = [
+    "primary",
+    "unique",
+    "key",
+    "index",
+    "constraint",
+    "foreign",
+    "check",
+    "fulltext",
+    "spatial",
+];
+/// The longest name in MySQL. Reports cut longer ones.
+const NAME_CHARACTERS_MAX: usize = 64;
+const DELIMITER_BYTES_MAX: usize = 8;
+
+/// Why the rest of a statement is not understood.
+type Failure = &'static str;
+
+pub(super) fn starts_with_statement(text: &str) -> bool {
+    let tokens = Tokens::new(text);
+    let is_known = [&INSERTS[..], &READ, &HARMLESS]
+        .iter()
+        .any(|it| tokens.token.is_any(it));
+    is_known && tokens.is_followed_by(|it| matches!(it, ' ' | '\r' | '\n'))
+}
+
+/// Whether a line starts as a statement with rows does.
+pub(super) fn has_insert(text: &str) -> bool {
+    let mut first_words = text
+        .split(['\r', '\n'])
+        .filter_map(|line| line.split_whitespace().next());
+    first_words.any(|word| Token::Word(word).is_any(&["insert", "replace", "copy"]))
+}
+
+pub(super) fn read(text: &str, tables: &[Table], rows: Rows) -> Rows {
+    let mut dump = Dump {
+        tokens: Tokens::new(text),
+        tables,
+        rows,
+        database: String::new(),
+        created: BTreeMap::new(),
+        filled: BTreeMap::new(),
+        is_at_statement: false,
+    };
+    while dump.tokens.token != Token::End && !dump.rows.has_given_up() {
+        // The next round reports a text without an end.
+        if let Err(failure) = dump.statement()
+            && dump.tokens.token != Token::Unclosed
+        {
+            dump.rows.report(dump.tokens.line, failure);
+        }
+        dump.skip_statement();
+    }
+    dump.rows
+}
+
+struct Dump<'a> {
+    tokens: Tokens<'a>,
+    tables: &'a [Table],
+    rows: Rows,
+    /// From `USE`.
+    database: String,
+    /// The columns of wanted tables, from `CREATE TABLE`.
+    created: BTreeMap<&'static str, Columns>,
+    /// The wanted tables that have rows, and their databases.
+    filled: BTreeMap<&'static str, String>,
+    /// Whether the last statement is read to its end.
+    is_at_statement: bool,
+}
+
+/// The table that a statement names.
+struct Target {
+    database: String,
+    name: String,
+    wanted: Option<Table>,
+}
+
+impl Dump<'_> {
+    /// Reads a statement as far as it matters. Takes at least one token.
+    fn statement(&mut self) -> Result<(), Failure> {
+        let line = self.tokens.line;
+        if self.tokens.token == Token::Sign('\\') || self.tokens.token.is("delimiter") {
+            return self.client_command();
+        }
+        match self.tokens.advance() {
+            Token::Unclosed => self
+                .rows
+                .report(line, "a text or a comment has no end; is the file cut off?"),
+            first if first.is_any(&INSERTS) => self.insert()?,
+            first if first.is("copy") => self.copy()?,
+            first if first.is("create") => self.create()?,
+            first if first.is("use") => self.database = self.name()?,
+            first if first.is("set") => self.set(),
+            Token::Word(word) if Token::Word(word).is_any(&READ) => self.change(line, &word.to_ascii_uppercase()),
+            Token::Delimiter => return self.next_statement(),
+            first if first.is_any(&HARMLESS) => {}
+            _ => self.rows.report(line, "this statement is not understood"),
+        }
+        Ok(())
+    }
+
+    /// Lets [`Self::skip_statement`] stay where it is.
+    fn next_statement(&mut self) -> Result<(), Failure> {
+        self.is_at_statement = true;
+        Ok(())
+    }
+
+    /// Moves to the next statement. An insert at the start of a line is one, also if the delimiter before it is missing.
+    fn skip_statement(&mut self) {
+        let (tokens, is_there) = (&mut self.tokens, std::mem::take(&mut self.is_at_statement));
+        while !is_there && !tokens.token.ends_statement() {
+            let is_insert = tokens.token.is_any(&INSERTS) && tokens.is_followed_by(char::is_whitespace);
+            if is_insert && tokens.starts_line && tokens.delimiter == ";" {
+                return;
+            }
+            tokens.advance();
+        }
+    }
+
+    /// Reads a line for the program mysql or psql.
+    fn client_command(&mut self) -> Result<(), Failure> {
+        let (line, argument) = self.tokens.rest_of_line().unwrap_or((self.tokens.line, ""));
+        let mut words = argument.split_whitespace();
+        match (self.tokens.token.is("delimiter"), words.next().unwrap_or_default()) {
+            (true, word) if (1..=DELIMITER_BYTES_MAX).contains(&word.len()) => self.tokens.delimiter = word,
+            (false, "connect" | "c") => self.database = shortened(words.next_back().unwrap_or_default()),
+            (false, "restrict" | "unrestrict" | "encoding" | "set") => {}
+            _ => self.rows.report(line, "this command is not understood"),
+        }
+        self.tokens.advance();
+        self.next_statement()
+    }
+
+    /// Notices the settings that say what a backslash means.
+    fn set(&mut self) {
+        let _ = self.tokens.takes("session");
+        if self.tokens.takes("standard_conforming_strings") {
+            self.tokens.advance();
+            let is_off = self.tokens.token.is("off") || self.tokens.token == Token::Literal(Value::Text("off".into()));
+            self.tokens.has_escapes = Some(is_off);
+        } else if self.tokens.takes("sql_mode")
+            && self.tokens.takes_sign('=')
+            && let Token::Literal(Value::Text(mode)) = &self.tokens.token
+        {
+            self.tokens.has_escapes = Some(!mode.to_ascii_uppercase().contains("NO_BACKSLASH_ESCAPES"));
+        }
+    }
+
+    /// Reports a statement that would change the rows or columns of a wanted table.
+    fn change(&mut self, line: usize, verb: &str) {
+        if verb == "LOAD" {
+            return self.rows.report(line, "LOAD reads another file; give that file as CSV");
+        }
+        let Some(table) = self.target().ok().and_then(|target| target.wanted) else {
+            return;
+        };
+        if verb == "ALTER" {
+            let changes_columns = self.tokens.token.is_any(&["add", "drop", "change", "rename"]) && {
+                self.tokens.advance();
+                !self.tokens.token.is_any(&CONSTRAINTS)
+            };
+            if changes_columns {
+                // Later rows have to name their columns.
+                self.created.insert(table.name, Columns::default());
+            }
+        } else if verb == "MERGE" || self.filled.contains_key(table.name) {
+            let message = format!("{verb} changes {}, but only inserts are read", table.name);
+            self.rows.report(line, message);
+        }
+    }
+
+    fn create(&mut self) -> Result<(), Failure> {
+        let _ = self.tokens.takes("unlogged");
+        if !self.tokens.token.is("table") {
+            return Ok(());
+        }
+        let Some(table) = self.target()?.wanted else {
+            return Ok(());
+        };
+        self.created.insert(table.name, Columns::default());
+        self.expect('(', "CREATE TABLE has no list of columns")?;
+        let mut columns = Vec::new();
+        loop {
+            if !self.tokens.token.is_any(&CONSTRAINTS) {
+                columns.push(self.name()?);
+            }
+            self.skip_expression();
+            if !self.tokens.takes_sign(',') {
+                break;
+            }
+        }
+        self.expect(')', "the list of columns has no end")?;
+        self.created.insert(table.name, columns.into());
+        Ok(())
+    }
+
+    fn insert(&mut self) -> Result<(), Failure> {
+        let target = self.target()?;
+        let columns = self.columns(&target)?;
+        if !self.tokens.takes("values") && !self.tokens.takes("value") {
+            return match target.wanted {
+                Some(_) => Err("only inserts with VALUES are read"),
+                None => Ok(()),
+            };
+        }
+        loop {
+            let line = self.tokens.line;
+            let values = self.list(|dump| Ok(dump.value()))?;
+            self.add(&target, line, &columns, values);
+            if !self.tokens.takes_sign(',') || self.rows.has_given_up() {
+                break;
+            }
+        }
+        let next = &self.tokens.token;
+        if next.ends_statement() || next.is_any(&["on", "as", "returning"]) || self.rows.has_given_up() {
+            Ok(())
+        } else if self.tokens.starts_line && matches!(next, Token::Word(_)) {
+            self.next_statement()
+        } else {
+            Err("a comma or a semicolon is missing; the rest of the statement is not read")
+        }
+    }
+
+    /// Reads `COPY … FROM stdin;` of pg_dump. Each line up to `\.` is a row with tabs.
+    fn copy(&mut self) -> Result<(), Failure> {
+        let target = self.target()?;
+        let columns = self.columns(&target)?;
+        if !(self.tokens.takes("from") && self.tokens.takes("stdin") && self.tokens.token == Token::Delimiter) {
+            return Err("only COPY FROM stdin without options is read");
+        }
+        self.tokens.rest_of_line();
+        while let Some((line, text)) = self.tokens.rest_of_line() {
+            if text.trim_end() == "\\." || self.rows.has_given_up() {
+                return Ok(());
+            }
+            let values = text.split('\t').map(|written| match written {
+                "\\N" => Value::Null,
+                _ => unescape(written, None, Escapes::Postgres),
+            });
+            self.add(&target, line, &columns, values.collect());
+        }
+        Err("the rows of COPY have no end; is the file cut off?")
+    }
+
+    fn add(&mut self, target: &Target, line: usize, columns: &Columns, values: Vec<Value>) {
+        let Some(Table { name, .. }) = target.wanted else {
+            return self.rows.count_other(&target.name);
+        };
+        let first = self.filled.entry(name).or_insert_with(|| target.database.clone());
+        if !first.is_empty() && !target.database.is_empty() && *first != target.database {
+            let message = format!("a second database has a table {name}; dump only one database");
+            self.rows.report(line, message);
+        } else if columns.is_empty() {
+            let message = format!("the columns of {name} are unknown; dump it with CREATE TABLE or --complete-insert");
+            self.rows.report(line, message);
+        } else {
+            self.rows.add(name, line, columns, values);
+        }
+    }
+
+    /// Reads the list of columns. Without one, returns those of `CREATE TABLE`, or the usual ones.
+    fn columns(&mut self, target: &Target) -> Result<Columns, Failure> {
+        if self.tokens.token == Token::Sign('(') {
+            return Ok(self.list(Self::name)?.into());
+        }
+        let usual = |table: Table| table.columns.iter().map(|&name| name.to_owned()).collect();
+        let known = |table: Table| self.created.get(table.name).cloned().unwrap_or_else(|| usual(table));
+        Ok(target.wanted.map(known).unwrap_or_default())
+    }
+
+    fn target(&mut self) -> Result<Target, Failure> {
+        while self.tokens.token.is_any(&MODIFIERS) || self.tokens.token.is("table") {
+            self.tokens.advance();
+        }
+        let mut is_standard = matches!(self.tokens.token, Token::Quoted('"', _));
+        let (mut database, mut name) = (self.database.clone(), self.name()?);
+        while self.tokens.takes_sign('.') {
+            let qualifier = std::mem::replace(&mut name, self.name()?);
+            // The default schemas of PostgreSQL and SQL Server.
+            if matches!(qualifier.as_str(), "public" | "dbo") {
+                is_standard = true;
+            } else {
+                database = qualifier;
+            }
+        }
+        if is_standard {
+            self.tokens.has_escapes.get_or_insert(false);
+        }
+        let wanted = self.tables.iter().find(|table| table.name == name).copied();
+        Ok(Target { database, name, wanted })
+    }
+
+    fn name(&mut self) -> Result<String, Failure> {
+        let has_bracket = self.tokens.takes_sign('[');
+        let name = match &self.tokens.token {
+            Token::Word(name) => shortened(name),
+            Token::Quoted(_, name) => shortened(name),
+            _ => return Err("a name is missing"),
+        };
+        self.tokens.advance();
+        if has_bracket {
+            self.expect(']', "a bracket is missing")?;
+        }
+        Ok(name)
+    }
+
+    fn list<T>(&mut self, item: impl Fn(&mut Self) -> Result<T, Failure>) -> Result<Vec<T>, Failure> {
+        const INCOMPLETE: Failure = "a row or a list of columns is not complete; the rest of the statement is not read";
+        self.expect('(', INCOMPLETE)?;
+        let mut items = vec![item(self)?];
+        while self.tokens.takes_sign(',') {
+            items.push(item(self)?);
+        }
+        self.expect(')', INCOMPLETE)?;
+        Ok(items)
+    }
+
+    fn value(&mut self) -> Value {
+        let tokens = &mut self.tokens;
+        // What can stand before a literal: a character set, or a type.
+        if tokens
+            .token
+            .is_any(&["_binary", "_utf8", "_utf8mb3", "_utf8mb4", "n", "date", "timestamp"])
+        {
+            tokens.advance();
+        }
+        let sign = if tokens.takes_sign('-') { "-" } else { "" };
+        let value = match &mut tokens.token {
+            Token::Word(word) if word.starts_with(|it: char| it.is_ascii_digit()) => {
+                Value::Text(format!("{sign}{word}"))
+            }
+            _ if !sign.is_empty() => return self.skip_expression(),
+            Token::Literal(value) => std::mem::replace(value, Value::Null),
+            Token::Quoted('"', text) => Value::Text(std::mem::take(text)),
+            word if word.is("null") => Value::Null,
+            word if word.is("true") => Value::Text("1".to_owned()),
+            word if word.is("false") => Value::Text("0".to_owned()),
+            _ => return self.skip_expression(),
+        };
+        tokens.advance();
+        // A cast of PostgreSQL.
+        if tokens.takes_sign(':') && tokens.takes_sign(':') {
+            while matches!(tokens.token, Token::Word(_)) {
+                tokens.advance();
+            }
+        }
+        match tokens.token {
+            Token::Sign(',' | ')') => value,
+            _ => self.skip_expression(),
+        }
+    }
+
+    /// Moves to the comma or bracket that ends an item of a list.
+    fn skip_expression(&mut self) -> Value {
+        let mut depth = 0_usize;
+        loop {
+            match &self.tokens.token {
+                Token::Sign(',' | ')') if depth == 0 => return Value::Expression,
+                Token::Sign('(' | '[') => depth += 1,
+                Token::Sign(')' | ']') => depth = depth.saturating_sub(1),
+                token if token.ends_statement() => return Value::Expression,
+                _ => {}
+            }
+            self.tokens.advance();
+        }
+    }
+
+    fn expect(&mut self, sign: char, failure: Failure) -> Result<(), Failure> {
+        self.tokens.takes_sign(sign).then_some(()).ok_or(failure)
+    }
+}
+
+fn shortened(name: &str) -> String {
+    let characters = name.chars().filter(|it| !it.is_control()).take(NAME_CHARACTERS_MAX);
+    characters.map(|it| it.to_ascii_lowercase()).collect()
+}
