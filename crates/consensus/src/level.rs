@@ -12,9 +12,10 @@ impl Level {
     pub const FIRST: Self = Self(1);
     /// The second release, commit `ddcb051d`. It does not report its level.
     pub const SECOND: Self = Self(2);
-    /// The level of this program. From level 3 on, a member reports its level, and stops at an entry that it does not
-    /// understand.
-    pub const NEWEST: Self = Self(3);
+    /// From this level on, a member reports its level, and stops at an entry that it does not understand.
+    pub const THIRD: Self = Self(3);
+    /// The level of this program.
+    pub const NEWEST: Self = Self::THIRD;
 
     /// Reads a field of a message. It is 0 if the sender does not report its level.
     pub(crate) fn reported(number: u32) -> Option<Self> {

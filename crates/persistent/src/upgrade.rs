@@ -87,8 +87,12 @@ impl Persistent {
     }
 
     /// Returns when the state records at least `needed`. The record comes before the first command of that level, so that the
-    /// leader keeps that command from an old program that has come back meanwhile.
-    async fn require(&self, needed: Level, deadline: Instant) -> Result<(), WriteError> {
+    /// leader keeps that command from an old program that has come back meanwhile. Call it before you store a value
+    /// that programs of a lower level would misread.
+    ///
+    /// # Errors
+    /// [`ProposeError::UpgradeNeeded`], and the other errors of a write.
+    pub async fn require(&self, needed: Level, deadline: Instant) -> Result<(), WriteError> {
         while !self.has_recorded(needed) {
             let level = needed.max(self.founding_level());
             if level > self.certain_level() {
