@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 const PACKAGE_PREFIX: &str = "muster-";
 
-const LAYERS: [(&str, u8); 31] = [
+const LAYERS: [(&str, u8); 32] = [
     ("server", 12),
     ("console", 11),
     ("nacos-http", 10),
@@ -32,6 +32,7 @@ const LAYERS: [(&str, u8); 31] = [
     ("sdk", 4),
     ("calls", 3),
     ("sdk-macros", 3),
+    ("config-files", 3),
     ("push", 3),
     ("transport", 3),
     ("wire", 3),

@@ -1,0 +1,243 @@
+//! Nacos's exports: zip files with one entry `GROUP/id` for each configuration.
+
+use crate::bundle::{Bundle, Collector, Error, Item, Limits, text_of};
+use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
+use std::fmt::Display;
+use std::io::{Cursor, Read, Write};
+use zip::write::SimpleFileOptions;
+use zip::{ZipArchive, ZipWriter};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ZipFormat {
+    /// Has applications, but no types or descriptions. Nacos 3 does not read it.
+    Old,
+    New,
+}
+
+/// Reads an export in either format, or a zip without metadata.
+///
+/// # Errors
+/// Fails if the file is damaged, exceeds the limits, or has no entries.
+pub fn read_zip(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
+    let mut entries = unpack(file, limits)?;
+    remove_outer_folder(&mut entries);
+    let mut take = |name: &str| {
+        let position = entries.iter().position(|(path, _)| path == name)?;
+        Some(text_of(entries.remove(position).1).map_err(Error::Metadata))
+    };
+    let (mut metadata, format) = match (take(NEW_FILE), take(OLD_FILE)) {
+        (Some(text), _) => (Metadata::parse_new(&text?)?, ZipFormat::New),
+        (None, Some(text)) => (Metadata::parse_old(&text?)?, ZipFormat::Old),
+        (None, None) => (Metadata::default(), ZipFormat::Old),
+    };
+    let mut collector = Collector::default();
+    for (path, bytes) in entries {
+        match (path.split_once('/').filter(|(_, id)| !id.contains('/')), text_of(bytes)) {
+            (None, _) => collector.skip(&path, "the path is not GROUP/ID"),
+            _ if format == ZipFormat::New && !metadata.listed.contains_key(&path) => {
+                collector.skip(&path, &format!("it is not listed in {NEW_FILE}"));
+            }
+            (Some((group, id)), Ok(content)) => {
+                collector.add(None, group, id, metadata.take_draft(&path, group, id, content));
+            }
+            (Some(_), Err(reason)) => {
+                metadata.listed.remove(&path);
+                collector.skip(&path, &reason);
+            }
+        }
+    }
+    for path in metadata.listed.keys() {
+        collector.skip(path, &format!("{NEW_FILE} lists it, but the zip has no such file"));
+    }
+    collector.finish()
+}
+
+/// Returns the paths and bytes of all files, except those that macOS and Windows add.
+fn unpack(file: &[u8], limits: Limits) -> Result<Vec<(String, Vec<u8>)>, Error> {
+    let mut archive = ZipArchive::new(Cursor::new(file)).map_err(damaged)?;
+    let declared = archive.decompressed_size().unwrap_or_default();
+    limits.check(archive.len(), declared.try_into().unwrap_or(u64::MAX))?;
+    let (mut entries, mut unpacked) = (Vec::new(), 0);
+    for index in 0..archive.len() {
+        let entry = archive.by_index(index).map_err(damaged)?;
+        let name = entry.name_raw();
+        let path = text_of(name.to_vec()).unwrap_or_else(|_| String::from_utf8_lossy(name).into_owned());
+        let path = path.trim_start_matches("./").replace('\\', "/");
+        let is_litter = |part: &str| ["__MACOSX", ".DS_Store", "Thumbs.db"].contains(&part);
+        if entry.is_dir() || path.split('/').any(is_litter) {
+            continue;
+        }
+        // The declared sizes can be wrong.
+        let mut bytes = Vec::new();
+        let allowed = (limits.bytes - unpacked) as u64 + 1;
+        unpacked += entry.take(allowed).read_to_end(&mut bytes).map_err(damaged)?;
+        limits.check(0, unpacked as u64)?;
+        entries.push((path, bytes));
+    }
+    Ok(entries)
+}
+
+/// Somebody who unpacks an export and packs its folder again gets that folder in each path.
+fn remove_outer_folder(entries: &mut [(String, Vec<u8>)]) {
+    let outer = entries.iter().find_map(|(path, _)| {
+        let (folder, name) = path.split_once('/')?;
+        [NEW_FILE, OLD_FILE].contains(&name).then(|| format!("{folder}/"))
+    });
+    if let Some(outer) = outer.filter(|outer| entries.iter().all(|(path, _)| path.starts_with(outer))) {
+        entries
+            .iter_mut()
+            .for_each(|(path, _)| path.replace_range(..outer.len(), ""));
+    }
+}
+
+fn damaged(error: impl Display) -> Error {
+    Error::Unreadable(format!("the zip file cannot be read: {error}"))
+}
+
+/// Writes an export that Nacos imports. It has no namespaces and no tags.
+///
+/// # Errors
+/// Fails if two items have the same group and id.
+pub fn write_zip(items: &[Item], format: ZipFormat) -> Result<Vec<u8>, Error> {
+    let (name, metadata) = match format {
+        ZipFormat::Old => (OLD_FILE, metadata::write_old(items)),
+        ZipFormat::New => (NEW_FILE, metadata::write_new(items)),
+    };
+    let contents = items
+        .iter()
+        .map(|item| (item.path(false), item.draft.content.as_bytes()));
+    let metadata = (!metadata.is_empty()).then(|| (name.to_owned(), metadata.as_bytes()));
+    pack(contents.chain(metadata)).map_err(|error| Error::Unwritable(format!("the zip cannot be written: {error}")))
+}
+
+fn pack<'a>(entries: impl Iterator<Item = (String, &'a [u8])>) -> zip::result::ZipResult<Vec<u8>> {
+    let mut writer = ZipWriter::new(Cursor::new(Vec::new()));
+    for (path, bytes) in entries {
+        writer.start_file(path, SimpleFileOptions::default())?;
+        writer.write_all(bytes)?;
+    }
+    Ok(writer.finish()?.into_inner())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use muster_model::{ConfigDraft, ConfigId, GroupName};
+
+    fn zip(entries: &[(&str, &str)]) -> Vec<u8> {
+        pack(entries.iter().map(|(path, text)| ((*path).to_owned(), text.as_bytes()))).unwrap()
+    }
+
+    fn read(file: &[u8]) -> Result<Bundle, Error> {
+        read_zip(file, Limits::UPLOAD)
+    }
+
+    fn item(id: &str, format: &str, app: Option<&str>, description: Option<&str>) -> Item {
+        Item {
+            namespace: None,
+            group: GroupName::parse("G").unwrap(),
+            id: ConfigId::parse(id).unwrap(),
+            draft: ConfigDraft {
+                content: "a: 1\r\n".to_owned(),
+                format: Some(format.to_owned()),
+                app: app.map(str::to_owned),
+                description: description.map(str::to_owned),
+                ..ConfigDraft::default()
+            },
+        }
+    }
+
+    fn replaced(mut file: Vec<u8>, old: &[u8], new: &[u8]) -> Vec<u8> {
+        while let Some(at) = file.windows(old.len()).position(|bytes| bytes == old) {
+            file[at..at + old.len()].copy_from_slice(new);
+        }
+        file
+    }
+
+    #[test]
+    fn the_new_format_gives_types_and_names_what_does_not_match_its_list() {
+        let list = "metadata:\n- appName: shop\n  dataId: 007\n  desc: ''\n  group: G\n  type: yaml\n\
+                    - {dataId: gone, group: G, type: text, desc: null}\n";
+        let entries = [
+            ("G/007", "a: 1\r\n"),
+            ("G/other", "x"),
+            ("loose", "x"),
+            (NEW_FILE, list),
+        ];
+        let bundle = read(&zip(&entries)).unwrap();
+        assert_eq!(bundle.items, [item("007", "yaml", Some("shop"), None)]);
+        let skipped: Vec<_> = bundle.skipped.iter().map(|it| &*it.name).collect();
+        assert_eq!(skipped, ["G/other", "loose", "G/gone"]);
+    }
+
+    #[test]
+    fn the_old_format_gives_applications_and_takes_types_from_the_ids() {
+        let file = zip(&[("G/a.b.yml", "a: 1\r\n"), (OLD_FILE, "G.a.b~yml.app=shop\r\n")]);
+        assert_eq!(
+            read(&file).unwrap().items,
+            [item("a.b.yml", "yaml", Some("shop"), None)]
+        );
+    }
+
+    #[test]
+    fn both_formats_are_read_as_they_were_written() {
+        let new = [
+            item("a", "json", Some("null"), Some("\"x\": \n- ü")),
+            item("b", "text", None, None),
+        ];
+        assert_eq!(read(&write_zip(&new, ZipFormat::New).unwrap()).unwrap().items, new);
+        let old = [item("a.yml", "yaml", Some("a=b"), None), item("b", "text", None, None)];
+        assert_eq!(read(&write_zip(&old, ZipFormat::Old).unwrap()).unwrap().items, old);
+    }
+
+    #[test]
+    fn a_zip_that_was_packed_again_on_macos_or_windows_is_read() {
+        let mac = [
+            ("export/G/a.yml", "a: 1\r\n"),
+            ("export/.meta.yml", ""),
+            ("export/G/.DS_Store", "x"),
+            ("__MACOSX/export/G/._a.yml", "x"),
+        ];
+        for file in [zip(&mac), zip(&[("G\\a.yml", "a: 1\r\n")])] {
+            let bundle = read(&file).unwrap();
+            assert_eq!(
+                (bundle.items, bundle.skipped),
+                (vec![item("a.yml", "yaml", None, None)], vec![])
+            );
+        }
+    }
+
+    #[test]
+    fn a_name_in_gbk_is_reported_legibly() {
+        let file = replaced(zip(&[("a/G/NAME.yml", "a: 1")]), b"NAME", b"\xc5\xe4\xd6\xc3");
+        assert_eq!(read(&file).unwrap().skipped[0].name, "a/G/\u{914d}\u{7f6e}.yml");
+    }
+
+    #[test]
+    fn a_zip_beyond_the_limits_is_refused_also_if_it_declares_less() {
+        let file = zip(&[("G/a", &"x".repeat(0x0001_2345)), ("G/b", "x")]);
+        let within = |file: &[u8], entries, bytes| read_zip(file, Limits { entries, bytes });
+        assert!(within(&file, 2, 0x0001_2346).is_ok());
+        assert!(matches!(within(&file, 1, 1 << 20), Err(Error::TooLarge(_))));
+        assert!(matches!(within(&file, 2, 0x0001_2345), Err(Error::TooLarge(_))));
+        let lying = replaced(file, &[0x45, 0x23, 1, 0], &[9, 0, 0, 0]);
+        assert!(within(&lying, 2, 1_000).is_err());
+    }
+
+    #[test]
+    fn damaged_files_and_lists_are_refused() {
+        let file = zip(&[("G/a", "x")]);
+        assert!(matches!(read(&file[..file.len() - 30]), Err(Error::Unreadable(_))));
+        assert_eq!(read(&zip(&[])), Err(Error::Empty));
+        for list in [
+            "metadata:\n- group: G",
+            "a: &a [{}]\nb: *a",
+            "metadata: [",
+            "- a",
+            "a: [[[]]]",
+        ] {
+            let result = read(&zip(&[("G/a", "x"), (NEW_FILE, list)]));
+            assert!(matches!(result, Err(Error::Metadata(_))), "{list}");
+        }
+    }
+}

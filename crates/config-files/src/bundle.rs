@@ -1,0 +1,208 @@
+//! What a file or a folder contains.
+
+use muster_model::{ConfigDraft, ConfigId, ConfigKey, GroupName, NamespaceId};
+use std::collections::BTreeMap;
+
+/// The configurations of a file or a folder. No key occurs twice.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Bundle {
+    /// The namespaces that the source declares, without `public`.
+    pub namespaces: Vec<Namespace>,
+    pub items: Vec<Item>,
+    /// The entries that cannot be imported.
+    pub skipped: Vec<Skipped>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Namespace {
+    pub id: NamespaceId,
+    pub name: String,
+    pub description: String,
+}
+
+/// One configuration.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Item {
+    /// `None` if the source has no namespaces, as a zip.
+    pub namespace: Option<NamespaceId>,
+    pub group: GroupName,
+    pub id: ConfigId,
+    pub draft: ConfigDraft,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Skipped {
+    /// The path of the entry.
+    pub name: String,
+    pub reason: String,
+}
+
+/// How much a source may contain.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Limits {
+    pub entries: usize,
+    /// The size of all entries together, unpacked.
+    pub bytes: usize,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum Error {
+    #[error("{0}")]
+    Unreadable(String),
+    #[error("the list of configurations is invalid: {0}")]
+    Metadata(String),
+    #[error("the import is too large: it has more than {0}")]
+    TooLarge(String),
+    #[error(
+        "there is no configuration in it; expected a zip export of Nacos, an SQL dump with rows of config_info, or a folder"
+    )]
+    Empty,
+    #[error("{0}")]
+    Unwritable(String),
+}
+
+impl Item {
+    pub fn new(key: ConfigKey, draft: ConfigDraft) -> Self {
+        Self {
+            namespace: Some(key.namespace),
+            group: key.group,
+            id: key.id,
+            draft,
+        }
+    }
+
+    /// Returns the key, in `default` if the item has no namespace.
+    pub fn key(&self, default: &NamespaceId) -> ConfigKey {
+        ConfigKey {
+            namespace: self.namespace.as_ref().unwrap_or(default).clone(),
+            group: self.group.clone(),
+            id: self.id.clone(),
+        }
+    }
+
+    /// `GROUP/id`, or `NAMESPACE/GROUP/id`.
+    pub(crate) fn path(&self, with_namespace: bool) -> String {
+        match with_namespace {
+            true => self.key(&NamespaceId::public()).to_string(),
+            false => format!("{}/{}", self.group, self.id),
+        }
+    }
+}
+
+impl Limits {
+    /// For a file that a node receives.
+    pub const UPLOAD: Self = Self {
+        entries: 20_000,
+        bytes: 64 << 20,
+    };
+    /// For a file that the command line reads on the operator's machine.
+    pub const LOCAL: Self = Self {
+        entries: 500_000,
+        bytes: 1 << 30,
+    };
+
+    pub(crate) fn check(self, entries: usize, bytes: u64) -> Result<(), Error> {
+        if entries > self.entries {
+            return Err(Error::TooLarge(format!("{} entries", self.entries)));
+        }
+        if bytes > self.bytes as u64 {
+            return Err(Error::TooLarge(format!("{} bytes when unpacked", self.bytes)));
+        }
+        Ok(())
+    }
+}
+
+/// Builds a [`Bundle`].
+#[derive(Default)]
+pub(crate) struct Collector {
+    pub(crate) bundle: Bundle,
+    /// The index of each item by its path.
+    positions: BTreeMap<String, usize>,
+}
+
+impl Collector {
+    /// Adds a configuration, or notes why it cannot be imported. It replaces an earlier one with the same key.
+    pub(crate) fn add(&mut self, namespace: Option<&str>, group: &str, id: &str, draft: ConfigDraft) {
+        let item = match parse(namespace, group, id, draft) {
+            Ok(item) => item,
+            Err(reason) => {
+                let namespace = namespace.filter(|namespace| !namespace.is_empty());
+                let path: Vec<_> = namespace.into_iter().chain([group, id]).collect();
+                return self.skip(&path.join("/"), &reason);
+            }
+        };
+        let (path, items) = (item.path(namespace.is_some()), &mut self.bundle.items);
+        let position = *self.positions.entry(path.clone()).or_insert(items.len());
+        match items.get_mut(position) {
+            None => items.push(item),
+            Some(earlier) => {
+                let differs = earlier.draft.content != item.draft.content;
+                *earlier = item;
+                if differs {
+                    self.skip(&path, "another entry has the same key, and is used instead");
+                }
+            }
+        }
+    }
+
+    pub(crate) fn declare(&mut self, id: &str, name: &str, description: &str) {
+        match NamespaceId::parse(id) {
+            Ok(id) if id == NamespaceId::public() => {}
+            Ok(id) => self.bundle.namespaces.push(Namespace {
+                name: if name.is_empty() {
+                    id.to_string()
+                } else {
+                    name.to_owned()
+                },
+                id,
+                description: description.to_owned(),
+            }),
+            Err(error) => self.skip(id, &error.to_string()),
+        }
+    }
+
+    pub(crate) fn skip(&mut self, name: &str, reason: &str) {
+        self.bundle.skipped.push(Skipped {
+            name: name.to_owned(),
+            reason: reason.to_owned(),
+        });
+    }
+
+    pub(crate) fn finish(mut self) -> Result<Bundle, Error> {
+        self.bundle.namespaces.sort_by(|one, other| one.id.cmp(&other.id));
+        self.bundle.namespaces.dedup_by(|one, other| one.id == other.id);
+        match self.bundle == Bundle::default() {
+            true => Err(Error::Empty),
+            false => Ok(self.bundle),
+        }
+    }
+}
+
+fn parse(namespace: Option<&str>, group: &str, id: &str, draft: ConfigDraft) -> Result<Item, String> {
+    if draft.content.trim().is_empty() {
+        return Err("the content is blank".to_owned());
+    }
+    let namespace = namespace
+        .map(|it| NamespaceId::parse(if it.is_empty() { "public" } else { it }))
+        .transpose();
+    Ok(Item {
+        namespace: namespace.map_err(|error| error.to_string())?,
+        group: GroupName::parse(group).map_err(|error| error.to_string())?,
+        id: ConfigId::parse(id).map_err(|error| error.to_string())?,
+        draft,
+    })
+}
+
+/// Decodes a name or a content. UTF-8 stays as it is, also with a byte order mark, so that its MD5 stays.
+pub(crate) fn text_of(bytes: Vec<u8>) -> Result<String, String> {
+    match String::from_utf8(bytes) {
+        Ok(text) if !text.contains('\0') => Ok(text),
+        Ok(text) => decode(text.as_bytes()),
+        Err(error) => decode(error.as_bytes()),
+    }
+}
+
+fn decode(bytes: &[u8]) -> Result<String, String> {
+    let decoded = muster_text::decode(bytes).map_err(|error| error.to_string())?;
+    Ok(decoded.text.into_owned())
+}

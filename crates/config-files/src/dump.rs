@@ -1,0 +1,115 @@
+//! Dumps of Nacos's database. History and gray versions are not read.
+
+use crate::bundle::{Bundle, Collector, Error, Limits};
+use crate::syntax::format_of;
+use muster_model::ConfigDraft;
+use muster_text::tables::{self, Problem, Row, Rows, Table};
+use std::collections::BTreeMap;
+
+const CONFIGS: &str = "config_info";
+const TAGS: &str = "config_tags_relation";
+const NAMESPACES: &str = "tenant_info";
+const GRAY_TABLES: [&str; 3] = ["config_info_gray", "config_info_beta", "config_info_tag"];
+
+/// The order of the columns differs between versions, so a dump must name them.
+const fn table(name: &'static str, required: &'static [&'static str]) -> Table {
+    Table {
+        name,
+        columns: &[],
+        required,
+    }
+}
+
+const TABLES: [Table; 3] = [
+    table(CONFIGS, &["data_id", "group_id", "content"]),
+    table(TAGS, &["id", "tag_name"]),
+    table(NAMESPACES, &["tenant_id", "tenant_name"]),
+];
+
+pub(crate) fn read(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
+    limits.check(0, file.len() as u64)?;
+    let rows = tables::read(file, &TABLES).map_err(|cause| Error::Unreadable(cause.to_string()))?;
+    limits.check(rows.of(CONFIGS).count() + rows.of(NAMESPACES).count(), 0)?;
+    let collected = rows.problems.first().cloned().map_or_else(|| collect(&rows), Err);
+    collected
+        .map_err(|problem| Error::Unreadable(problem.to_string()))?
+        .finish()
+}
+
+fn collect(rows: &Rows) -> Result<Collector, Problem> {
+    let mut collector = Collector::default();
+    for row in rows.of(NAMESPACES) {
+        let (name, description) = (or_empty(row, "tenant_name")?, or_empty(row, "tenant_desc")?);
+        collector.declare(row.text("tenant_id")?, name, description);
+    }
+    let mut tags: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for row in rows.of(TAGS) {
+        tags.entry(row.text("id")?).or_default().push(row.text("tag_name")?);
+    }
+    // A database for Nacos 2 and 3 has rows for the empty namespace and for `public`. Nacos 3 serves the latter, so they win.
+    let mut configs: Vec<_> = rows.of(CONFIGS).collect();
+    configs.sort_by_key(|row| or_empty(row, "tenant_id") == Ok("public"));
+    for row in configs {
+        let id = row.text("data_id")?;
+        let detail = |column| or_empty(row, column).map(|text| (!text.is_empty()).then(|| text.to_owned()));
+        let draft = ConfigDraft {
+            content: row.text("content")?.to_owned(),
+            format: detail("type")?.or_else(|| Some(format_of(id).to_owned())),
+            app: detail("app_name")?,
+            description: detail("c_desc")?,
+            tags: tags.remove(or_empty(row, "id")?).map(|tags| tags.join(",")),
+            ..ConfigDraft::default()
+        };
+        collector.add(Some(or_empty(row, "tenant_id")?), row.text("group_id")?, id, draft);
+    }
+    for table in GRAY_TABLES.iter().filter(|it| rows.other_tables.contains_key(**it)) {
+        collector.skip(table, "gray versions are not imported; publish them again");
+    }
+    Ok(collector)
+}
+
+fn or_empty<'a>(row: &'a Row, column: &str) -> Result<&'a str, Problem> {
+    Ok(row.optional(column)?.unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DUMP: &str = r"CREATE TABLE `config_info` (`id` bigint(20), `data_id` text, `group_id` text, `content` longtext,
+          `md5` text, `tenant_id` text, `c_desc` text, `type` text, PRIMARY KEY (`id`));
+        INSERT INTO `config_info` VALUES (1,'a.yml','G','a: \'1\'\r\n','wrong','dev','first',NULL),
+          (2,'b','G','new','','public',NULL,'json'), (3,'b','G','old','','',NULL,'json'), (4,'c d','G','x','','',NULL,NULL);
+        INSERT INTO config_tags_relation (id, tag_name) VALUES (1,'x'), (1,'y');
+        INSERT INTO config_info_beta (id, content) VALUES (1,'x');
+        INSERT INTO tenant_info (tenant_id, tenant_name, tenant_desc) VALUES ('dev','Development',NULL), ('public','public','');";
+
+    #[test]
+    fn a_dump_gives_configurations_with_tags_and_namespaces() {
+        let bundle = read(DUMP.as_bytes(), Limits::UPLOAD).unwrap();
+        let paths: Vec<_> = bundle.items.iter().map(|item| item.path(true)).collect();
+        assert_eq!(paths, ["dev/G/a.yml", "public/G/b"]);
+        let expected = ConfigDraft {
+            content: "a: '1'\r\n".to_owned(),
+            format: Some("yaml".to_owned()),
+            description: Some("first".to_owned()),
+            tags: Some("x,y".to_owned()),
+            ..ConfigDraft::default()
+        };
+        assert_eq!(bundle.items[0].draft, expected);
+        assert_eq!(bundle.items[1].draft.content, "new");
+        let names: Vec<_> = bundle.namespaces.iter().map(|it| &*it.name).collect();
+        assert_eq!(names, ["Development"]);
+        let skipped: Vec<_> = bundle.skipped.iter().map(|it| &*it.name).collect();
+        assert_eq!(skipped, ["G/c d", "public/G/b", "config_info_beta"]);
+    }
+
+    #[test]
+    fn a_dump_that_is_cut_off_or_has_no_configurations_is_refused() {
+        let cut = &DUMP[..DUMP.find("old").unwrap()];
+        let error = read(cut.as_bytes(), Limits::UPLOAD).unwrap_err();
+        assert!(error.to_string().starts_with("line "), "{error}");
+        let other = b"INSERT INTO users (username) VALUES ('a');";
+        assert_eq!(read(other, Limits::UPLOAD), Err(Error::Empty));
+    }
+}

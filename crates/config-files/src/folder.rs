@@ -1,0 +1,194 @@
+//! Configurations in a folder, for example in git.
+//!
+//! The files are `GROUP/id`, as in an unpacked export. If `.metadata.yml` lists namespaces, they are `NAMESPACE/GROUP/id`. In a folder
+//! without subfolders, the files belong to the default group. Hidden files count only if the metadata lists them.
+
+use crate::bundle::{Bundle, Collector, Error, Limits, text_of};
+use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
+use muster_model::GroupName;
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::{fs, io};
+
+/// Reads a folder.
+///
+/// # Errors
+/// Fails if a file cannot be read, or if the folder exceeds the limits or is empty.
+pub fn read_folder(folder: &Path, limits: Limits) -> Result<Bundle, Error> {
+    let mut metadata = read_metadata(folder)?;
+    let mut paths = Vec::new();
+    walk(folder, "", limits, &mut paths)?;
+    let listed = metadata.listed.keys().filter(|path| is_inside(path));
+    paths.extend(listed.filter(|path| folder.join(path).is_file()).cloned());
+    let paths = BTreeSet::from_iter(paths);
+
+    let mut collector = Collector::default();
+    for fields in &metadata.namespaces {
+        let field = |name: &str| fields.get(name).map_or("", String::as_str);
+        collector.declare(field("id"), field("name"), field("desc"));
+    }
+    let has_namespaces = !metadata.namespaces.is_empty();
+    let is_flat = !has_namespaces && !paths.iter().any(|path| path.contains('/'));
+    let (default_group, mut bytes) = (GroupName::default_group(), 0);
+    for path in &paths {
+        let (namespace, group, id) = match path.split('/').collect::<Vec<_>>()[..] {
+            [id] if is_flat => (None, default_group.as_str(), id),
+            [group, id] if !has_namespaces => (None, group, id),
+            [namespace, group, id] if has_namespaces => (Some(namespace), group, id),
+            _ => {
+                let start = if has_namespaces { "NAMESPACE/" } else { "" };
+                collector.skip(path, &format!("the path is not {start}GROUP/ID"));
+                continue;
+            }
+        };
+        let file = folder.join(path);
+        bytes += fs::metadata(&file).map_err(unreadable(&file))?.len();
+        limits.check(0, bytes)?;
+        match text_of(fs::read(&file).map_err(unreadable(&file))?) {
+            Ok(content) => collector.add(namespace, group, id, metadata.take_draft(path, group, id, content)),
+            Err(reason) => collector.skip(path, &reason),
+        }
+    }
+    collector.finish()
+}
+
+fn read_metadata(folder: &Path) -> Result<Metadata, Error> {
+    let text = |name: &str| {
+        let file = Some(folder.join(name)).filter(|file| file.is_file())?;
+        let bytes = fs::read(&file).map_err(unreadable(&file));
+        Some(bytes.and_then(|bytes| text_of(bytes).map_err(Error::Metadata)))
+    };
+    match (text(NEW_FILE), text(OLD_FILE)) {
+        (Some(text), _) => Metadata::parse_new(&text?),
+        (None, Some(text)) => Metadata::parse_old(&text?),
+        (None, None) => Ok(Metadata::default()),
+    }
+}
+
+/// Collects the paths of the visible files. A folder that is too deep counts as a file, so that it is reported.
+fn walk(folder: &Path, prefix: &str, limits: Limits, paths: &mut Vec<String>) -> Result<(), Error> {
+    for entry in fs::read_dir(folder).map_err(unreadable(folder))? {
+        let entry = entry.map_err(unreadable(folder))?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let (path, file) = (format!("{prefix}{name}"), entry.path());
+        match (file.is_dir(), prefix.matches('/').count()) {
+            _ if name.starts_with('.') || name == "__MACOSX" => {}
+            (true, 0..3) => walk(&file, &format!("{path}/"), limits, paths)?,
+            (false, _) if !file.is_file() => {}
+            _ => paths.push(path),
+        }
+        limits.check(paths.len(), 0)?;
+    }
+    Ok(())
+}
+
+/// Whether a path stays below its folder. Names such as `..` are valid for groups and ids.
+fn is_inside(path: &str) -> bool {
+    path.split('/').all(|part| !["", ".", "..", ".git"].contains(&part))
+}
+
+fn unreadable(path: &Path) -> impl Fn(io::Error) -> Error + '_ {
+    move |error| Error::Unreadable(format!("cannot read {}: {error}", path.display()))
+}
+
+/// Writes a folder that [`read_folder`] reads. It has a level for namespaces if the bundle declares any.
+///
+/// Files that an earlier export has listed and that the bundle lacks are removed. Other files stay.
+///
+/// # Errors
+/// Fails if a name cannot be that of a file, or if the folder cannot be written.
+pub fn write_folder(folder: &Path, bundle: &Bundle) -> Result<(), Error> {
+    let paths = bundle.items.iter().map(|item| item.path(!bundle.namespaces.is_empty()));
+    let paths: Vec<_> = paths.collect();
+    if let Some(path) = paths.iter().find(|path| !is_inside(path)) {
+        return Err(Error::Unwritable(format!("{path} cannot be the path of a file")));
+    }
+    let mut obsolete = read_metadata(folder)?.listed;
+    let failed = |file: &Path, error| Error::Unwritable(format!("cannot write {}: {error}", file.display()));
+    let write = |path: &str, text: &str| {
+        let file = folder.join(path);
+        let created = fs::create_dir_all(file.parent().unwrap_or(folder));
+        created
+            .and_then(|()| fs::write(&file, text))
+            .map_err(|error| failed(&file, error))
+    };
+    for (path, item) in paths.iter().zip(&bundle.items) {
+        write(path, &item.draft.content)?;
+        obsolete.remove(path);
+    }
+    let obsolete = obsolete.keys().filter(|path| is_inside(path));
+    for file in obsolete.map(|path| folder.join(path)).filter(|file| file.is_file()) {
+        fs::remove_file(&file).map_err(|error| failed(&file, error))?;
+    }
+    write(NEW_FILE, &metadata::write_for_folder(bundle))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use muster_model::ConfigDraft;
+
+    fn folder_with(files: &[&str]) -> tempfile::TempDir {
+        let folder = tempfile::tempdir().unwrap();
+        for file in files.iter().map(|path| folder.path().join(path)) {
+            fs::create_dir_all(file.parent().unwrap()).unwrap();
+            fs::write(file, "a: 1").unwrap();
+        }
+        folder
+    }
+
+    fn paths_in(files: &[&str]) -> (Vec<String>, Vec<String>) {
+        let bundle = read_folder(folder_with(files).path(), Limits::LOCAL).unwrap();
+        let items = bundle.items.iter().map(|item| item.path(false)).collect();
+        (items, bundle.skipped.into_iter().map(|it| it.name).collect())
+    }
+
+    fn bundle_of(keys: &[(&str, &str, &str)]) -> Bundle {
+        let mut collector = Collector::default();
+        collector.declare("dev", "Development", "for tests");
+        for (namespace, group, id) in keys {
+            let draft = ConfigDraft {
+                content: "\u{feff}a\r\n".to_owned(),
+                format: Some("json".to_owned()),
+                tags: Some("a,b".to_owned()),
+                ..ConfigDraft::default()
+            };
+            collector.add(Some(namespace), group, id, draft);
+        }
+        collector.finish().unwrap()
+    }
+
+    #[test]
+    fn subfolders_are_groups_and_other_files_are_reported() {
+        let (items, skipped) = paths_in(&["G/a.yml", "README.md", ".git/HEAD", "G/.a.swp", "G/old/b"]);
+        assert_eq!(items, ["G/a.yml"]);
+        assert_eq!(skipped, ["G/old/b", "README.md"]);
+    }
+
+    #[test]
+    fn files_of_a_folder_without_subfolders_belong_to_the_default_group() {
+        assert_eq!(paths_in(&["a.yml", ".git/HEAD"]).0, ["DEFAULT_GROUP/a.yml"]);
+    }
+
+    #[test]
+    fn an_export_is_read_back_and_the_next_one_removes_only_its_own_files() {
+        let folder = folder_with(&[".gitignore"]);
+        for keys in [
+            &[("dev", "G", ".hidden"), ("public", "G", "b")][..],
+            &[("public", "G", "b")],
+        ] {
+            write_folder(folder.path(), &bundle_of(keys)).unwrap();
+            assert_eq!(read_folder(folder.path(), Limits::LOCAL), Ok(bundle_of(keys)));
+        }
+        assert!(folder.path().join(".gitignore").exists());
+        assert!(!folder.path().join("dev/G/.hidden").exists());
+    }
+
+    #[test]
+    fn nothing_is_written_outside_of_the_folder() {
+        let folder = folder_with(&[]);
+        let result = write_folder(&folder.path().join("a/b"), &bundle_of(&[("dev", "..", "x")]));
+        assert!(matches!(result, Err(Error::Unwritable(_))), "{result:?}");
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+    }
+}

@@ -1,0 +1,33 @@
+//! Configurations as files, for the command line, the console and Nacos's routes. Nothing here calls a server.
+//!
+//! - [`read`] and [`read_folder`] turn Nacos's zip exports, SQL dumps and folders into a [`Bundle`], within [`Limits`].
+//!   [`write_zip`] and [`write_folder`] write what they read.
+//! - [`check_syntax`] finds the first mistake in a content.
+//! - [`diff`] compares two contents, and [`mask`] hides their secrets.
+
+mod archive;
+mod bundle;
+mod difference;
+mod dump;
+mod folder;
+mod metadata;
+mod secrets;
+mod syntax;
+
+pub use archive::{ZipFormat, read_zip, write_zip};
+pub use bundle::{Bundle, Error, Item, Limits, Namespace, Skipped};
+pub use difference::{Change, Diff, Line, Secrets, diff};
+pub use folder::{read_folder, write_folder};
+pub use secrets::mask;
+pub use syntax::{SyntaxError, check_syntax, format_of};
+
+/// Reads a zip export or an SQL dump of Nacos. The bytes decide which it is.
+///
+/// # Errors
+/// Fails if the file is damaged, exceeds the limits, or contains no configuration.
+pub fn read(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
+    match file.starts_with(b"PK") {
+        true => read_zip(file, limits),
+        false => dump::read(file, limits),
+    }
+}

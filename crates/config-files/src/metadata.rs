@@ -1,0 +1,166 @@
+//! The files that describe the configurations of a zip or a folder.
+
+use crate::bundle::{Bundle, Error, Item};
+use crate::syntax::format_of;
+use muster_model::ConfigDraft;
+use std::collections::BTreeMap;
+use yaml_rust2::parser::{Event, Parser};
+use yaml_rust2::scanner::TScalarStyle;
+
+/// A YAML file with a list `metadata`. In a folder it can also have a list `namespaces`.
+pub(crate) const NEW_FILE: &str = ".metadata.yml";
+/// Lines of `GROUP.name~ext.app=APP`.
+pub(crate) const OLD_FILE: &str = ".meta.yml";
+
+/// The fields of one element of a list.
+pub(crate) type Fields = BTreeMap<String, String>;
+
+#[derive(Default)]
+pub(crate) struct Metadata {
+    /// By the path of the configuration.
+    pub(crate) listed: BTreeMap<String, Fields>,
+    /// If there are any, each path starts with a namespace.
+    pub(crate) namespaces: Vec<Fields>,
+    /// From the old format, by [`old_name`].
+    apps: BTreeMap<String, String>,
+}
+
+impl Metadata {
+    pub(crate) fn parse_new(text: &str) -> Result<Self, Error> {
+        let mut metadata = Self::default();
+        for (list, fields) in lists(text.trim_start_matches('\u{feff}')).map_err(Error::Metadata)? {
+            match (&*list, fields.get("group"), fields.get("dataId")) {
+                ("metadata", Some(group), Some(id)) => {
+                    let namespace = fields.get("namespace").map(|it| format!("{it}/"));
+                    let path = format!("{}{group}/{id}", namespace.unwrap_or_default());
+                    metadata.listed.insert(path, fields);
+                }
+                ("metadata", ..) => return Err(Error::Metadata("each entry needs group and dataId".to_owned())),
+                ("namespaces", ..) => metadata.namespaces.push(fields),
+                _ => {}
+            }
+        }
+        Ok(metadata)
+    }
+
+    pub(crate) fn parse_old(text: &str) -> Result<Self, Error> {
+        let mut metadata = Self::default();
+        let lines = (1..).zip(text.trim_start_matches('\u{feff}').lines());
+        for (number, line) in lines.filter(|(_, line)| !line.trim().is_empty()) {
+            let invalid = || Error::Metadata(format!("line {number} of {OLD_FILE} has no ="));
+            let (name, app) = line.split_once('=').ok_or_else(invalid)?;
+            metadata.apps.insert(name.to_owned(), app.to_owned());
+        }
+        Ok(metadata)
+    }
+
+    /// Removes what is known about the configuration at `path`, and combines it with the content.
+    pub(crate) fn take_draft(&mut self, path: &str, group: &str, id: &str, content: String) -> ConfigDraft {
+        let mut fields = self.listed.remove(path).unwrap_or_default();
+        ConfigDraft {
+            content,
+            format: Some(fields.remove("type").unwrap_or_else(|| format_of(id).to_owned())),
+            app: fields.remove("appName").or(self.apps.remove(&old_name(group, id))),
+            description: fields.remove("desc"),
+            tags: fields.remove("configTags"),
+            ..ConfigDraft::default()
+        }
+    }
+}
+
+/// Returns the elements of the lists at the top of a YAML text, each with the name of its list.
+///
+/// A tree would expand aliases, and would turn the id `007` into a number.
+fn lists(text: &str) -> Result<Vec<(String, Fields)>, String> {
+    let mut parser = Parser::new_from_str(text);
+    let (mut elements, mut depth) = (Vec::new(), 0);
+    let (mut list, mut fields, mut key) = (String::new(), Fields::new(), None);
+    loop {
+        let (event, at) = parser.next_token().map_err(|error| error.to_string())?;
+        match (event, depth) {
+            (Event::StreamEnd, _) => return Ok(elements),
+            (Event::MappingStart(..), 0 | 2) | (Event::SequenceStart(..), 1) => depth += 1,
+            (Event::MappingEnd, 3) => {
+                elements.push((list.clone(), std::mem::take(&mut fields)));
+                depth -= 1;
+            }
+            (Event::MappingEnd | Event::SequenceEnd, _) => depth -= 1,
+            (Event::Scalar(name, ..), 1) => list = name,
+            (Event::Scalar(text, style, ..), 3) => match key.take() {
+                None => key = Some(text),
+                Some(_) if text.is_empty() || style == TScalarStyle::Plain && ["null", "~"].contains(&&*text) => {}
+                Some(key) => drop(fields.insert(key, text)),
+            },
+            (Event::StreamStart | Event::DocumentStart | Event::DocumentEnd, _) => {}
+            _ => return Err(format!("line {} is not part of a list named metadata", at.line())),
+        }
+    }
+}
+
+fn old_name(group: &str, id: &str) -> String {
+    match id.rsplit_once('.') {
+        Some((name, extension)) => format!("{group}.{name}~{extension}.app"),
+        None => format!("{group}.{id}.app"),
+    }
+}
+
+pub(crate) fn write_old(items: &[Item]) -> String {
+    let line = |item: &Item| {
+        let app = item.draft.app.as_deref().filter(|app| !app.is_empty())?;
+        let name = old_name(item.group.as_str(), item.id.as_str());
+        Some(format!("{name}={}\r\n", app.replace(['\r', '\n'], " ")))
+    };
+    items.iter().filter_map(line).collect()
+}
+
+/// Writes only the fields that Nacos knows, because it refuses others.
+pub(crate) fn write_new(items: &[Item]) -> String {
+    list("metadata", items.iter().map(nacos_fields))
+}
+
+/// Also writes tags and namespaces.
+pub(crate) fn write_for_folder(bundle: &Bundle) -> String {
+    let namespaces = bundle.namespaces.iter().map(|namespace| {
+        vec![
+            ("id", Some(namespace.id.as_str())),
+            ("name", Some(&*namespace.name)),
+            ("desc", Some(&*namespace.description)),
+        ]
+    });
+    let items = bundle.items.iter().map(|item| {
+        let namespace = item.namespace.as_ref().filter(|_| !bundle.namespaces.is_empty());
+        let mut fields = nacos_fields(item);
+        fields.push(("configTags", item.draft.tags.as_deref()));
+        fields.push(("namespace", namespace.map(|namespace| namespace.as_str())));
+        fields
+    });
+    list("namespaces", namespaces) + &list("metadata", items)
+}
+
+type Element<'a> = Vec<(&'static str, Option<&'a str>)>;
+
+fn nacos_fields(item: &Item) -> Element<'_> {
+    let draft = &item.draft;
+    vec![
+        ("dataId", Some(item.id.as_str())),
+        ("group", Some(item.group.as_str())),
+        ("type", Some(draft.format.as_deref().unwrap_or("text"))),
+        ("appName", draft.app.as_deref()),
+        ("desc", draft.description.as_deref()),
+    ]
+}
+
+fn list<'a>(name: &str, elements: impl Iterator<Item = Element<'a>>) -> String {
+    let element = |fields: Element<'_>| {
+        let present = fields
+            .into_iter()
+            .filter(|(_, value)| value.is_some_and(|it| !it.is_empty()));
+        // A string of JSON is also one of YAML.
+        let lines = present.map(|(key, value)| format!("{key}: {}\n", serde_json::json!(value)));
+        format!("- {}", lines.collect::<Vec<_>>().join("  "))
+    };
+    match elements.map(element).collect::<String>() {
+        text if text.is_empty() => text,
+        text => format!("{name}:\n{text}"),
+    }
+}
