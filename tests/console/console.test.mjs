@@ -150,7 +150,7 @@ const PAGES = [
 // Only administrators see these, and the last one everybody who has signed in.
 const ACCESS_PAGES = [
   'access', 'access?tab=roles', 'access?tab=clients', 'access?tab=tokens', 'access?tab=events', 'account?kind=user', 'account?kind=client',
-  'account?kind=role&name=admin', 'signing-keys', 'password',
+  'account?kind=role&name=admin', 'account?kind=role', 'signing-keys', 'password',
 ]
 
 // The colours do not depend on the language, so two runs show both.
@@ -265,7 +265,7 @@ test('a changed weight can be taken back', async t => {
   const dialog = tab.getByRole('dialog')
   await dialog.getByRole('spinbutton').fill('7.5')
   await dialog.getByRole('button', { name: 'Save' }).click()
-  await row(tab, '10.4.13.10').getByText('7.5').waitFor()
+  await row(tab, '10.4.13.10').getByRole('cell', { name: '7.5' }).waitFor()
   assert.equal(await tab.locator('tbody tr').count(), 1, 'the search stays')
   await accessible(tab)
   await tab.getByRole('button', { name: 'Undo' }).click()
@@ -398,6 +398,42 @@ test('a setting that is refused is explained and stays as typed, and one that is
   await tab.getByText('Done', { exact: true }).waitFor()
 })
 
+test('JSON is read as metadata, stays as typed after an error, and is shown on a small screen', async t => {
+  const tab = await open(t, 'service?name=images&q=10.4.11.10', { viewport: { width: 320, height: 640 } })
+  const dialog = tab.getByRole('dialog'), save = () => dialog.getByRole('button', { name: 'Save' }).click()
+  await row(tab, '10.4.11.10').getByRole('link', { name: 'Edit…' }).click()
+  await dialog.getByLabel('Metadata').fill('{"url":"http://x/?a=1",')
+  await save()
+  await dialog.getByText('metadata is not a JSON object').waitFor()
+  assert.equal(await dialog.getByLabel('Metadata').inputValue(), '{"url":"http://x/?a=1",')
+  await dialog.getByLabel('Metadata').fill('{"url":"http://x/?a=1","zone":"b"}')
+  await save()
+  await until('the row shows both', async () => /Weight 1\s+url=http:\/\/x\/\?a=1\s+zone=b/.test(await row(tab, '10.4.11.10').innerText()))
+})
+
+test('what was typed stays if the answer is not from a node', async t => {
+  const tab = await open(t, 'service?name=catalog&tab=settings')
+  await tab.route('**/ui/service', route => route.fulfill({ status: 502, contentType: 'text/html', body: '<h1>Bad Gateway</h1>' }))
+  await tab.getByLabel('Metadata').fill('team=typed')
+  await tab.getByRole('button', { name: 'Save' }).click()
+  await tab.getByText('It may have happened').waitFor()
+  assert.equal(await tab.getByLabel('Metadata').inputValue(), 'team=typed')
+})
+
+test('no line of the map runs behind a box, and a click shows only the lines of that service', async t => {
+  const tab = await open(t, 'map')
+  const hidden = await tab.evaluate(() => {
+    const boxes = [...document.querySelectorAll('.map rect')].map(box => box.getBBox())
+    const isInside = ({ x, y }) => boxes.some(box => x > box.x + 1 && x < box.x + box.width - 1 && y > box.y && y < box.y + box.height)
+    const points = line => Array.from({ length: line.getTotalLength() / 10 }, (_, step) => line.getPointAtLength(10 * step))
+    return [...document.querySelectorAll('.map [data-ends]')].map(line => points(line).some(isInside))
+  })
+  assert.ok(hidden.length > 20 && !hidden.includes(true))
+  await tab.locator('.map a', { hasText: 'catalog' }).click()
+  await tab.getByRole('heading', { name: 'Map: catalog' }).waitFor()
+  assert.equal(await tab.locator('tbody tr').count(), await row(tab, 'catalog').count())
+})
+
 test('the reason of a refusal stays until the next click, also on a page that updates itself', async t => {
   const tab = await open(t, 'service?name=checkout')
   const body = '<main id="main"><p role="alert">refused by this test</p></main>'
@@ -487,19 +523,27 @@ test('an administrator signs in, and gives somebody a role with a permission', a
   const dialog = tab.getByRole('dialog')
   await dialog.getByLabel('User').fill('anna')
   await dialog.getByLabel('Password').fill('another-password')
-  await dialog.getByLabel('Roles').fill('shop')
+  await dialog.getByLabel('Other roles').fill('shop')
   await dialog.getByRole('button', { name: 'Save' }).click()
   await row(tab, 'anna').waitFor()
   await accessible(tab)
   await tab.getByRole('link', { name: 'Roles', exact: true }).click()
   await row(tab, 'shop').getByRole('link', { name: 'Edit…' }).click()
-  await dialog.getByLabel('Permissions').fill('public:*:* r')
+  await dialog.getByLabel('Allows').selectOption('read')
   await dialog.getByRole('button', { name: 'Save' }).click()
   await tab.getByRole('cell', { name: 'public:*:* r' }).waitFor()
+  await tab.getByRole('link', { name: 'New role…' }).click()
+  await dialog.getByLabel('Role', { exact: true }).fill('ops')
+  await dialog.getByLabel('Kind').selectOption('Configurations')
+  await dialog.getByRole('button', { name: 'Add a permission' }).click()
+  await dialog.getByLabel('Kind').last().selectOption('cluster')
+  await accessible(tab)
+  await dialog.getByRole('button', { name: 'Save' }).click()
+  await tab.getByRole('cell', { name: 'public:*:config/* r cluster r' }).waitFor()
   await tab.getByRole('link', { name: 'OAuth2 clients' }).click()
   await tab.getByRole('link', { name: 'New client…' }).click()
   await dialog.getByLabel('Client').fill('portal')
-  await dialog.getByLabel('Roles').fill('shop')
+  await dialog.getByRole('checkbox', { name: 'shop' }).check()
   await dialog.getByRole('button', { name: 'Save' }).click()
   await dialog.getByText('Copy it now').waitFor()
   await dialog.getByRole('link', { name: 'Close' }).click()

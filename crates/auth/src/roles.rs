@@ -102,7 +102,7 @@ impl Accounts {
         .await
     }
 
-    /// Replaces all permissions of a role at once. Returns those that it had.
+    /// Replaces all permissions of a role at once, also of one that nobody has yet. Returns those that it had.
     pub(crate) async fn set_permissions(
         &self,
         role: &str,
@@ -119,7 +119,11 @@ impl Accounts {
             action: permission.action,
         };
         table::change(&self.persistent, deadline, |draft| {
-            let held = self.read_role(draft, role)?;
+            let held: Option<RoleRecord> = draft.read(&role_key(role));
+            if held.is_none() {
+                check_room(draft.persistent, ROLES, 1, "roles with permissions", ROLES_MAX)?;
+            }
+            let held = held.unwrap_or_default();
             let permissions = grants.iter().map(to_record).collect();
             draft.put(role_key(role), &RoleRecord { permissions });
             Ok(held.permissions.into_iter().map(to_grant).collect::<Vec<_>>())

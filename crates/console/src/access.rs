@@ -1,13 +1,14 @@
 //! Who may do what: users, roles, OAuth2 clients, and what they have done.
 
-use crate::Texts;
 use crate::ask::question;
 use crate::bars::short_id;
 use crate::format::{age, link};
 use crate::notice::Refused;
 use crate::number::grouped;
 use crate::page::Frame;
+use crate::switcher::NamespaceRow;
 use crate::tokens::{self, TokenRow};
+use crate::{Texts, permissions};
 use maud::{Markup, html};
 
 /// The rows of one tab.
@@ -93,7 +94,7 @@ impl AccessPage {
                             }))
                         }
                         AccessRows::Roles(rows) => {
-                            p.add.dim { (texts.role_begins()) }
+                            (add(AccountKind::Role, texts.new_role()))
                             (self.accounts(texts, "roles", [texts.role(), texts.users(), texts.permissions()], rows, |row| {
                                 let permissions = html! {
                                     @if row.is_admin { (texts.all()) " " }
@@ -287,9 +288,43 @@ pub struct AccountQuestion {
     /// they have not seen.
     pub basis: String,
     pub refused: Option<Refused>,
+    /// The roles and the namespaces to choose from.
+    pub known_roles: Vec<String>,
+    pub namespaces: Vec<NamespaceRow>,
 }
 
 impl AccountQuestion {
+    /// Tells somebody who has saved too late what the account contains.
+    pub(crate) fn overtaken(self) -> Refused {
+        Refused::Overtaken(match self.kind {
+            AccountKind::User => vec![(Texts::roles, self.roles)],
+            AccountKind::Role => vec![(Texts::permissions, self.permissions)],
+            AccountKind::Client => vec![
+                (Texts::roles, self.roles),
+                (Texts::scopes, self.scopes),
+                (Texts::audiences, self.audiences),
+            ],
+        })
+    }
+
+    fn role_fields(&self, texts: Texts) -> Markup {
+        let held = self.roles.split(", ");
+        let (known, others): (Vec<_>, Vec<_>) =
+            held.partition(|role| self.known_roles.iter().any(|known| known == role));
+        html! {
+            fieldset {
+                legend { b { (texts.roles()) } }
+                div.choices { @for role in &self.known_roles {
+                    label { input type="checkbox" name="roles" value=(role) checked[known.contains(&role.as_str())]; (role) }
+                } }
+            }
+            label { b { (texts.other_roles()) }
+                input name="roles" value=(others.join(", ")) autocomplete="off" spellcheck="false";
+                small { (texts.roles_are()) }
+            }
+        }
+    }
+
     /// Changes with the content of the account.
     pub fn digest(&self) -> String {
         short_id('b', &(&self.roles, &self.permissions, &self.scopes, &self.audiences))
@@ -300,6 +335,7 @@ impl AccountQuestion {
         let title = match kind {
             AccountKind::User if self.is_new => texts.new_user().to_owned(),
             AccountKind::Client if self.is_new => texts.new_client().to_owned(),
+            AccountKind::Role if self.is_new => texts.new_role().to_owned(),
             _ => texts.edit_title(&self.name),
         };
         let line = |name: &str, label: &str, value: &str, hint: &str| {
@@ -322,14 +358,11 @@ impl AccountQuestion {
                         input type="password" name="password" autocomplete="new-password" required[self.is_new];
                         @if !self.is_new { small { (texts.password_stays()) } }
                     }
-                    (line("roles", texts.roles(), &self.roles, texts.roles_are()))
+                    (self.role_fields(texts))
                 }
-                AccountKind::Role => label { b { (texts.permissions()) }
-                    textarea name="permissions" rows="6" spellcheck="false" required { (self.permissions) }
-                    small { (texts.permissions_are()) }
-                },
+                AccountKind::Role => (permissions::fields(texts, &self.permissions, &self.namespaces)),
                 AccountKind::Client => {
-                    (line("roles", texts.roles(), &self.roles, texts.roles_are()))
+                    (self.role_fields(texts))
                     (line("scopes", texts.scopes(), &self.scopes, texts.words_are()))
                     (line("audiences", texts.audiences(), &self.audiences, texts.words_are()))
                 }

@@ -4,7 +4,7 @@ use crate::format::or_dash;
 use crate::icons::icon;
 use crate::number::grouped;
 use crate::page::Frame;
-use crate::service::{InstanceRow, PAIRS_SHOWN, pairs, state_of};
+use crate::service::{InstanceRow, PAIRS_SHOWN, folded_columns, pairs, state_of};
 use crate::services::link_about;
 use crate::target::{ManyAct, Target, names, page_of};
 use crate::{Texts, bars};
@@ -98,7 +98,7 @@ fn instance(texts: Texts, service: &ServiceKey, row: &InstanceRow) -> Markup {
     html! {
         tr id=(bars::short_id('a', &(names, &row.address, row.kind))) .is-off[!row.enabled] {
             td.state.(tone) { (icon(shape, 14)) i { (word) } }
-            th scope="row" { a.name href=(page_of(service)) { (names[2]) } (group(service)) }
+            th scope="row" { a.name href=(page_of(service)) { (names[2]) } (group(service)) (folded_columns(texts, row)) }
             td.mid { (names[0]) }
             td.address { a href=(link_about("why", names, &[("address", &row.address)])) { (row.address) } }
             td.num.mid { (row.weight) }

@@ -1,12 +1,12 @@
 //! Asks for confirmation before something is changed. The script shows the question in a dialog; without it, each question is a
 //! page.
 
-use crate::Texts;
 use crate::bars::short_id;
 use crate::notice::Refused;
 use crate::page::Frame;
-use crate::service::{InstanceRow, instance_fields, key_fields, metadata_field};
+use crate::service::{InstanceRow, instance_fields, key_fields};
 use crate::services::{ServiceRow, service_link};
+use crate::{Texts, metadata};
 use maud::{Markup, html};
 use muster_model::Kind;
 
@@ -44,8 +44,8 @@ pub struct InstanceQuestion {
     /// The service as it is now.
     pub service: ServiceRow,
     pub instance: InstanceRow,
-    /// What the visitor has typed, if that was refused.
-    pub typed: Option<InstanceRow>,
+    /// The weight and the metadata that the visitor has typed, if that was refused.
+    pub typed: Option<(String, String)>,
     pub refused: Option<Refused>,
 }
 
@@ -148,7 +148,9 @@ impl InstanceQuestion {
     }
 
     fn edit(&self, texts: Texts) -> Markup {
-        let instance = self.typed.as_ref().unwrap_or(&self.instance);
+        let instance = &self.instance;
+        let held = || (instance.weight.to_string(), metadata::as_text(&instance.metadata));
+        let (weight, typed) = self.typed.clone().unwrap_or_else(held);
         let [namespace, group, name] = crate::service::key_parameters(&self.service);
         let kind = instance.kind.to_string();
         let parameters = [
@@ -161,10 +163,10 @@ impl InstanceQuestion {
         ];
         html! {
             label { b { (texts.weight()) }
-                input type="number" name="weight" min="0" max="10000" step="any" required value=(instance.weight) autofocus;
+                input type="number" name="weight" min="0" max="10000" step="any" required value=(weight) autofocus;
                 small { (texts.weight_is()) }
             }
-            (metadata_field(texts, &instance.metadata, None))
+            (metadata::field(texts, &typed))
             p { a.ill href=(crate::format::link("instance", &parameters)) data-dialog { (texts.deregister_ask()) } }
         }
     }
@@ -216,7 +218,7 @@ pub(crate) fn question(
         &html! {
             form #ask .ask method="post" action=(action) {
                 h2 #ask-title .long { (title) }
-                @if let Some(refused) = refused { p.note.ill role="alert" { (refused.text(texts)) } }
+                @if let Some(refused) = refused { (refused.note(texts)) }
                 (fields)
                 div.acts { a.btn href=(back) data-close { (texts.cancel()) } (confirm) }
             }

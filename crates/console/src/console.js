@@ -3,6 +3,7 @@
 //   forms                    the same; data-reload: let the browser do it
 //   <a data-dialog>          show the question of that page in a dialog;  <a data-close> closes it
 //   <button data-copy>       copies the element with this id, which stays selected
+//   <button data-more>       repeats the fields before it
 //   <main data-live>         ask again and again whether the page has changed, while somebody sees it
 'use strict'
 const $ = id => document.getElementById(id), text = document.body.dataset
@@ -82,11 +83,15 @@ async function show(url, body, keep) {
   if (found === null) say(body ? text.unknown : text.noAnswer, !body)
   if (!found) return
   const { answer, page } = found, [ask, main, list] = ['ask', 'main', 'list'].map(id => page.getElementById(id))
-  if (ask && $('dialog')) return question(ask)
+  if (ask && $('dialog')) return question(ask, body)
   if (main && $('dialog') && (body ? !answer.ok : isBusy(answer))) {
-    if (answer.status === 409 && list) $('list')?.replaceWith(list) // It has changed. Otherwise, what was typed stays.
+    if (answer.status === 409 && list) { // It has changed. The answer has what was typed, and can have the reason.
+      $('list')?.replaceWith(list)
+      if (list.querySelector('[role=alert]')) return
+    }
     return say((main.querySelector('[role=alert]') ?? main.querySelector('h1')).textContent)
   }
+  if (body && !main && !answer.ok) return say(page.getElementById('sign-in') ? text.signedOut : text.unknown) // What was typed stays.
   if (!main || !$('dialog') || !here(answer.url)) return location.assign(answer.url) // Signed out, or another page.
   $('dialog').close()
   if (body) { // The answer to a form knows neither the search nor the number of the page.
@@ -102,7 +107,9 @@ async function show(url, body, keep) {
 async function visit(url, keep) {
   if (await show(url, null, keep)) $('find')?.reset()
 }
-function question(ask) {
+function question(ask, sent) {
+  // The server does not send these back.
+  for (const field of ask.querySelectorAll('[type=password], [name=confirm]')) field.value = sent?.get(field.name) ?? ''
   $('dialog').replaceChildren(ask)
   if (!$('dialog').open) $('dialog').showModal()
   ask.querySelector('[autofocus]')?.focus()
@@ -110,8 +117,9 @@ function question(ask) {
 
 addEventListener('click', e => {
   if (!passes) say('')
-  const a = e.target.closest('a[href]'), copied = $(e.target.dataset.copy)
+  const a = e.target.closest('a[href]:not(svg a)'), copied = $(e.target.dataset.copy)
   if (copied) { getSelection().selectAllChildren(copied); document.execCommand('copy') } // The newer API needs HTTPS.
+  if ('more' in e.target.dataset) e.target.before(e.target.previousElementSibling.cloneNode(true))
   if (!a || e.ctrlKey || e.metaKey || e.shiftKey || e.altKey) return
   if ('close' in a.dataset && $('dialog').open) { e.preventDefault(); $('dialog').close() }
   else if ('dialog' in a.dataset) { e.preventDefault(); show(a.href) }
@@ -146,6 +154,11 @@ addEventListener('input', e => {
   else if (e.target.type === 'search') typing = setTimeout(() => form.requestSubmit(), 150)
   else if (form?.id === 'find') form.requestSubmit()
 })
+// The map shows the lines of the service under the pointer.
+for (const type of ['pointerover', 'focusin']) addEventListener(type, e => {
+  const node = e.target.closest?.('[data-node]')?.dataset.node
+  for (const line of document.querySelectorAll('[data-ends]')) line.classList.toggle('faint', !!node && !line.dataset.ends.split(' ').includes(node))
+})
 addEventListener('popstate', () => visit(location.href))
 
 let next, took = 0, paused = false, seen = new Date()
@@ -168,7 +181,7 @@ async function refresh() {
   if (found === null || found && isBusy(found.answer)) {
     state(text.notLive, 'ill')
     say(text.lost.replace('{}', seen.toLocaleTimeString()), true)
-  } else if (found && !isSame && !found.page.getElementById('main')) return location.reload() // Signed out.
+  } else if (found && !isSame && !found.page.getElementById('main')) return $('dialog').open ? follow() : location.reload() // Signed out.
   else if (found && !paused) {
     seen = new Date()
     state(text.live, 'well')

@@ -28,7 +28,7 @@ pub struct ManyQuestion {
     pub effects: Vec<Effect>,
     /// The weight in the form.
     pub weight: String,
-    /// The metadata in the form, one `key=value` on each line.
+    /// The metadata in the form.
     pub metadata: String,
     pub refused: Option<Refused>,
 }

@@ -3,6 +3,7 @@
 use crate::Texts;
 use crate::format::{duration, link};
 use crate::icons::{icon, tone};
+use crate::layout::{Arrow, BOX_HEIGHT, Place, layout};
 use crate::number::grouped;
 use crate::page::Frame;
 use crate::services::service_link;
@@ -10,10 +11,7 @@ use crate::switcher::{NamespaceRow, options};
 use maud::{Markup, html};
 use muster_model::{GroupName, NamespaceId, ServiceState};
 
-const NODE_WIDTH: usize = 200;
-const NODE_HEIGHT: usize = 28;
-const COLUMN_WIDTH: usize = 290;
-const ROW_HEIGHT: usize = 44;
+const COLUMN_GAP: usize = 120;
 /// More characters of a name do not fit into a node.
 const NAME_CHARS_MAX: usize = 25;
 
@@ -58,6 +56,17 @@ pub struct MapNode {
     pub name: String,
     /// `None` if it is not registered.
     pub state: Option<ServiceState>,
+}
+
+impl MapNode {
+    /// Two services can have the same name, for example if a consumer asks for it in the wrong group.
+    fn label(&self) -> String {
+        if self.group.is_empty() || self.group == GroupName::default_group().as_str() {
+            self.name.clone()
+        } else {
+            format!("{} {}", self.name, self.group)
+        }
+    }
 }
 
 /// What connects two nodes.
@@ -123,7 +132,7 @@ impl MapPage {
             &html! {
                 (self.head(texts))
                 section #list .first {
-                    p.add.dim { (texts.map_is()) @if self.is_observed { " " (texts.map_is_observed()) } }
+                    p.add.dim { (texts.map_is()) @if self.is_observed { " " (texts.map_is_observed()) } " " (texts.map_click()) }
                     @for member in &self.silent { p.note.warn { (texts.member_silent(*member)) } }
                     @if !self.is_complete && self.silent.is_empty() { p.note.warn { (texts.subscribers_missing()) } }
                     @if self.edges.is_empty() { div.card { div.none { h2 { (texts.no_relations()) } } } } @else {
@@ -160,40 +169,43 @@ impl MapPage {
     }
 
     fn picture(&self, texts: Texts) -> Markup {
-        let places = places(self.nodes.len(), &self.edges);
-        let size = |of: fn(&(usize, usize)) -> usize| places.iter().map(of).max().unwrap_or(0);
-        let (width, height) = (size(|(x, _)| *x) + NODE_WIDTH + 2, size(|(_, y)| *y) + ROW_HEIGHT);
+        let arrow = |edge: &MapEdge| Arrow {
+            from: edge.from,
+            to: edge.to,
+            look: edge.relation as usize,
+        };
+        let placed = layout(self.nodes.len(), &self.edges.iter().map(arrow).collect::<Vec<_>>());
+        let sides = sides(&self.nodes, &placed.boxes);
+        let width = sides.last().map_or(0, |(_, right)| right + 2);
         html! {
-            svg width=(width) height=(height) role="group" aria-label=(texts.map()) {
+            svg width=(width) height=(placed.height) role="group" aria-label=(texts.map()) {
                 marker #tip viewBox="0 0 8 8" refX="8" refY="4" markerWidth="8" markerHeight="8" markerUnits="userSpaceOnUse" orient="auto" {
                     polygon points="0,0 8,4 0,8" {}
                 }
-                @for edge in &self.edges {
-                    path.(edge.relation.class()) d=(line(places[edge.from], places[edge.to])) marker-end="url(#tip)" {}
+                @for (edge, route) in self.edges.iter().zip(&placed.routes) {
+                    path.(edge.relation.class()) d=(line(route, &sides)) marker-end="url(#tip)" data-ends={ (edge.from) " " (edge.to) } {}
                 }
-                @for (node, (x, y)) in self.nodes.iter().zip(&places) { (self.node(node, *x, *y)) }
+                @for (number, place) in placed.boxes.iter().enumerate() { (self.node(number, sides[place.column], place.y)) }
             }
         }
     }
 
-    fn node(&self, node: &MapNode, x: usize, y: usize) -> Markup {
-        let tone = node.state.map_or("off", tone);
-        // Two services can have the same name, for example if a consumer asks for it in the wrong group.
-        let name = if node.group.is_empty() || node.group == GroupName::default_group().as_str() {
-            node.name.clone()
-        } else {
-            format!("{} {}", node.name, node.group)
-        };
+    fn node(&self, number: usize, (left, right): (usize, usize), y: f64) -> Markup {
+        let node = &self.nodes[number];
+        let name = node.label();
         let start: String = name.chars().take(NAME_CHARS_MAX).collect();
-        let is_cut = start.len() < name.len();
-        let shape = html! {
-            title { (name) }
-            rect.(tone) x=(x + 1) y=(y + 1) width=(NODE_WIDTH) height=(NODE_HEIGHT) rx="6" {}
-            text x=(x + 10) y=(y + 19) { (start) @if is_cut { "…" } }
+        // The service in the middle is the first one.
+        let is_centre = number == 0 && !self.query.name.is_empty();
+        let target = match node.state {
+            Some(_) if is_centre => service_link(&self.query.namespace, &node.group, &node.name),
+            _ => self.centred(node),
         };
-        match node.state {
-            Some(_) => html! { a href=(self.centred(node)) { (shape) } },
-            None => html! { g { (shape) } },
+        html! {
+            a href=(target) data-node=(number) aria-current=[is_centre.then_some("true")] {
+                title { (name) }
+                rect.(node.state.map_or("off", tone)) x=(left) y=(y - BOX_HEIGHT / 2.0) width=(right - left) height=(BOX_HEIGHT) rx="6" {}
+                text x=(left + 10) y=(y + 4.0) { (start) @if start.len() < name.len() { "…" } }
+            }
         }
     }
 
@@ -255,89 +267,56 @@ fn relation(texts: Texts, edge: &MapEdge) -> Markup {
     }
 }
 
-/// Where each node is drawn: right of all that use it.
-fn places(nodes: usize, edges: &[MapEdge]) -> Vec<(usize, usize)> {
-    let mut columns = vec![None; nodes];
-    for node in 0..nodes {
-        column(node, edges, &mut columns, &mut Vec::new());
+/// The left and the right side of each column. It is as wide as its longest name.
+fn sides(nodes: &[MapNode], places: &[Place]) -> Vec<(usize, usize)> {
+    let mut widths = vec![0; places.iter().map(|place| place.column + 1).max().unwrap_or(0)];
+    for (node, place) in nodes.iter().zip(places) {
+        let label = node.label();
+        let letters = label.chars().take(NAME_CHARS_MAX + 1);
+        let width: usize = letters
+            .map(|letter| {
+                if letter.is_ascii() && !letter.is_uppercase() {
+                    8
+                } else {
+                    12
+                }
+            })
+            .sum();
+        widths[place.column] = widths[place.column].max(width + 24);
     }
-    let mut rows = vec![0; nodes];
-    let place = |column: &Option<usize>| {
-        let column = column.unwrap_or(0);
-        rows[column] += 1;
-        (column * COLUMN_WIDTH, (rows[column] - 1) * ROW_HEIGHT)
+    let mut next = 2;
+    let side = |width: usize| {
+        let left = next;
+        next += width + COLUMN_GAP;
+        (left, left + width)
     };
-    columns.iter().map(place).collect()
+    widths.into_iter().map(side).collect()
 }
 
-/// The length of the longest path to a node. `below` has the nodes whose lengths are being computed. An edge from one of them
-/// closes a cycle, and is ignored.
-fn column(node: usize, edges: &[MapEdge], columns: &mut [Option<usize>], below: &mut Vec<usize>) -> usize {
-    if let Some(known) = columns[node] {
-        return known;
-    }
-    below.push(node);
-    let mut longest = 0;
-    for edge in edges.iter().filter(|edge| edge.to == node) {
-        if !below.contains(&edge.from) {
-            longest = longest.max(column(edge.from, edges, columns, below) + 1);
-        }
-    }
-    below.pop();
-    columns[node] = Some(longest);
-    longest
-}
-
-/// A curve from the right side of one node to the left side of another.
-fn line((from_x, from_y): (usize, usize), (to_x, to_y): (usize, usize)) -> String {
-    let (from_x, from_y, to_y) = (
-        from_x + NODE_WIDTH + 2,
-        from_y + NODE_HEIGHT / 2 + 1,
-        to_y + NODE_HEIGHT / 2 + 1,
-    );
-    let bend = (COLUMN_WIDTH - NODE_WIDTH) / 2;
-    // Below the nodes that are between both.
-    let dip = if to_x > from_x + COLUMN_WIDTH {
-        ROW_HEIGHT * 2 / 3
-    } else {
-        0
+/// The line of a route: straight through the columns, and curved between them.
+fn line(route: &[Place], sides: &[(usize, usize)]) -> String {
+    let is_back = route[0].column > route[1].column;
+    // Where the line enters a column, and where it leaves it.
+    let ends = |place: &Place| {
+        let (left, right) = sides[place.column];
+        if is_back { (right, left) } else { (left, right) }
     };
-    let (first_x, last_x) = (from_x + bend, to_x as i64 - bend as i64);
+    // Lines to the left meet a box lower than the others, so that they do not seem to continue them.
+    let y = |step: usize| {
+        let is_box = step == 0 || step == route.len() - 1;
+        route[step].y + if is_back && is_box { 8.0 } else { 0.0 }
+    };
+    let curve = |step: usize| {
+        let (from, to) = (ends(&route[step - 1]).1, ends(&route[step]).0);
+        let middle = from.midpoint(to);
+        format!("H{from}C{middle} {} {middle} {1} {to} {1}", y(step - 1), y(step))
+    };
+    let last = route.len() - 1;
+    let bends = (1..=last).filter(|step| *step == last || y(*step) != y(step - 1));
     format!(
-        "M{from_x} {from_y}C{first_x} {} {last_x} {} {to_x} {to_y}",
-        from_y + dip,
-        to_y + dip
+        "M{} {}{}",
+        ends(&route[0]).1,
+        y(0),
+        bends.map(curve).collect::<String>()
     )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn edges(pairs: &[(usize, usize)]) -> Vec<MapEdge> {
-        let edge = |(from, to): &(usize, usize)| MapEdge {
-            from: *from,
-            to: *to,
-            relation: Relation::Declared,
-            calls: 0,
-            errors: 0,
-            p95_us: None,
-        };
-        pairs.iter().map(edge).collect()
-    }
-
-    #[test]
-    fn each_node_is_right_of_those_that_use_it_and_none_hides_another() {
-        let places = places(5, &edges(&[(0, 1), (1, 2), (0, 2), (3, 2)]));
-        let columns: Vec<_> = places.iter().map(|(x, _)| x / COLUMN_WIDTH).collect();
-        assert_eq!(columns, [0, 1, 2, 0, 0]);
-        let different: std::collections::HashSet<_> = places.iter().collect();
-        assert_eq!(different.len(), 5);
-    }
-
-    #[test]
-    fn services_that_use_each_other_are_also_placed() {
-        let places = places(3, &edges(&[(0, 1), (1, 2), (2, 0)]));
-        assert!(places.iter().all(|(x, _)| x / COLUMN_WIDTH < 3), "{places:?}");
-    }
 }

@@ -6,7 +6,7 @@ use crate::page::Frame;
 use maud::{Markup, html};
 
 /// The form for a node that joins the cluster.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub struct NewNode {
     /// The id that is free next.
     pub next: u64,
@@ -54,7 +54,7 @@ impl NewNode {
 }
 
 /// The question whether to remove a node from the cluster.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub struct NodeRemoval {
     pub id: u64,
     /// For clients. It must be typed to confirm.

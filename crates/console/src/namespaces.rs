@@ -71,7 +71,7 @@ impl NamespacesPage {
 }
 
 /// The form for name and description of a namespace.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub struct NamespaceQuestion {
     pub namespace: NamespaceView,
     pub is_new: bool,

@@ -8,7 +8,7 @@ use crate::services::parameters_of;
 use maud::{Markup, html};
 
 /// A service that the visitor wants to create.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub struct NewService {
     pub namespace: String,
     /// If empty, the usual one.

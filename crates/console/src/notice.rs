@@ -76,20 +76,36 @@ pub fn to_sign_in(texts: Texts, page: &str, is_known: bool) -> Markup {
     }
 }
 
+/// Returns the name of a field.
+pub(crate) type Label = fn(Texts) -> &'static str;
+
 /// Why an act was not done. The question comes again with it.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub enum Refused {
     /// The name of the service was not typed.
     Unconfirmed,
     /// The visitor has decided on something that is not true any more.
     Outdated,
+    /// Somebody else has saved first. The form keeps what the visitor has typed. With the name and the present value of each field.
+    Overtaken(Vec<(Label, String)>),
     /// With a sentence of the server.
     Failed(String),
 }
 
 impl Refused {
-    pub(crate) fn text(&self, texts: Texts) -> String {
+    /// The reason, as a note above the fields of a form.
+    pub(crate) fn note(&self, texts: Texts) -> Markup {
+        html! {
+            p.note.ill role="alert" { (self.text(texts)) }
+            @if let Refused::Overtaken(fields) = self {
+                ul.facts { @for (label, value) in fields { li { span { (label(texts)) } code.lines { (value) } } } }
+            }
+        }
+    }
+
+    fn text(&self, texts: Texts) -> String {
         match self {
+            Refused::Overtaken(_) => texts.overtaken().to_owned(),
             Refused::Unconfirmed => texts.unconfirmed().to_owned(),
             Refused::Outdated => texts.outdated().to_owned(),
             Refused::Failed(reason) => texts.reason_of(reason),

@@ -273,7 +273,7 @@ pub(crate) fn document(options: Options, title: &str, body: &Markup) -> Markup {
             }
             body data-keys=[options.single_keys.then_some("on")] data-live=(texts.live()) data-paused=(texts.paused())
                 data-not-live=(texts.not_live()) data-lost=(texts.lost()) data-no-answer=(texts.no_answer())
-                data-unknown=(texts.outcome_unknown()) data-done=(texts.done())
+                data-unknown=(texts.outcome_unknown()) data-done=(texts.done()) data-signed-out=(texts.signed_out())
             {
                 (icons::all())
                 (body)

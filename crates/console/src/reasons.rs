@@ -18,6 +18,8 @@ const REASONS: &[(&str, &str)] = &[
     ),
     // What was typed
     ("metadata needs key=value", "元数据的每一行应为 key=value"),
+    ("metadata is not a JSON object", "元数据不是有效的 JSON 对象"),
+    ("metadata has the key", "元数据中有重复的键"),
     ("the protection threshold is from 0 to 1", "保护阈值应在 0 到 1 之间"),
     ("must not contain", "包含不允许的字符"),
     ("should not exceed", "内容过长"),

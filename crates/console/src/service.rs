@@ -10,7 +10,7 @@ use crate::page::Frame;
 use crate::services::{Cause, ServiceRow, link_about, parameters_of};
 use crate::subscribers::{self, SubscriberRow};
 use crate::target::{ManyAct, Target};
-use crate::{Texts, bars};
+use crate::{Texts, bars, metadata};
 use maud::{Markup, html};
 use muster_model::{GroupName, Kind, NamespaceId, ServiceState};
 use muster_operations::why::Basis;
@@ -150,7 +150,6 @@ impl ServicePage {
         html! {
             (self.head(texts))
             (self.tabs(texts))
-            @if let Some(refused) = &self.refused { p.note.ill role="alert" { (refused.text(texts)) } }
             @for member in &self.silent { p.note.warn { (texts.member_silent(*member)) } }
             @if let Some(edited) = &self.edited {
                 form.note method="post" action="undo" {
@@ -292,6 +291,7 @@ impl ServicePage {
                     @if let Some((who, at_ms)) = &row.edited {
                         small { (texts.edited_by(who)) " · " (age(texts, *at_ms, self.now_ms)) }
                     }
+                    (folded_columns(texts, row))
                 }
                 td.wide.term { (row.cluster) }
                 td.num.mid { (row.weight) }
@@ -381,7 +381,7 @@ impl ServicePage {
 
     fn settings(&self, texts: Texts) -> Markup {
         let settings = &self.settings;
-        let (threshold, metadata) = match &self.typed {
+        let (threshold, typed) = match &self.typed {
             Some((threshold, metadata)) => (threshold, metadata.as_deref()),
             None => (&settings.protect_threshold, None),
         };
@@ -390,12 +390,13 @@ impl ServicePage {
                 (key_fields(&self.service))
                 input type="hidden" name="basis" value=(settings.basis());
                 fieldset disabled[!self.may_write] {
+                    @if let Some(refused) = &self.refused { (refused.note(texts)) }
                     @if !self.may_write { p.dim { (texts.read_only()) } }
                     label { b { (texts.protect_threshold()) }
                         input type="number" name="threshold" min="0" max="1" step="any" required value=(threshold);
                         small { (texts.threshold_is()) }
                     }
-                    (metadata_field(texts, &settings.metadata, metadata))
+                    (metadata::field(texts, typed.unwrap_or(&metadata::as_text(&settings.metadata))))
                     @if !settings.clusters.is_empty() {
                         div { b { (texts.health_check()) }
                             ul.plain { @for (cluster, check) in &settings.clusters {
@@ -448,27 +449,14 @@ pub(crate) fn kind_of(texts: Texts, kind: Kind) -> &'static str {
     }
 }
 
-/// A text area with metadata as `key=value` lines. What does not fit into lines can only be read, and the browser does not send it.
-/// Instead of the metadata, it can contain what the visitor has typed.
-pub(crate) fn metadata_field(texts: Texts, pairs: &[(String, String)], typed: Option<&str>) -> Markup {
-    let lines: Vec<_> = pairs.iter().map(|(key, value)| format!("{key}={value}")).collect();
-    let fits = pairs
-        .iter()
-        .zip(&lines)
-        .all(|((key, value), line)| parse_line(line) == Some((key.as_str(), value.as_str())));
-    let held = lines.join("\n");
+/// The weight and the metadata of an instance, for screens that have no room for their columns.
+pub(crate) fn folded_columns(texts: Texts, row: &InstanceRow) -> Markup {
     html! {
-        label { b { (texts.metadata()) }
-            textarea name="metadata" rows="5" spellcheck="false" disabled[!fits] { (typed.unwrap_or(&held)) }
-            small { (if fits { texts.metadata_is() } else { texts.metadata_is_odd() }) }
+        div.folded {
+            div.slim { span.dim { (texts.weight()) " " } (row.weight) }
+            (pairs(&row.metadata, PAIRS_SHOWN))
         }
     }
-}
-
-/// Reads one line of the text area for metadata. `None` if it is not `key=value`.
-pub fn parse_line(line: &str) -> Option<(&str, &str)> {
-    let (key, value) = line.trim().split_once('=')?;
-    (!key.is_empty() && !line.contains(['\n', '\r'])).then_some((key, value))
 }
 
 /// The pairs of metadata that a row shows.

@@ -57,7 +57,7 @@ impl SwitchesPage {
 }
 
 /// The form for a new value of a switch.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub struct SwitchQuestion {
     pub now: SwitchRow,
     /// The value in the form.

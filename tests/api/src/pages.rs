@@ -380,7 +380,8 @@ async fn an_outdated_confirmation_is_asked_again_and_overwrites_nothing() {
         303
     );
     let late = post(&rig, "instance", OWN, &format!("{form}3&metadata=")).await;
-    assert!(late.status == 409 && late.body.contains("a=1"), "{}", late.body);
+    let has_both = late.body.contains("a=1") && late.body.contains("value=\"3\"");
+    assert!(late.status == 409 && has_both, "{}", late.body);
     let edited = rig.bed.snapshot(&service("orders")).instances[0].clone();
     assert_eq!((edited.weight.get(), edited.metadata.get("a")), (2.0, Some("1")));
 
@@ -388,7 +389,7 @@ async fn an_outdated_confirmation_is_asked_again_and_overwrites_nothing() {
     let form = format!("{edit}&basis={}&weight=4&metadata=", basis(&question));
     let wrong = post(&rig, "instance", OWN, &format!("{form}a")).await;
     assert!(
-        wrong.status == 400 && wrong.body.contains("value=\"4\""),
+        wrong.status == 400 && wrong.body.contains("value=\"4\"") && wrong.body.contains(">a</textarea>"),
         "{}",
         wrong.body
     );
@@ -742,16 +743,9 @@ async fn metadata_that_does_not_fit_into_lines_is_kept() {
         .unwrap();
     let edit = "name=orders&address=10.0.0.1:80&kind=ephemeral&act=edit";
     let question = get(&rig, &format!("/nacos/ui/instance?{edit}"), "").await;
-    assert!(
-        question.body.contains("spellcheck=\"false\" disabled"),
-        "{}",
-        question.body
-    );
-    // Browsers do not send a field that is disabled.
-    assert_eq!(
-        post(&rig, "instance", OWN, &format!("{edit}&weight=2")).await.status,
-        303
-    );
+    assert!(question.body.contains(r"&quot;two\nlines&quot;"), "{}", question.body);
+    let form = format!(r#"{edit}&weight=2&metadata={{"key":"two\nlines"}}"#);
+    assert_eq!(post(&rig, "instance", OWN, &form).await.status, 303);
     let edited = rig.bed.snapshot(&service("orders")).instances[0].clone();
     assert_eq!(
         (edited.weight.get(), edited.metadata.get("key")),
@@ -968,6 +962,16 @@ async fn administrators_manage_users_roles_and_clients_and_nobody_else_does() {
     );
     let role = "kind=role&name=shop&permissions=public:*:*+rw%0D%0Adev:*:*+r";
     assert_eq!(post(&rig, "account", &admin, role).await.status, 303);
+    let new = "kind=role&new=true&name=ops&action=rw&of=config&namespace=test&group=*&item=app-*";
+    assert_eq!(post(&rig, "account", &admin, new).await.status, 303);
+    let again = post(&rig, "account", &admin, &new.replace("app-", "db-")).await;
+    assert!(
+        again.status == 400 && again.body.contains("value=\"db-*\""),
+        "{}",
+        again.body
+    );
+    let listed = get(&rig, "/nacos/ui/access?tab=roles", &admin).await.body;
+    assert!(listed.contains("test:*:config/app-* rw"), "{listed}");
     let seen_before = get(&rig, "/nacos/ui/account?kind=role&name=shop", &admin).await;
     let fewer = "kind=role&name=shop&permissions=dev:*:*+r";
     assert_eq!(post(&rig, "account", &admin, fewer).await.status, 303);

@@ -1,10 +1,11 @@
 //! Handles the pages for users, roles and OAuth2 clients, and for the events of access control.
 
 use super::failure::why_refused;
+use super::switcher::namespaces;
 use super::visit::{frame, page, see_other};
 use crate::{
     AccessPage, AccessRows, AccountKind, AccountQuestion, ClientRow, EventRow, Refused, RoleRow, Section, TokenRow,
-    UserRow, client_secret, delete_account,
+    UserRow, client_secret, delete_account, permissions,
 };
 use hyper::StatusCode;
 use muster_auth::{
@@ -14,6 +15,7 @@ use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_http::sender::session_token;
+use muster_model::{NamespaceId, Permission};
 use muster_wire::{Form, Refusal};
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -167,7 +169,18 @@ pub(super) async fn ask(call: &Call<'_>) -> Result<Reply, Failure> {
 /// The form with what the account contains now.
 fn present(call: &Call<'_>, visitor: &Request, kind: AccountKind, name: &str) -> Result<AccountQuestion, Failure> {
     let auth = call.auth()?;
+    let known = roles(
+        &auth.users(visitor)?,
+        &auth.clients(visitor)?,
+        auth.grants(visitor)?,
+        "",
+    );
     let mut question = AccountQuestion {
+        known_roles: known.into_iter().map(|role| role.name).collect(),
+        namespaces: match kind {
+            AccountKind::Role => namespaces(call, &NamespaceId::public())?,
+            AccountKind::User | AccountKind::Client => Vec::new(),
+        },
         kind,
         is_new: name.is_empty(),
         name: name.to_owned(),
@@ -203,40 +216,35 @@ fn present(call: &Call<'_>, visitor: &Request, kind: AccountKind, name: &str) ->
 pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
     let (visitor, form) = (administrator(call).await?, &call.form);
     let (kind, name) = (kind(form)?, form.required("name")?);
-    let mut now = present(call, &visitor, kind, name)?;
-    if form.optional("basis").is_some_and(|basis| basis != now.basis) {
-        now.refused = Some(Refused::Outdated);
-        let asked = page(now.render(&frame(call, Some(Section::Access))));
-        return Ok(asked.with_status(StatusCode::CONFLICT));
-    }
-    let saved = match kind {
-        AccountKind::User => save_user(call, &visitor, name).await.map(|()| None),
-        AccountKind::Role => save_role(call, &visitor, name).await.map(|()| None),
-        AccountKind::Client => save_client(call, &visitor, name).await,
-    };
+    let now = present(call, &visitor, kind, name)?;
     let frame = frame(call, Some(Section::Access));
-    match saved {
-        Ok(None) => Ok(see_other(&kind.page())),
-        // Browsers may keep other pages on disk.
-        Ok(Some(secret)) => Ok(page(client_secret(&frame, name, &secret)).not_cached()),
-        Err(failure) => {
-            let (status, refused) = why_refused(failure)?;
-            let typed = |name| form.verbatim(name).unwrap_or_default().to_owned();
-            let question = AccountQuestion {
-                kind,
-                is_new: is_new(form),
-                name: name.to_owned(),
-                roles: typed("roles"),
-                permissions: typed("permissions"),
-                scopes: typed("scopes"),
-                audiences: typed("audiences"),
-                // It may have been saved, if the outcome is unknown.
-                basis: present(call, &visitor, kind, name)?.basis,
-                refused: Some(refused),
-            };
-            Ok(page(question.render(&frame)).with_status(status))
+    let (status, refused) = if form.optional("basis").is_some_and(|basis| basis != now.basis) {
+        (StatusCode::CONFLICT, now.overtaken())
+    } else {
+        let saved = match kind {
+            AccountKind::User => save_user(call, &visitor, name).await.map(|()| None),
+            AccountKind::Role => save_role(call, &visitor, name).await.map(|()| None),
+            AccountKind::Client => save_client(call, &visitor, name).await,
+        };
+        match saved {
+            Ok(None) => return Ok(see_other(&kind.page())),
+            // Browsers may keep other pages on disk.
+            Ok(Some(secret)) => return Ok(page(client_secret(&frame, name, &secret)).not_cached()),
+            Err(failure) => why_refused(failure)?,
         }
-    }
+    };
+    let typed = |name| form.verbatim(name).unwrap_or_default().to_owned();
+    let question = AccountQuestion {
+        is_new: is_new(form),
+        roles: parts(form, "roles", ',').join(", "),
+        permissions: permissions::typed(form),
+        scopes: typed("scopes"),
+        audiences: typed("audiences"),
+        refused: Some(refused),
+        // It may have been saved, if the outcome is unknown.
+        ..present(call, &visitor, kind, name)?
+    };
+    Ok(page(question.render(&frame)).with_status(status))
 }
 
 fn is_new(form: &Form<'_>) -> bool {
@@ -245,7 +253,7 @@ fn is_new(form: &Form<'_>) -> bool {
 
 /// The parts of a field, without blank ones, and once each.
 fn parts(form: &Form<'_>, name: &str, by: char) -> Vec<String> {
-    let parts = form.verbatim(name).unwrap_or_default().split(by).map(str::trim);
+    let parts = form.all(name).flat_map(|value| value.split(by)).map(str::trim);
     let mut seen = HashSet::new();
     let wanted = parts.filter(|part| !part.is_empty() && seen.insert(*part));
     wanted.map(str::to_owned).collect()
@@ -265,19 +273,30 @@ fn line(grant: &Grant) -> String {
 }
 
 async fn save_role(call: &Call<'_>, visitor: &Request, role: &str) -> Result<(), Failure> {
-    let read = |line: &String| {
-        let pair = line.rsplit_once(char::is_whitespace);
-        let (resource, action) = pair.ok_or_else(|| Refusal::Text(format!("no action in {line:?}")))?;
-        Ok(Grant {
+    let mut held = call.auth()?.grants(visitor)?;
+    held.retain(|grant| grant.role == role);
+    if is_new(&call.form) && (!held.is_empty() || role == ADMIN_ROLE) {
+        return Err(Refusal::Text(format!("the role {role} already exists")).into());
+    }
+    let meaning = |grant: &Grant| Permission::parse(&grant.resource, &grant.action).map(|read| read.to_string());
+    // A permission that stays keeps its spelling, by which Nacos's API removes it.
+    let held: HashMap<_, _> = held
+        .iter()
+        .filter_map(|grant| Some((meaning(grant).ok()?, grant)))
+        .collect();
+    let (mut wanted, mut seen) = (Vec::new(), HashSet::new());
+    for line in permissions::typed(&call.form).lines() {
+        let (resource, action) = line.rsplit_once(char::is_whitespace).unwrap_or((line, ""));
+        let grant = Grant {
             role: role.to_owned(),
             resource: resource.trim().to_owned(),
             action: action.to_owned(),
-        })
-    };
-    let wanted: Vec<Grant> = parts(&call.form, "permissions", '\n')
-        .iter()
-        .map(read)
-        .collect::<Result<_, Refusal>>()?;
+        };
+        let meant = meaning(&grant).map_err(|error| Refusal::Text(format!("{line}: {error}")))?;
+        if seen.insert(meant.clone()) {
+            wanted.push(held.get(&meant).map_or(grant, |held| (*held).clone()));
+        }
+    }
     if wanted.is_empty() {
         return Err(Refusal::Required("permissions").into());
     }

@@ -3,7 +3,7 @@
 use super::failure::why_refused;
 use super::service::key;
 use super::visit::{frame, page, see_other};
-use crate::{CheckQuestion, CheckView, Refused, Section, page_of};
+use crate::{CheckQuestion, CheckView, Refused, Section, Texts, page_of};
 use hyper::StatusCode;
 use muster_http::call::Call;
 use muster_http::failure::Failure;
@@ -82,27 +82,31 @@ pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
     let asked = asked(call)?;
     let now = present(&asked);
     let basis = now.basis();
-    if call.form.optional("basis").is_some_and(|seen| seen != basis) {
-        let again = question(call, asked.service, now, basis, Some(Refused::Outdated));
-        return Ok(again.with_status(StatusCode::CONFLICT));
-    }
-    match set(call, &asked).await {
-        Ok(()) => Ok(see_other(&format!("{}&tab=settings", page_of(&asked.service)))),
-        Err(failure) => {
-            let (status, refused) = why_refused(failure)?;
-            let typed = |name: &str| call.form.optional(name).unwrap_or_default().to_owned();
-            let check = CheckView {
-                cluster: now.cluster,
-                kind: typed("type"),
-                path: typed("path"),
-                status: typed("status"),
-                headers: typed("headers"),
-                port: typed("port"),
-            };
-            let again = question(call, asked.service, check, basis, Some(refused));
-            Ok(again.with_status(status))
+    let (status, refused) = if call.form.optional("basis").is_some_and(|seen| seen != basis) {
+        let now = Refused::Overtaken(vec![
+            (Texts::kind, now.kind),
+            (Texts::check_port, now.port),
+            (Texts::check_path, now.path),
+            (Texts::check_status, now.status),
+            (Texts::check_headers, now.headers),
+        ]);
+        (StatusCode::CONFLICT, now)
+    } else {
+        match set(call, &asked).await {
+            Ok(()) => return Ok(see_other(&format!("{}&tab=settings", page_of(&asked.service)))),
+            Err(failure) => why_refused(failure)?,
         }
-    }
+    };
+    let typed = |name: &str| call.form.optional(name).unwrap_or_default().to_owned();
+    let check = CheckView {
+        cluster: now.cluster,
+        kind: typed("type"),
+        path: typed("path"),
+        status: typed("status"),
+        headers: typed("headers"),
+        port: typed("port"),
+    };
+    Ok(question(call, asked.service, check, basis, Some(refused)).with_status(status))
 }
 
 async fn set(call: &Call<'_>, asked: &Asked) -> Result<(), Failure> {

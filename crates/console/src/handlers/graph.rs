@@ -117,17 +117,25 @@ impl Graph {
 
     /// The nodes that use a service, and those that it uses, over up to `depth` steps.
     pub(super) fn around(&self, group: &str, name: &str, depth: usize, nodes_max: usize) -> Shown {
-        let is_centre = |node: &MapNode| node.name == name && node.group == group;
-        let Some(centre) = self.nodes.iter().position(is_centre) else {
+        let find = |group: &str| {
+            self.nodes
+                .iter()
+                .position(|node| node.name == name && node.group == group)
+        };
+        // An application that is not registered has no group.
+        let Some(centre) = find(group).or_else(|| find("")) else {
             return self.show(&[], 0);
         };
         // With the nearest first. A service can have thousands of neighbours, so nothing searches this list.
         let mut chosen = vec![centre];
         let mut seen = HashSet::from([centre]);
+        // Without the lines between neighbours, which say nothing about the centre.
+        let mut followed = HashSet::new();
         for goes_down in [true, false] {
             let step = |(user, used): &(usize, usize)| if goes_down { (*user, *used) } else { (*used, *user) };
             let mut newest = BTreeSet::from([centre]);
             for _ in 0..depth {
+                followed.extend(self.edges.keys().filter(|edge| newest.contains(&step(edge).0)).copied());
                 let steps = self.edges.keys().map(step);
                 let found = steps.filter(|(from, to)| newest.contains(from) && !seen.contains(to));
                 newest = found.map(|(_, to)| to).collect();
@@ -135,7 +143,11 @@ impl Graph {
                 seen.extend(&newest);
             }
         }
-        self.show(&chosen, nodes_max)
+        let mut shown = self.show(&chosen, nodes_max);
+        shown
+            .edges
+            .retain(|edge| followed.contains(&(chosen[edge.from], chosen[edge.to])));
+        shown
     }
 
     /// The nodes that use or are used by most others.

@@ -6,7 +6,7 @@ use super::failure::why_refused;
 use super::service::{instance_row, is_confirmed, key, metadata, pairs, read};
 use super::undo;
 use super::visit::{frame, page, see_other};
-use crate::{Act, InstanceQuestion, InstanceRow, Refused, Section, page_of};
+use crate::{Act, InstanceQuestion, InstanceRow, Refused, Section, Texts, page_of};
 use hyper::StatusCode;
 use muster_http::call::Call;
 use muster_http::failure::Failure;
@@ -81,7 +81,7 @@ pub(super) async fn act(call: &Call<'_>) -> Result<Reply, Failure> {
     let mut question = question(call, &wanted).await?;
     let basis = call.form.optional("basis");
     let (status, refused) = if basis.is_some_and(|basis| question.is_outdated(basis)) {
-        (StatusCode::CONFLICT, Refused::Outdated)
+        (StatusCode::CONFLICT, outdated(&question))
     } else if question.needs_name() && !is_confirmed(&call.form, &wanted.service) {
         (StatusCode::CONFLICT, Refused::Unconfirmed)
     } else {
@@ -89,25 +89,23 @@ pub(super) async fn act(call: &Call<'_>) -> Result<Reply, Failure> {
             Ok(()) if wanted.act == Act::Disable => return Ok(see_other(&wanted.chosen().target().link("drain"))),
             Ok(()) => return Ok(see_other(&page_of(&wanted.service))),
             Err(failure) if wanted.act == Act::Enable => return Err(failure),
-            Err(failure) => {
-                question.typed = Some(as_typed(&call.form, question.instance.clone()));
-                why_refused(failure)?
-            }
+            Err(failure) => why_refused(failure)?,
         }
     };
+    let typed = |name| call.form.verbatim(name).map(str::to_owned);
+    question.typed = typed("weight").zip(typed("metadata"));
     question.refused = Some(refused);
     Ok(show(call, &question).with_status(status))
 }
 
-/// Keeps what the visitor has typed, as far as it is valid.
-fn as_typed(form: &Form<'_>, instance: InstanceRow) -> InstanceRow {
-    InstanceRow {
-        weight: weight(form).map_or(instance.weight, Weight::get),
-        metadata: match metadata(form) {
-            Ok(Some(typed)) => pairs(&typed),
-            _ => instance.metadata,
-        },
-        ..instance
+fn outdated(question: &InstanceQuestion) -> Refused {
+    let now = &question.instance;
+    match question.act {
+        Act::Edit => Refused::Overtaken(vec![
+            (Texts::weight, now.weight.to_string()),
+            (Texts::metadata, crate::metadata::as_text(&now.metadata)),
+        ]),
+        Act::Enable | Act::Disable | Act::Deregister => Refused::Outdated,
     }
 }
 

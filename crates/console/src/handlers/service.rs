@@ -9,8 +9,8 @@ use super::switcher::namespace;
 use super::visit::{frame, may, page, see_other};
 use crate::target::Target;
 use crate::{
-    InstanceRow, Refused, Section, ServicePage, ServiceRow, ServicesQuery, SettingsView, SubscriberRow, Tab,
-    delete_service, page_of, parse_line,
+    InstanceRow, Refused, Section, ServicePage, ServiceRow, ServicesQuery, SettingsView, SubscriberRow, Tab, Texts,
+    delete_service, page_of,
 };
 use hyper::StatusCode;
 use muster_http::call::Call;
@@ -214,33 +214,28 @@ fn settings(snapshot: &ServiceSnapshot) -> SettingsView {
     }
 }
 
-/// Reads metadata from the lines of a text area. `None` if the form has no such field.
+/// Reads the text area for metadata. `None` if the form has no such field.
 pub(super) fn metadata(form: &Form<'_>) -> Result<Option<Metadata>, Refusal> {
-    let read = |line: &str| match parse_line(line) {
-        Some((key, value)) => Ok((key.to_owned(), value.to_owned())),
-        None => Err(Refusal::Text(format!(
-            "metadata needs key=value on each line, not {line}"
-        ))),
-    };
-    let lines = |text: &str| text.lines().filter(|line| !line.trim().is_empty()).map(read).collect();
-    form.verbatim("metadata").map(lines).transpose()
+    form.verbatim("metadata").map(crate::metadata::parse).transpose()
 }
 
 pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
     let mut view = view(call, Tab::Settings).await?;
     let basis = call.form.optional("basis");
     let (status, refused) = if basis.is_some_and(|basis| basis != view.settings.basis()) {
-        (StatusCode::CONFLICT, Refused::Outdated)
+        let now = Refused::Overtaken(vec![
+            (Texts::protect_threshold, view.settings.protect_threshold.clone()),
+            (Texts::metadata, crate::metadata::as_text(&view.settings.metadata)),
+        ]);
+        (StatusCode::CONFLICT, now)
     } else {
         match save_settings(call).await {
             Ok(()) => return Ok(see_other(&format!("{}&tab=settings", page_of(&key(&call.form)?)))),
-            Err(failure) => {
-                let typed = |name| call.form.verbatim(name).map(str::to_owned);
-                view.typed = Some((typed("threshold").unwrap_or_default(), typed("metadata")));
-                why_refused(failure)?
-            }
+            Err(failure) => why_refused(failure)?,
         }
     };
+    let typed = |name| call.form.verbatim(name).map(str::to_owned);
+    view.typed = Some((typed("threshold").unwrap_or_default(), typed("metadata")));
     view.refused = Some(refused);
     Ok(page(view.render(&frame(call, Some(Section::Services)))).with_status(status))
 }

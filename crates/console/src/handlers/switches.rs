@@ -2,7 +2,7 @@
 
 use super::failure::why_refused;
 use super::visit::{frame, may, page, see_other};
-use crate::{Refused, Section, SwitchQuestion, SwitchRow, SwitchesPage};
+use crate::{Refused, Section, SwitchQuestion, SwitchRow, SwitchesPage, Texts};
 use hyper::StatusCode;
 use muster_http::call::Call;
 use muster_http::endpoint::ADMIN_WRITE;
@@ -68,12 +68,12 @@ fn question(call: &Call<'_>, now: SwitchRow, value: String, refused: Option<Refu
 pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
     let (now, form) = (asked(call)?, &call.form);
     let value = form.optional("value").unwrap_or_default();
-    if form.verbatim("basis").is_some_and(|basis| basis != now.value) {
-        let value = now.value.clone();
-        let asked = question(call, now, value, Some(Refused::Outdated));
-        return Ok(asked.with_status(StatusCode::CONFLICT));
-    }
-    let (status, refused) = if form.optional("confirm") == Some(now.entry) {
+    let (status, refused) = if form.verbatim("basis").is_some_and(|basis| basis != now.value) {
+        (
+            StatusCode::CONFLICT,
+            Refused::Overtaken(vec![(Texts::value, now.value.clone())]),
+        )
+    } else if form.optional("confirm") == Some(now.entry) {
         let value = if value.is_empty() { "null" } else { value };
         match call.naming.set_switch(&call.context, now.entry, value).await {
             Ok(()) => return Ok(see_other("switches")),
