@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from collections.abc import Hashable
 from pathlib import Path
 
 import yaml
@@ -26,15 +27,34 @@ scaling: false
 tlsSecret: muster-tls
 settings: { MUSTER_LOG__FORMAT: text, MUSTER_EPHEMERAL__INSTANCES_MAX: 1000000 }
 resources: { requests: { cpu: 1, memory: 1Gi } }
-pod: { imagePullSecrets: [{ name: registry }], priorityClassName: high }
+access: OBSERVE
+pod:
+  imagePullSecrets: [{ name: registry }]
+  securityContext: { runAsUser: 1000670000, runAsNonRoot: false, fsGroup: null }
+  affinity:
+    nodeAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchExpressions: [{ key: fast, operator: Exists }] }] }
+  volumes: [{ name: scratch, emptyDir: {} }]
 storage: { size: 20Gi, class: fast }
-serviceMonitor: { enabled: true, labels: { release: prometheus }, endpoint: { interval: 15s } }
+serviceMonitor: { enabled: true, labels: { release: prometheus, app: other }, endpoint: { interval: 15s, port: http } }
 """
+
+
+class StrictLoader(yaml.SafeLoader):
+    """Refuses a repeated key, of which other readers silently keep one."""
+
+    def construct_mapping(self, node: yaml.MappingNode, deep: bool = False) -> dict[Hashable, object]:
+        seen = set()
+        for key, _ in node.value:
+            if key.value in seen:
+                sys.exit(f"the key {key.value} is repeated\n{key.start_mark}")
+            seen.add(key.value)
+        return super().construct_mapping(node, deep)
 
 
 def objects(manifest):
     """Returns the objects by kind and name."""
-    found = [item for item in yaml.safe_load_all(manifest) if item]
+    found = [item for item in yaml.load_all(manifest, StrictLoader) if item]
     return {(item["kind"], item["metadata"]["name"]): item for item in found}
 
 
@@ -53,6 +73,29 @@ def check_settings(manifest):
     for name, value in {"MUSTER_LOG__FORMAT": "text", "MUSTER_EPHEMERAL__INSTANCES_MAX": "1000000"}.items():
         if [given for key, given in settings if key == name] != [value]:
             sys.exit(f"the chart does not set {name} to {value}: {settings}")
+
+
+def check_pod(manifest: str) -> None:
+    """Checks that the pods have both the fields of the chart and those of `ALL_OPTIONS`."""
+    pod = objects(manifest)["StatefulSet", "muster"]["spec"]["template"]["spec"]
+    found = (sorted(pod["affinity"]), [volume["name"] for volume in pod["volumes"]], pod["securityContext"])
+    kept = {"fsGroupChangePolicy": "OnRootMismatch", "seccompProfile": {"type": "RuntimeDefault"}}
+    security = kept | {"runAsUser": 1000670000, "runAsNonRoot": False}
+    if found != (["nodeAffinity", "podAntiAffinity"], ["cluster-key", "tls", "scratch"], security):
+        sys.exit(f"the chart does not merge the value pod: {found}")
+
+
+def check_subchart() -> None:
+    """Checks that a parent can switch the chart off, and that neither names nor selectors are those of the parent's release."""
+    with tempfile.TemporaryDirectory() as parent:
+        shutil.copytree(CHART, Path(parent, "charts/muster"))
+        dependency = {"name": "muster", "version": "*", "condition": "muster.enabled"}
+        about = {"apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": [dependency]}
+        Path(parent, "Chart.yaml").write_text(yaml.safe_dump(about))
+        for value, name in [("enabled=true", "shop-muster"), ("fullnameOverride=shop", "shop"), ("enabled=false", None)]:
+            expected = objects(run("helm", "template", name, CHART)) if name else {}
+            if objects(run("helm", "template", "shop", parent, "--set", f"muster.{value}")) != expected:
+                sys.exit(f"with {value}, the subchart does not create the objects of the release {name}")
 
 
 def check_scaling(manifest):
@@ -102,7 +145,7 @@ def main():
     templates = CHART / "templates"
     for path in sorted(FOLDER.rglob("*.yaml")):
         if path.parent != templates:
-            list(yaml.safe_load_all(path.read_text()))
+            list(yaml.load_all(path.read_text(), StrictLoader))
     check_alerts()
     check_scaling(MANIFEST.read_text())
     manifests = [MANIFEST.read_text()]
@@ -115,6 +158,8 @@ def main():
             sys.exit(f"the chart and {MANIFEST.name} differ: {', '.join(different)}")
         manifests.append(run("helm", "template", "muster", CHART, "--values", "-", text=ALL_OPTIONS))
         check_settings(manifests[-1])
+        check_pod(manifests[-1])
+        check_subchart()
     else:
         print("skipped: the templates of the chart, because helm is not installed")
     if shutil.which("kubernetes-validate"):

@@ -2,8 +2,12 @@
 #
 # muster key new | kubectl create secret generic muster-cluster-key --from-file=cluster.key=/dev/stdin
 # helm install muster deploy/helm/muster
-#
-# The objects have the name of the release.
+
+# For `condition: muster.enabled` in the dependencies of a parent chart.
+enabled: true
+
+# The name of the objects. Empty: the name of the release, or RELEASE-muster in a subchart. You cannot change it later.
+fullnameOverride: ""
 
 # The number of nodes. Use an odd number. You can change it later.
 nodes: 3
@@ -35,7 +39,8 @@ settings: {}
 # CPU and memory of each node, in the format of Kubernetes. docs/performance.md shows how much a node needs.
 resources: {}
 
-# More fields of the pods, such as imagePullSecrets, nodeSelector, tolerations and priorityClassName.
+# More fields of the pods, such as imagePullSecrets, nodeSelector, affinity and securityContext. They are merged with those of the chart:
+# lists are appended, and null removes a field.
 pod: {}
 
 # The disk of each node. An empty class is the default class of the cluster. You cannot change these values later.

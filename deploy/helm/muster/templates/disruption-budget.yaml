@@ -1,9 +1,10 @@
+{{- $name := include "muster.name" . }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
 spec:
   # Persistent writes need a majority of the nodes.
   maxUnavailable: 1
   selector:
-    matchLabels: { app: {{ .Release.Name }} }
+    matchLabels: { app: {{ $name }} }

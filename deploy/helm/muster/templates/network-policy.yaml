@@ -1,11 +1,12 @@
+{{- $name := include "muster.name" . }}
 {{- if .Values.networkPolicy }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
 spec:
   podSelector:
-    matchLabels: { app: {{ .Release.Name }} }
+    matchLabels: { app: {{ $name }} }
   policyTypes: [Ingress]
   ingress:
     - ports:
@@ -15,7 +16,7 @@ spec:
     # Only other nodes can connect to the port for members.
     - from:
         - podSelector:
-            matchLabels: { app: {{ .Release.Name }} }
+            matchLabels: { app: {{ $name }} }
       ports:
         - { port: peers, protocol: TCP }
 {{- end }}

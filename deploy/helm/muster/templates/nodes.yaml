@@ -1,4 +1,4 @@
-{{- $name := .Release.Name }}
+{{- $name := include "muster.name" . }}
 {{- $members := list }}
 {{- range $pod := until (int .Values.nodes) }}
   {{- $members = append $members (printf "%d@%s-%d.%s-peers:8848" (add $pod 1) $name $pod $name) }}
@@ -18,7 +18,12 @@
 {{- range $key, $value := .Values.settings }}
   {{- $_ := set $settings $key $value }}
 {{- end }}
-{{- $https := and .Values.tlsSecret (ne (get $settings "MUSTER_TLS__HTTP" | toString) "off") }}
+{{- $https := and .Values.tlsSecret (ne (get $settings "MUSTER_TLS__HTTP" | toString | lower) "off") }}
+{{- $pod := include "muster.pod" (dict "Values" .Values "name" $name "settings" $settings "https" $https) | fromYaml }}
+{{- with $pod.Error }}
+  {{- fail . }}
+{{- end }}
+{{- include "muster.merge" (list $pod .Values.pod) }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -30,18 +35,18 @@ data:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
-  labels: { app: {{ .Release.Name }} }
+  name: {{ $name }}
+  labels: { app: {{ $name }} }
 spec:
-  serviceName: {{ .Release.Name }}-peers
+  serviceName: {{ $name }}-peers
   replicas: {{ .Values.nodes }}
   # Start all pods at once. The first node becomes ready only when it can reach a majority.
   podManagementPolicy: Parallel
   selector:
-    matchLabels: { app: {{ .Release.Name }} }
+    matchLabels: { app: {{ $name }} }
   template:
     metadata:
-      labels: { app: {{ .Release.Name }} }
+      labels: { app: {{ $name }} }
       # Prometheus needs a login for /metrics: set basic_auth in its scrape configuration.
       annotations:
         prometheus.io/scrape: "true"
@@ -51,113 +56,7 @@ spec:
         prometheus.io/scheme: https
         {{- end }}
     spec:
-      # Otherwise Kubernetes sets variables such as MUSTER_PORT, and muster refuses to start because of an unknown setting.
-      enableServiceLinks: false
-      {{- if .Values.scaling }}
-      serviceAccountName: {{ $name }}
-      {{- else }}
-      automountServiceAccountToken: false
-      {{- end }}
-      # Must be longer than the sum of the [shutdown] settings and 13 s, which a node needs at most to leave the cluster.
-      terminationGracePeriodSeconds: 60
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 8848
-        fsGroup: 8848
-        # Otherwise Kubernetes gives the group access to all files at each start, and muster takes it away again with a warning.
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
-      {{- with .Values.pod }}
-      {{- toYaml . | nindent 6 }}
-      {{- end }}
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: { app: {{ .Release.Name }} }
-      containers:
-        - name: muster
-          image: {{ .Values.image }}
-          imagePullPolicy: {{ .Values.imagePullPolicy }}
-          command: ["/bin/sh", "-c"]
-          # A node that kubectl has added is not in the list of members, and appends itself. A new node joins the running cluster. exec
-          # replaces the shell, so that the node receives SIGTERM.
-          args:
-            - |
-              id=$(( ${HOSTNAME##*-} + 1 ))
-              case ",$MUSTER_MEMBERS" in
-                *",$id@"*) ;;
-                *) MUSTER_MEMBERS=$MUSTER_MEMBERS,$id@$HOSTNAME.{{ .Release.Name }}-peers:8848 ;;
-              esac
-              {{- if .Values.scaling }}
-              case $MUSTER_MEMBERS in
-                *,*) export MUSTER_JOIN=true ;;
-              esac
-              {{- end }}
-              exec muster server --id "$id"
-          env:
-            {{- range $key, $value := $settings }}
-            {{- /* Helm reads numbers as floating-point numbers, and `quote` writes 4000000 as "4e+06". */}}
-            - { name: {{ $key }}, value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }} }
-            {{- end }}
-          envFrom:
-            - configMapRef: { name: {{ $name }}-members }
-          {{- if .Values.scaling }}
-          # When the number of replicas was reduced, the nodes above it leave the cluster. Otherwise they would still count for the
-          # majority. If the number is 0, or if Kubernetes does not answer, the node remains a member.
-          lifecycle:
-            preStop:
-              exec:
-                command:
-                  - /bin/sh
-                  - -c
-                  - |
-                    account=/var/run/secrets/kubernetes.io/serviceaccount
-                    url=https://kubernetes.default.svc/apis/apps/v1/namespaces/$(cat $account/namespace)/statefulsets
-                    replicas=$(printf 'header = "Authorization: Bearer %s"' "$(cat $account/token)" |
-                      curl -fsS -m 3 --cacert $account/ca.crt -K - "$url/${HOSTNAME%-*}/scale" |
-                      tr -d '[:space:]' | sed -n 's/.*"spec":{"replicas":\([1-9][0-9]*\).*/\1/p')
-                    if [ -n "$replicas" ] && [ "${HOSTNAME##*-}" -ge "$replicas" ]; then
-                      install -m 600 /dev/null "$MUSTER_DATA_DIR/leave"
-                    fi
-          {{- end }}
-          ports:
-            - { name: http, containerPort: 8848 }
-            - { name: grpc, containerPort: 9848 }
-            - { name: peers, containerPort: 9849 }
-            - { name: push, containerPort: 8848, protocol: UDP }
-          livenessProbe:
-            httpGet: { path: /health/live, port: http{{ if $https }}, scheme: HTTPS{{ end }} }
-            periodSeconds: 5
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: { path: /health/ready, port: http{{ if $https }}, scheme: HTTPS{{ end }} }
-            periodSeconds: 2
-          {{- with .Values.resources }}
-          resources:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
-          volumeMounts:
-            - { name: data, mountPath: /var/lib/muster }
-            - { name: cluster-key, mountPath: /etc/muster/cluster, readOnly: true }
-            {{- if .Values.tlsSecret }}
-            - { name: tls, mountPath: /etc/muster/tls, readOnly: true }
-            {{- end }}
-      volumes:
-        # The shared key of the nodes. A changed secret is used within two minutes, without a restart.
-        - name: cluster-key
-          secret: { secretName: {{ .Values.clusterKeySecret }}, defaultMode: 0440 }
-        {{- if .Values.tlsSecret }}
-        - name: tls
-          secret: { secretName: {{ .Values.tlsSecret }}, defaultMode: 0440 }
-        {{- end }}
+      {{- toYaml $pod | nindent 6 }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,25 +1,26 @@
+{{- $name := include "muster.name" . }}
 {{- if .Values.scaling }}
-# Lets the pods read how many of them there should be, see preStop in nodes.yaml.
+# Lets the pods read how many of them there should be, see preStop in _pod.tpl.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
 rules:
   - apiGroups: [apps]
     resources: [statefulsets/scale]
-    resourceNames: [{{ .Release.Name }}]
+    resourceNames: [{{ $name }}]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: {{ .Release.Name }}
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ .Release.Name }} }
+  name: {{ $name }}
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
-  - { kind: ServiceAccount, name: {{ .Release.Name }} }
+  - { kind: ServiceAccount, name: {{ $name }} }
 {{- end }}

@@ -1,20 +1,15 @@
+{{- $name := include "muster.name" . }}
 {{- if .Values.serviceMonitor.enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
   labels:
-    app: {{ .Release.Name }}
-    {{- with .Values.serviceMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- mergeOverwrite (dict "app" $name) (.Values.serviceMonitor.labels | default dict) | toYaml | nindent 4 }}
 spec:
   selector:
-    matchLabels: { app: {{ .Release.Name }} }
+    matchLabels: { app: {{ $name }} }
   endpoints:
     # Only one of the two services has a port with this name, so each node is read once.
-    - port: http
-      {{- with .Values.serviceMonitor.endpoint }}
-      {{- toYaml . | nindent 6 }}
-      {{- end }}
+    {{- mergeOverwrite (dict "port" "http") (.Values.serviceMonitor.endpoint | default dict) | list | toYaml | nindent 4 }}
 {{- end }}
