@@ -70,6 +70,7 @@ targets! {
     identity: disk, 64, 64 * KIB, 64, "the file that contains the id of the member";
     warm_copy: disk, 4 * KIB, 64 * MIB, KIB, "the snapshot file of ephemeral instances";
     traces: traces, 2 * KIB, MIB, 256, "the headers of a request that belongs to a trace, and Zipkin's spans";
+    tables: tables, 4 * KIB, MIB, 256, "SQL dumps and CSV files, in any encoding";
     settings: settings, 4 * KIB, 8 * MIB, KIB, "the settings file and the environment";
 }
 

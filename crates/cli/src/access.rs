@@ -2,22 +2,16 @@
 
 use crate::command::AccessCommand;
 use crate::connection::Connection;
-use crate::nacos_dump::Dump;
 use crate::output::{Output, Table, or_dash};
-use crate::{Format, clock_face::past_time};
-use anyhow::{Context, ensure};
+use crate::{Format, clock_face::past_time, import};
 use muster_runtime::Clock;
 use muster_sdk::Client;
-use muster_sdk::answers::{AccessEvent, Permission};
+use muster_sdk::answers::AccessEvent;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::path::PathBuf;
 
 /// The most events that a member remembers.
 const EVENTS_MAX: usize = 10_000;
-/// The users that are sent at once. A request has room for more than 1 MB.
-const USERS_PER_REQUEST: usize = 500;
 
 pub(crate) async fn audit(
     count: usize,
@@ -56,7 +50,7 @@ pub(crate) async fn run(
 ) -> anyhow::Result<()> {
     match command {
         AccessCommand::Report => report(connection, client, output).await,
-        AccessCommand::Import { files } => import(&files, client, output).await,
+        AccessCommand::Import { files, dry_run } => import::run(&files, dry_run, client, output).await,
         AccessCommand::RotateKey { end_others } => {
             client.rotate_token_key(end_others).await?;
             output.done(match end_others {
@@ -167,68 +161,4 @@ fn as_granted(action: &str) -> &str {
         "authenticated" => "a login",
         other => other,
     }
-}
-
-async fn import(files: &[PathBuf], client: &Client, output: &mut Output) -> anyhow::Result<()> {
-    let mut dump = Dump::default();
-    for path in files {
-        let text = fs::read_to_string(path).with_context(|| format!("{}", path.display()))?;
-        dump.read(&text).with_context(|| format!("{}", path.display()))?;
-    }
-    ensure!(!dump.users.is_empty(), "the files contain no users");
-    let roles_of = |user: &str| -> Vec<&str> {
-        let held = dump.roles.iter().filter(|(held_by, _)| held_by == user);
-        held.map(|(_, role)| role.as_str()).collect()
-    };
-    let users: Vec<_> = dump
-        .users
-        .iter()
-        .map(|(name, hash)| json!({ "username": name, "password_hash": hash, "roles": roles_of(name) }))
-        .collect();
-    let (mut created, mut existing) = (0, Vec::new());
-    for users in users.chunks(USERS_PER_REQUEST) {
-        let imported = client.import_users(&json!(users)).await?;
-        created += imported.created;
-        existing.extend(imported.existing);
-    }
-    let mut refused = Vec::new();
-    for [role, resource, action] in &dump.permissions {
-        let permission = Permission {
-            role: role.clone(),
-            resource: resource.clone(),
-            action: action.clone(),
-        };
-        match client.add_permission(&permission).await {
-            Ok(()) => {}
-            Err(muster_sdk::Error::Refused {
-                status: 400, message, ..
-            }) => {
-                refused.push(format!("{role} {resource} {action}: {message}"));
-            }
-            Err(error) => return Err(error.into()),
-        }
-    }
-    let added = dump.permissions.len() - refused.len();
-    if output.format == Format::Json {
-        output.json(&json!({
-            "users_created": created,
-            "users_existing": existing,
-            "permissions_added": added,
-            "permissions_refused": refused,
-        }))?;
-    } else {
-        output.line(&format!("created {created} users and added {added} permissions"))?;
-        for name in existing {
-            output.line(&format!("user {name} exists already and stays as it is"))?;
-        }
-        for text in &refused {
-            output.line(&format!("not added: {text}"))?;
-        }
-    }
-    ensure!(
-        refused.is_empty(),
-        "the cluster has refused {} permissions",
-        refused.len()
-    );
-    Ok(())
 }

@@ -8,12 +8,11 @@ use crate::connection::Connection;
 use crate::output::{Output, Table};
 use crate::{password, recovery, tokens};
 use anyhow::{Context, ensure};
+use muster_runtime::Clock;
 use muster_sdk::Client;
 use muster_sdk::answers::Permission;
 use serde::Serialize;
 use serde_json::json;
-use std::fs;
-use std::path::PathBuf;
 
 /// What a server answers if it does not know the user and lets everybody in.
 const NO_TOKEN: &str = "AUTH_DISABLED";
@@ -26,16 +25,15 @@ pub(crate) async fn login(
 ) -> anyhow::Result<()> {
     let login = client.login(user, &password::read("Password")?).await?;
     ensure!(login.token != NO_TOKEN, "unknown user or wrong password");
-    let mut servers = connection.server.clone();
-    let logged_in = Connection {
-        token: Some(login.token.clone()),
-        ..connection.clone()
+    let mut stored = tokens::Login {
+        servers: connection.server.clone(),
+        token: login.token,
+        ends_ms: Clock::system()
+            .wall_ms()
+            .saturating_add(login.ttl_seconds.saturating_mul(1_000)),
     };
-    // The other members accept the same login.
-    if let Ok(status) = logged_in.client()?.cluster_status().await {
-        servers.extend(status.members.into_iter().map(|member| member.client_address));
-    }
-    let path = tokens::store(&servers, &login.token).context("cannot store the login")?;
+    connection.add_members(&mut stored).await;
+    let path = tokens::store(&stored).context("cannot store the login")?;
     output.done(&format!(
         "logged in for {} minutes; the token is in {}",
         login.ttl_seconds / 60,
@@ -46,15 +44,8 @@ pub(crate) async fn login(
 pub(crate) async fn user(command: UserCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     match command {
         UserCommand::FirstAdmin { bootstrap_token } => {
-            let read = |path: PathBuf| {
-                fs::read_to_string(&path).with_context(|| {
-                    format!(
-                        "cannot read {}, which exists only until there is an administrator",
-                        path.display()
-                    )
-                })
-            };
-            let token = bootstrap_token.map(read).transpose()?;
+            let token = bootstrap_token.as_ref().map(muster_text::read_secret).transpose();
+            let token = token.context("cannot read the token, which exists only until there is an administrator")?;
             let password = password::read_new()?;
             let admin = client.create_first_admin(Some(&password), token.as_deref()).await?;
             output.done(&format!("created the administrator {}", admin.username))

@@ -1,6 +1,7 @@
 //! The command line: all commands with their options. The doc comments are the help texts.
 
 use crate::connection::Connection;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use muster_model::{ClusterName, Host, InstanceKey, Member, Metadata, Weight};
 use std::path::PathBuf;
@@ -88,7 +89,7 @@ pub enum Command {
         #[command(subcommand)]
         command: PermissionCommand,
     },
-    /// Register, change, list and delete OAuth2 clients: services and applications that get tokens
+    /// Register, change, list and delete OAuth2 clients: services and applications that get tokens. Needs an administrator in every mode
     Client {
         #[command(flatten)]
         connection: Connection,
@@ -404,6 +405,7 @@ pub struct PermissionArgs {
     /// namespace:group:naming/service, where * stands for any text, or cluster
     pub resource: String,
     /// r, w or rw
+    #[arg(value_parser = action)]
     pub action: String,
 }
 
@@ -463,16 +465,16 @@ pub struct ClientSettingsArgs {
     pub redirect_uris: Vec<String>,
     /// A way to get tokens: client_credentials, authorization_code, refresh_token or password. Can be repeated [default of new clients:
     /// authorization_code and refresh_token if there is a --redirect-uri, else client_credentials]
-    #[arg(long = "grant-type")]
+    #[arg(long = "grant-type", value_parser = lower_case)]
     pub grant_types: Vec<String>,
     /// Whether access tokens are stored in the cluster, and are not JSON Web Tokens [default of new clients: false]
-    #[arg(long, value_name = "true|false")]
+    #[arg(long, value_name = "true|false", value_parser = truth())]
     pub opaque: Option<bool>,
     /// How long refresh tokens are valid: 60 to 31536000 [default of new clients: 2592000, which is 30 days]
     #[arg(long, value_name = "SECONDS")]
     pub refresh_seconds: Option<u32>,
     /// Whether each refresh token can be used only once. Those of public clients always are [default of new clients: false]
-    #[arg(long, value_name = "true|false")]
+    #[arg(long, value_name = "true|false", value_parser = truth())]
     pub rotate_refresh: Option<bool>,
     /// A file with the public keys of the client: a JSON Web Key Set. A new client with keys has no secret, and signs with its private
     /// key instead
@@ -484,12 +486,15 @@ pub struct ClientSettingsArgs {
 pub enum AccessCommand {
     /// List the requests that `access.mode = "observe"` allows and `"enforced"` will refuse
     Report,
-    /// Import users, roles and permissions of Nacos: dumps of its MySQL tables, or CSV files with a header. Users that exist
-    /// already stay as they are
+    /// Import users, roles and permissions of Nacos: SQL dumps, or CSV files with a header. Lists each row as taken, skipped or failed.
+    /// Users that exist already keep their passwords
     Import {
-        /// The dumps or CSV files
+        /// The dumps or CSV files, or - for standard input
         #[arg(required = true)]
         files: Vec<PathBuf>,
+        /// Check the files, and only show the effect
+        #[arg(long)]
+        dry_run: bool,
     },
     /// Sign tokens with new keys. Without --end-others, old tokens stay valid until they expire, but refresh tokens only for a week
     RotateKey {
@@ -498,6 +503,24 @@ pub enum AccessCommand {
         #[arg(long)]
         end_others: bool,
     },
+}
+
+fn truth() -> impl TypedValueParser<Value = bool> {
+    PossibleValuesParser::new(["true", "false"]).map(|text| text.eq_ignore_ascii_case("true"))
+}
+
+fn lower_case(text: &str) -> Result<String, String> {
+    Ok(text.to_ascii_lowercase())
+}
+
+/// Also takes the words of refusals and of the audit, such as `naming:read`.
+fn action(text: &str) -> Result<String, String> {
+    match text.to_ascii_lowercase().rsplit(':').next() {
+        Some("r" | "read") => Ok("r".to_owned()),
+        Some("w" | "write") => Ok("w".to_owned()),
+        Some("rw") => Ok("rw".to_owned()),
+        _ => Err("must be r, w or rw".to_owned()),
+    }
 }
 
 fn cluster(text: &str) -> Result<ClusterName, String> {

@@ -1,11 +1,19 @@
 //! The options that all commands share, such as the servers and the output format.
 
-use crate::tokens;
+use crate::output;
+use crate::tokens::{self, Login};
 use clap::{Args, ValueEnum};
+use futures_util::future::select_ok;
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use muster_model::{GroupName, NamespaceId, ServiceKey, ServiceName};
+use muster_runtime::Clock;
 use muster_sdk::Client;
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::time::Duration;
+
+/// The longest time that a command waits for the members of a cluster with a stored login.
+const MEMBERS_WAIT: Duration = Duration::from_secs(3);
 
 /// The output format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -87,9 +95,67 @@ impl Connection {
     /// # Errors
     /// An option is wrong.
     pub fn client_of_member(&self, address: &str) -> anyhow::Result<Client> {
-        let is_tls = self.server.iter().any(|server| server.starts_with("https://"));
-        let scheme = if is_tls { "https" } else { "http" };
-        self.client_of(vec![format!("{scheme}://{address}")])
+        self.client_of(vec![url_of_member(&self.server, address)])
+    }
+
+    /// Extends a stored login to servers that have joined its cluster since. Asks the servers that have the token already, so that no
+    /// other server gets it.
+    pub async fn extend_login(&self) {
+        if !self.has_no_login() {
+            return;
+        }
+        let logins = tokens::logins(Clock::system().wall_ms()).into_iter();
+        let ask = |mut login| async move {
+            self.add_members(&mut login).await;
+            login
+        };
+        let mut asked: FuturesUnordered<_> = logins.map(ask).collect();
+        while let Some(login) = asked.next().await {
+            if self.server.iter().all(|server| login.is_for(server)) {
+                if let Err(error) = tokens::store(&login) {
+                    output::note(format!("cannot store the login: {error}"));
+                }
+                return;
+            }
+        }
+    }
+
+    /// Adds the members of the cluster to the servers of a login, if its user may read them.
+    pub(crate) async fn add_members(&self, login: &mut Login) {
+        let ask = |server: &String| {
+            let token = Some(login.token.clone());
+            let client = Self { token, ..self.clone() }.client_of(vec![server.clone()]);
+            Box::pin(async move { anyhow::Ok(client?.cluster_status().await?) })
+        };
+        // All at once, because some can be gone.
+        let asked = tokio::time::timeout(MEMBERS_WAIT, select_ok(login.servers.iter().map(ask))).await;
+        let members = asked.ok().and_then(Result::ok).map(|(status, _)| status.members);
+        for member in members.unwrap_or_default() {
+            if !login.is_for(&member.client_address) {
+                let url = url_of_member(&login.servers, &member.client_address);
+                login.servers.push(url);
+            }
+        }
+    }
+
+    /// Returns the end of a message about `error`: the command that helps, if a login is missing.
+    pub(crate) fn advice(&self, error: &anyhow::Error) -> String {
+        let denial = error
+            .downcast_ref::<muster_sdk::Error>()
+            .filter(|error| error.is_denied());
+        let denial = denial.map(ToString::to_string).unwrap_or_default();
+        if !denial.contains("log in") || !self.has_no_login() {
+            return String::new();
+        }
+        let first = match denial.contains("administrators") {
+            true => ", after `muster user first-admin` if there is no administrator yet",
+            false => "",
+        };
+        format!("; run `muster login USER --server {}`{first}", self.server.join(","))
+    }
+
+    fn has_no_login(&self) -> bool {
+        self.token.is_none() && tokens::find(&self.server).is_none()
     }
 
     fn client_of(&self, servers: Vec<String>) -> anyhow::Result<Client> {
@@ -147,6 +213,13 @@ pub fn move_options(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsStri
         }
     }
     ordered.into_iter().chain(moved).chain(arguments).collect()
+}
+
+/// Returns the URL of a member at `host:port`, with the scheme of the other servers.
+fn url_of_member(servers: &[String], address: &str) -> String {
+    let is_tls = servers.iter().any(|server| server.starts_with("https://"));
+    let scheme = if is_tls { "https" } else { "http" };
+    format!("{scheme}://{address}")
 }
 
 fn namespace(text: &str) -> Result<NamespaceId, String> {

@@ -12,9 +12,9 @@ mod command;
 mod connection;
 mod drain;
 mod edit;
+mod import;
 mod instance;
 mod lines;
-mod nacos_dump;
 mod oauth_clients;
 mod output;
 mod password;
@@ -46,13 +46,16 @@ pub async fn run(command: Command) -> ExitCode {
         // Only commands that do nothing but print end in this way.
         Err(error) if output::is_broken_pipe(&error) => ExitCode::SUCCESS,
         Err(error) => {
-            output::note(output::sentence(&error));
+            output::note(output::sentence(&error) + &connection.advice(&error));
             ExitCode::FAILURE
         }
     }
 }
 
 async fn execute(command: Command, connection: &Connection, output: &mut Output) -> anyhow::Result<()> {
+    if !matches!(command, Command::Login { .. }) {
+        connection.extend_login().await;
+    }
     let client = connection.client()?;
     match command {
         Command::Service { command, .. } => service::run(command, connection, &client, output).await,

@@ -150,23 +150,32 @@ impl Line {
 pub(crate) struct Lines<R> {
     input: R,
     number: u64,
+    is_at_start: bool,
 }
 
 impl<R: BufRead> Lines<R> {
     pub(crate) fn new(input: R) -> Self {
-        Self { input, number: 0 }
+        Self {
+            input,
+            number: 0,
+            is_at_start: true,
+        }
     }
 
     fn read(&mut self) -> anyhow::Result<Option<Line>> {
         let mut text = Vec::new();
-        let mut limited = self.input.by_ref().take(LINE_BYTES_MAX);
-        let length = limited.read_until(b'\n', &mut text)?;
-        if length == 0 {
-            return Ok(None);
+        while text.trim_ascii().is_empty() {
+            text.clear();
+            self.number += 1;
+            let mut limited = self.input.by_ref().take(LINE_BYTES_MAX);
+            let length = limited.read_until(b'\n', &mut text)?;
+            if length == 0 {
+                return Ok(None);
+            }
+            ensure!((length as u64) < LINE_BYTES_MAX, "the line is longer than 4 MiB");
         }
-        ensure!((length as u64) < LINE_BYTES_MAX, "the line is longer than 4 MiB");
         let line = serde_json::from_slice(&text);
-        if self.number == 1 {
+        if std::mem::take(&mut self.is_at_start) {
             let is_export = matches!(line, Ok(Line::Export { format: FORMAT }));
             ensure!(
                 is_export,
@@ -181,8 +190,8 @@ impl<R: BufRead> Iterator for Lines<R> {
     type Item = (u64, anyhow::Result<Line>);
 
     fn next(&mut self) -> Option<Self::Item> {
-        self.number += 1;
-        Some((self.number, self.read().transpose()?))
+        let line = self.read().transpose()?;
+        Some((self.number, line))
     }
 }
 
@@ -259,6 +268,7 @@ mod tests {
     fn other_files_and_wrong_lines_are_refused_with_their_number() {
         for (text, number) in [
             ("{}\n", 1),
+            ("\r\n{\"type\":\"export\",\"format\":1}\r\n \r\nx", 4),
             ("{\"type\":\"export\",\"format\":2}\n", 1),
             ("{\"type\":\"export\",\"format\":1}\n{\"type\":\"end\"}\nx", 3),
             (

@@ -3,11 +3,9 @@
 use crate::accounts::list;
 use crate::command::{ClientCommand, ClientSettingsArgs};
 use crate::output::Output;
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use muster_sdk::answers::{OAuthClient, OAuthSecret};
 use muster_sdk::{Client, OAuthClientSettings};
-use std::fs;
-use std::path::PathBuf;
 
 pub(crate) async fn run(command: ClientCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     match command {
@@ -50,7 +48,6 @@ pub(crate) async fn run(command: ClientCommand, client: &Client, output: &mut Ou
 
 fn to_settings(settings: ClientSettingsArgs) -> anyhow::Result<OAuthClientSettings> {
     let given = |values: Vec<String>| (!values.is_empty()).then_some(values);
-    let read = |file: PathBuf| fs::read_to_string(&file).with_context(|| file.display().to_string());
     Ok(OAuthClientSettings {
         roles: given(settings.roles),
         scopes: given(settings.scopes),
@@ -61,7 +58,7 @@ fn to_settings(settings: ClientSettingsArgs) -> anyhow::Result<OAuthClientSettin
         opaque: settings.opaque,
         refresh_seconds: settings.refresh_seconds,
         rotates_refresh: settings.rotate_refresh,
-        keys: settings.keys.map(read).transpose()?,
+        keys: settings.keys.as_ref().map(muster_text::read_lines).transpose()?,
     })
 }
 

@@ -4,6 +4,7 @@ use crate::Format;
 use serde::Serialize;
 use std::fmt::Display;
 use std::io::{self, Write};
+use unicode_width::UnicodeWidthStr;
 
 /// The output of a command.
 pub(crate) struct Output {
@@ -97,12 +98,13 @@ impl Table {
 
     pub(crate) fn render(&self) -> String {
         let width_of = |column: usize| {
-            let lengths = self.rows.iter().map(|row| row[column].chars().count());
+            let lengths = self.rows.iter().map(|row| row[column].width());
             lengths.max().unwrap_or(0)
         };
         let widths: Vec<_> = (0..self.rows[0].len()).map(width_of).collect();
         let line_of = |row: &Vec<String>| {
-            let cells = row.iter().zip(&widths).map(|(cell, width)| format!("{cell:width$}"));
+            let padded = |(cell, width): (&String, &usize)| format!("{cell}{}", " ".repeat(width - cell.width()));
+            let cells = row.iter().zip(&widths).map(padded);
             cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
         };
         self.rows.iter().map(line_of).collect::<Vec<_>>().join("\n")
@@ -157,6 +159,9 @@ mod tests {
         table.row(vec!["a".into(), "10".into()]);
         table.row(vec!["längere".into(), "1".into()]);
         assert_eq!(table.render(), "NAME     N\na        10\nlängere  1");
+        // A Chinese character takes two columns of a terminal.
+        table.row(vec!["\u{8ba2}\u{5355}".into(), "2".into()]);
+        assert!(table.render().ends_with("längere  1\n\u{8ba2}\u{5355}     2"));
     }
 
     #[test]

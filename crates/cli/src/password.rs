@@ -1,11 +1,12 @@
 //! Reads passwords without showing them.
 
 use anyhow::{Context, ensure};
-use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+use rpassword::ConfigBuilder;
 use std::fs::File;
-use std::io::{self, BufRead, IsTerminal, Read};
+use std::io::{self, IsTerminal, Read};
 
 const RANDOM: &str = "/dev/urandom";
+const TERMINAL: &str = "/dev/tty";
 
 /// Returns a random password. Servers know its form, and check it much faster than one that a person has chosen.
 pub(crate) fn generate() -> anyhow::Result<String> {
@@ -29,24 +30,22 @@ pub(crate) fn read_new() -> anyhow::Result<String> {
     Ok(password)
 }
 
-/// Asks for a password on the terminal. If standard input is a file or a pipe, reads its first line.
+/// Asks for a password on the terminal. If standard input is a file or a pipe, reads its next line.
 pub(crate) fn read(question: &str) -> anyhow::Result<String> {
-    let input = io::stdin();
-    let mut line = String::new();
-    if !input.is_terminal() {
-        input.lock().read_line(&mut line)?;
-    } else {
-        eprint!("{question}: ");
-        let shown = tcgetattr(&input).context("the terminal does not say how it is set")?;
-        let mut hidden = shown.clone();
-        hidden.local_modes.remove(LocalModes::ECHO);
-        tcsetattr(&input, OptionalActions::Flush, &hidden)?;
-        let read = input.lock().read_line(&mut line);
-        tcsetattr(&input, OptionalActions::Flush, &shown)?;
-        eprintln!();
-        read?;
+    if !io::stdin().is_terminal() {
+        return muster_text::read_secret_line().context("cannot read the password");
     }
-    let password = line.trim_end_matches(['\n', '\r']);
+    // A command that `su -c` has started has no controlling terminal.
+    let terminal = if File::open(TERMINAL).is_ok() {
+        TERMINAL
+    } else {
+        "/dev/stdin"
+    };
+    let config = ConfigBuilder::new()
+        .input_file_path(terminal)
+        .output_writer(io::stderr());
+    let password = rpassword::prompt_password_with_config(format!("{question}: "), config.build());
+    let password = password.context("cannot read the password")?;
     ensure!(!password.is_empty(), "the password is empty");
-    Ok(password.to_owned())
+    Ok(password)
 }

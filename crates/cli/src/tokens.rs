@@ -5,8 +5,44 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-/// The file in the home folder. Each line has a server and its token.
+/// The file in the home folder. A line has a server and its token, or a whole login: `@login ENDS_MS URL,URL TOKEN`.
 const FILE: &str = ".muster/tokens";
+
+/// A login at one cluster.
+#[derive(Debug, PartialEq)]
+pub(crate) struct Login {
+    /// At least one, as `--server` takes them.
+    pub(crate) servers: Vec<String>,
+    pub(crate) token: String,
+    pub(crate) ends_ms: u64,
+}
+
+impl Login {
+    pub(crate) fn is_for(&self, server: &str) -> bool {
+        self.servers.iter().any(|own| address(own) == address(server))
+    }
+
+    fn parse(line: &str) -> Option<Self> {
+        let ["@login", ends_ms, servers, token] = line.split_whitespace().collect::<Vec<_>>()[..] else {
+            return None;
+        };
+        Some(Self {
+            servers: servers.split(',').map(str::to_owned).collect(),
+            token: token.to_owned(),
+            ends_ms: ends_ms.parse().ok()?,
+        })
+    }
+
+    fn lines(&self) -> impl Iterator<Item = String> {
+        let Self { token, ends_ms, .. } = self;
+        let servers: Vec<_> = self.servers.iter().map(|server| server.trim()).collect();
+        let whole = format!("@login {ends_ms} {} {token}", servers.join(","));
+        let each = servers
+            .into_iter()
+            .map(move |server| format!("{} {token}", address(server)));
+        each.chain([whole])
+    }
+}
 
 fn file() -> Option<PathBuf> {
     std::env::home_dir().map(|home| home.join(FILE))
@@ -14,13 +50,20 @@ fn file() -> Option<PathBuf> {
 
 /// Returns the token for the first of these servers that has one.
 pub(crate) fn find(servers: &[String]) -> Option<String> {
-    read(&file()?, servers)
+    token_in(&muster_text::read_lines(&file()?).ok()?, servers)
 }
 
-/// Stores a token for the servers of one cluster. Returns where.
-pub(crate) fn store(servers: &[String], token: &str) -> io::Result<PathBuf> {
+/// Returns the logins that have not ended.
+pub(crate) fn logins(now_ms: u64) -> Vec<Login> {
+    let text = file().and_then(|path| muster_text::read_lines(&path).ok());
+    let logins = text.iter().flat_map(|text| text.lines()).filter_map(Login::parse);
+    logins.filter(|login| login.ends_ms > now_ms).collect()
+}
+
+/// Stores a login. Returns where.
+pub(crate) fn store(login: &Login) -> io::Result<PathBuf> {
     let path = file().ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, "there is no home folder"))?;
-    write(&path, servers, token)?;
+    write(&path, login)?;
     Ok(path)
 }
 
@@ -30,29 +73,31 @@ fn address(server: &str) -> &str {
     server.split_once("://").map_or(server, |(_, address)| address)
 }
 
-fn read(path: &Path, servers: &[String]) -> Option<String> {
-    let text = fs::read_to_string(path).ok()?;
+fn token_in(text: &str, servers: &[String]) -> Option<String> {
     let token = |server: &String| {
-        let lines = text.lines().filter_map(|line| line.split_once(' '));
+        let lines = text
+            .lines()
+            .filter_map(|line| line.trim().split_once(char::is_whitespace));
         let mut tokens = lines.filter(|(held, _)| *held == address(server));
-        tokens.next().map(|(_, token)| token.to_owned())
+        tokens.next().map(|(_, token)| token.trim().to_owned())
     };
     servers.iter().find_map(token)
 }
 
-fn write(path: &Path, servers: &[String], token: &str) -> io::Result<()> {
+fn write(path: &Path, login: &Login) -> io::Result<()> {
     if let Some(folder) = path.parent() {
         fs::create_dir_all(folder)?;
     }
-    let held = fs::read_to_string(path).unwrap_or_default();
-    let is_replaced = |line: &str| {
-        servers
-            .iter()
-            .any(|server| line.split(' ').next() == Some(address(server)))
+    let held = match muster_text::read_lines(path) {
+        Err(error) if error.is_not_found() => String::new(),
+        read => read.map_err(io::Error::other)?,
+    };
+    let is_replaced = |line: &str| match Login::parse(line) {
+        Some(held) => held.servers.iter().any(|server| login.is_for(server)),
+        None => line.split_whitespace().next().is_none_or(|server| login.is_for(server)),
     };
     let kept = held.lines().filter(|line| !is_replaced(line)).map(str::to_owned);
-    let added = servers.iter().map(|server| format!("{} {token}", address(server)));
-    let lines: Vec<_> = kept.chain(added).collect();
+    let lines: Vec<_> = kept.chain(login.lines()).collect();
     // A new file, so that nobody can read a token through one that has other rights.
     let next = path.with_extension("next");
     let _ = fs::remove_file(&next);
@@ -75,16 +120,23 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("new/tokens");
         let servers = |names: &[&str]| -> Vec<String> { names.iter().map(|name| (*name).to_owned()).collect() };
-        write(&path, &servers(&["a:1", "b:1"]), "first").unwrap();
-        write(&path, &servers(&["https://c:1"]), "second").unwrap();
-        write(&path, &servers(&["a:1"]), "third").unwrap();
+        let login = |names: &[&str], token: &str| Login {
+            servers: servers(names),
+            token: token.to_owned(),
+            ends_ms: 7,
+        };
+        let newest = [login(&["https://c:1"], "second"), login(&["a:1"], "third")];
+        write(&path, &login(&["a:1", "b:1"], "first")).unwrap();
+        newest.iter().for_each(|login| write(&path, login).unwrap());
+        let text = fs::read_to_string(&path).unwrap();
+        assert_eq!(text.lines().filter_map(Login::parse).collect::<Vec<_>>(), newest);
         for (server, token) in [
             ("a:1", Some("third")),
             ("http://b:1/", Some("first")),
             ("c:1", Some("second")),
             ("d:1", None),
         ] {
-            assert_eq!(read(&path, &servers(&[server])).as_deref(), token, "{server}");
+            assert_eq!(token_in(&text, &servers(&[server])).as_deref(), token, "{server}");
         }
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
     }

@@ -8,10 +8,9 @@ use futures_util::stream::{self, StreamExt};
 use muster_model::{NamespaceId, ServiceKey};
 use muster_sdk::answers::ServiceDetail;
 use muster_sdk::{Client, ServiceRecord};
+use muster_text::Source;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 
 /// Requests at the same time. The rest of the file, or of the services, waits.
@@ -79,12 +78,7 @@ pub(crate) async fn import(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    let input: Box<dyn BufRead + Send> = match file {
-        Some(path) => Box::new(BufReader::new(
-            File::open(path).with_context(|| path.display().to_string())?,
-        )),
-        None => Box::new(BufReader::new(io::stdin())),
-    };
+    let input = muster_text::open(file.map_or(Source::StandardInput, Source::argument))?;
     let lines = Lines::new(input).filter(|(number, line)| *number >= from || line.is_err());
     if dry_run {
         return preview(lines, client, output).await;

@@ -1,7 +1,7 @@
 //! Errors of the naming service.
 
 use muster_consensus::ProposeError;
-use muster_model::{Access, ClusterName, InstanceKey, Kind, NamespaceId, Principal, ServiceKey, TimingsError};
+use muster_model::{Access, Action, ClusterName, InstanceKey, Kind, NamespaceId, Principal, ServiceKey, TimingsError};
 use muster_persistent::{Rejection, WriteError};
 
 /// Why a request failed.
@@ -60,7 +60,14 @@ fn denial(principal: &Principal, access: Access, resource: &str) -> String {
     match (principal, access) {
         (Principal::Anonymous, Access::Authenticated) => "log in first".to_owned(),
         (Principal::Anonymous, _) => format!("log in first, as a user with the permission {access} for {resource}"),
-        _ => format!("{principal} has no permission {access} for {resource}"),
+        _ => {
+            let writes = matches!(access, Access::Naming(Action::Write) | Access::Admin(Action::Write));
+            let (action, quoted) = (if writes { "w" } else { "r" }, resource.replace('\'', r"'\''"));
+            format!(
+                "{principal} has no permission {access} for {resource}; an administrator gives it to a role with: muster permission add \
+                 ROLE '{quoted}' {action}"
+            )
+        }
     }
 }
 

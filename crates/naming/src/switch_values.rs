@@ -29,9 +29,9 @@ pub(crate) fn truth(value: &str) -> Result<bool, String> {
 
 /// `READ_ONLY` and `WRITE_ONLY`, which Nacos has too, are not supported.
 pub(crate) fn status(value: &str) -> Result<Option<String>, String> {
-    match value {
-        "null" => Ok(None),
-        "UP" | "DOWN" | "STARTING" | "PAUSED" => Ok(Some(value.to_owned())),
+    match value.to_ascii_uppercase().as_str() {
+        "NULL" => Ok(None),
+        status @ ("UP" | "DOWN" | "STARTING" | "PAUSED") => Ok(Some(status.to_owned())),
         _ => Err(format!("{value:?} is none of UP, DOWN, STARTING, PAUSED, null")),
     }
 }

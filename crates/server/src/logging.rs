@@ -1,7 +1,7 @@
 //! Sets up the log, and the recording of traces.
 
 use crate::metrics;
-use crate::settings::{LogFormat, LogSettings};
+use crate::settings::{LogFormat, LogSettings, log_filter};
 use anyhow::Context;
 use muster_runtime::panic_text;
 use muster_telemetry::Recorder;
@@ -9,7 +9,7 @@ use std::io::{IsTerminal, stderr};
 use std::mem;
 use std::sync::OnceLock;
 use tracing::Subscriber;
-use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::filter::Targets;
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::reload::{self, Handle};
@@ -38,9 +38,7 @@ impl LogLevels {
 /// # Errors
 /// There is no such level.
 pub(crate) fn set_level(name: &str, level: &str) -> Result<(), String> {
-    let parsed: LevelFilter = level
-        .parse()
-        .map_err(|_| format!("log level '{level}' is none of off, error, warn, info, debug, trace"))?;
+    let parsed = log_filter::level(level)?;
     let Some(LogLevels(handle)) = LEVELS.get() else {
         return Err("this process has no log".to_owned());
     };
@@ -56,9 +54,10 @@ pub(crate) fn set_level(name: &str, level: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Parses a filter. openraft logs nothing unless the filter names it: with one member down, it writes 240 MB a day.
 fn parse(filter: &str) -> anyhow::Result<Targets> {
-    format!("openraft=off,{filter}").parse().context("log.filter")
+    log_filter::parse(filter)
+        .map_err(anyhow::Error::msg)
+        .context("log.filter")
 }
 
 /// Starts logging to standard error. `recorder` records traces, independently of the levels of the log.

@@ -1,7 +1,7 @@
 //! The program `muster`: the server, a cluster for developers, and the commands of operators.
 
 use anyhow::Context;
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
 use muster_server::dev::{self, DevFlags};
 use muster_server::doctor;
@@ -83,7 +83,7 @@ enum KeyCommand {
 }
 
 fn main() -> ExitCode {
-    let line = match Line::try_parse_from(muster_cli::move_options(std::env::args_os())) {
+    let line = match parse_line() {
         Ok(line) => line,
         Err(error) => {
             let is_failure = error.use_stderr();
@@ -101,12 +101,16 @@ fn main() -> ExitCode {
         Top::Dev(flags) => in_runtime(async { code_of(dev::run(flags).await) }),
         Top::Key(KeyCommand::New) => code_of(print_new_key()),
         Top::Operator(command) => in_runtime(muster_cli::run(command)),
-        Top::Snapshot { connection, command } => {
-            in_runtime(async { code_of(snapshot_command::run(command, &connection).await) })
-        }
-        Top::Doctor { connection, data_dir } => {
-            in_runtime(async { code_of(doctor::run(data_dir.as_deref(), &connection).await) })
-        }
+        Top::Snapshot { connection, command } => in_runtime(async {
+            connection.extend_login().await;
+            code_of(snapshot_command::run(command, &connection).await)
+        }),
+        Top::Doctor { connection, data_dir } => in_runtime(async {
+            if data_dir.is_none() {
+                connection.extend_login().await;
+            }
+            code_of(doctor::run(data_dir.as_deref(), &connection).await)
+        }),
         Top::Completion { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut Line::command(), "muster", &mut script);
@@ -115,6 +119,20 @@ fn main() -> ExitCode {
         Top::Man { folder } => code_of(write_man_pages(&folder)),
         Top::ConfigPage => print(muster_server::settings::config_page().as_bytes()),
     }
+}
+
+fn parse_line() -> Result<Line, clap::Error> {
+    let arguments = muster_cli::move_options(std::env::args_os());
+    Line::from_arg_matches(&ignoring_case(Line::command()).try_get_matches_from(arguments)?)
+}
+
+/// Lets every option with a fixed set of values take them in any letter case.
+fn ignoring_case(command: clap::Command) -> clap::Command {
+    let command = command.mut_args(|argument| {
+        let takes_values = argument.get_action().takes_values();
+        argument.ignore_case(takes_values)
+    });
+    command.mut_subcommands(ignoring_case)
 }
 
 /// If the output is a file, only its owner can read it afterwards.

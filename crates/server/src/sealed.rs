@@ -24,7 +24,7 @@ impl SealKey {
     /// # Errors
     /// The file cannot be read, or contains no key.
     pub(crate) fn read(path: &Path) -> anyhow::Result<Self> {
-        let text = std::fs::read_to_string(path).with_context(|| path.display().to_string())?;
+        let text = muster_text::decode_keys(&muster_text::read_bytes(path, muster_text::SMALL_BYTES_MAX)?);
         let mut lines = text.lines().map(str::trim);
         let key = lines.find(|line| !line.is_empty() && !line.starts_with('#'));
         let parsed = key.and_then(parse_cluster_key).map(Self);
@@ -114,7 +114,10 @@ mod tests {
         let path = folder.path().join("key");
         std::fs::write(
             &path,
-            format!("# for backups\n{}\n", muster_net::tls::new_cluster_key().unwrap()),
+            format!(
+                "\u{feff}# for backups\r\n{}\r\n",
+                muster_net::tls::new_cluster_key().unwrap()
+            ),
         )
         .unwrap();
         assert!(SealKey::read(&path).is_ok());

@@ -35,16 +35,16 @@ pub struct ServerFlags {
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<String>,
     /// The address for HTTP clients [default: 127.0.0.1:8848]
-    #[arg(long, value_name = "IP:PORT")]
+    #[arg(long, value_name = "HOST:PORT")]
     pub listen: Option<String>,
     /// The address for other members [default: main port + 1001]
-    #[arg(long, value_name = "IP:PORT")]
+    #[arg(long, value_name = "HOST:PORT")]
     pub peer_listen: Option<String>,
     /// The address for gRPC clients [default: main port + 1000]
-    #[arg(long, value_name = "IP:PORT")]
+    #[arg(long, value_name = "HOST:PORT")]
     pub grpc_listen: Option<String>,
     /// The address that sends UDP pushes [default: main port]
-    #[arg(long, value_name = "IP:PORT")]
+    #[arg(long, value_name = "HOST:PORT")]
     pub udp_listen: Option<String>,
     /// A PEM file with the certificate of the server. HTTP and gRPC then use TLS
     #[arg(long, value_name = "FILE")]
@@ -94,7 +94,7 @@ fn key_and_value(text: &str) -> Result<(String, String), String> {
 
 impl ServerFlags {
     fn layers(&self, environment: impl IntoIterator<Item = (OsString, OsString)>) -> Result<Layers, LoadError> {
-        let mut layers = Layers::default();
+        let mut layers = Layers::default().with_name_service();
         if let Some(path) = &self.config {
             layers = layers.file(path)?;
         }

@@ -56,15 +56,30 @@ pub fn decode(bytes: &[u8]) -> Result<Decoded<'_>, Cause> {
     })
 }
 
+/// Decodes a file of keys or certificates. These are ASCII, so comments between them can be in any encoding.
+pub fn decode_keys(bytes: &[u8]) -> String {
+    let text = decode_unicode(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), |decoded| decoded.text);
+    let text = text.replace(BYTE_ORDER_MARK, "");
+    // Next to LF, a single CR ends no line: that would turn the rest of a comment into a key.
+    if text.contains('\n') {
+        text.replace("\r\n", "\n")
+    } else {
+        unify_line_ends(&text)
+    }
+}
+
 /// Replaces the line ends of Windows (CRLF) and of classic Mac OS (CR) by LF.
 pub fn unify_line_ends(text: &str) -> String {
     text.replace("\r\n", "\n").replace('\r', "\n")
 }
 
+pub(crate) fn refuse_other_formats(bytes: &[u8]) -> Result<(), Cause> {
+    let found = OTHER_FORMATS.iter().find(|(start, _)| bytes.starts_with(start));
+    found.map_or(Ok(()), |(_, format)| Err(Cause::OtherFormat(format)))
+}
+
 pub(crate) fn decode_unicode(bytes: &[u8]) -> Result<Decoded<'_>, Cause> {
-    if let Some((_, format)) = OTHER_FORMATS.iter().find(|(start, _)| bytes.starts_with(start)) {
-        return Err(Cause::OtherFormat(format));
-    }
+    refuse_other_formats(bytes)?;
     if let Some(utf16) = utf16_of(bytes) {
         let text = utf16.decode_without_bom_handling_and_without_replacement(bytes);
         let text = text.ok_or(Cause::DamagedUtf16)?;
@@ -193,6 +208,13 @@ mod tests {
             let message = decode(bytes).unwrap_err().to_string();
             assert_eq!(message, "line 2 is not valid UTF-8; save the file as UTF-8");
         }
+    }
+
+    #[test]
+    fn comments_between_keys_can_be_in_any_encoding_and_stay_comments() {
+        assert_eq!(decode_keys(b"\xef\xbb\xbf# f\xfcr\r\nkey\r\n"), "# f\u{fffd}r\nkey\n");
+        assert_eq!(decode_keys(b"\xff\xfe#\0\r\0k\0"), "#\nk");
+        assert_eq!(decode_keys(b"#\rold\nkey"), "#\rold\nkey");
     }
 
     #[test]

@@ -2,7 +2,8 @@
 //!
 //! - [`read`] reads a file or standard input, and [`decode`] takes bytes that came another way. Both accept UTF-8 and UTF-16, with or
 //!   without a byte order mark, and GBK if the result looks like Chinese. Both keep line ends; [`read_lines`] unifies them.
-//! - [`read_secret`] reads a password or a key, and never guesses GBK.
+//! - [`open`] reads a long text line by line.
+//! - [`read_secret`] reads a password, and never guesses GBK. [`decode_keys`] is for files of keys and certificates.
 //! - [`tables`] reads the rows of SQL dumps and CSV files.
 //!
 //! Every read has a size limit and takes linear time. An error names the file and the cause, and never quotes the content.
@@ -12,6 +13,6 @@ mod error;
 mod source;
 pub mod tables;
 
-pub use encoding::{Decoded, Encoding, decode, unify_line_ends};
+pub use encoding::{Decoded, Encoding, decode, decode_keys, unify_line_ends};
 pub use error::{Cause, Error};
-pub use source::{SMALL_BYTES_MAX, Source, read, read_bytes, read_lines, read_secret, read_secret_line};
+pub use source::{SMALL_BYTES_MAX, Source, open, read, read_bytes, read_lines, read_secret, read_secret_line};

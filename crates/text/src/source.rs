@@ -1,14 +1,17 @@
 //! Reads files and standard input, up to a limit.
 
-use crate::encoding::{decode_unicode, utf16_of};
+use crate::encoding::{decode_unicode, refuse_other_formats, utf16_of};
 use crate::{Cause, Error, decode, unify_line_ends};
 use std::fmt;
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::path::{Path, PathBuf};
 
 /// The limit for settings, keys and certificates. The list of all public authorities has about 220 KB.
 pub const SMALL_BYTES_MAX: usize = 4 << 20;
+
+/// The limit of [`open`] for UTF-16, which it decodes at once.
+const UTF16_BYTES_MAX: usize = 1 << 30;
 
 /// Where a text comes from. Paths convert into it, and `None` is standard input.
 #[derive(Clone, Copy, Debug)]
@@ -27,6 +30,13 @@ impl<'a> Source<'a> {
     pub fn error(self, cause: Cause) -> Error {
         let name = self.to_string();
         Error { name, cause }
+    }
+
+    fn open(self) -> Result<Box<dyn Read + Send>, Cause> {
+        Ok(match self {
+            Self::File(path) => Box::new(File::open(path)?),
+            Self::StandardInput => Box::new(io::stdin()),
+        })
     }
 }
 
@@ -63,18 +73,36 @@ impl fmt::Display for Source<'_> {
 /// The source cannot be read, or has more than `bytes_max` bytes.
 pub fn read_bytes<'a>(source: impl Into<Source<'a>>, bytes_max: usize) -> Result<Vec<u8>, Error> {
     let source = source.into();
-    let read = || {
-        let (limit, mut bytes) = ((bytes_max as u64).saturating_add(1), Vec::new());
-        match source {
-            Source::File(path) => File::open(path)?.take(limit).read_to_end(&mut bytes)?,
-            Source::StandardInput => io::stdin().take(limit).read_to_end(&mut bytes)?,
-        };
-        if bytes.len() > bytes_max {
-            return Err(Cause::TooLarge { bytes_max });
+    let read = source.open().and_then(|input| read_all(input, bytes_max));
+    read.map_err(|cause| source.error(cause))
+}
+
+fn read_all(input: impl Read, bytes_max: usize) -> Result<Vec<u8>, Cause> {
+    let (limit, mut bytes) = ((bytes_max as u64).saturating_add(1), Vec::new());
+    if input.take(limit).read_to_end(&mut bytes)? > bytes_max {
+        return Err(Cause::TooLarge { bytes_max });
+    }
+    Ok(bytes)
+}
+
+/// Opens a text of any size in UTF-8 or UTF-16. The reader gives UTF-8 without a byte order mark, and the caller limits its lines.
+///
+/// # Errors
+/// The source cannot be read, or does not start as a text.
+pub fn open<'a>(source: impl Into<Source<'a>>) -> Result<Box<dyn BufRead + Send>, Error> {
+    let source = source.into();
+    let open = || -> Result<Box<dyn BufRead + Send>, Cause> {
+        let (mut input, mut start) = (source.open()?, Vec::new());
+        input.by_ref().take(8).read_to_end(&mut start)?;
+        refuse_other_formats(&start)?;
+        if utf16_of(&start).is_some() {
+            let bytes = read_all(start.as_slice().chain(input), UTF16_BYTES_MAX)?;
+            return Ok(Box::new(Cursor::new(decode_unicode(&bytes)?.text.into_owned())));
         }
-        Ok(bytes)
+        let start = start.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&start).to_vec();
+        Ok(Box::new(BufReader::new(Cursor::new(start).chain(input))))
     };
-    read().map_err(|cause| source.error(cause))
+    open().map_err(|cause| source.error(cause))
 }
 
 /// Reads a text, and keeps its line ends.
@@ -114,7 +142,7 @@ pub fn read_secret_line() -> Result<String, Error> {
     read.map_err(|cause| Source::StandardInput.error(cause))
 }
 
-fn next_line(input: impl io::BufRead) -> Result<Vec<u8>, Cause> {
+fn next_line(input: impl BufRead) -> Result<Vec<u8>, Cause> {
     let mut line = Vec::new();
     for byte in input.bytes() {
         line.push(byte?);
@@ -159,6 +187,19 @@ mod tests {
         assert_eq!(read_lines(&path).unwrap(), "a\nb\n");
         let message = format!("{}: is larger than the limit of 4 bytes", path.display());
         assert_eq!(read(&path, 4).unwrap_err().to_string(), message);
+    }
+
+    #[test]
+    fn a_long_text_is_opened_as_utf8() {
+        let folder = tempfile::tempdir().unwrap();
+        let (path, text) = (folder.path().join("file"), "\u{feff}{\"a\":\"\u{4e2d}\"}\r\n");
+        for bytes in [
+            text.into(),
+            text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>(),
+        ] {
+            std::fs::write(&path, bytes).unwrap();
+            assert_eq!(io::read_to_string(open(&path).unwrap()).unwrap(), text[3..]);
+        }
     }
 
     #[test]

@@ -10,5 +10,6 @@ pub(crate) mod peers;
 pub(crate) mod settings;
 pub(crate) mod state;
 pub(crate) mod stores;
+pub(crate) mod tables;
 pub(crate) mod traces;
 pub(crate) mod udp;

@@ -146,7 +146,11 @@ async fn only_a_permission_for_the_cluster_allows_changes_of_switches_and_namesp
         naming.update_namespace(&context, &dev, info()).await.unwrap_err(),
         naming.delete_namespace(&context, &dev).await.unwrap_err(),
     ] {
-        assert_eq!(error.to_string(), "user:ann has no permission admin:write for cluster");
+        assert_eq!(
+            error.to_string(),
+            "user:ann has no permission admin:write for cluster; an administrator gives it to a role with: muster permission add ROLE \
+             'cluster' w"
+        );
     }
     let context = request(&bed, WRITE, &[("cluster", "w")]);
     naming.set_switch(&context, "check", "false").await.unwrap();

@@ -52,7 +52,7 @@ pub(super) fn identity(files: &Files, path: &Path) -> Result<Identity, LoadError
 
 /// One key in each line. Empty lines and those that begin with # are skipped.
 fn keys(files: &Files, path: &Path) -> Result<Vec<[u8; KEY_BYTES]>, LoadError> {
-    let text = String::from_utf8_lossy(files.secret(path));
+    let text = muster_text::decode_keys(files.secret(path));
     let lines = text.lines().map(str::trim).enumerate();
     let lines = lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
     let keys: Vec<_> = lines

@@ -1,6 +1,7 @@
 //! Checks the values of settings, alone and in combination.
 
 use super::issuers::{self, is_url};
+use super::log_filter;
 use super::member_list::GRPC_PORT_OFFSET;
 use super::tree::{RaftSync, Settings};
 use muster_model::{InstanceEvent, MemberId, Networks, PEER_PORT_OFFSET};
@@ -8,7 +9,6 @@ use muster_naming::NamePattern;
 use muster_telemetry::CollectorUrl;
 use std::fmt;
 use std::net::SocketAddr;
-use tracing_subscriber::filter::Targets;
 
 /// A wrong setting, which prevents the start.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -275,12 +275,16 @@ impl Settings {
         }
         let events = InstanceEvent::ALL.map(InstanceEvent::as_str);
         wrong.refuse_if(
-            !self.webhook.events.iter().all(|event| events.contains(&event.as_str())),
+            !self
+                .webhook
+                .events
+                .iter()
+                .all(|event| events.contains(&event.to_ascii_lowercase().as_str())),
             "webhook.events",
             &format!("must be some of {}", events.join(", ")),
         );
-        if let Err(error) = self.log.filter.parse::<Targets>() {
-            wrong.refuse_if(true, "log.filter", &error.to_string());
+        if let Err(error) = log_filter::parse(&self.log.filter) {
+            wrong.refuse_if(true, "log.filter", &error);
         }
         for (key, url) in [
             ("tracing.zipkin", &self.tracing.zipkin),
@@ -403,7 +407,7 @@ mod tests {
             refused(|s| s.webhook.events = vec!["died".to_owned()]),
             ["webhook.events"]
         );
-        assert_eq!(refused(|s| s.webhook.events = vec!["left".to_owned()]), [""; 0]);
+        assert_eq!(refused(|s| s.webhook.events = vec!["Left".to_owned()]), [""; 0]);
         assert_eq!(refused(|s| s.log.filter = "a=b=c".to_owned()), ["log.filter"]);
         let collector = |s: &mut Settings| s.tracing.zipkin = Some("zipkin:9411".to_owned());
         assert_eq!(refused(collector), ["tracing.zipkin"]);

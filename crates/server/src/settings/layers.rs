@@ -1,6 +1,7 @@
 //! Reads the settings from all sources, and reports wrong ones with their source.
 
 use super::check::Problem;
+use super::spelling::{self, Resolve};
 use super::tree::Settings;
 use figment::error::Kind;
 use figment::providers::{Format, Serialized, Toml};
@@ -38,8 +39,8 @@ const URLS: [&str; 6] = [
 /// The settings cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
-    #[error("{path}: {source}")]
-    File { path: PathBuf, source: std::io::Error },
+    #[error(transparent)]
+    File(#[from] muster_text::Error),
     #[error("{path}: {text}")]
     Syntax { path: PathBuf, text: String },
     #[error("the environment variable {0} is not valid UTF-8")]
@@ -62,6 +63,7 @@ fn lines(problems: &[Problem]) -> String {
 pub struct Layers {
     figment: Figment,
     defaults: Figment,
+    resolve: Resolve,
 }
 
 impl Default for Layers {
@@ -74,20 +76,25 @@ impl Default for Layers {
                 data: Serialized::defaults(Settings::default()).data().unwrap_or_default(),
             }),
             defaults,
+            resolve: spelling::resolve_localhost,
         }
     }
 }
 
 impl Layers {
+    /// Lets the system resolve host names in addresses. Without it, the only name is `localhost`.
+    #[must_use]
+    pub fn with_name_service(self) -> Self {
+        let resolve = spelling::resolve_by_system;
+        Self { resolve, ..self }
+    }
+
     /// Adds a file.
     ///
     /// # Errors
     /// The file cannot be read, or is not TOML.
     pub fn file(self, path: &Path) -> Result<Self, LoadError> {
-        let text = std::fs::read_to_string(path).map_err(|source| LoadError::File {
-            path: path.to_owned(),
-            source,
-        })?;
+        let text = muster_text::read_lines(path)?;
         let data = Toml::string(&text).data().map_err(|error| LoadError::Syntax {
             path: path.to_owned(),
             text: without_source(&error.to_string()),
@@ -177,12 +184,15 @@ impl Layers {
     }
 
     /// Loads each setting alone, because deserialization stops at the first error. Returns the settings without the
-    /// wrong values, and a problem for each of those.
+    /// wrong values, and a problem for each of those. A value that is only spelled in another way is not wrong.
     fn load_each(&self) -> (Settings, Vec<Problem>) {
         let known: Vec<_> = leaves(&self.defaults).into_iter().map(|(key, _)| key).collect();
         let (mut settings, mut problems) = (Settings::default(), Vec::new());
         let mut correct = self.defaults.clone();
         for (key, value) in leaves(&self.figment) {
+            if self.defaults.find_value(&key).is_ok_and(|default| default == value) {
+                continue;
+            }
             let source = self.figment.get_metadata(value.tag());
             let source = source.map_or_else(String::new, |metadata| metadata.name.to_string());
             if self.defaults.find_value(&key).is_err() {
@@ -201,14 +211,23 @@ impl Layers {
                 continue;
             }
             let text = show(&key, &value);
-            let with_value = correct.clone().merge((key.as_str(), value));
-            match with_value.extract() {
-                Ok(loaded) => (settings, correct) = (loaded, with_value),
-                Err(error) => problems.push(Problem {
+            let load = |value: &Value| {
+                let with_value = correct.clone().merge((key.as_str(), value));
+                let loaded = with_value.extract().map_err(Box::new)?;
+                Ok::<(Settings, _), Box<figment::Error>>((loaded, with_value))
+            };
+            let loaded = load(&value).or_else(|error| {
+                let respelled = spelling::respell(&value, &error.kind, self.resolve);
+                let respelled = respelled.unwrap_or_else(|| Err(explain(&error)))?;
+                load(&respelled).map_err(|error| explain(&error))
+            });
+            match loaded {
+                Ok(loaded) => (settings, correct) = loaded,
+                Err(why) => problems.push(Problem {
                     key,
                     value: text,
                     source,
-                    why: explain(&error),
+                    why,
                 }),
             }
         }
@@ -261,6 +280,7 @@ fn explain(error: &figment::Error) -> String {
         Kind::UnknownVariant(_, known) => format!("must be one of {}", known.join(", ")),
         Kind::InvalidType(_, expected) | Kind::InvalidValue(_, expected) => match expected.as_str() {
             "u64" | "usize" | "u32" | "u16" => "must be a whole number from 0".to_owned(),
+            "socket address" => spelling::NO_ADDRESS.to_owned(),
             section if section.starts_with("struct ") => "must be a section with keys of its own".to_owned(),
             other => format!("must be {other}"),
         },

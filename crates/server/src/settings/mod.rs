@@ -7,12 +7,14 @@
 mod check;
 mod issuers;
 mod layers;
+pub(crate) mod log_filter;
 mod member_list;
 mod parts;
 mod peer;
 mod peer_port;
 mod print;
 mod section;
+mod spelling;
 mod tls;
 mod tree;
 

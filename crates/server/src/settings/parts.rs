@@ -29,12 +29,27 @@ fn client_tls(authority: Option<PathBuf>) -> Option<muster_sdk::Tls> {
 /// Reads the login `USER:PASSWORD` from the file that the setting `key` names.
 fn read_login(key: &str, path: Option<&Path>) -> anyhow::Result<Option<String>> {
     let Some(path) = path else { return Ok(None) };
-    let read = || -> anyhow::Result<String> {
-        let login = std::fs::read_to_string(path)?;
-        anyhow::ensure!(login.contains(':'), "contains no USER:PASSWORD");
-        Ok(login.trim_end_matches(['\r', '\n']).to_owned())
+    let login = muster_text::read_secret(path).map_err(|error| anyhow::anyhow!("{key} = {error}"))?;
+    let name = path.display();
+    anyhow::ensure!(login.contains(':'), "{key} = {name}: contains no USER:PASSWORD");
+    Ok(Some(login))
+}
+
+/// Reads the key that signs requests of the webhook. Every character of UTF-8 belongs to it, except spaces around it: receivers
+/// that read the same file have such a key.
+fn read_webhook_key(path: &Path) -> anyhow::Result<String> {
+    let key = match String::from_utf8(muster_text::read_bytes(path, muster_text::SMALL_BYTES_MAX)?) {
+        Ok(text) => text,
+        Err(_) => muster_text::read_secret(path)?,
     };
-    read().map(Some).with_context(|| format!("{key} = {}", path.display()))
+    anyhow::ensure!(!key.trim().is_empty(), "{}: is empty", path.display());
+    if key.contains(['\u{feff}', '\0']) {
+        tracing::warn!(
+            path = %path.display(),
+            "a byte order mark or zero bytes are part of the key of the webhook; if the receiver refuses signatures, save the file as plain UTF-8"
+        );
+    }
+    Ok(key.trim().to_owned())
 }
 
 /// The loopback address of the same IP version.
@@ -149,8 +164,8 @@ impl Settings {
         let given = &self.access;
         let token_secrets = match &given.token_secret_file {
             Some(path) => {
-                let read = || Ok(TokenSecret::parse_lines(&std::fs::read_to_string(path)?)?);
-                let secrets: anyhow::Result<_> = read();
+                let secrets =
+                    TokenSecret::parse_lines(&muster_text::read_lines(path).context("access.token_secret_file")?);
                 secrets.with_context(|| format!("access.token_secret_file = {}", path.display()))?
             }
             None => Vec::new(),
@@ -194,21 +209,16 @@ impl Settings {
             return Ok(None);
         };
         let named = || format!("webhook.url_file = {}", path.display());
-        let url = std::fs::read_to_string(path).with_context(named)?;
-        let read_key = |path: &PathBuf| {
-            let key = std::fs::read_to_string(path)?;
-            anyhow::ensure!(!key.trim().is_empty(), "is empty");
-            Ok(key.trim().to_owned())
-        };
-        let key = given.key_file.as_ref().map(|path| {
-            let key: anyhow::Result<String> = read_key(path);
-            key.with_context(|| format!("webhook.key_file = {}", path.display()))
-        });
-        let key = key.transpose()?;
+        let url = muster_text::read_secret(path).context("webhook.url_file")?;
+        let key = given.key_file.as_deref().map(read_webhook_key).transpose();
+        let key = key.context("webhook.key_file")?;
         let tls = client_tls(given.authority.clone());
         // `check` has refused wrong patterns.
         let services = NamePattern::parse(&given.services).context("webhook.services")?;
-        let (key, events) = (key.as_deref().map(str::as_bytes), given.events.clone());
+        let (key, events) = (
+            key.as_deref().map(str::as_bytes),
+            given.events.iter().map(|event| event.to_ascii_lowercase()).collect(),
+        );
         let webhook = Webhook::new(url.trim(), key, services, events, tls.as_ref());
         webhook.map(Some).with_context(named)
     }

@@ -268,6 +268,105 @@ fn an_import_of_accounts_fails_if_a_permission_is_refused() {
     }
 }
 
+/// Of the password `nacos`.
+const HASH: &str = "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu";
+
+fn administrator(node: &Process) -> Operator<'_> {
+    let admin = Operator::of(node);
+    // The mark that Windows writes is no part of the password.
+    for (command, password) in [("user first-admin", "\u{feff}secret\r"), ("login nacos", "secret")] {
+        let (code, said) = admin.runs_with(command, password);
+        assert_eq!(code, Some(0), "{command}: {said}");
+    }
+    admin
+}
+
+#[test]
+fn an_import_names_each_row_and_enables_no_disabled_user() {
+    let node = start("enforced");
+    let admin = administrator(&node);
+    let dump = format!(
+        "insert  ignore into `users` values ('ann','{HASH}',TRUE),\n\
+         ('off1','{HASH}',FALSE),('off2','{HASH}','f'),('off3','{HASH}',b'0'),\n\
+         ('plain','hunter2',1),('unclear','{HASH}',2),('short',1);\n\
+         INSERT INTO roles VALUES ('ann','dev'),('off1','old');\n\
+         INSERT INTO permissions VALUES ('dev','public:*:*','R'),('old','public:*:*','r');"
+    );
+    let names = || {
+        admin
+            .runs("user list")
+            .1
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ")
+    };
+    let (code, preview) = admin.runs_with("access import --dry-run -", &dump);
+    assert_eq!((code, &*names()), (Some(1), "USER ROLES nacos ROLE_ADMIN"), "{preview}");
+    let (code, said) = admin.runs_with("access import -", &format!("{dump}\nUPDATE users SET enabled = 0;"));
+    assert_eq!((code, &*names()), (Some(1), "USER ROLES nacos ROLE_ADMIN"), "{said}");
+
+    let (code, said) = admin.runs_with("access import -", &dump);
+    assert_eq!(
+        (code, &*names()),
+        (Some(1), "USER ROLES ann dev nacos ROLE_ADMIN"),
+        "{said}"
+    );
+    assert_eq!(preview.replace("changed nothing; an import would have ", ""), said);
+    for part in [
+        "2     user off3: is disabled",
+        "3     user plain: the password is no hash",
+        "3     user unclear: users.enabled is neither true nor false",
+        "3     a row of users has 2 values for 3 columns",
+        "created 1 users and added 1 permissions and 1 roles of users; skipped 5 rows",
+    ] {
+        assert!(said.contains(part) && !said.contains("hunter2"), "{part}: {said}");
+    }
+
+    // Only the cluster knows that the cost 31 is too high.
+    let users = format!("username;password\nbob;{HASH}\nslow;{}", HASH.replace("$10$", "$31$"));
+    let (code, said) = admin.runs_with("access import -", &users);
+    assert!(code == Some(1) && said.contains("user slow: the hash"), "{said}");
+    let (code, said) = admin.runs_with("access import - --output JSON", "Role;Username\r\ndev;bob\r");
+    assert!(code == Some(0) && said.contains("\"roles_added\": 1"), "{said}");
+    assert_eq!(names(), "USER ROLES ann dev bob dev nacos ROLE_ADMIN");
+}
+
+#[test]
+fn a_refusal_names_the_command_that_gives_the_permission() {
+    let node = start("enforced");
+    let (admin, ann) = (administrator(&node), Operator::of(&node));
+    let advice = format!("run `muster login USER --server {}`", node.http);
+    assert!(ann.runs("instance list orders").1.contains(&advice));
+    admin.runs("user create ann");
+    admin.runs("role add dev ann");
+    ann.runs("login ann");
+    let (_, said) = ann.runs("instance list orders");
+    let (_, command) = said
+        .trim()
+        .split_once("with: muster ")
+        .unwrap_or_else(|| panic!("{said}"));
+    assert_eq!(admin.runs(&command.replace("ROLE", "dev").replace('\'', "")).0, Some(0));
+    assert!(!ann.runs("instance list orders").1.contains("403"));
+}
+
+#[test]
+fn a_login_is_extended_to_members_of_its_cluster_and_to_no_other_server() {
+    let (node, other) = (start("enforced"), start("enforced"));
+    let admin = administrator(&node);
+    // As if the login were older than the member: it knows the cluster only by another address.
+    let file = admin.home.path().join(".muster/tokens");
+    let stored = fs::read_to_string(&file).unwrap().replace("127.0.0.1", "localhost");
+    fs::write(&file, stored).unwrap();
+    let stranger = Operator { node: &other, ..admin };
+    assert!(stranger.runs("user list").1.contains("muster login USER"));
+    let admin = Operator {
+        node: &node,
+        ..stranger
+    };
+    let (code, said) = admin.runs("user list");
+    assert_eq!(code, Some(0), "{said}");
+}
+
 #[test]
 fn a_service_gets_tokens_with_the_secret_that_its_registration_prints() {
     let arguments = ["--set", "access.mode=enforced", "--set", "log.filter=debug"];

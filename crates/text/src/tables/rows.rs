@@ -26,6 +26,8 @@ pub struct Rows {
     pub rows: Vec<Row>,
     /// The rows and statements that are not understood.
     pub problems: Vec<Problem>,
+    /// Whether a problem also concerns `rows`: a statement changes them, or they may belong to another database.
+    pub are_in_doubt: bool,
     /// The number of rows of each other table.
     pub other_tables: BTreeMap<String, usize>,
     pub encoding: Encoding,

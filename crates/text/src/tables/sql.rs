@@ -208,6 +208,7 @@ impl Dump<'_> {
             }
         } else if verb == "MERGE" || self.filled.contains_key(table.name) {
             let message = format!("{verb} changes {}, but only inserts are read", table.name);
+            self.rows.are_in_doubt = true;
             self.rows.report(line, message);
         }
     }
@@ -292,6 +293,7 @@ impl Dump<'_> {
         let first = self.filled.entry(name).or_insert_with(|| target.database.clone());
         if !first.is_empty() && !target.database.is_empty() && *first != target.database {
             let message = format!("a second database has a table {name}; dump only one database");
+            self.rows.are_in_doubt = true;
             self.rows.report(line, message);
         } else if columns.is_empty() {
             let message = format!("the columns of {name} are unknown; dump it with CREATE TABLE or --complete-insert");

@@ -1,0 +1,69 @@
+//! Imports the table `permissions` of Nacos.
+
+use super::report::Outcome;
+use super::users::Roles;
+use super::{Import, name};
+use muster_sdk::answers::Permission;
+use muster_text::tables::{Problem, Row, Table};
+use std::collections::BTreeSet;
+
+pub(super) const TABLE: Table = Table {
+    name: "permissions",
+    columns: &["role", "resource", "action"],
+    required: &["role", "resource", "action"],
+};
+
+pub(super) async fn import(import: &mut Import<'_>, roles: &Roles) -> anyhow::Result<()> {
+    let existing = import.client.permissions().await?;
+    let of_clients = import
+        .client
+        .oauth_clients()
+        .await?
+        .into_iter()
+        .flat_map(|client| client.roles);
+    let mut known_roles: BTreeSet<_> = of_clients.chain(roles.held.iter().cloned()).collect();
+    known_roles.extend(existing.iter().map(|permission| permission.role.clone()));
+    let mut known: BTreeSet<_> = existing.iter().map(text_of).collect();
+    for (place, permission) in import.parse(&TABLE, parse) {
+        let (text, is_role_known) = (text_of(&permission), known_roles.contains(&permission.role));
+        let what = format!("permission {text}");
+        let refusal = if known.contains(&text) {
+            import
+                .report
+                .add(place, Outcome::Skipped, format!("{what}: exists already"));
+            continue;
+        } else if !is_role_known && roles.of_disabled.contains(&permission.role) {
+            import.report.add(
+                place,
+                Outcome::Skipped,
+                format!("{what}: only disabled users have the role"),
+            );
+            continue;
+        } else if let Err(error) = muster_model::Permission::parse(&permission.resource, &permission.action) {
+            Some(error.to_string())
+        } else if !is_role_known && import.report.dry_run {
+            // Otherwise the cluster decides, which also knows the roles of external issuers.
+            Some("no user or client has the role".to_owned())
+        } else {
+            import.send(import.client.add_permission(&permission)).await?
+        };
+        import.report.permissions_added += import.report.add_sent(place, what, refusal.as_deref());
+        match refusal {
+            Some(why) => import.report.permissions_refused.push(format!("{text}: {why}")),
+            None => known.extend([text]),
+        }
+    }
+    Ok(())
+}
+
+fn parse(row: &Row) -> Result<Permission, Problem> {
+    Ok(Permission {
+        role: name(row, "role")?.to_owned(),
+        resource: name(row, "resource")?.to_owned(),
+        action: name(row, "action")?.to_ascii_lowercase(),
+    })
+}
+
+fn text_of(Permission { role, resource, action }: &Permission) -> String {
+    format!("{role} {resource} {action}")
+}
