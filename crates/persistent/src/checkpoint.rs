@@ -23,12 +23,15 @@ use crate::window::{BLOCK, CAPACITY, Window};
 use bytes::Bytes;
 use muster_consensus::Applied;
 use muster_model::{Instance, InstanceKey, ServiceKey, Stamp};
-use muster_storage::{Position, StateTable, TableChanges, TableConfig, TableError, TableRecord, Tables};
+use muster_storage::{NO_CHECKPOINT, Position, StateTable, TableChanges, TableConfig, TableError, TableRecord, Tables};
 use prost::Message;
 use std::collections::HashMap;
 use std::sync::Arc;
 
 const SEAL_VERSION: u32 = 1;
+
+/// A checkpoint with more bytes is written in parts. After a crash between them, the state comes from the snapshot and the log.
+const PART_BYTES: usize = 2 << 20;
 
 /// Writes checkpoints.
 pub(crate) struct Checkpointer {
@@ -118,7 +121,7 @@ impl Checkpointer {
         if fresh || work.dirty.everything {
             table.replace(&mut everything(&work.state), &seal)?;
         } else {
-            table.checkpoint(&changes(&work.state, &work.dirty), &seal)?;
+            write_changes(&mut *table, work, &seal)?;
         }
         Ok(table)
     }
@@ -133,7 +136,7 @@ pub(crate) fn position(tables: &dyn Tables, config: &TableConfig) -> Result<Opti
 }
 
 fn load(tables: &dyn Tables, config: &TableConfig) -> Result<Loaded, TableError> {
-    let table = tables.open(config)?;
+    let mut table = tables.open(config)?;
     let mut loading = Loading::default();
     let seal = table.load(&mut |key, value| loading.add(key, value).map_err(|error| error.0))?;
     let Some(seal) = seal else {
@@ -191,32 +194,49 @@ fn answers(state: &ReplicatedState, block: u64) -> TableRecord {
     (vec![b'r', block as u8], state.window.encode_block(block))
 }
 
-fn changes(state: &ReplicatedState, dirty: &DirtySet) -> TableChanges {
-    let mut changes = TableChanges::default();
-    for key in &dirty.heads {
-        match state.service(key) {
-            Some(service) => changes.put.push(head(key, service)),
-            None => changes.remove.push(service_key(b's', key)),
-        }
-    }
-    for (service, key) in &dirty.instances {
+/// Returns the key of each changed record with its new value, or `None` if it is gone. A record is encoded when it is taken.
+fn changes(state: &ReplicatedState, dirty: &DirtySet) -> impl Iterator<Item = (Vec<u8>, Option<Vec<u8>>)> {
+    let put = |(key, value): TableRecord| (key, Some(value));
+    let heads = dirty.heads.iter().map(move |key| match state.service(key) {
+        Some(service) => put(head(key, service)),
+        None => (service_key(b's', key), None),
+    });
+    let instances = dirty.instances.iter().map(move |(service, key)| {
         match state.service(service).and_then(|it| it.instances.get(key)) {
-            Some(held) => changes.put.push(instance(service, held)),
-            None => changes.remove.push(instance_key(service, key)),
+            Some(held) => put(instance(service, held)),
+            None => (instance_key(service, key), None),
         }
-    }
-    if dirty.switches {
-        changes.put.push(switches(state));
-    }
-    for key in &dirty.keys {
-        match state.key_values.get(key) {
-            Some(value) => changes.put.push(key_value(key, value)),
-            None => changes.remove.push(key_value_key(key)),
-        }
-    }
+    });
+    // In the order of the table, so that each of its pages is loaded once.
+    let mut keys: Vec<_> = dirty.keys.iter().collect();
+    keys.sort_unstable_by_key(|key| (key.len(), *key));
+    let key_values = keys.into_iter().map(move |key| match state.key_values.get(key) {
+        Some(value) => put(key_value(key, value)),
+        None => (key_value_key(key), None),
+    });
     let blocks = state.window.blocks_since(dirty.answers_from);
-    changes.put.extend(blocks.map(|block| answers(state, block)));
-    changes
+    heads
+        .chain(instances)
+        .chain(dirty.switches.then(|| put(switches(state))))
+        .chain(key_values)
+        .chain(blocks.map(move |block| put(answers(state, block))))
+}
+
+/// Writes the changes in parts, so that there is never a second copy of all of them in memory.
+fn write_changes(table: &mut dyn StateTable, work: &CheckpointWork, seal: &[u8]) -> Result<(), TableError> {
+    let (mut part, mut bytes) = (TableChanges::default(), 0);
+    for (key, value) in changes(&work.state, &work.dirty) {
+        if bytes >= PART_BYTES {
+            table.checkpoint(&std::mem::take(&mut part), NO_CHECKPOINT)?;
+            bytes = 0;
+        }
+        bytes += key.len() + value.as_ref().map_or(0, Vec::len);
+        match value {
+            Some(value) => part.put.push((key, value)),
+            None => part.remove.push(key),
+        }
+    }
+    table.checkpoint(&part, seal)
 }
 
 pub(crate) fn everything(state: &ReplicatedState) -> impl Iterator<Item = TableRecord> {

@@ -38,4 +38,4 @@ pub use log::{Done, Doubt, LogConfig, LogEntry, LogError, LogState, OnFatal, Pos
 pub use random_id::random_id;
 pub use sled_table::SledTables;
 pub use snapshots::{SnapshotFile, SnapshotMeta, SnapshotReader, SnapshotReceiver, SnapshotWriter, Snapshots};
-pub use tables::{StateTable, TableChanges, TableConfig, TableError, TableRecord, Tables, VisitRecord};
+pub use tables::{NO_CHECKPOINT, StateTable, TableChanges, TableConfig, TableError, TableRecord, Tables, VisitRecord};

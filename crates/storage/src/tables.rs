@@ -17,6 +17,9 @@ pub struct TableChanges {
     pub remove: Vec<Vec<u8>>,
 }
 
+/// The seal of each part of a checkpoint but the last.
+pub const NO_CHECKPOINT: &[u8] = b"";
+
 /// Where a table is stored, and how much memory it may use.
 #[derive(Clone, Debug)]
 pub struct TableConfig {
@@ -45,10 +48,12 @@ pub trait StateTable: Send + 'static {
     ///
     /// # Errors
     /// [`TableError::Damaged`] among others, also if `visit` returns an error. Some records may have been visited then.
-    fn load(&self, visit: &mut VisitRecord<'_>) -> Result<Option<Vec<u8>>, TableError>;
+    fn load(&mut self, visit: &mut VisitRecord<'_>) -> Result<Option<Vec<u8>>, TableError>;
 
-    /// Writes the changes together with the seal, which may not be empty, and syncs. After a crash the table holds this
-    /// checkpoint, an earlier one or, if there were many changes, none. It never holds a part of one.
+    /// Writes the changes together with the seal, and syncs. After a crash the table holds this checkpoint, an earlier one or,
+    /// if there were many changes, none. It never holds a part of one.
+    ///
+    /// A large checkpoint can be written in parts. All but the last have the seal [`NO_CHECKPOINT`].
     ///
     /// # Errors
     /// [`TableError`]. The content of the disk is unknown then, and the caller must start over.

@@ -40,7 +40,7 @@ impl Tables for Watched {
 }
 
 impl StateTable for WatchedTable {
-    fn load(&self, visit: &mut VisitRecord<'_>) -> Result<Option<Vec<u8>>, TableError> {
+    fn load(&mut self, visit: &mut VisitRecord<'_>) -> Result<Option<Vec<u8>>, TableError> {
         self.table.load(visit)
     }
 

@@ -30,7 +30,8 @@ impl LogConfig {
             folder,
             sync: Sync::Always,
             segment_bytes: 16 << 20,
-            cache_bytes: 64 << 20,
+            // Followers read what was written a moment ago. This is 20,000 registrations.
+            cache_bytes: 4 << 20,
             queue_bytes: 64 << 20,
         }
     }

@@ -13,6 +13,9 @@
 //! the cache of the drive. It lost every acknowledged record in 20 of 20 machine crashes. With an additional
 //! `fdatasync` nothing was lost in 40 crashes (docs/adr/003-sled-state.md). Sled also panics on some damage, so all
 //! calls catch panics. For these reasons a table never holds the only copy of anything.
+//!
+//! Sled does not keep its cache within the limit: it evicts pages only after 64 accesses to one of 256 shards, and keeps a page in
+//! each. So the table counts what passes through sled, and closes and opens it when that exceeds the limit.
 
 mod panics;
 mod records;
@@ -20,12 +23,14 @@ mod records;
 mod tests;
 
 use crate::disk::{Space, lock_file};
-use crate::tables::{StateTable, TableChanges, TableConfig, TableError, TableRecord, Tables, VisitRecord};
+use crate::tables::{
+    NO_CHECKPOINT, StateTable, TableChanges, TableConfig, TableError, TableRecord, Tables, VisitRecord,
+};
 use records::{Chunk, PartialValue, SEAL_KEY, Seal, chunk_key, generation_prefix};
 use sled::{Batch, Db};
 use std::fs::{self, File, TryLockError};
 use std::io;
-use std::ops::Deref;
+use std::ops::{Bound, Deref};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -38,6 +43,8 @@ const KEY_BYTES_MAX: usize = 3 * 1024;
 /// Chunks per batch of a large checkpoint. Sled keeps every page that a batch replaces until its end, about 5 KB per
 /// record: one batch of 100,000 records took half a gigabyte and was not faster.
 const BATCH_CHUNKS: usize = 1024;
+/// Bytes of values per batch of a large checkpoint.
+const BATCH_BYTES: u64 = 2 << 20;
 /// Largest number of changes that are written as one batch.
 const ATOMIC_CHANGES_MAX: usize = 8 * 1024;
 /// Sled rewrites whole pages, so it writes more than the changed bytes.
@@ -45,8 +52,12 @@ const SLED_WRITE_FACTOR: u64 = 2;
 /// With the pause below, 5 s in total.
 const SLED_LOCK_ATTEMPTS: u32 = 250;
 const SLED_LOCK_PAUSE: Duration = Duration::from_millis(20);
-/// The seal of a table without a checkpoint.
-const NO_CHECKPOINT: &[u8] = b"";
+/// Opening sled takes a few syncs, so it is never done for less.
+const CACHE_BYTES_MIN: u64 = 1 << 20;
+/// A write loads a whole page with about ten records. That is counted for values from this size on. With smaller ones, sled's own
+/// eviction is enough.
+const LARGE_VALUE_BYTES: usize = 512;
+const LARGE_VALUE_FACTOR: usize = 4;
 
 /// Tables in sled.
 #[derive(Clone, Copy, Debug, Default)]
@@ -66,6 +77,9 @@ impl Tables for SledTables {
 struct SledTable {
     dir: PathBuf,
     db: GuardedDb,
+    cache_bytes_max: u64,
+    /// An estimate of what sled has read and written since it was opened.
+    cached_bytes: u64,
     /// The records of other generations are not valid.
     generation: u32,
     _lock: File,
@@ -79,7 +93,7 @@ impl Deref for GuardedDb {
     type Target = Db;
 
     fn deref(&self) -> &Db {
-        self.0.as_ref().expect("it is taken only in drop")
+        self.0.as_ref().expect("a table is not used after an error")
     }
 }
 
@@ -132,17 +146,14 @@ impl SledTable {
 
     /// Opens or creates the table. Also returns whether its last checkpoint is incomplete.
     fn open_any(config: &TableConfig, lock: File) -> Result<(Self, bool), TableError> {
-        let options = sled::Config::new()
-            .path(&config.dir)
-            .mode(sled::Mode::HighThroughput)
-            .flush_every_ms(None)
-            .cache_capacity(config.cache_bytes)
-            .segment_size(SEGMENT_BYTES);
+        let cache_bytes_max = config.cache_bytes.max(CACHE_BYTES_MIN);
         let is_new = !config.dir.join("db").exists();
-        let db = open_when_free(&config.dir, &options)?;
+        let db = open_when_free(&config.dir, cache_bytes_max)?;
         let mut table = Self {
             dir: config.dir.clone(),
             db: GuardedDb(Some(db)),
+            cache_bytes_max,
+            cached_bytes: 0,
             generation: 0,
             _lock: lock,
         };
@@ -154,6 +165,22 @@ impl SledTable {
         let (generation, is_sealed) = table.read_seal(|seal| (seal.generation, seal.caller != NO_CHECKPOINT))?;
         table.generation = generation;
         Ok((table, !is_new && !is_sealed))
+    }
+
+    fn is_cache_full(&self) -> bool {
+        self.cached_bytes >= self.cache_bytes_max
+    }
+
+    /// Frees the memory of sled if it has more than it may.
+    fn limit_cache(&mut self) -> Result<(), TableError> {
+        if self.is_cache_full() {
+            // When sled is opened it writes an index of its file, which must not point to anything that a crash can lose.
+            self.sync()?;
+            self.db = GuardedDb(None);
+            self.db = GuardedDb(Some(open_when_free(&self.dir, self.cache_bytes_max)?));
+            self.cached_bytes = 0;
+        }
+        Ok(())
     }
 
     fn read_seal<T>(&self, read: impl FnOnce(&Seal<'_>) -> T) -> Result<T, TableError> {
@@ -175,19 +202,21 @@ impl SledTable {
     }
 
     /// Removes all records of a generation that is not valid.
-    fn clear(&self, generation: u32) -> Result<(), TableError> {
+    fn clear(&mut self, generation: u32) -> Result<(), TableError> {
         loop {
             let mut batch = Batch::default();
             let mut found = false;
-            let keys = self.db.scan_prefix(generation_prefix(generation)).keys();
-            for key in keys.take(BATCH_CHUNKS) {
-                batch.remove(guarded(&self.dir, || key)?);
+            for stored in self.db.scan_prefix(generation_prefix(generation)).take(BATCH_CHUNKS) {
+                let (key, value) = guarded(&self.dir, || stored)?;
+                self.cached_bytes += (key.len() + value.len()) as u64;
+                batch.remove(key);
                 found = true;
             }
             if !found {
                 return Ok(());
             }
             guarded(&self.dir, || self.db.apply_batch(batch))?;
+            self.limit_cache()?;
         }
     }
 
@@ -209,15 +238,26 @@ impl SledTable {
 }
 
 impl StateTable for SledTable {
-    fn load(&self, visit: &mut VisitRecord<'_>) -> Result<Option<Vec<u8>>, TableError> {
+    fn load(&mut self, visit: &mut VisitRecord<'_>) -> Result<Option<Vec<u8>>, TableError> {
         let seal = self.read_seal(|seal| seal.caller.to_vec())?;
         let mut value: Option<PartialValue> = None;
-        let mut chunks = self.db.scan_prefix(generation_prefix(self.generation));
+        let prefix = generation_prefix(self.generation);
+        let mut chunks = self.db.scan_prefix(&prefix);
         while let Some(stored) = guarded(&self.dir, || chunks.next().transpose())? {
+            if !stored.0.starts_with(&prefix) {
+                break;
+            }
             let chunk = Chunk::decode(&stored.0, &stored.1);
             let record = chunk.and_then(|chunk| PartialValue::add(&mut value, chunk));
             if let Some((key, bytes)) = record.map_err(|reason| damaged(&self.dir, reason))? {
                 visit(&key, bytes).map_err(|reason| damaged(&self.dir, reason))?;
+            }
+            self.cached_bytes += (stored.0.len() + stored.1.len()) as u64;
+            if self.is_cache_full() {
+                // The iterator keeps sled open.
+                drop(chunks);
+                self.limit_cache()?;
+                chunks = self.db.range((Bound::Excluded(stored.0), Bound::Unbounded));
             }
         }
         if value.is_some() {
@@ -228,11 +268,12 @@ impl StateTable for SledTable {
 
     fn checkpoint(&mut self, changes: &TableChanges, seal: &[u8]) -> Result<(), TableError> {
         let is_atomic = changes.put.len() + changes.remove.len() <= ATOMIC_CHANGES_MAX;
+        let generation = self.generation;
         if !is_atomic {
             // Until the new seal is written, an opened table has no checkpoint.
-            Writer::new(self, self.generation, true).finish(NO_CHECKPOINT)?;
+            Writer::new(self, generation, true).finish(NO_CHECKPOINT)?;
         }
-        let mut writer = Writer::new(self, self.generation, is_atomic);
+        let mut writer = Writer::new(self, generation, is_atomic);
         for (key, value) in &changes.put {
             writer.put(key, value)?;
         }
@@ -261,7 +302,7 @@ impl StateTable for SledTable {
 
 /// Writes records, and the seal at the end.
 struct Writer<'a> {
-    table: &'a SledTable,
+    table: &'a mut SledTable,
     generation: u32,
     /// Whether everything is written as one batch.
     is_atomic: bool,
@@ -273,7 +314,7 @@ struct Writer<'a> {
 }
 
 impl<'a> Writer<'a> {
-    fn new(table: &'a SledTable, generation: u32, is_atomic: bool) -> Self {
+    fn new(table: &'a mut SledTable, generation: u32, is_atomic: bool) -> Self {
         Self {
             table,
             generation,
@@ -292,6 +333,12 @@ impl<'a> Writer<'a> {
             return Err(io_error(&self.table.dir, refused));
         }
         self.bytes += value.len() as u64;
+        let factor = if value.len() >= LARGE_VALUE_BYTES {
+            LARGE_VALUE_FACTOR
+        } else {
+            1
+        };
+        self.table.cached_bytes += (key.len() + factor * value.len()) as u64;
         let chunks = chunks as u16;
         let crc = crc32fast::hash(value);
         for number in 0..chunks {
@@ -311,6 +358,7 @@ impl<'a> Writer<'a> {
 
     fn remove(&mut self, key: &[u8]) -> Result<(), TableError> {
         let stored = self.table.chunks_of(self.generation, key)?;
+        self.table.cached_bytes += (key.len() + usize::from(stored.saturating_sub(1)) * CHUNK_BYTES_MAX) as u64;
         for chunk in 0..stored {
             self.batch.remove(chunk_key(self.generation, key, chunk));
         }
@@ -320,10 +368,11 @@ impl<'a> Writer<'a> {
     /// Writes the batch if it is full.
     fn added(&mut self, chunks: u16) -> Result<(), TableError> {
         self.chunks += usize::from(chunks);
-        if !self.is_atomic && self.chunks >= BATCH_CHUNKS {
+        if !self.is_atomic && (self.chunks >= BATCH_CHUNKS || self.bytes >= BATCH_BYTES) {
             self.chunks = 0;
             self.table
                 .write(std::mem::take(&mut self.batch), std::mem::take(&mut self.bytes))?;
+            self.table.limit_cache()?;
         }
         Ok(())
     }
@@ -332,7 +381,8 @@ impl<'a> Writer<'a> {
     fn finish(mut self, seal: &[u8]) -> Result<(), TableError> {
         self.batch.insert(SEAL_KEY, Seal::encode(self.generation, seal));
         self.table.write(self.batch, self.bytes)?;
-        self.table.sync()
+        self.table.sync()?;
+        self.table.limit_cache()
     }
 }
 
@@ -357,7 +407,13 @@ fn lock(dir: &Path) -> Result<File, TableError> {
 
 /// Opens the database, and waits while its file is still locked. Sled releases the lock some time after the last handle
 /// was dropped. This process holds `<dir>.lock`, so only an earlier table of this process can hold the lock of sled.
-fn open_when_free(dir: &Path, options: &sled::Config) -> Result<Db, TableError> {
+fn open_when_free(dir: &Path, cache_bytes: u64) -> Result<Db, TableError> {
+    let options = sled::Config::new()
+        .path(dir)
+        .mode(sled::Mode::HighThroughput)
+        .flush_every_ms(None)
+        .cache_capacity(cache_bytes)
+        .segment_size(SEGMENT_BYTES);
     let mut attempts_left = SLED_LOCK_ATTEMPTS;
     loop {
         match guarded(dir, || options.open()) {

@@ -10,7 +10,7 @@ fn config(dir: &tempfile::TempDir) -> TableConfig {
     }
 }
 
-fn contents(table: &SledTable) -> Result<(Option<Vec<u8>>, Contents), TableError> {
+fn contents(table: &mut SledTable) -> Result<(Option<Vec<u8>>, Contents), TableError> {
     let mut found = Contents::new();
     let seal = table.load(&mut |key, value| {
         assert!(found.insert(key.to_vec(), value).is_none(), "a record came twice");
@@ -29,8 +29,8 @@ fn put(key: &[u8], value: &[u8]) -> TableChanges {
 #[test]
 fn a_new_table_has_no_seal() {
     let dir = tempfile::tempdir().unwrap();
-    let table = SledTable::open(&config(&dir)).unwrap();
-    assert_eq!(contents(&table).unwrap(), (None, Contents::new()));
+    let mut table = SledTable::open(&config(&dir)).unwrap();
+    assert_eq!(contents(&mut table).unwrap(), (None, Contents::new()));
 }
 
 #[test]
@@ -44,9 +44,9 @@ fn a_checkpoint_is_found_again_with_its_seal() {
     };
     table.checkpoint(&both, b"two").unwrap();
     drop(table);
-    let table = SledTable::open(&config(&dir)).unwrap();
+    let mut table = SledTable::open(&config(&dir)).unwrap();
     let expected = Contents::from([(b"b".to_vec(), b"2".to_vec())]);
-    assert_eq!(contents(&table).unwrap(), (Some(b"two".to_vec()), expected));
+    assert_eq!(contents(&mut table).unwrap(), (Some(b"two".to_vec()), expected));
 }
 
 #[test]
@@ -66,8 +66,8 @@ fn large_values_are_stored_in_chunks_and_never_become_blobs() {
     table.checkpoint(&put(&[0; 39], b"short"), b"end").unwrap();
     expected.insert(vec![0; 39], b"short".to_vec());
     drop(table);
-    let table = SledTable::open(&config(&dir)).unwrap();
-    assert_eq!(contents(&table).unwrap(), (Some(b"end".to_vec()), expected));
+    let mut table = SledTable::open(&config(&dir)).unwrap();
+    assert_eq!(contents(&mut table).unwrap(), (Some(b"end".to_vec()), expected));
     let blobs = fs::read_dir(config(&dir).dir.join("blobs")).map_or(0, |entries| entries.count());
     assert_eq!(blobs, 0, "sled never syncs a blob");
 }
@@ -84,7 +84,7 @@ fn thousands_of_the_longest_keys_never_become_blobs() {
         changes.put.push((key, vec![1; 100]));
     }
     table.checkpoint(&changes, b"seal").unwrap();
-    assert_eq!(contents(&table).unwrap().1.len(), 6_000);
+    assert_eq!(contents(&mut table).unwrap().1.len(), 6_000);
     let blobs = fs::read_dir(config(&dir).dir.join("blobs")).map_or(0, |entries| entries.count());
     assert_eq!(blobs, 0, "sled never syncs a blob");
 }
@@ -98,9 +98,52 @@ fn a_replacement_removes_all_earlier_records() {
     table.replace(&mut records.clone(), b"two").unwrap();
     drop(table);
     let mut table = SledTable::open(&config(&dir)).unwrap();
-    assert_eq!(contents(&table).unwrap(), (Some(b"two".to_vec()), records.collect()));
+    assert_eq!(
+        contents(&mut table).unwrap(),
+        (Some(b"two".to_vec()), records.collect())
+    );
     table.checkpoint(&put(b"new", b"1"), b"three").unwrap();
-    assert_eq!(contents(&table).unwrap().1.len(), 5_001);
+    assert_eq!(contents(&mut table).unwrap().1.len(), 5_001);
+}
+
+#[test]
+fn sled_is_opened_again_whenever_more_than_its_cache_has_passed_through_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let config = TableConfig {
+        cache_bytes: CACHE_BYTES_MIN,
+        ..config(&dir)
+    };
+    let mut table = SledTable::open(&config).unwrap();
+    let records = |round: u8| (0..25_u8).map(move |n| (vec![n], vec![n ^ round; 100_000]));
+    for round in 1..=2 {
+        table.replace(&mut records(round), &[round]).unwrap();
+        assert!(!table.is_cache_full());
+        assert!(contents(&mut table).unwrap() == (Some(vec![round]), records(round).collect()));
+        assert!(!table.is_cache_full());
+    }
+}
+
+#[test]
+fn a_checkpoint_in_parts_counts_only_with_its_last_part() {
+    let dir = tempfile::tempdir().unwrap();
+    let disk = crate::testing::FaultyDisk::new(1);
+    for tables in [&SledTables as &dyn Tables, &disk] {
+        let reopened = |seals: &[&[u8]]| {
+            let mut table = tables.open(&config(&dir)).unwrap();
+            for (key, seal) in (0..).zip(seals) {
+                table.checkpoint(&put(&[key], b"1"), seal).unwrap();
+            }
+            drop(table);
+            let (mut table, mut records) = (tables.open(&config(&dir)).unwrap(), 0);
+            let seal = table.load(&mut |_, _| {
+                records += 1;
+                Ok(())
+            });
+            (seal.unwrap(), records)
+        };
+        assert_eq!(reopened(&[NO_CHECKPOINT, b"one"]), (Some(b"one".to_vec()), 2));
+        assert_eq!(reopened(&[NO_CHECKPOINT]), (None, 0));
+    }
 }
 
 #[test]
@@ -120,7 +163,7 @@ fn starting_over_keeps_only_the_last_damaged_table() {
     let config = config(&dir);
     for round in 0..3_u8 {
         let mut table = SledTable::start_over(&config).unwrap();
-        assert_eq!(contents(&table).unwrap().0, None);
+        assert_eq!(contents(&mut table).unwrap().0, None);
         table.checkpoint(&put(b"k", &[round]), b"seal").unwrap();
     }
     let names = fs::read_dir(dir.path()).unwrap().count();
@@ -147,10 +190,10 @@ fn a_checkpoint_of_many_records_is_found_again_whole() {
     }
     let put = put.into_iter().map(|key| (key, vec![2; 90])).collect();
     table.checkpoint(&TableChanges { put, remove }, b"two").unwrap();
-    assert!(contents(&table).unwrap() == (Some(b"two".to_vec()), expected.clone()));
+    assert!(contents(&mut table).unwrap() == (Some(b"two".to_vec()), expected.clone()));
     drop(table);
-    let table = SledTable::open(&config(&dir)).unwrap();
-    assert!(contents(&table).unwrap() == (Some(b"two".to_vec()), expected));
+    let mut table = SledTable::open(&config(&dir)).unwrap();
+    assert!(contents(&mut table).unwrap() == (Some(b"two".to_vec()), expected));
 }
 
 /// Sled keeps everything that a batch replaces until its end: one batch of half a million records took 2.4 GiB.
@@ -169,12 +212,12 @@ fn an_incomplete_large_checkpoint_leaves_an_empty_table() {
     assert!(table.chunks_of(table.generation, &0_u32.to_be_bytes()).unwrap() > 0);
     drop(table);
     let mut table = SledTable::open(&config(&dir)).unwrap();
-    assert_eq!(contents(&table).unwrap(), (None, Contents::new()));
+    assert_eq!(contents(&mut table).unwrap(), (None, Contents::new()));
     table.checkpoint(&put(b"b", b"3"), b"two").unwrap();
     drop(table);
-    let table = SledTable::open(&config(&dir)).unwrap();
+    let mut table = SledTable::open(&config(&dir)).unwrap();
     let expected = Contents::from([(b"b".to_vec(), b"3".to_vec())]);
-    assert_eq!(contents(&table).unwrap(), (Some(b"two".to_vec()), expected));
+    assert_eq!(contents(&mut table).unwrap(), (Some(b"two".to_vec()), expected));
     let beside: Vec<_> = fs::read_dir(dir.path())
         .unwrap()
         .flatten()
@@ -233,7 +276,7 @@ fn a_torn_checkpoint_reopens_at_an_earlier_seal_or_as_damaged_and_never_as_a_mix
             fs::create_dir_all(&broken.dir).unwrap();
             fs::copy(config.dir.join("conf"), broken.dir.join("conf")).unwrap();
             fs::write(broken.dir.join("db"), image).unwrap();
-            let outcome = match SledTable::open(&broken).and_then(|table| contents(&table)) {
+            let outcome = match SledTable::open(&broken).and_then(|mut table| contents(&mut table)) {
                 Ok((Some(seal), found)) => {
                     assert_eq!(found, records(seal[0]), "seal {seal:?}, {part} bytes kept");
                     format!("seal {}", seal[0])
@@ -243,8 +286,8 @@ fn a_torn_checkpoint_reopens_at_an_earlier_seal_or_as_damaged_and_never_as_a_mix
                     "empty".to_owned()
                 }
                 Err(TableError::Damaged { .. }) => {
-                    let table = SledTable::start_over(&broken).unwrap();
-                    assert_eq!(contents(&table).unwrap().0, None);
+                    let mut table = SledTable::start_over(&broken).unwrap();
+                    assert_eq!(contents(&mut table).unwrap().0, None);
                     "damaged".to_owned()
                 }
                 Err(error) => panic!("{error}"),
@@ -290,7 +333,7 @@ fn flipped_bits_are_detected() {
                 fs::remove_file(snapshot.path()).unwrap();
             }
         }
-        match SledTable::open(&config).and_then(|table| contents(&table)) {
+        match SledTable::open(&config).and_then(|mut table| contents(&mut table)) {
             Ok((Some(_), found)) => assert_eq!(found, expected, "byte {at}"),
             Ok((None, found)) => assert!(found.is_empty(), "byte {at}"),
             Err(TableError::Damaged { .. }) => {}

@@ -1,6 +1,7 @@
 //! A table of checkpoints as it is stored on the faulty disk.
 
 use super::random::Random;
+use crate::tables::NO_CHECKPOINT;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
@@ -40,6 +41,13 @@ impl KeptTable {
         self.checkpoints.push_back(checkpoint);
         if self.checkpoints.len() > CHECKPOINTS_KEPT {
             self.checkpoints.pop_front();
+        }
+    }
+
+    /// Empties the table if only some parts of its last checkpoint were written.
+    pub(super) fn forget_incomplete(&mut self) {
+        if self.damage.is_none() && self.newest().is_some_and(|newest| newest.seal == NO_CHECKPOINT) {
+            self.checkpoints.clear();
         }
     }
 

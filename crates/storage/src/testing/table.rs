@@ -47,7 +47,7 @@ impl FaultyTable {
 }
 
 impl StateTable for FaultyTable {
-    fn load(&self, visit: &mut VisitRecord<'_>) -> Result<Option<Vec<u8>>, TableError> {
+    fn load(&mut self, visit: &mut VisitRecord<'_>) -> Result<Option<Vec<u8>>, TableError> {
         let (newest, damage) = {
             let state = self.disk.live().map_err(|source| self.io_error(source))?;
             let table = state.tables.get(&self.dir);
@@ -115,6 +115,7 @@ impl FaultyDisk {
                 return Ok(Err(TableError::InUse { path: path.clone() }));
             }
             prepare(table);
+            table.forget_incomplete();
             if let Some(Damage::Open) = table.damage {
                 let reason = "the seal's checksum is wrong".to_owned();
                 return Ok(Err(TableError::Damaged {

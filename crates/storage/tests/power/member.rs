@@ -389,7 +389,7 @@ impl Member {
             cache_bytes: 1 << 20,
         };
         let mut records = Records::new();
-        let loaded = tables.open(&config).and_then(|table| {
+        let loaded = tables.open(&config).and_then(|mut table| {
             let seal = table.load(&mut |key, value| {
                 records.insert(key.to_vec(), value);
                 Ok(())
