@@ -168,12 +168,20 @@ impl Client {
     /// # Errors
     /// Fails if the connection ends, or if the server refuses a check.
     pub async fn hold(mut self, mut over: watch::Receiver<()>) -> Result<()> {
-        let health = health_request();
+        self.hold_until(over.changed()).await
+    }
+
+    /// Acts as an idle client until `end` is ready.
+    ///
+    /// # Errors
+    /// The same as for [`Client::hold`].
+    pub async fn hold_until(&mut self, end: impl Future) -> Result<()> {
+        let (health, mut end) = (health_request(), std::pin::pin!(end));
         let mut quiet = tokio::time::interval(HEALTH_EVERY);
         quiet.reset();
         loop {
             tokio::select! {
-                _ = over.changed() => return Ok(()),
+                _ = &mut end => return Ok(()),
                 event = self.next() => match event? {
                     Event::Told(message) => {
                         if let Some(ack) = push_ack(&message) {
@@ -355,7 +363,7 @@ fn put_text(headers: &mut Vec<u8>, name: Option<u8>, text: &str) {
 
 /// Returns the position of `what`.
 pub fn find(bytes: &[u8], what: &[u8]) -> Option<usize> {
-    bytes.windows(what.len()).position(|window| window == what)
+    memchr::memmem::find(bytes, what)
 }
 
 /// Returns the text of the first member with this name in the JSON of a message.
@@ -375,11 +383,20 @@ pub fn push_ack(message: &[u8]) -> Option<Bytes> {
 
 /// `InstanceRequest`, as Java sends it. The instance has no service name, because r-nacos would use it as that of the service.
 pub fn register_request(service: &str, ip: &str, port: u16, metadata: &serde_json::Value) -> Bytes {
+    instance_request("registerInstance", service, ip, port, metadata)
+}
+
+/// The `InstanceRequest` that removes an instance.
+pub fn deregister_request(service: &str, ip: &str, port: u16) -> Bytes {
+    instance_request("deregisterInstance", service, ip, port, &json!({}))
+}
+
+fn instance_request(act: &str, service: &str, ip: &str, port: u16, metadata: &serde_json::Value) -> Bytes {
     encode(
         "InstanceRequest",
         json!({
             "headers": {}, "namespace": "public", "serviceName": service, "groupName": "DEFAULT_GROUP",
-            "type": "registerInstance", "module": "naming",
+            "type": act, "module": "naming",
             "instance": {"ip": ip, "port": port, "weight": 1.0, "healthy": true, "enabled": true, "ephemeral": true,
                 "clusterName": "DEFAULT", "metadata": metadata,
                 "instanceHeartBeatInterval": 5000, "instanceHeartBeatTimeOut": 15000, "ipDeleteTimeout": 30000},

@@ -305,6 +305,19 @@ fn loopback(port: u16) -> SocketAddr {
 }
 
 impl Running {
+    /// Returns servers that somebody else has started, by their main addresses.
+    pub fn at(http: Vec<SocketAddr>, pids: Vec<u32>) -> Self {
+        let grpc = |http: &SocketAddr| SocketAddr::new(http.ip(), http.port().saturating_add(SDK_OFFSET));
+        Self {
+            grpc: http.iter().map(grpc).collect(),
+            http,
+            pids,
+            cluster: None,
+            warming: None,
+            _program: None,
+        }
+    }
+
     /// # Errors
     /// Fails if a process has ended.
     pub fn usage(&self) -> Result<Usage> {

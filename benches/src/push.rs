@@ -127,7 +127,7 @@ impl Http {
     /// The same as for [`Http::call`].
     pub fn change(&mut self, service: &str, n: u64) -> Result<()> {
         let path = format!(
-            "/nacos/v1/ns/instance?namespaceId=public&serviceName=DEFAULT_GROUP%40%40{service}&ip=10.9.8.7&port=80&ephemeral=true&metadata=%7B%22n%22%3A%22{n}%22%7D"
+            "/nacos/v1/ns/instance?namespaceId=public&serviceName=DEFAULT_GROUP%40%40{service}&ip=127.9.8.7&port=80&ephemeral=true&metadata=%7B%22n%22%3A%22{n}%22%7D"
         );
         self.call("POST", &path).map(drop)
     }

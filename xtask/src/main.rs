@@ -205,13 +205,15 @@ fn bench(rest: &[String]) -> anyhow::Result<()> {
         bail!("no benchmark {name:?}; there are {}", names.join(", "));
     }
     let run = format!("run --profile dist --locked --package muster-benches --bin {name} --");
-    let steps = vec![
-        Step::cargo(
-            "build",
-            "build --profile dist --locked --package muster-server --features dist",
-        ),
-        Step::cargo("bench", &run).with(arguments),
-    ];
+    let build = "build --profile dist --locked --package muster-server --features dist";
+    // `MUSTER_BIN` names a server that is built already.
+    let build = std::env::var_os("MUSTER_BIN")
+        .is_none()
+        .then(|| Step::cargo("build", build));
+    let steps = build
+        .into_iter()
+        .chain([Step::cargo("bench", &run).with(arguments)])
+        .collect();
     run_all(steps, true)
 }
 

@@ -4,6 +4,9 @@
 //! cargo xtask bench load run beat --servers 127.0.0.1:8848 --pids $(pgrep -d, -f 'muster server')
 //! cargo xtask bench load beside register --protocol grpc  compares muster, r-nacos and a constant answer
 //! cargo xtask bench load sweep list --plot list.svg       delays at rates up to what the server can do
+//! cargo xtask bench load deployment                       what subscribers receive while a large service is replaced
+//! cargo xtask bench load grpc-push --nodes 3              from a change to gRPC subscribers; push-delay and fan-out for UDP
+//! cargo xtask bench load configs                          the memory for 100 MB of configurations
 //! cargo xtask bench load fetch --nodes 3                  what Eureka clients fetch, with 100,000 instances
 //! cargo xtask bench load memory                           a million ephemeral instances come and go
 //! cargo xtask bench load restart                          the start of a node that has a million persistent ones
@@ -21,13 +24,19 @@
 #![allow(clippy::disallowed_methods, reason = "a benchmark measures with the machine's clock")]
 
 mod beside;
+mod configs;
+mod deployment;
+mod fan_out;
 mod fetch;
+mod grpc_push;
 mod import;
 mod instructions;
 mod logins;
 mod memory;
+mod push_delay;
 mod restart;
 mod run;
+mod servers;
 mod spans;
 mod sweep;
 
@@ -54,6 +63,16 @@ enum What {
     Beside(beside::Beside),
     /// Measure delays at different rates
     Sweep(sweep::Sweep),
+    /// Measure what subscribers receive, and when, while the instances of a large service are replaced one by one
+    Deployment(deployment::Deployment),
+    /// Measure the time from a change to gRPC subscribers: one at each node, or very many
+    GrpcPush(grpc_push::GrpcPush),
+    /// Measure the time from a change to a UDP subscriber at the same node, and at another one
+    PushDelay(push_delay::PushDelay),
+    /// Measure the time until very many UDP subscribers have a change
+    FanOut(fan_out::FanOut),
+    /// Measure the memory of a node while configurations are written, and after a restart
+    Configs(configs::Configs),
     /// Measure size and delay of the lists that Eureka clients fetch, with very many instances
     Fetch(fetch::Fetch),
     /// Measure the memory of very many ephemeral instances, also after they have left
@@ -179,6 +198,11 @@ async fn main() -> Result<()> {
         What::Run(run) => run.run().await,
         What::Beside(beside) => beside.run().await,
         What::Sweep(sweep) => sweep.run().await,
+        What::Deployment(deployment) => deployment.run().await,
+        What::GrpcPush(push) => push.run().await,
+        What::PushDelay(push) => push.run().await,
+        What::FanOut(push) => push.run().await,
+        What::Configs(configs) => configs.run().await,
         What::Fetch(fetch) => fetch.run().await,
         What::Memory(memory) => memory.run().await,
         What::Restart(restart) => restart.run().await,

@@ -1,36 +1,32 @@
 //! Measures how long a change takes to reach gRPC subscribers: one at the same node and one at another node, or very many of
 //! one service.
 //!
-//! ```text
-//! cargo run --profile dist -p muster-benches --bin grpc_push -- --servers 127.0.0.1:9848,127.0.0.1:9858
-//! cargo run --profile dist -p muster-benches --bin grpc_push -- --servers 127.0.0.1:9848 --subscribers 10000 --changes 10 --interval-ms 2000
-//! ```
 //! An instance is registered again and again with a counter in its metadata. The measured time ends with the push that contains
 //! this counter, or a later one. The program and the server each need as many open files as subscribers (`ulimit -n`).
-#![allow(clippy::print_stdout, reason = "a benchmark prints its figures")]
-#![allow(clippy::disallowed_methods, reason = "tasks of a benchmark end with it")]
+//! Changes are sent to the first server. Subscribers are distributed over all.
 
+use crate::servers::Servers;
 use anyhow::{Context, Result, ensure};
-use clap::Parser;
+use clap::Args;
 use hdrhistogram::Histogram;
 use muster_benches::grpc::{self, Client, Event};
+use muster_benches::peers::Running;
 use muster_benches::push::{fresh_service, now};
 use muster_benches::usage::Usage;
 use serde_json::json;
-use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
+use tokio::task::JoinSet;
 
 /// Connections that are being opened at the same time.
 const OPENING_MAX: usize = 64;
 /// The interval at which SDKs check an idle connection.
 const HEALTH_EVERY: Duration = Duration::from_secs(5);
 
-#[derive(Parser)]
-struct Args {
-    /// gRPC addresses on loopback. Changes are sent to the first. Subscribers are distributed over all.
-    #[arg(long, value_delimiter = ',', default_value = "127.0.0.1:9848")]
-    servers: Vec<SocketAddr>,
+#[derive(Args)]
+pub(crate) struct GrpcPush {
+    #[command(flatten)]
+    servers: Servers,
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=50_000))]
     subscribers: u32,
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=100_000))]
@@ -38,9 +34,6 @@ struct Args {
     /// The pause between two changes.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(0..=10_000))]
     interval_ms: u64,
-    /// Server processes whose memory is printed.
-    #[arg(long, value_delimiter = ',')]
-    pids: Vec<u32>,
     #[arg(long)]
     json: bool,
 }
@@ -52,35 +45,39 @@ struct Told {
     at: Instant,
 }
 
-#[tokio::main]
-async fn main() -> Result<()> {
-    let args = Args::parse();
+impl GrpcPush {
+    pub(crate) async fn run(self) -> Result<()> {
+        self.servers.each(async |running| measure(&self, running).await).await
+    }
+}
+
+async fn measure(args: &GrpcPush, running: &Running) -> Result<()> {
     let service = fresh_service("push");
-    let mut publisher = Client::connect(args.servers[0], None).await?;
+    let mut publisher = Client::connect(running.grpc[0], None).await?;
     change(&mut publisher, &service, 0).await?;
-    let idle = Usage::of(&args.pids)?;
+    let idle = Usage::of(&running.pids)?;
     let (told, mut heard) = mpsc::unbounded_channel();
-    let mut opening = tokio::task::JoinSet::new();
+    let (mut opening, mut listening) = (JoinSet::new(), JoinSet::new());
     for number in 0..args.subscribers {
-        let place = number as usize % args.servers.len();
-        let (server, subscribe, told) = (args.servers[place], grpc::subscribe_request(&service), told.clone());
+        let place = number as usize % running.grpc.len();
+        let (server, subscribe) = (running.grpc[place], grpc::subscribe_request(&service));
         opening.spawn(async move {
             let mut client = Client::connect(server, None).await?;
             client.call(&subscribe).await?;
-            tokio::spawn(listen(client, place, told));
-            anyhow::Ok(())
+            anyhow::Ok((client, place))
         });
         if opening.len() == OPENING_MAX || number + 1 == args.subscribers {
             while let Some(opened) = opening.join_next().await {
-                opened?.with_context(|| format!("about subscriber {number}"))?;
+                let (client, place) = opened?.with_context(|| format!("about subscriber {number}"))?;
+                listening.spawn(listen(client, place, told.clone()));
             }
         }
     }
     // The first push of a subscription does not count.
     tokio::time::sleep(Duration::from_secs(2)).await;
     while heard.try_recv().is_ok() {}
-    let connected = Usage::of(&args.pids)?;
-    let mut delays = vec![Histogram::<u64>::new_with_bounds(1, 60_000_000, 3)?; args.servers.len()];
+    let connected = Usage::of(&running.pids)?;
+    let mut delays = vec![Histogram::<u64>::new_with_bounds(1, 60_000_000, 3)?; running.grpc.len()];
     // From a change until the last subscriber has it.
     let mut complete = Histogram::<u64>::new_with_bounds(1, 60_000_000, 3)?;
     let mut missed = 0;
@@ -106,7 +103,18 @@ async fn main() -> Result<()> {
         missed += u64::from(waiting);
         tokio::time::sleep(Duration::from_millis(args.interval_ms)).await;
     }
-    print(&args, &delays, &complete, missed, &idle, &connected);
+    let (busy, pushes) = (
+        Usage::of(&running.pids)?.since(&connected),
+        args.changes * u64::from(args.subscribers),
+    );
+    print(
+        args,
+        &delays,
+        &complete,
+        missed,
+        [&idle, &connected],
+        busy.cpu_us_each(pushes),
+    );
     ensure!(missed == 0, "{missed} pushes did not come");
     Ok(())
 }
@@ -141,17 +149,17 @@ async fn listen(mut client: Client, place: usize, told: mpsc::UnboundedSender<To
 }
 
 async fn change(publisher: &mut Client, service: &str, n: u64) -> Result<()> {
-    let request = grpc::register_request(service, "10.9.8.7", 80, &json!({"n": n.to_string()}));
+    let request = grpc::register_request(service, "127.9.8.7", 80, &json!({"n": n.to_string()}));
     publisher.call(&request).await
 }
 
 fn print(
-    args: &Args,
+    args: &GrpcPush,
     delays: &[Histogram<u64>],
     complete: &Histogram<u64>,
     missed: u64,
-    idle: &Usage,
-    connected: &Usage,
+    [idle, connected]: [&Usage; 2],
+    cpu_us_each: f64,
 ) {
     let ms = |histogram: &Histogram<u64>, quantile| histogram.value_at_quantile(quantile) as f64 / 1_000.0;
     let each_kib = connected.resident_kib.saturating_sub(idle.resident_kib) as f64 / f64::from(args.subscribers);
@@ -164,8 +172,9 @@ fn print(
             .collect();
         println!(
             "{}",
-            json!({"bench": "grpc_push", "subscribers": args.subscribers, "changes": args.changes, "places": places,
-                "all_told_p50_ms": ms(complete, 0.5), "all_told_max_ms": ms(complete, 1.0), "missed": missed, "server_kib_per_subscriber": each_kib})
+            json!({"bench": "grpc-push", "subscribers": args.subscribers, "changes": args.changes, "places": places,
+                "all_told_p50_ms": ms(complete, 0.5), "all_told_max_ms": ms(complete, 1.0), "missed": missed, "server_kib_per_subscriber": each_kib,
+                "server_cpu_us_per_push": cpu_us_each})
         );
         return;
     }
@@ -187,7 +196,8 @@ fn print(
         ms(complete, 0.5),
         ms(complete, 1.0)
     );
-    if !args.pids.is_empty() {
+    if connected.resident_kib > 0 {
+        println!("server CPU: {cpu_us_each:.1} us for each push, with its ack and the checks of idle connections");
         println!(
             "server memory: {each_kib:.1} KiB a subscriber, {} MiB in all",
             connected.resident_kib / 1024

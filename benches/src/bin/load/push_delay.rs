@@ -1,15 +1,13 @@
 //! Measures how long a change takes to reach a UDP subscriber at the same node, and at another node.
 //!
-//! ```text
-//! cargo run --profile dist -p muster-benches --bin push_delay -- --servers 127.0.0.1:8848,127.0.0.1:8858,127.0.0.1:8868
-//! ```
 //! One ephemeral instance is registered again and again with a counter in its metadata. The measured time ends with the datagram
-//! that contains this counter, or a later one.
-#![allow(clippy::print_stdout, reason = "a benchmark prints its figures")]
+//! that contains this counter, or a later one. Changes and the near subscriber use the first server, the far subscriber the second.
 
+use crate::servers::Servers;
 use anyhow::{Context, Result};
-use clap::Parser;
+use clap::Args;
 use hdrhistogram::Histogram;
+use muster_benches::peers::Running;
 use muster_benches::push::{Http, fresh_service, now, read_datagram};
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::Arc;
@@ -20,11 +18,10 @@ use std::time::{Duration, Instant};
 /// The longest interval of polls of 1.x clients. The polls only keep the subscription.
 const POLL_EVERY: Duration = Duration::from_secs(5);
 
-#[derive(Parser)]
-struct Args {
-    /// Main HTTP addresses on loopback. Changes and the near subscriber use the first, the far subscriber uses the second.
-    #[arg(long, value_delimiter = ',', default_value = "127.0.0.1:8848")]
-    servers: Vec<SocketAddr>,
+#[derive(Args)]
+pub(crate) struct PushDelay {
+    #[command(flatten)]
+    servers: Servers,
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=100_000))]
     changes: u64,
     /// The pause between two changes.
@@ -37,13 +34,18 @@ struct Args {
     json: bool,
 }
 
-fn main() -> Result<()> {
-    let args = Args::parse();
+impl PushDelay {
+    pub(crate) async fn run(self) -> Result<()> {
+        self.servers.each(async |running| measure(&self, running)).await
+    }
+}
+
+fn measure(args: &PushDelay, running: &Running) -> Result<()> {
     let service = fresh_service("push");
     let done = Arc::new(AtomicBool::new(false));
-    let mut publisher = Http::connect(args.servers[0])?;
+    let mut publisher = Http::connect(running.http[0])?;
     publisher.change(&service, 0)?;
-    let places = [("same node", args.servers.first()), ("other node", args.servers.get(1))];
+    let places = [("same node", running.http.first()), ("other node", running.http.get(1))];
     let mut subscribers = Vec::new();
     for (place, server) in places {
         if let Some(server) = server {
@@ -67,7 +69,7 @@ fn main() -> Result<()> {
     for (place, subscriber) in subscribers {
         figures.push((place, Figures::of(&sent_at, &subscriber.end()?)?));
     }
-    print(&args, &figures);
+    print(args, &figures);
     Ok(())
 }
 
@@ -172,7 +174,7 @@ impl Figures {
     }
 }
 
-fn print(args: &Args, figures: &[(&str, Figures)]) {
+fn print(args: &PushDelay, figures: &[(&str, Figures)]) {
     if args.json {
         let places = figures.iter().map(|(place, figures)| {
             serde_json::json!({
@@ -189,7 +191,7 @@ fn print(args: &Args, figures: &[(&str, Figures)]) {
         let places: Vec<_> = places.collect();
         println!(
             "{}",
-            serde_json::json!({"bench": "push_delay", "changes": args.changes, "places": places})
+            serde_json::json!({"bench": "push-delay", "changes": args.changes, "places": places})
         );
         return;
     }

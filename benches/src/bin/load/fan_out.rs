@@ -1,29 +1,26 @@
 //! Measures how long it takes until all UDP subscribers of one service have received a change.
 //!
-//! ```text
-//! cargo run --profile dist -p muster-benches --bin fan_out -- --server 127.0.0.1:8848 --subscribers 10000
-//! ```
 //! Each subscriber has its own socket on an address of 127.0.0.0/8, and acknowledges as Java does. The program needs as many open
 //! files as subscribers (`ulimit -n`).
-#![allow(clippy::print_stdout, reason = "a benchmark prints its figures")]
-#![allow(clippy::disallowed_methods, reason = "tasks of a benchmark end with it")]
 
+use crate::servers::Servers;
 use anyhow::{Context, Result, ensure};
-use clap::Parser;
+use clap::Args;
 use hdrhistogram::Histogram;
+use muster_benches::peers::Running;
 use muster_benches::push::{Http, fresh_service, now, read_datagram};
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::net::UdpSocket;
 use tokio::sync::mpsc;
+use tokio::task::JoinSet;
 
-#[derive(Parser)]
-struct Args {
-    /// The main HTTP address, on loopback.
-    #[arg(long, default_value = "127.0.0.1:8848")]
-    server: SocketAddr,
+#[derive(Args)]
+pub(crate) struct FanOut {
+    #[command(flatten)]
+    servers: Servers,
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..=50_000))]
     subscribers: u32,
     /// The number of changes, one after the other.
@@ -36,22 +33,27 @@ struct Args {
     json: bool,
 }
 
-#[tokio::main]
-async fn main() -> Result<()> {
-    let args = Args::parse();
+impl FanOut {
+    pub(crate) async fn run(self) -> Result<()> {
+        self.servers.each(async |running| measure(&self, running).await).await
+    }
+}
+
+async fn measure(args: &FanOut, running: &Running) -> Result<()> {
     let service = fresh_service("fan");
-    let mut http = Http::connect(args.server)?;
+    let mut http = Http::connect(running.http[0])?;
     http.change(&service, 0)?;
     let (told, mut heard) = mpsc::channel(1 + args.subscribers as usize);
     let round = Arc::new(AtomicU64::new(0));
     let mut addresses = Vec::new();
+    let mut listening = JoinSet::new();
     for n in 0..args.subscribers {
         let host = Ipv4Addr::from(u32::from(Ipv4Addr::LOCALHOST) + n % 4_000);
         let socket = UdpSocket::bind((host, 0))
             .await
             .with_context(|| format!("socket {n} on {host}"))?;
         addresses.push(socket.local_addr()?);
-        tokio::spawn(listen(socket, round.clone(), told.clone()));
+        listening.spawn(listen(socket, round.clone(), told.clone()));
     }
     let mut rounds = Vec::new();
     for n in 1..=args.rounds {
@@ -66,7 +68,7 @@ async fn main() -> Result<()> {
         rounds.push(collect(&mut heard, args.subscribers, n, start, args.wait_s).await?);
         tokio::time::sleep(Duration::from_millis(1_000)).await;
     }
-    print(&args, &rounds);
+    print(args, &rounds);
     ensure!(
         rounds.iter().all(|round| round.missed == 0),
         "some subscribers were not told"
@@ -114,7 +116,7 @@ async fn collect(
     Ok(Round { micros, missed })
 }
 
-fn print(args: &Args, rounds: &[Round]) {
+fn print(args: &FanOut, rounds: &[Round]) {
     let ms = |round: &Round, quantile| round.micros.value_at_quantile(quantile) as f64 / 1_000.0;
     if args.json {
         let rounds = rounds.iter().map(|round| {
@@ -128,7 +130,7 @@ fn print(args: &Args, rounds: &[Round]) {
         let rounds: Vec<_> = rounds.collect();
         println!(
             "{}",
-            serde_json::json!({"bench": "fan_out", "subscribers": args.subscribers, "rounds": rounds})
+            serde_json::json!({"bench": "fan-out", "subscribers": args.subscribers, "rounds": rounds})
         );
         return;
     }

@@ -1,0 +1,106 @@
+//! Measures the memory of a node while configurations are written, and after a restart.
+
+use crate::Started;
+use anyhow::{Context, Result, ensure};
+use clap::Args;
+use muster_benches::http::Connection;
+use muster_benches::peers::Peer;
+use muster_benches::push::Http;
+use muster_benches::usage::Usage;
+use serde_json::json;
+use std::net::SocketAddr;
+use std::time::Duration;
+use tokio::task::JoinSet;
+
+const NODE: u64 = 1;
+const CONNECTIONS: u64 = 16;
+/// Longer than the interval between checkpoints.
+const SETTLE: Duration = Duration::from_secs(8);
+
+#[derive(Args)]
+pub(crate) struct Configs {
+    #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=200_000))]
+    configs: u64,
+    /// The size of each
+    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(32..=1_000_000))]
+    bytes: u64,
+    /// How often each is written
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=1_000))]
+    rounds: u64,
+    #[command(flatten)]
+    started: Started,
+    #[arg(long)]
+    json: bool,
+}
+
+impl Configs {
+    pub(crate) async fn run(self) -> Result<()> {
+        let mut cluster = self.started.start(Peer::Muster).await?;
+        let (server, pids) = (cluster.http[0], cluster.pids[..1].to_vec());
+        let mut cluster = cluster.cluster.take().context("muster is a cluster")?;
+        let empty = Usage::of(&pids)?;
+        let mut writing = JoinSet::new();
+        for first in 0..CONNECTIONS {
+            let numbers = (first..self.configs).step_by(CONNECTIONS as usize).collect();
+            writing.spawn(write(server, numbers, self.rounds, self.bytes));
+        }
+        while let Some(written) = writing.join_next().await {
+            written??;
+        }
+        tokio::time::sleep(SETTLE).await;
+        let written = Usage::of(&pids)?;
+        cluster.stop(NODE).await?;
+        cluster.start(NODE)?;
+        cluster.ready(NODE).await?;
+        let last = self.configs - 1;
+        let read = Http::connect(server)?.call("GET", &format!("/nacos/v1/cs/configs?group=bench&dataId=c{last}"))?;
+        ensure!(
+            read == content(last, self.rounds - 1, self.bytes).as_bytes(),
+            "the last write is lost"
+        );
+        let restarted = Usage::of(&[cluster.node(NODE).pid().context("the node runs")?])?;
+        let data_mib = (self.configs * self.bytes) as f64 / 1_048_576.0;
+        let [empty, settled, again] = [empty, written, restarted].map(|usage| usage.resident_mib());
+        let (peak, peak_again) = (written.peak_mib(), restarted.peak_mib());
+        if self.json {
+            let figures = json!({"data_mib": data_mib, "empty_mib": empty, "peak_mib": peak, "settled_mib": settled,
+                "restarted_mib": again, "restarted_peak_mib": peak_again});
+            println!("{figures}");
+        } else {
+            println!(
+                "{data_mib:.1} MiB in {} configurations, each written {} times",
+                self.configs, self.rounds
+            );
+            println!(
+                "  empty {empty:.0} MiB, at most {peak:.0} MiB while they are written, {settled:.0} MiB afterwards"
+            );
+            println!("  {again:.0} MiB after a restart, at most {peak_again:.0} MiB during it");
+        }
+        Ok(())
+    }
+}
+
+/// Returns a text that differs for each configuration and round.
+fn content(number: u64, round: u64, bytes: u64) -> String {
+    let word = format!("{number}.{round}-");
+    let mut text = word.repeat((bytes as usize).div_ceil(word.len()));
+    text.truncate(bytes as usize);
+    text
+}
+
+async fn write(server: SocketAddr, numbers: Vec<u64>, rounds: u64, bytes: u64) -> Result<()> {
+    let mut connection = Connection::open(server).await?;
+    for round in 0..rounds {
+        for number in &numbers {
+            let form = format!(
+                "group=bench&dataId=c{number}&content={}",
+                content(*number, round, bytes)
+            );
+            let head = "POST /nacos/v1/cs/configs HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/x-www-form-urlencoded";
+            let request = format!("{head}\r\nContent-Length: {}\r\n\r\n{form}", form.len());
+            let status = connection.exchange(request.as_bytes()).await?;
+            ensure!(status == 200, "configuration {number}: {status}");
+        }
+    }
+    Ok(())
+}
