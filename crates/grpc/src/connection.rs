@@ -106,6 +106,8 @@ pub(crate) struct Closing {
 pub(crate) enum Acked {
     /// The push with this token.
     Push(u64),
+    /// The client has not applied the push with this token.
+    Refused(u64),
     /// A request of the server, or nothing.
     Other,
 }
@@ -252,6 +254,11 @@ impl Connection {
         self.with_setup(|setup| setup.request.client_version.starts_with("Nacos-Rust-Client"))
     }
 
+    /// Whether the client has asked for pushes that contain only what has changed.
+    pub(crate) fn takes_deltas(&self) -> bool {
+        self.with_setup(|setup| setup.request.takes_deltas())
+    }
+
     /// Whether a stream was set up for naming.
     pub(crate) fn is_naming(&self) -> bool {
         self.state.lock().lifecycle.is_naming()
@@ -382,11 +389,15 @@ impl Connection {
             }
             return Acked::Other;
         }
-        if !ack.is_success() || state.expected_acks == 0 {
+        if state.expected_acks == 0 {
             return Acked::Other;
         }
         state.expected_acks -= 1;
-        Acked::Push(id)
+        if ack.is_success() {
+            Acked::Push(id)
+        } else {
+            Acked::Refused(id)
+        }
     }
 
     /// Queues a push on the streams of clients that use `namespace`. `topic` identifies the subscription.

@@ -4,11 +4,12 @@ use crate::connection::Connection;
 use crate::lifecycle::{EndReason, REDIRECT_TIMEOUT};
 use crate::outbox::QueueError;
 use crate::registry::{Backend, ConnectionRegistry};
+use bytes::Bytes;
 use muster_auth::Auth;
 use muster_naming::Naming;
 use muster_net::connections::{ConnectionInfo, ConnectionList};
 use muster_push::{Delivery, Push, SendOutcome, Sink, SubscriptionKey, Target};
-use muster_wire::grpc::notify_payload;
+use muster_wire::grpc::{delta_payload, notify_payload, short_notify_payload};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -110,6 +111,19 @@ fn topic(key: &SubscriptionKey) -> u64 {
     hasher.finish()
 }
 
+/// Encodes a push in the shortest form that its client reads.
+fn encode(delivery: &Delivery) -> Bytes {
+    let (snapshot, clusters, token) = (&delivery.snapshot, &delivery.key.clusters, delivery.token);
+    let delta = delivery
+        .base
+        .as_ref()
+        .and_then(|base| delta_payload(base, snapshot, clusters, token));
+    // Java computes the times of an instance from its metadata. Go gives them to the application as it receives them.
+    let is_short = delivery.info.takes_deltas || delivery.info.agent.starts_with("Nacos-Java-Client");
+    let whole = if is_short { short_notify_payload } else { notify_payload };
+    delta.unwrap_or_else(|| whole(snapshot, clusters, token))
+}
+
 impl ConnectionList for Connections {
     fn list(&self) -> Vec<ConnectionInfo> {
         let mut listed: Vec<_> = self.0.all().iter().filter_map(|connection| connection.info()).collect();
@@ -135,13 +149,13 @@ impl Sink for Connections {
         let Some(connection) = self.0.get(id) else {
             return SendOutcome::Unreachable;
         };
-        let payload = notify_payload(&delivery.snapshot, &delivery.key.clusters, delivery.token);
+        let payload = encode(delivery);
         if payload.len() > RUST_MESSAGE_BYTES_MAX && connection.has_rust_sdk() {
             return SendOutcome::TooLarge;
         }
         let namespace = delivery.key.service.namespace().as_str();
         match connection.push(&payload, topic(&delivery.key), namespace) {
-            Ok(()) => SendOutcome::Sent,
+            Ok(()) => SendOutcome::sent(payload.len()),
             Err(QueueError::Full) => SendOutcome::Busy,
             Err(QueueError::Ended) => SendOutcome::Unreachable,
         }

@@ -8,6 +8,7 @@ use crate::frame::{Code, Status};
 use crate::lifecycle::EndReason;
 use crate::registry::{ConnectionGuard, ConnectionRegistry};
 use crate::response::ResponseBody;
+use crate::wakeup::Wakeup;
 use crate::{stream, unary};
 use futures_util::future::{BoxFuture, Either};
 use futures_util::stream::{FuturesUnordered, Stream};
@@ -120,11 +121,13 @@ async fn run<P: Protocol>(
 ) -> Result<(), hyper::Error> {
     let mut running = FuturesUnordered::new();
     let mut deadline: Option<CloseDeadline> = None;
+    let (calls_wakeup, protocol_wakeup) = (Wakeup::new(), Wakeup::new());
     poll_fn(|context| {
         match &mut deadline {
             None => {
                 if let Poll::Ready(closing) = connection.poll_closing(context) {
                     protocol.as_mut().begin_shutdown();
+                    protocol_wakeup.wake();
                     deadline = Some(CloseDeadline::new(closing.timeout));
                     context.waker().wake_by_ref();
                 }
@@ -136,21 +139,34 @@ async fn run<P: Protocol>(
                 }
             }
         }
+        let parts = [&calls_wakeup, &protocol_wakeup];
+        parts.into_iter().for_each(Wakeup::detach);
+        // The calls come first, so that a push is written with one poll of the protocol.
         for _ in 0..ROUNDS_PER_TURN {
-            if let Poll::Ready(ended) = protocol.as_mut().poll(context) {
-                return Poll::Ready(ended);
+            if let Some(mut of_calls) = calls_wakeup.take() {
+                while let Poll::Ready(Some(())) = Pin::new(&mut running).poll_next(&mut of_calls) {
+                    if deadline.is_some() {
+                        // The deadline depends on whether calls are running.
+                        context.waker().wake_by_ref();
+                    }
+                }
             }
-            let new = std::mem::take(&mut *calls.0.lock());
-            let mut progressed = !new.is_empty();
-            running.extend(new);
-            while let Poll::Ready(Some(())) = Pin::new(&mut running).poll_next(context) {
-                progressed = true;
+            if let Some(mut of_protocol) = protocol_wakeup.take() {
+                if let Poll::Ready(ended) = protocol.as_mut().poll(&mut of_protocol) {
+                    return Poll::Ready(ended);
+                }
+                for call in std::mem::take(&mut *calls.0.lock()) {
+                    running.push(call);
+                    calls_wakeup.wake();
+                }
             }
-            if !progressed {
-                return Poll::Pending;
+            if !parts.into_iter().any(Wakeup::is_woken) {
+                break;
             }
         }
-        context.waker().wake_by_ref();
+        for part in parts {
+            part.attach(context.waker());
+        }
         Poll::Pending
     })
     .await

@@ -46,6 +46,7 @@ mod silence_guard;
 mod stream;
 mod unary;
 mod unread_responses;
+mod wakeup;
 
 pub use config::Config;
 pub use handle::Connections;

@@ -152,10 +152,10 @@ impl StreamReceiver {
         let Ok(ack) = Ack::decode(json) else {
             return;
         };
-        if let Acked::Push(token) = self.connection.acked(&ack)
-            && let Some(backend) = self.registry.backend()
-        {
-            backend.push.acked_by(token, self.connection.id);
+        match (self.connection.acked(&ack), self.registry.backend()) {
+            (Acked::Push(token), Some(backend)) => backend.push.acked_by(token, self.connection.id),
+            (Acked::Refused(token), Some(backend)) => backend.push.refused_by(token, self.connection.id),
+            _ => {}
         }
     }
 }

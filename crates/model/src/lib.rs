@@ -19,6 +19,7 @@ mod configuration;
 mod connection;
 mod date_time;
 mod edit;
+mod encoded_instances;
 mod instance;
 mod instance_change;
 mod member;

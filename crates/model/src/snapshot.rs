@@ -1,5 +1,6 @@
 //! The state of a service at one moment.
 
+use crate::encoded_instances::EncodedInstances;
 use crate::{ClusterName, ClusterSettings, Instance, ServiceKey, ServiceSettings, Trace};
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -17,32 +18,68 @@ pub struct RenderKey {
 /// Keeps the bytes rendered from a snapshot as long as the snapshot exists. At most [`Renders::KEPT_MAX`] renderings
 /// are kept, so that a client cannot fill the memory by sending many cluster filters.
 #[derive(Default)]
-pub struct Renders(Mutex<Vec<(RenderKey, Arc<OnceLock<Bytes>>)>>);
+pub struct Renders {
+    kept: Mutex<Vec<Render>>,
+    /// Shared with the other snapshots of the service.
+    instances: OnceLock<Arc<EncodedInstances>>,
+}
+
+struct Render {
+    dialect: u16,
+    token: u64,
+    filter: Box<str>,
+    bytes: Arc<OnceLock<Bytes>>,
+}
 
 impl Renders {
     pub const KEPT_MAX: usize = 16;
 
-    /// Returns the kept bytes for `key`, or calls `render` and keeps the result if there is room. Other callers with
-    /// the same key wait for `render`; those with other keys do not.
-    pub fn get_or_render(&self, key: &RenderKey, render: impl FnOnce() -> Bytes) -> Bytes {
-        match self.place(key) {
-            Some(place) => place.get_or_init(render).clone(),
-            None => render(),
+    /// Returns the renderings of the next snapshot of the service, which has this many instances. It takes over the encoded
+    /// instances.
+    #[must_use]
+    pub fn next(&self, instances: usize) -> Self {
+        let is_large = instances >= EncodedInstances::INSTANCES_MIN;
+        Self {
+            kept: Mutex::default(),
+            instances: if is_large {
+                self.instances.clone()
+            } else {
+                OnceLock::new()
+            },
         }
     }
 
-    /// The slot for the bytes of `key`. `None` if there is no room.
-    fn place(&self, key: &RenderKey) -> Option<Arc<OnceLock<Bytes>>> {
-        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, place)) = kept.iter().find(|(k, _)| k == key) {
-            return Some(place.clone());
-        }
-        if kept.len() >= Self::KEPT_MAX {
-            return None;
-        }
-        let place = Arc::<OnceLock<Bytes>>::default();
-        kept.push((key.clone(), place.clone()));
-        Some(place)
+    /// Returns the kept bytes for `key`, or calls `render` and keeps the result if there is room. Other callers with
+    /// the same key wait for `render`; those with other keys do not.
+    pub fn get_or_render(&self, key: &RenderKey, render: impl FnOnce() -> Bytes) -> Bytes {
+        self.get_or_render_push((key.dialect, 0, &key.filter), Self::KEPT_MAX, render)
+    }
+
+    /// As [`Renders::get_or_render`], for a key that consists of a dialect, the token of a push and a filter. The result is kept
+    /// only if there are fewer than `kept_max` renderings.
+    pub fn get_or_render_push(&self, key: (u16, u64, &str), kept_max: usize, render: impl FnOnce() -> Bytes) -> Bytes {
+        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let found = kept.iter().find(|it| (it.dialect, it.token, &*it.filter) == key);
+        let place = match found.map(|it| &it.bytes) {
+            Some(place) => match place.get() {
+                Some(bytes) => return bytes.clone(),
+                None => place.clone(),
+            },
+            None => {
+                let (place, (dialect, token, filter)) = (Arc::<OnceLock<Bytes>>::default(), key);
+                if kept.len() < kept_max.min(Self::KEPT_MAX) {
+                    kept.push(Render {
+                        dialect,
+                        token,
+                        filter: filter.into(),
+                        bytes: place.clone(),
+                    });
+                }
+                place
+            }
+        };
+        drop(kept);
+        place.get_or_init(render).clone()
     }
 }
 
@@ -85,6 +122,26 @@ impl ServiceSnapshot {
             settings: Arc::default(),
             trace: None,
             renders: Renders::default(),
+        }
+    }
+
+    /// Appends the instances that `is_listed` selects to `out`, each as `encode` writes it.
+    ///
+    /// In a large service, `encode` is called only for instances that have changed since the last call with this `format`. So
+    /// its bytes may depend only on the instance, the name of the service and the format. There must be few formats.
+    pub fn write_instances<'a>(
+        &'a self,
+        format: u16,
+        out: &mut Vec<u8>,
+        is_listed: impl Fn(&Instance) -> bool,
+        mut encode: impl FnMut(&'a Instance, &mut Vec<u8>),
+    ) {
+        if self.instances.len() >= EncodedInstances::INSTANCES_MIN {
+            let encoded = self.renders.instances.get_or_init(Arc::default);
+            return encoded.write(&self.instances, format, out, is_listed, encode);
+        }
+        for instance in self.instances.iter().filter(|instance| is_listed(instance)) {
+            encode(instance, out);
         }
     }
 
@@ -135,6 +192,44 @@ mod tests {
             assert_eq!(count.load(Ordering::SeqCst), 1);
             assert!(places.iter().all(|place| *place == places[0]));
         }
+    }
+
+    #[test]
+    fn a_change_in_a_large_service_encodes_only_the_instances_that_have_changed() {
+        let instance = |port: u16, healthy| {
+            let key = crate::InstanceKey::new(crate::Host::parse("h").unwrap(), port);
+            Arc::new(Instance {
+                healthy,
+                ..Instance::new(key, crate::Kind::Ephemeral)
+            })
+        };
+        let encode = |instance: &Instance| format!("{} {},", instance.key.port, instance.healthy);
+        let written = |snapshot: &ServiceSnapshot, format| {
+            let (mut out, mut ports) = (Vec::new(), Vec::new());
+            snapshot.write_instances(
+                format,
+                &mut out,
+                |_| true,
+                |instance, out| {
+                    ports.push(instance.key.port);
+                    out.extend(encode(instance).bytes());
+                },
+            );
+            let whole: String = snapshot.instances.iter().map(|it| encode(it)).collect();
+            assert_eq!(out, whole.as_bytes());
+            ports
+        };
+        let service = ServiceKey::parse("public", "g", "s").unwrap();
+        let first = ServiceSnapshot::new(service.clone(), 1, (1..1_000).map(|port| instance(port, true)));
+        assert_eq!(written(&first, 0).len(), 999);
+        let ports = (0..=1_000).filter(|port| !(5..10).contains(port));
+        let second = ServiceSnapshot {
+            renders: first.renders.next(996),
+            ..ServiceSnapshot::new(service, 2, ports.map(|port| instance(port, port != 77)))
+        };
+        assert_eq!(written(&second, 0), [0, 77, 1_000]);
+        assert_eq!(written(&second, 1).len(), 996, "another format");
+        assert_eq!(written(&first, 0), [5, 6, 7, 8, 9, 77], "an earlier snapshot");
     }
 
     #[test]

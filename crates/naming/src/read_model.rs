@@ -474,10 +474,10 @@ impl ReadModel {
             revision: revision + 1,
             stamp_ms: fold::next_stamp_ms(now_ms, stamp_ms, Stamp::from_millis(newest_ms)),
             exists: content.exists,
+            renders: last.renders.next(content.instances.len()),
             instances: content.instances,
             settings: content.settings,
             trace: folding.trace,
-            renders: Renders::default(),
         }
     }
 

@@ -301,7 +301,7 @@ impl Pushes {
 impl Sink for Pushes {
     fn deliver(&self, delivery: &Delivery) -> SendOutcome {
         self.taken.lock().push(delivery.snapshot.clone());
-        SendOutcome::Sent
+        SendOutcome::sent(0)
     }
 
     fn probe(&self, address: SocketAddr, token: u64) {

@@ -532,7 +532,7 @@ mod tests {
 
     impl muster_push::Sink for Nowhere {
         fn deliver(&self, _: &muster_push::Delivery) -> muster_push::SendOutcome {
-            muster_push::SendOutcome::Sent
+            muster_push::SendOutcome::sent(0)
         }
     }
 
@@ -562,6 +562,7 @@ mod tests {
                 app: "shop".into(),
                 principal: Principal::Anonymous,
                 datagram_bytes_max: 0,
+                takes_deltas: false,
                 source: std::net::Ipv4Addr::LOCALHOST.into(),
             };
             bed.naming.subscribe(&bed.context(), key, info).unwrap();

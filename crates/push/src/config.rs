@@ -9,6 +9,10 @@ pub struct Config {
     pub merge_min: Duration,
     /// Longest time between two pushes of a service that changes all the time. At most 1000 ms.
     pub merge_max: Duration,
+    /// Bytes per second for all subscriptions of one client, before compression. Small lists have this budget a second time.
+    pub client_bytes_per_second: u64,
+    /// The same for all clients together, after compression.
+    pub node_bytes_per_second: u64,
     /// Pauses before each repetition of an unacknowledged datagram.
     pub retries: Vec<Duration>,
     /// Pauses before each repetition of an unacknowledged message on a connection. The stream loses nothing, so they help
@@ -31,6 +35,10 @@ impl Default for Config {
         Self {
             merge_min: Duration::from_millis(10),
             merge_max: Duration::from_millis(500),
+            // A list of 2,000 instances twice a second. Nacos 3.1 sends 1.6 MB/s then, a list every 600 ms.
+            client_bytes_per_second: 1_450_000,
+            // 4 Gbit/s.
+            node_bytes_per_second: 500_000_000,
             retries: vec![Duration::from_secs(1), Duration::from_secs(3), Duration::from_secs(10)],
             // 5 s, Nacos's timeout for the ack of a push (`PushConstants`). Nacos repeats without end.
             stream_retries: vec![Duration::from_secs(5); 2],
@@ -57,10 +65,15 @@ const UNRESPONSIVE_WAIT_MAX: Duration = Duration::from_secs(30);
 const KEPT_MIN: Duration = Duration::from_secs(90);
 
 impl Config {
+    /// The lowest budget. With it, a list of a megabyte is followed by a pause of 100 s.
+    pub const BYTES_PER_SECOND_MIN: u64 = 10_000;
+
     /// Returns the configuration with every value inside its limits.
     pub(crate) fn bounded(mut self) -> Self {
         self.merge_max = self.merge_max.min(MERGE_MAX);
         self.merge_min = self.merge_min.min(self.merge_max);
+        self.client_bytes_per_second = self.client_bytes_per_second.max(Self::BYTES_PER_SECOND_MIN);
+        self.node_bytes_per_second = self.node_bytes_per_second.max(Self::BYTES_PER_SECOND_MIN);
         self.subscription_kept = self.subscription_kept.max(KEPT_MIN);
         self
     }

@@ -11,6 +11,8 @@ pub struct Delivery {
     pub key: Arc<SubscriptionKey>,
     pub info: Arc<SubscriptionInfo>,
     pub snapshot: Arc<ServiceSnapshot>,
+    /// The list that the subscriber has, if it [takes deltas](SubscriptionInfo::takes_deltas). The sink may send the difference.
+    pub base: Option<Arc<ServiceSnapshot>>,
     /// Returned in the ack. Below 2^53 because JavaScript clients round larger numbers.
     ///
     /// An address has a token of its own for each list, which nobody else can guess. It has sixteen digits.
@@ -24,7 +26,12 @@ pub struct Delivery {
 /// Outcome of giving a delivery to the network.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SendOutcome {
-    Sent,
+    Sent {
+        /// The size on the network. It counts against the budget of the node.
+        bytes: usize,
+        /// The size that the client has to parse. It counts against the budget of the client.
+        text_bytes: usize,
+    },
     /// Larger than this subscriber can receive. It is not sent this list, but can get a later one that is shorter.
     TooLarge,
     /// Nothing can be sent to the address, or the connection has ended, which ends the subscription.
@@ -32,6 +39,20 @@ pub enum SendOutcome {
     /// The socket buffer or the connection's queue is full. The attempt is repeated after 20 ms; on a connection the pause
     /// doubles up to 1 s.
     Busy,
+}
+
+impl SendOutcome {
+    /// The outcome for a message that is not compressed.
+    pub const fn sent(bytes: usize) -> Self {
+        Self::Sent {
+            bytes,
+            text_bytes: bytes,
+        }
+    }
+
+    pub fn is_sent(self) -> bool {
+        matches!(self, Self::Sent { .. })
+    }
 }
 
 /// Encodes and sends deliveries. Must not block.

@@ -21,12 +21,14 @@ pub(crate) use attempts::{Attempt, Timing};
 pub(crate) use rights::RightCheck;
 
 use crate::address::Address;
+use crate::budget::Budget;
 use crate::pace::Pace;
 use crate::subscription::SubscriptionId;
 use crate::target::Recipient;
 use crate::token::SecretTokens;
 use crate::{Config, SubscriptionKey};
 use muster_model::{ConnectionId, ServiceKey};
+use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -55,6 +57,8 @@ pub(crate) struct Tally {
     pub(crate) deliveries: u64,
     pub(crate) acked: u64,
     pub(crate) failed: u64,
+    /// Deliveries that were delayed by a budget.
+    pub(crate) paced: u64,
 }
 
 /// The state of one shard.
@@ -71,6 +75,10 @@ pub(crate) struct Engine {
     connections: HashMap<ConnectionId, HashMap<ServiceKey, SubscriptionId>>,
     services: HashMap<ServiceKey, Service>,
     addresses: HashMap<SocketAddr, Address>,
+    /// The budget of each client that was pushed a change.
+    budgets: HashMap<Recipient, Budget>,
+    /// Shared by all shards.
+    node_budget: Arc<Mutex<Budget>>,
     /// When each address that is not verified gets its next probe.
     probes: BTreeSet<(Instant, SocketAddr)>,
     /// Addresses that were sent a probe and have not answered, by its token.
@@ -93,9 +101,10 @@ pub(crate) struct Engine {
 }
 
 impl Engine {
-    pub(crate) fn new(config: Config, shard: usize) -> Self {
+    pub(crate) fn new(config: Config, shard: usize, node_budget: Arc<Mutex<Budget>>) -> Self {
         Self {
             config,
+            node_budget,
             datagram_tokens: SecretTokens::of_shard(shard),
             ..Self::default()
         }
@@ -147,6 +156,9 @@ impl Engine {
 
     /// Makes all delayed pushes due now.
     pub(crate) fn flush(&mut self, now: Instant) {
+        for subscription in self.subscriptions.values_mut() {
+            subscription.paused_until = None;
+        }
         while let Some((_, id)) = self.delayed.pop_first() {
             self.release(id);
         }
@@ -193,6 +205,12 @@ impl Engine {
                 subscription.queued = false;
                 if subscription.delayed_until.is_some() {
                     // The subscription was replaced while it was queued.
+                    continue;
+                }
+                if let Some(until) = subscription.take_pause(now) {
+                    subscription.delayed_until = Some(until);
+                    self.delayed.insert((until, id));
+                    self.tally.paced += 1;
                     continue;
                 }
                 due.attempts.push((id, subscription.key.service.clone()));
@@ -265,7 +283,7 @@ impl Engine {
         }
     }
 
-    /// Ends the delay of the first push.
+    /// Ends the delay of the first push, or a pause.
     fn release(&mut self, id: SubscriptionId) {
         if let Some(subscription) = self.subscriptions.get_mut(&id) {
             subscription.delayed_until = None;

@@ -88,6 +88,7 @@ fn info() -> SubscriptionInfo {
         app: "".into(),
         principal: Principal::Anonymous,
         datagram_bytes_max: 65_507,
+        takes_deltas: false,
         source: std::net::Ipv4Addr::LOCALHOST.into(),
     }
 }
@@ -115,7 +116,7 @@ impl World {
     fn new() -> Self {
         let name = |name: &str| ServiceKey::parse("public", "DEFAULT_GROUP", name).expect("a name");
         let services: Vec<_> = ["a", "b"].map(name).into();
-        let mut engine = Engine::new(Config::default().bounded(), 0);
+        let mut engine = Engine::new(Config::default().bounded(), 0, Arc::default());
         engine.set_allowed(true);
         Self {
             engine,
@@ -123,7 +124,7 @@ impl World {
             newest: services.iter().map(|key| (key.clone(), snapshot(key, 1))).collect(),
             services,
             tokens: HashMap::new(),
-            outcome: SendOutcome::Sent,
+            outcome: SendOutcome::sent(0),
             in_transit: Vec::new(),
             last_sent: HashMap::new(),
             received: HashMap::new(),
@@ -193,7 +194,7 @@ impl World {
                 (0..SERVICES).for_each(|service| self.forget(&self.on_connection(connection, service)));
             }
             Step::Outcome { which } => {
-                let outcomes = [SendOutcome::Sent, SendOutcome::Busy, SendOutcome::Unreachable];
+                let outcomes = [SendOutcome::sent(0), SendOutcome::Busy, SendOutcome::Unreachable];
                 self.outcome = outcomes[usize::from(which) % outcomes.len()];
             }
             Step::Pass { millis } => self.now += Duration::from_millis(millis.into()),
@@ -275,7 +276,7 @@ impl World {
         if is_gone {
             self.forget(&key);
         }
-        if self.outcome != SendOutcome::Sent {
+        if !self.outcome.is_sent() {
             return;
         }
         let last = self.last_sent.insert((*key).clone(), revision);
@@ -299,7 +300,7 @@ impl World {
     /// Lets the network work for longer than the longest pause of the engine. Subscribers with an address poll every 20 s.
     fn heal(&mut self) {
         self.in_transit.clear();
-        self.outcome = SendOutcome::Sent;
+        self.outcome = SendOutcome::sent(0);
         self.engine.set_allowed(true);
         let pollers: Vec<_> = self
             .received

@@ -53,8 +53,11 @@ impl Push {
     ) -> Self {
         metrics::register();
         let config = config.bounded();
+        let node_budget = Arc::default();
         let push = Self(Arc::new(Inner {
-            shards: (0..SHARDS).map(|index| Shard::new(index, config.clone())).collect(),
+            shards: (0..SHARDS)
+                .map(|index| Shard::new(index, config.clone(), Arc::clone(&node_budget)))
+                .collect(),
             on_connections: Quota::new(config.subscriptions_max, &config.source_share),
             of_addresses: Quota::new(config.address_subscriptions_max, &config.source_share),
             shared: Shared {
@@ -175,9 +178,17 @@ impl Push {
         }
         if matched {
             log_ack(Recipient::Connection(connection), token);
+            metrics::BY_STREAM.matched.inc();
+        } else {
+            metrics::ACKS.with_label_values(&[metrics::STREAM, "unmatched"]).inc();
         }
-        let outcome = if matched { "matched" } else { "unmatched" };
-        metrics::ACKS.with_label_values(&[metrics::STREAM, outcome]).inc();
+    }
+
+    /// Handles a connection's answer that it has not applied a push. If that was a delta, the whole list follows.
+    pub fn refused_by(&self, token: u64, connection: ConnectionId) {
+        let shard = self.0.shard_of(connection);
+        shard.with_engine(|engine| engine.refused_by(token, connection));
+        shard.wake();
     }
 
     /// Removes a connection's subscription to a service, whatever its clusters. Returns whether there was one.

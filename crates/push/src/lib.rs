@@ -5,6 +5,8 @@
 //! by the number of subscriptions. A [`Sink`] encodes and sends the lists; `muster_grpc` and `muster_udp` implement it.
 //!
 //! - A change of a quiet service is pushed at once. Frequent changes are merged for 10 to 500 ms.
+//! - Each client, and the node, has a budget of bytes per second. After a push, a subscription pauses until both have paid for it.
+//!   Small lists do not wait for large ones.
 //! - Subscriptions are sharded by host, or by connection. A shard consists of an engine (pure rules: no clock, no I/O) and
 //!   a worker that asks the engine what is due, fetches the newest lists, gives them to the sink and reports the outcomes.
 //!
@@ -21,9 +23,12 @@
 //!   request, and lives as long as the connection.
 //! - An unacknowledged list is sent three times, 5 s apart. After that the client gets one attempt per change, with pauses
 //!   that grow from 1 to 30 s, until it acknowledges one.
+//! - A client that takes deltas is sent the difference to the list that it has acknowledged. Repeated attempts have the whole list,
+//!   and so has the attempt after a refusal.
 //! - If the connection's send queue is full, the attempt is repeated after 20 ms; the pause doubles up to 1 s.
 
 mod address;
+mod budget;
 mod config;
 mod delivery;
 mod engine;

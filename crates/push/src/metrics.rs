@@ -3,7 +3,7 @@
 use crate::{SendOutcome, Target};
 use muster_runtime::{Full, metric};
 use prometheus::{
-    HistogramVec, IntCounter, IntCounterVec, IntGauge, register_histogram_vec, register_int_counter,
+    Histogram, HistogramVec, IntCounter, IntCounterVec, IntGauge, register_histogram_vec, register_int_counter,
     register_int_counter_vec, register_int_gauge,
 };
 use std::sync::LazyLock;
@@ -29,6 +29,15 @@ metric!(pub(crate) DELIVERIES: IntCounterVec = register_int_counter_vec!(
     "muster_push_deliveries_total",
     "Attempts to send a list, by via (udp, stream) and outcome (sent, too_large, unreachable, busy).",
     &["via", "outcome"]
+));
+metric!(BYTES: IntCounterVec = register_int_counter_vec!(
+    "muster_push_bytes_total",
+    "Bytes of the lists and deltas that were sent, by via (udp, stream).",
+    &["via"]
+));
+metric!(pub(crate) PACED: IntCounter = register_int_counter!(
+    "muster_push_paced_total",
+    "Pushes that had to wait, because their client or the node had used its budget of bytes."
 ));
 metric!(pub(crate) ACKS: IntCounterVec = register_int_counter_vec!(
     "muster_push_acks_total",
@@ -61,7 +70,7 @@ metric!(pub(crate) IN_FLIGHT: IntGauge = register_int_gauge!(
 pub(crate) fn register() {
     for via in [UDP, STREAM] {
         for outcome in [
-            SendOutcome::Sent,
+            SendOutcome::sent(0),
             SendOutcome::TooLarge,
             SendOutcome::Unreachable,
             SendOutcome::Busy,
@@ -74,10 +83,11 @@ pub(crate) fn register() {
         for limit in [Full::Total.label(), Full::Source.label(), "subscriber"] {
             REFUSED.with_label_values(&[via, limit]);
         }
-        DELAY.with_label_values(&[via]);
-        SENT_AGE.with_label_values(&[via]);
     }
     ACKS.with_label_values(&[UDP, "other_address"]).inc_by(0);
+    LazyLock::force(&BY_UDP);
+    LazyLock::force(&BY_STREAM);
+    LazyLock::force(&PACED);
     LazyLock::force(&PROBES);
     LazyLock::force(&GIVEN_UP);
     LazyLock::force(&SUBSCRIPTIONS);
@@ -88,16 +98,42 @@ pub(crate) fn register() {
 pub(crate) const UDP: &str = "udp";
 pub(crate) const STREAM: &str = "stream";
 
-pub(crate) fn via(target: &Target) -> &'static str {
+/// The metrics that each push changes, for one value of `via`. They are looked up once.
+pub(crate) struct Via {
+    pub(crate) label: &'static str,
+    pub(crate) sent: IntCounter,
+    pub(crate) bytes: IntCounter,
+    pub(crate) matched: IntCounter,
+    pub(crate) delay: Histogram,
+    pub(crate) sent_age: Histogram,
+}
+
+static BY_UDP: LazyLock<Via> = LazyLock::new(|| Via::new(UDP));
+pub(crate) static BY_STREAM: LazyLock<Via> = LazyLock::new(|| Via::new(STREAM));
+
+impl Via {
+    fn new(label: &'static str) -> Self {
+        Self {
+            label,
+            sent: DELIVERIES.with_label_values(&[label, "sent"]),
+            bytes: BYTES.with_label_values(&[label]),
+            matched: ACKS.with_label_values(&[label, "matched"]),
+            delay: DELAY.with_label_values(&[label]),
+            sent_age: SENT_AGE.with_label_values(&[label]),
+        }
+    }
+}
+
+pub(crate) fn via(target: &Target) -> &'static Via {
     match target {
-        Target::Udp(_) => UDP,
-        Target::Connection { .. } => STREAM,
+        Target::Udp(_) => &BY_UDP,
+        Target::Connection { .. } => &BY_STREAM,
     }
 }
 
 pub(crate) fn outcome_label(outcome: SendOutcome) -> &'static str {
     match outcome {
-        SendOutcome::Sent => "sent",
+        SendOutcome::Sent { .. } => "sent",
         SendOutcome::TooLarge => "too_large",
         SendOutcome::Unreachable => "unreachable",
         SendOutcome::Busy => "busy",

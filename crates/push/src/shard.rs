@@ -1,5 +1,6 @@
 //! The worker of one shard: collects changes for the engine and sends what it says is due.
 
+use crate::budget::Budget;
 use crate::delivery::{Sink, Snapshots};
 use crate::engine::{Attempt, DueAttempts, Engine, RightCheck, Timing};
 use crate::token::{TokenIssuer, Topics};
@@ -45,10 +46,10 @@ pub(crate) struct RoundResult {
 }
 
 impl Shard {
-    pub(crate) fn new(index: usize, config: Config) -> Self {
+    pub(crate) fn new(index: usize, config: Config, node_budget: Arc<Mutex<Budget>>) -> Self {
         Self {
             index,
-            engine: Mutex::new(Engine::new(config, index)),
+            engine: Mutex::new(Engine::new(config, index, node_budget)),
             changed: Mutex::default(),
             wake: Notify::new(),
             round: Mutex::new(()),
@@ -74,11 +75,17 @@ impl Shard {
     /// Calls `rules` with the engine and updates the metrics.
     pub(crate) fn with_engine<T>(&self, rules: impl FnOnce(&mut Engine) -> T) -> T {
         let mut engine = self.engine.lock();
-        let (kept, in_flight, failed) = (engine.len(), engine.in_flight(), engine.tally().failed);
+        let (kept, in_flight, tally) = (engine.len(), engine.in_flight(), engine.tally());
         let outcome = rules(&mut engine);
-        metrics::SUBSCRIPTIONS.add(engine.len() as i64 - kept as i64);
-        metrics::IN_FLIGHT.add(engine.in_flight() as i64 - in_flight as i64);
-        metrics::GIVEN_UP.inc_by(engine.tally().failed - failed);
+        // All threads share the metrics, so writing one is slow.
+        if engine.in_flight() != in_flight {
+            metrics::IN_FLIGHT.add(engine.in_flight() as i64 - in_flight as i64);
+        }
+        if (engine.len(), engine.tally().failed, engine.tally().paced) != (kept, tally.failed, tally.paced) {
+            metrics::SUBSCRIPTIONS.add(engine.len() as i64 - kept as i64);
+            metrics::GIVEN_UP.inc_by(engine.tally().failed - tally.failed);
+            metrics::PACED.inc_by(engine.tally().paced - tally.paced);
+        }
         outcome
     }
 
@@ -205,11 +212,17 @@ fn send(shared: &Shared, attempt: Attempt) -> (Attempt, SendOutcome) {
     let outcome = shared.sink.deliver(&attempt.delivery);
     let via = metrics::via(&attempt.delivery.key.target);
     let label = metrics::outcome_label(outcome);
-    metrics::DELIVERIES.with_label_values(&[via, label]).inc();
+    if let SendOutcome::Sent { bytes, .. } = outcome {
+        via.sent.inc();
+        via.bytes.inc_by(bytes as u64);
+    } else {
+        metrics::DELIVERIES.with_label_values(&[via.label, label]).inc();
+    }
     if !span.is_disabled() {
         span.record("outcome", label);
     }
-    if let (SendOutcome::Sent, Some(trace)) = (outcome, &attempt.delivery.snapshot.trace)
+    if let Some(trace) = &attempt.delivery.snapshot.trace
+        && outcome.is_sent()
         && attempt.timing != Timing::Initial
     {
         let age = shared
@@ -217,9 +230,9 @@ fn send(shared: &Shared, attempt: Attempt) -> (Attempt, SendOutcome) {
             .now()
             .saturating_duration_since(trace.received)
             .as_secs_f64();
-        metrics::SENT_AGE.with_label_values(&[via]).observe(age);
+        via.sent_age.observe(age);
         if attempt.timing == Timing::Prompt {
-            metrics::DELAY.with_label_values(&[via]).observe(age);
+            via.delay.observe(age);
         }
     }
     (attempt, outcome)

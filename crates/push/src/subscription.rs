@@ -31,6 +31,8 @@ pub struct SubscriptionInfo {
     pub principal: Principal,
     /// The largest datagram that this client can receive. Not used for connections.
     pub datagram_bytes_max: usize,
+    /// Whether the client can apply the difference between two lists. Only for connections.
+    pub takes_deltas: bool,
     /// The address that the request came from. It counts against the share of this address, while the target of datagrams
     /// can be any address.
     pub source: IpAddr,

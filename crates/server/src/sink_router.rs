@@ -57,9 +57,11 @@ mod tests {
                 app: "".into(),
                 principal: Principal::Anonymous,
                 datagram_bytes_max: 1_400,
+                takes_deltas: false,
                 source: std::net::Ipv4Addr::LOCALHOST.into(),
             }),
             snapshot: Arc::new(ServiceSnapshot::new(service, 1, [])),
+            base: None,
             token: 1,
         }
     }

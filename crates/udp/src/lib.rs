@@ -146,7 +146,10 @@ impl Sink for UdpPush {
             return SendOutcome::TooLarge;
         };
         match self.0.send(&packet.with_token(delivery.token), target) {
-            Ok(_) => SendOutcome::Sent,
+            Ok(bytes) => SendOutcome::Sent {
+                bytes,
+                text_bytes: packet.text_len(),
+            },
             Err(error) => outcome_of(&error),
         }
     }

@@ -49,9 +49,11 @@ fn delivery(target: SocketAddr, snapshot: &Arc<ServiceSnapshot>, agent: &str) ->
             app: "".into(),
             principal: Principal::Anonymous,
             datagram_bytes_max: muster_wire::Agent::parse(Some(agent), None).datagram_bytes_max(),
+            takes_deltas: false,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         }),
         snapshot: snapshot.clone(),
+        base: None,
         token: 1_700_000_000_000_001,
     }
 }
@@ -61,12 +63,10 @@ async fn a_datagram_is_sent_from_the_fixed_address_in_the_format_of_nacos() {
     let push = bind(&[]);
     let client = tokio::net::UdpSocket::bind("127.0.0.1:0").await.unwrap();
     let empty = snapshot(1, 0);
-    assert_eq!(
-        push.deliver(&delivery(client.local_addr().unwrap(), &empty, JAVA)),
-        SendOutcome::Sent
-    );
+    let outcome = push.deliver(&delivery(client.local_addr().unwrap(), &empty, JAVA));
     let mut buffer = vec![0; 65_536];
     let (length, from) = client.recv_from(&mut buffer).await.unwrap();
+    assert_eq!(outcome, SendOutcome::sent(length));
     assert_eq!(from, push.local_addr());
     let outer: serde_json::Value = serde_json::from_slice(&buffer[..length]).unwrap();
     assert_eq!(outer["type"], "dom");
@@ -88,7 +88,8 @@ fn a_datagram_larger_than_the_client_s_buffer_is_not_sent() {
         push.deliver(&delivery(target, &middling, "Nacos-Go-Client:v1.1.4")),
         SendOutcome::TooLarge
     );
-    assert_eq!(push.deliver(&delivery(target, &middling, JAVA)), SendOutcome::Sent);
+    let compressed = push.deliver(&delivery(target, &middling, JAVA));
+    assert!(matches!(compressed, SendOutcome::Sent { bytes, text_bytes } if text_bytes > 5 * bytes));
     let large = snapshot(2, 20_000);
     assert_eq!(push.deliver(&delivery(target, &large, JAVA)), SendOutcome::TooLarge);
 }
@@ -110,7 +111,7 @@ fn invalid_addresses_are_unreachable_and_do_not_affect_others() {
     }
     let closed = "127.0.0.1:9".parse().unwrap();
     for _ in 0..10 {
-        assert_eq!(push.deliver(&delivery(closed, &snapshot, JAVA)), SendOutcome::Sent);
+        assert!(push.deliver(&delivery(closed, &snapshot, JAVA)).is_sent());
     }
 }
 
@@ -175,6 +176,7 @@ async fn a_change_is_pushed_over_real_sockets_and_acks_in_every_format_end_the_d
         app: "".into(),
         principal: Principal::Anonymous,
         datagram_bytes_max: 65_507,
+        takes_deltas: false,
         source: std::net::Ipv4Addr::LOCALHOST.into(),
     };
     assert_eq!(push.subscribe(key, info, &snapshot(1, 1)), Subscribed::Pushed);

@@ -18,6 +18,7 @@ mod checker;
 mod config;
 mod form;
 pub mod grpc;
+mod hosts;
 mod json;
 mod list;
 mod metadata;

@@ -4,10 +4,11 @@
 //! The list has the members of Nacos 2.4 and those that only 1.4 had (`dom`, `env`, `valid`, …). Clients ignore members
 //! that they do not know. Each member is written straight from the snapshot, without building the list in memory first.
 
+use crate::hosts::{HostFormat, NO_HOSTS, with_hosts, write_hosts};
 use crate::metadata::Pairs;
 use muster_model::{Instance, Kind, ServiceKey, ServiceSnapshot};
 use serde::Serialize;
-use serde::ser::{SerializeSeq, SerializeStruct, Serializer};
+use serde::ser::{SerializeStruct, Serializer};
 use std::borrow::Cow;
 use std::fmt;
 
@@ -47,7 +48,9 @@ pub fn grouped_name(service: &ServiceKey) -> impl fmt::Display + '_ {
 
 /// Renders only the `hosts` of the list, as a JSON array.
 pub fn service_hosts(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) -> Vec<u8> {
-    serde_json::to_vec(&Hosts(&List::new(snapshot, filter, true))).expect("the keys are strings")
+    let mut bytes = Vec::new();
+    List::new(snapshot, filter, true).write_hosts(&mut bytes);
+    bytes
 }
 
 /// Serializes one instance like an element of `hosts`, with its true health.
@@ -61,11 +64,8 @@ pub fn host<'a>(service: &'a ServiceKey, instance: &'a Instance) -> impl Seriali
 }
 
 fn render(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>, with_group: bool) -> Vec<u8> {
-    // An instance without metadata takes about this many bytes.
-    let mut bytes = Vec::with_capacity(512 + 512 * snapshot.instances.len().min(4_096));
     let list = List::new(snapshot, filter, with_group);
-    serde_json::to_writer(&mut bytes, &list).expect("the keys are strings, and writing to a Vec never fails");
-    bytes
+    with_hosts(&list, |out| list.write_hosts(out))
 }
 
 /// A set of clusters, parsed from a comma-separated list. The empty set stands for all clusters.
@@ -124,6 +124,30 @@ impl<'a> List<'a> {
             shown,
         }
     }
+
+    fn write_hosts(&self, out: &mut Vec<u8>) {
+        let format = match self.filter.bare_names {
+            true => HostFormat::HttpBare,
+            false => HostFormat::Http,
+        };
+        let is_healthy = |instance: &Instance| instance.healthy || self.protected;
+        // As in Nacos 1.4, protection comes first, so a protected list is complete.
+        let is_listed = |instance: &Instance| {
+            instance.enabled && self.clusters.admit(instance) && (is_healthy(instance) || !self.filter.healthy_only)
+        };
+        write_hosts(
+            out,
+            self.snapshot,
+            format.number(self.protected),
+            is_listed,
+            |instance| Host {
+                service: &self.snapshot.key,
+                instance,
+                healthy: is_healthy(instance),
+                shown: Cow::Borrowed(&self.shown),
+            },
+        );
+    }
 }
 
 impl Serialize for List<'_> {
@@ -136,7 +160,7 @@ impl Serialize for List<'_> {
         }
         list.serialize_field("clusters", self.filter.clusters)?;
         list.serialize_field("cacheMillis", &self.filter.cache_ms)?;
-        list.serialize_field("hosts", &Hosts(self))?;
+        list.serialize_field("hosts", &NO_HOSTS)?;
         list.serialize_field("lastRefTime", &self.snapshot.stamp_ms)?;
         list.serialize_field("checksum", "")?;
         list.serialize_field("allIPs", &false)?;
@@ -147,29 +171,6 @@ impl Serialize for List<'_> {
         list.serialize_field("env", "")?;
         list.serialize_field("metadata", &Pairs(&self.snapshot.settings.metadata))?;
         list.end()
-    }
-}
-
-struct Hosts<'a>(&'a List<'a>);
-
-impl Serialize for Hosts<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let list = self.0;
-        let mut hosts = serializer.serialize_seq(None)?;
-        for instance in list.snapshot.instances.iter() {
-            let healthy = instance.healthy || list.protected;
-            // As in Nacos 1.4, protection comes first, so a protected list is complete.
-            let listed = instance.enabled && list.clusters.admit(instance) && (healthy || !list.filter.healthy_only);
-            if listed {
-                hosts.serialize_element(&Host {
-                    service: &list.snapshot.key,
-                    instance,
-                    healthy,
-                    shown: Cow::Borrowed(&list.shown),
-                })?;
-            }
-        }
-        hosts.end()
     }
 }
 
@@ -184,6 +185,7 @@ impl Serialize for Host<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut host = serializer.serialize_struct("Host", 16)?;
         host_fields::<S>(&mut host, self.service, self.instance, self.healthy, &self.shown)?;
+        derived_fields::<S>(&mut host, self.instance)?;
         host.serialize_field("valid", &self.healthy)?;
         host.serialize_field("marked", &false)?;
         host.end()
@@ -210,8 +212,6 @@ pub(crate) fn host_fields<S: Serializer>(
         metadata,
         ..
     } = instance;
-    let timings = instance.timings();
-    let millis = |duration: std::time::Duration| duration.as_millis() as u64;
     host.serialize_field("instanceId", &Text(InstanceId { service, instance }))?;
     host.serialize_field("ip", key.host.as_str())?;
     host.serialize_field("port", &key.port)?;
@@ -221,7 +221,16 @@ pub(crate) fn host_fields<S: Serializer>(
     host.serialize_field("ephemeral", &(*kind == Kind::Ephemeral))?;
     host.serialize_field("clusterName", cluster.as_str())?;
     host.serialize_field("serviceName", shown)?;
-    host.serialize_field("metadata", &Pairs(metadata))?;
+    host.serialize_field("metadata", &Pairs(metadata))
+}
+
+/// Writes the members of an instance that follow from its metadata.
+pub(crate) fn derived_fields<S: Serializer>(
+    host: &mut S::SerializeStruct,
+    instance: &Instance,
+) -> Result<(), S::Error> {
+    let (timings, metadata) = (instance.timings(), &instance.metadata);
+    let millis = |duration: std::time::Duration| duration.as_millis() as u64;
     host.serialize_field("instanceHeartBeatInterval", &millis(timings.interval))?;
     host.serialize_field("instanceHeartBeatTimeOut", &millis(timings.timeout))?;
     host.serialize_field("ipDeleteTimeout", &millis(timings.delete))?;

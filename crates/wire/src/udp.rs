@@ -83,6 +83,15 @@ impl Datagram {
         self.0.len() - DATAGRAM_HEAD_BYTES + end
     }
 
+    /// The length before the compression, with a token.
+    pub fn text_len(&self) -> usize {
+        self.number_at(4) as usize + END_BYTES
+    }
+
+    fn number_at(&self, at: usize) -> u32 {
+        u32::from_le_bytes(self.0[at..at + 4].try_into().expect("four bytes"))
+    }
+
     fn is_gzip(&self) -> bool {
         self.0[DATAGRAM_HEAD_BYTES] != b'{'
     }
@@ -97,8 +106,7 @@ impl Datagram {
             datagram.extend_from_slice(&end);
             return datagram;
         }
-        let number = |at: usize| u32::from_le_bytes(self.0[at..at + 4].try_into().expect("four bytes"));
-        let mut checksum = crc32fast::Hasher::new_with_initial(number(0));
+        let mut checksum = crc32fast::Hasher::new_with_initial(self.number_at(0));
         checksum.update(&end);
         // The last block is stored without compression (RFC 1951, section 3.2.4).
         let length = END_BYTES as u16;
@@ -107,7 +115,7 @@ impl Datagram {
         datagram.extend_from_slice(&(!length).to_le_bytes());
         datagram.extend_from_slice(&end);
         datagram.extend_from_slice(&checksum.finalize().to_le_bytes());
-        datagram.extend_from_slice(&(number(4) + u32::from(length)).to_le_bytes());
+        datagram.extend_from_slice(&(self.number_at(4) + u32::from(length)).to_le_bytes());
         datagram
     }
 }

@@ -230,6 +230,7 @@ async fn a_connection_is_one_client_and_its_instances_are_none() {
         app: "shop".into(),
         principal: Principal::Anonymous,
         datagram_bytes_max: usize::MAX,
+        takes_deltas: false,
         source: std::net::Ipv4Addr::LOCALHOST.into(),
     };
     rig.bed.naming.subscribe(&rig.bed.context(), key, info).unwrap();

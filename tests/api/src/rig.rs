@@ -88,7 +88,7 @@ struct Nowhere;
 
 impl Sink for Nowhere {
     fn deliver(&self, _delivery: &Delivery) -> SendOutcome {
-        SendOutcome::Sent
+        SendOutcome::sent(0)
     }
 }
 

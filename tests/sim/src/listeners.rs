@@ -306,6 +306,7 @@ impl Listeners {
             app: "".into(),
             principal: Principal::Anonymous,
             datagram_bytes_max: 64 * 1024,
+            takes_deltas: false,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };
         let (snapshot, _) = naming.subscribe(context, key, info).expect("everything is allowed");
@@ -346,7 +347,7 @@ impl Sink for Listeners {
         self.wire.post(Posted::Pushed {
             delivery: Box::new(delivery.clone()),
         });
-        SendOutcome::Sent
+        SendOutcome::sent(0)
     }
 
     fn probe(&self, address: SocketAddr, token: u64) {

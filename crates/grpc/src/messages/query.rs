@@ -86,6 +86,7 @@ fn info(call: &Call<'_>) -> SubscriptionInfo {
         app,
         principal: call.context.caller.principal.clone(),
         datagram_bytes_max: usize::MAX,
+        takes_deltas: call.connection.takes_deltas(),
         source: call.connection.peer.ip(),
     }
 }

@@ -135,10 +135,8 @@ async fn a_rust_client_is_sent_no_list_that_it_cannot_read() {
             ..delivery(&rig, client)
         })
     };
-    assert_eq!(
-        [sent_to(&java), sent_to(&rust)],
-        [SendOutcome::Sent, SendOutcome::TooLarge]
-    );
+    assert!(sent_to(&java).is_sent());
+    assert_eq!(sent_to(&rust), SendOutcome::TooLarge);
 }
 
 /// When a stream breaks, the client opens a new one on the same connection within two seconds. It does not subscribe again.
@@ -185,8 +183,10 @@ fn delivery(rig: &Rig, to: &ConnectionInfo) -> Delivery {
             app: "".into(),
             principal: Principal::Anonymous,
             datagram_bytes_max: usize::MAX,
+            takes_deltas: false,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         }),
+        base: None,
         token: 9_007_199_254_740_991,
     }
 }

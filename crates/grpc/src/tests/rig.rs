@@ -156,6 +156,7 @@ impl Rig {
             app: "".into(),
             principal: Principal::Anonymous,
             datagram_bytes_max: usize::MAX,
+            takes_deltas: false,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };
         self.bed.naming.subscribe(&self.bed.context(), key, info).unwrap();

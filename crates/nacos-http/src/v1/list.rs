@@ -101,6 +101,7 @@ fn subscribe(
         app: shortened(call.form.optional("app").unwrap_or("unknown")),
         principal: call.context.caller.principal.clone(),
         datagram_bytes_max: agent.datagram_bytes_max(),
+        takes_deltas: false,
         source: call.peer.ip(),
     };
     let (snapshot, subscribed) = call.naming.subscribe(&call.context, key, info)?;

@@ -48,6 +48,7 @@ fn info() -> SubscriptionInfo {
         app: "unknown".into(),
         principal: Principal::Anonymous,
         datagram_bytes_max: 65_507,
+        takes_deltas: false,
         source: std::net::Ipv4Addr::LOCALHOST.into(),
     }
 }

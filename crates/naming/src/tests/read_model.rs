@@ -420,7 +420,7 @@ struct Count(std::sync::Mutex<Vec<u64>>, std::sync::OnceLock<Push>);
 impl muster_push::Sink for Count {
     fn deliver(&self, delivery: &muster_push::Delivery) -> muster_push::SendOutcome {
         self.0.lock().unwrap().push(delivery.snapshot.revision);
-        muster_push::SendOutcome::Sent
+        muster_push::SendOutcome::sent(0)
     }
 
     fn probe(&self, address: std::net::SocketAddr, token: u64) {

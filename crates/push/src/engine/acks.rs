@@ -35,6 +35,20 @@ impl Engine {
         true
     }
 
+    /// Handles a connection's refusal of a push. After a delta the whole list is due. Other pushes are repeated as if there was no
+    /// answer.
+    pub(crate) fn refused_by(&mut self, token: u64, connection: ConnectionId) {
+        if let Some(id) = self.sent_to(token, Recipient::Connection(connection))
+            && let Some(subscription) = self.subscriptions.get_mut(&id)
+            && subscription.in_flight.is_some_and(|in_flight| in_flight.has_base)
+        {
+            subscription.base = None;
+            subscription.dirty = true;
+            self.finish(id);
+            self.queue(id);
+        }
+    }
+
     /// Handles an ack of a datagram that was already finished: the network delivered the datagram or its ack late or twice.
     ///
     /// Java 1.x applies every datagram, so the client may now hold an older list than the one it acknowledged last. The
@@ -98,9 +112,8 @@ impl Engine {
         raise(&mut subscription.told, snapshot_id);
         raise(&mut subscription.acked, snapshot_id);
         let is_answered = |sent: SnapshotId| !sent.is_newer_than(snapshot_id);
-        let sent = std::mem::take(&mut subscription.sent).into_iter();
-        let (answered, unanswered): (Vec<_>, Vec<_>) = sent.partition(|(_, sent)| is_answered(*sent));
-        subscription.sent = unanswered;
+        let mut answered = std::mem::take(&mut subscription.sent);
+        subscription.sent = answered.extract_if(.., |(_, sent)| !is_answered(*sent)).collect();
         let newest_answered = is_answered(subscription.shown) || subscription.sent.is_empty();
         let dirty = subscription.dirty;
         self.finish_tokens(id, recipient, &answered);

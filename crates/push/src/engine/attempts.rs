@@ -86,6 +86,7 @@ impl Engine {
     pub(super) fn abandon(&mut self, id: SubscriptionId) {
         if let Some(subscription) = self.subscriptions.get_mut(&id) {
             subscription.dirty = true;
+            subscription.base = None;
             if let Some(in_flight) = subscription.in_flight.take() {
                 self.ack_waits.remove(&(in_flight.wait_ends, id));
                 self.tally.failed += 1;
@@ -144,6 +145,9 @@ impl Engine {
         if new_token {
             subscription.sent.push((token, snapshot_id));
         }
+        let base = subscription.base.take();
+        let base = base.filter(|base| earlier.is_none() && subscription.acked == Some(SnapshotId::of(base)));
+        subscription.base = subscription.info.takes_deltas.then(|| snapshot.clone());
         let attempts = earlier.map_or(0, |earlier| earlier.attempts) + 1;
         let attempts_max = earlier.map_or_else(
             || subscription.attempts_max(&self.config),
@@ -156,6 +160,7 @@ impl Engine {
             wait_ends,
             counts: true,
             new_token,
+            has_base: base.is_some(),
             busy_in_a_row: earlier.map_or(0, |earlier| earlier.busy_in_a_row),
         });
         self.ack_waits.insert((wait_ends, id));
@@ -176,6 +181,7 @@ impl Engine {
             key: subscription.key.clone(),
             info: subscription.info.clone(),
             snapshot: snapshot.clone(),
+            base,
             token,
         };
         if let Recipient::Address(address) = recipient {
@@ -203,7 +209,7 @@ impl Engine {
     /// Records the outcome of an attempt.
     pub(crate) fn record_outcome(&mut self, attempt: &Attempt, outcome: SendOutcome, now: Instant) {
         let (id, token) = (attempt.id, attempt.delivery.token);
-        if outcome == SendOutcome::Sent {
+        if outcome.is_sent() {
             self.tally.deliveries += 1;
         }
         let Some(subscription) = self.subscriptions.get_mut(&id) else {
@@ -214,12 +220,25 @@ impl Engine {
             self.remove(id);
             return;
         }
+        // Before the look at `in_flight`, because the ack can be here already. The first list is free, like the answer that it
+        // repeats: a client that has just subscribed gets the next change at once.
+        if let SendOutcome::Sent { bytes, text_bytes } = outcome
+            && attempt.timing != Timing::Initial
+        {
+            let of_client = self.budgets.entry(recipient).or_default();
+            let client_paid = of_client.charge(text_bytes, self.config.client_bytes_per_second, now);
+            let node_paid = self
+                .node_budget
+                .lock()
+                .charge(bytes, self.config.node_bytes_per_second, now);
+            subscription.paused_until = Some(client_paid.max(node_paid));
+        }
         let Some(in_flight) = &mut subscription.in_flight else {
             return;
         };
         let new_token = in_flight.new_token;
         match outcome {
-            SendOutcome::Sent => in_flight.busy_in_a_row = 0,
+            SendOutcome::Sent { .. } => in_flight.busy_in_a_row = 0,
             SendOutcome::Busy => {
                 let wait = match recipient {
                     Recipient::Address(_) => BUSY_WAIT,

@@ -156,6 +156,8 @@ impl Engine {
                 dirty: true,
                 queued: false,
                 delayed_until: starts,
+                paused_until: None,
+                base: None,
                 sent_since_poll: false,
                 probe_granted: failing,
                 right: Right::Held,
@@ -195,6 +197,7 @@ impl Engine {
 
     /// Removes all subscriptions of a connection.
     pub(crate) fn end(&mut self, connection: ConnectionId) {
+        self.budgets.remove(&Recipient::Connection(connection));
         for (_, id) in self.connections.remove(&connection).unwrap_or_default() {
             self.remove(id);
         }
@@ -236,6 +239,7 @@ impl Engine {
                     if address.subscriptions.is_empty() {
                         self.end_probes(at);
                         self.addresses.remove(&at);
+                        self.budgets.remove(&recipient);
                     }
                 }
             }
@@ -244,6 +248,7 @@ impl Engine {
                     services.remove(&key.service);
                     if services.is_empty() {
                         self.connections.remove(&connection);
+                        self.budgets.remove(&recipient);
                     }
                 }
             }

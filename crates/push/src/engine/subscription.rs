@@ -5,6 +5,7 @@ use crate::config::{Config, ack_wait, unresponsive_wait};
 use crate::delivery::SnapshotId;
 use crate::target::Recipient;
 use crate::{LastPush, Right, SubscriptionInfo, SubscriptionKey, Target};
+use muster_model::ServiceSnapshot;
 use muster_runtime::Permit;
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -29,8 +30,12 @@ pub(super) struct Subscription {
     pub(super) dirty: bool,
     /// The subscription is in `ready`.
     pub(super) queued: bool,
-    /// No attempt starts before this time. Set after a subscription on a connection; also in `delayed`.
+    /// No attempt starts before this time. Set after a subscription on a connection, and by a pause; also in `delayed`.
     pub(super) delayed_until: Option<Instant>,
+    /// When the budgets have paid for the last push. A delivery that is due earlier is delayed until then.
+    pub(super) paused_until: Option<Instant>,
+    /// The list of the last attempt, if the subscriber takes deltas.
+    pub(super) base: Option<Arc<ServiceSnapshot>>,
     /// A datagram was sent since the last poll.
     pub(super) sent_since_poll: bool,
     /// A poll allowed one attempt although pushes do not arrive.
@@ -94,6 +99,8 @@ pub(super) struct InFlight {
     pub(super) counts: bool,
     /// The last attempt was the first with its token.
     pub(super) new_token: bool,
+    /// The last attempt may have been a delta.
+    pub(super) has_base: bool,
     /// How often in a row the queue was full.
     pub(super) busy_in_a_row: u32,
 }
@@ -113,6 +120,12 @@ impl Subscription {
 
     pub(super) fn needs(&self, snapshot_id: SnapshotId) -> bool {
         self.told.is_none_or(|told| snapshot_id.is_newer_than(told))
+    }
+
+    /// Returns the end of the pause that a delivery has to wait for. Repeated attempts and repairs do not wait.
+    pub(super) fn take_pause(&mut self, now: Instant) -> Option<Instant> {
+        let is_change = self.in_flight.is_none() && self.told.is_some();
+        self.paused_until.take_if(|until| is_change && *until > now)
     }
 
     /// Records an attempt to send the list `snapshot`. `age` is the time since the change.

@@ -34,7 +34,7 @@ impl Default for Recorder {
     fn default() -> Self {
         Self {
             taken: Mutex::default(),
-            outcome: Mutex::new(SendOutcome::Sent),
+            outcome: Mutex::new(SendOutcome::sent(0)),
             push: OnceLock::new(),
         }
     }
@@ -100,6 +100,7 @@ impl Node {
             app: "".into(),
             principal: Principal::Anonymous,
             datagram_bytes_max: 65_507,
+            takes_deltas: false,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };
         self.push.subscribe(key, info, &self.lists.newest(service))
@@ -119,6 +120,7 @@ impl Node {
             app: "".into(),
             principal: Principal::Anonymous,
             datagram_bytes_max: 0,
+            takes_deltas: false,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };
         self.push.subscribe(key, info, &self.lists.newest(service))
@@ -354,6 +356,7 @@ async fn one_source_leaves_half_of_the_subscriptions_to_others() {
             app: "".into(),
             principal: Principal::Anonymous,
             datagram_bytes_max: 65_507,
+            takes_deltas: false,
             source: source.into(),
         };
         node.push.subscribe(key, info, &node.lists.newest(&a)) == Subscribed::Refused

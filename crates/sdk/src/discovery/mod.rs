@@ -7,6 +7,7 @@ mod address_endpoint;
 mod builder;
 mod client;
 mod configuration;
+mod delta;
 mod disk;
 mod drain;
 mod due;

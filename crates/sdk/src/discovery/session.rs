@@ -9,7 +9,7 @@ use crate::servers::{AGENT, Address};
 use bytes::Bytes;
 use futures_util::stream;
 use hyper::http::uri::PathAndQuery;
-use muster_wire::grpc::{Ack, ERROR_RESPONSE, Payload, payload};
+use muster_wire::grpc::{Ack, DELTAS_LABEL, ERROR_RESPONSE, Payload, payload};
 use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -172,7 +172,7 @@ impl Session {
             "headers": {},
             "clientVersion": AGENT,
             "tenant": client.namespace,
-            "labels": {"source": "sdk", "module": "naming", "AppName": client.app},
+            "labels": {"source": "sdk", "module": "naming", "AppName": client.app, (DELTAS_LABEL.0): DELTAS_LABEL.1},
             "module": "internal",
         });
         answers
@@ -203,10 +203,20 @@ impl Session {
 
     /// Answers a message of the server. `request` is its type, and `request_id` the id in it.
     pub(super) fn answer(&self, request: &str, request_id: &str) {
-        let kind = request.replace("Request", "Response");
         let body = json!({"resultCode": 200, "errorCode": 0, "success": true, "requestId": request_id});
+        self.respond(request, &body);
+    }
+
+    /// Answers that a message of the server was not applied.
+    pub(super) fn refuse(&self, request: &str, request_id: &str) {
+        let body = json!({"resultCode": 500, "errorCode": 409, "success": false, "requestId": request_id});
+        self.respond(request, &body);
+    }
+
+    fn respond(&self, request: &str, body: &Value) {
+        let kind = request.replace("Request", "Response");
         // If the server does not read, its next question will not be answered either, and it ends the connection.
-        let _ = self.answers.try_send(self.caller.payload(&kind, &body));
+        let _ = self.answers.try_send(self.caller.payload(&kind, body));
     }
 }
 

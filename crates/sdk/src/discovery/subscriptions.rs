@@ -3,6 +3,7 @@
 //! A service is subscribed once, however many watch it. The subscription stays for a minute after the last one has stopped, so
 //! that repeated questions are answered from memory.
 
+use super::delta::Delta;
 use super::due::Due;
 use super::publications::Outcome;
 use super::service::Service;
@@ -258,6 +259,35 @@ impl Subscriptions {
                 subscription.newest = Some(received);
             }
         }
+    }
+
+    /// Applies a delta to the newest list. Returns `false` if it does not fit, so that the whole list is needed.
+    pub(super) fn receive_delta(&mut self, delta: Delta, session: u64, now: Instant) -> bool {
+        let (service, stamp_ms) = (delta.service(), delta.last_ref_time);
+        let Some(subscription) = self.services.get(&service) else {
+            return true;
+        };
+        let Some(newest) = &subscription.newest else {
+            return false;
+        };
+        // The answer to a request can be ahead of the pushes.
+        if newest.session == session && newest.stamp_ms > stamp_ms {
+            return true;
+        }
+        let Some(list) = delta.apply(&newest.list) else {
+            return false;
+        };
+        self.receive(
+            &service,
+            Received {
+                list,
+                stamp_ms,
+                session,
+            },
+            false,
+            now,
+        );
+        true
     }
 
     /// Returns the services that have had no list yet, or all of them if the lists on disk replace those of the servers.

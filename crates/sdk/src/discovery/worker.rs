@@ -11,6 +11,7 @@
 //! operators change are read in the same way.
 
 use super::configuration::Configuration;
+use super::delta::Delta;
 use super::followed_settings::configuration_id;
 use super::instance::endpoints;
 use super::publications::Publish;
@@ -24,6 +25,7 @@ use crate::service_info::ServiceInfo;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
+use muster_wire::grpc::NOTIFY_DELTA_REQUEST;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::{Arc, Weak};
@@ -69,6 +71,8 @@ struct Message {
     request_id: Option<String>,
     #[serde(default)]
     service_info: Option<ServiceInfo>,
+    #[serde(default)]
+    delta: Option<Delta>,
     #[serde(default)]
     group: Option<String>,
     #[serde(default)]
@@ -385,6 +389,14 @@ impl Worker {
                     let received = received(info, session.id);
                     let mut subscriptions = self.shared.subscriptions.lock();
                     subscriptions.receive(&service, received, false, now);
+                }
+            }
+            NOTIFY_DELTA_REQUEST => {
+                let apply = |delta| self.shared.subscriptions.lock().receive_delta(delta, session.id, now);
+                if !message.delta.is_some_and(apply) {
+                    tracing::debug!("a delta does not fit the list; the registry sends the whole list");
+                    session.refuse(kind, &message.request_id.unwrap_or_default());
+                    return None;
                 }
             }
             "ConnectResetRequest" => {

@@ -239,6 +239,16 @@ impl Settings {
             "push.merge_min_ms",
             "must not be greater than `push.merge_max_ms`",
         );
+        for (key, budget) in [
+            ("push.client_bytes_per_second", push.client_bytes_per_second),
+            ("push.node_bytes_per_second", push.node_bytes_per_second),
+        ] {
+            wrong.refuse_if(
+                budget < muster_push::Config::BYTES_PER_SECOND_MIN,
+                key,
+                "must be at least 10000",
+            );
+        }
         wrong.refuse_if(
             push.subscription_kept_ms < 90_000,
             "push.subscription_kept_ms",

@@ -336,6 +336,8 @@ impl Settings {
         muster_push::Config {
             merge_min: ms(self.push.merge_min_ms),
             merge_max: ms(self.push.merge_max_ms),
+            client_bytes_per_second: self.push.client_bytes_per_second,
+            node_bytes_per_second: self.push.node_bytes_per_second,
             retries: self.push.retries_ms.iter().copied().map(ms).collect(),
             stream_retries: self.push.stream_retries_ms.iter().copied().map(ms).collect(),
             subscription_kept: ms(self.push.subscription_kept_ms),

@@ -282,6 +282,11 @@ section! {
         merge_min_ms: u64 = ms(muster_push::Config::default().merge_min),
         /// The longest pause between two pushes of a service that changes all the time.
         merge_max_ms: u64 = ms(muster_push::Config::default().merge_max),
+        /// The bytes per second that one client is pushed, before compression. Lists that change more often are merged. The first
+        /// change after a quiet time is not delayed, and lists of up to 16 KiB have this budget a second time.
+        client_bytes_per_second: u64 = muster_push::Config::default().client_bytes_per_second,
+        /// The same for all clients of this node together, after compression.
+        node_bytes_per_second: u64 = muster_push::Config::default().node_bytes_per_second,
         /// The pauses before each repetition of a UDP push without an ack.
         retries_ms: Vec<u64> = muster_push::Config::default().retries.into_iter().map(ms).collect(),
         /// The same for pushes to gRPC clients.

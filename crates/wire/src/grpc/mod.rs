@@ -19,6 +19,7 @@ mod ack;
 mod any;
 mod config;
 mod control;
+mod delta;
 mod foreign;
 mod fuzzy_watch;
 mod instance;
@@ -43,6 +44,7 @@ pub use control::{
     SERVER_CHECK_RESPONSE, SETUP_ACK, SETUP_ACK_REQUEST, connect_reset_members, health_check_response,
     server_check_response,
 };
+pub use delta::{DELTAS_LABEL, NOTIFY_DELTA_REQUEST, delta_payload, instance_hash};
 pub use foreign::foreign_response;
 pub use fuzzy_watch::{
     FuzzyAct, FuzzyChange, FuzzyContext, FuzzyPattern, FuzzySync, FuzzyWatchRequest,
@@ -63,7 +65,7 @@ pub use proto::{Metadata, Payload};
 pub use response::{ERROR_RESPONSE, coded_error_response, error_response};
 pub use service_info::{
     InfoFilter, NOTIFY_SUBSCRIBER_REQUEST, answer_time_ms, notify_payload, query_service_response,
-    subscribe_service_response, subscription_time_ms,
+    short_notify_payload, subscribe_service_response, subscription_time_ms,
 };
 pub use setup::{ConnectionSetup, LABELS_MAX};
 

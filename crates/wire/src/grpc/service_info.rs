@@ -14,11 +14,12 @@
 //!   ([`answer_time_ms`]). The stamp of any later list is greater, so an old list never looks newer than a later push.
 
 use super::payload::{payload_bytes, put_payload_head};
-use crate::list::{Clusters, Text, grouped_name, host_fields};
+use crate::hosts::{HostFormat, NO_HOSTS, with_hosts, write_hosts};
+use crate::list::{Clusters, Text, derived_fields, grouped_name, host_fields};
 use bytes::Bytes;
-use muster_model::{Instance, RenderKey, ServiceKey, ServiceSettings, ServiceSnapshot};
+use muster_model::{Instance, RenderKey, Renders, ServiceKey, ServiceSettings, ServiceSnapshot};
 use serde::Serialize;
-use serde::ser::{SerializeSeq, SerializeStruct, Serializer};
+use serde::ser::{SerializeStruct, Serializer};
 use std::io::Write;
 
 /// The type of a push.
@@ -28,6 +29,11 @@ pub const NOTIFY_SUBSCRIBER_REQUEST: &str = "NotifySubscriberRequest";
 const DIALECT: u16 = 0x300;
 const DIALECT_HEALTHY_ONLY: u16 = 0x301;
 const DIALECT_PUSH: u16 = 0x302;
+const DIALECT_SHORT_PUSH: u16 = 0x303;
+pub(super) const DIALECT_DELTA: u16 = 0x304;
+
+/// Smaller lists have only one form, so that pushes and responses share its bytes.
+const SHORT_FROM_INSTANCES: usize = 100;
 
 /// The time after which clients ask again: the default of Nacos's `SwitchDomain`. Go and Python poll at this interval
 /// and Rust at six times it, also when pushes arrive.
@@ -84,12 +90,8 @@ fn answer(head: &str, list: &[u8], time_ms: u64) -> Bytes {
 /// Encodes the push of `snapshot` to the subscribers of `clusters`: a [`Payload`](crate::grpc::Payload) with a
 /// `NotifySubscriberRequest`, whose request id is `token`. All subscribers with the same token share the bytes.
 pub fn notify_payload(snapshot: &ServiceSnapshot, clusters: &str, token: u64) -> Bytes {
-    let push = RenderKey {
-        dialect: DIALECT_PUSH,
-        // The bytes contain the token.
-        filter: format!("{token:x} {clusters}").into(),
-    };
-    snapshot.renders.get_or_render(&push, || {
+    let key = (DIALECT_PUSH, token, clusters);
+    snapshot.renders.get_or_render_push(key, Renders::KEPT_MAX, || {
         let filter = InfoFilter {
             clusters,
             healthy_only: false,
@@ -97,11 +99,27 @@ pub fn notify_payload(snapshot: &ServiceSnapshot, clusters: &str, token: u64) ->
         let mut rendered_here = None;
         // If the list has not been rendered yet, the one inside the push is kept for later responses.
         let list = snapshot.renders.get_or_render(&list_key(&filter), || {
-            let (whole, list) = encode_push(&render(snapshot, &filter), snapshot.stamp_ms, token);
+            let (whole, list) = encode_push(&render(snapshot, &filter, false), snapshot.stamp_ms, token);
             rendered_here = Some(whole);
             list
         });
         rendered_here.unwrap_or_else(|| encode_push(&list, snapshot.stamp_ms, token).0)
+    })
+}
+
+/// As [`notify_payload`], for clients that ignore the members of an instance that follow from its metadata, such as
+/// `ipDeleteTimeout`. Large lists leave them out, and are a fifth shorter.
+pub fn short_notify_payload(snapshot: &ServiceSnapshot, clusters: &str, token: u64) -> Bytes {
+    if snapshot.instances.len() < SHORT_FROM_INSTANCES {
+        return notify_payload(snapshot, clusters, token);
+    }
+    let key = (DIALECT_SHORT_PUSH, token, clusters);
+    snapshot.renders.get_or_render_push(key, Renders::KEPT_MAX, || {
+        let filter = InfoFilter {
+            clusters,
+            healthy_only: false,
+        };
+        encode_push(&render(snapshot, &filter, true), snapshot.stamp_ms, token).0
     })
 }
 
@@ -134,21 +152,33 @@ fn list_key(filter: &InfoFilter<'_>) -> RenderKey {
 
 /// The JSON of the list up to its `lastRefTime`.
 fn list(snapshot: &ServiceSnapshot, filter: &InfoFilter<'_>) -> Bytes {
-    let render = || Bytes::from(render(snapshot, filter));
+    let render = || Bytes::from(render(snapshot, filter, false));
     snapshot.renders.get_or_render(&list_key(filter), render)
 }
 
 /// Renders `{…,"lastRefTime":`. The number and a brace must follow.
-fn render(snapshot: &ServiceSnapshot, filter: &InfoFilter<'_>) -> Vec<u8> {
+fn render(snapshot: &ServiceSnapshot, filter: &InfoFilter<'_>, is_short: bool) -> Vec<u8> {
     let clusters = Clusters::parse(filter.clusters);
-    let mut bytes = Vec::with_capacity(256 + 448 * snapshot.instances.len().min(4_096));
+    let protected = protected(snapshot, &clusters);
+    let format = if is_short {
+        HostFormat::GrpcShort
+    } else {
+        HostFormat::Grpc
+    };
+    let is_shown = |one: &Instance| is_listed(one, &clusters) && (one.healthy || protected || !filter.healthy_only);
     let info = Info {
         snapshot,
         filter,
-        protected: protected(snapshot, &clusters),
-        clusters,
+        protected,
     };
-    serde_json::to_writer(&mut bytes, &info).expect("the keys are strings, and writing to a Vec never fails");
+    let mut bytes = with_hosts(&info, |out| {
+        write_hosts(out, snapshot, format.number(protected), is_shown, |instance| Host {
+            service: &snapshot.key,
+            instance,
+            healthy: instance.healthy || protected,
+            is_short,
+        });
+    });
     let brace = bytes.pop();
     debug_assert_eq!(brace, Some(b'}'));
     bytes.extend_from_slice(br#","lastRefTime":"#);
@@ -173,14 +203,13 @@ pub(crate) fn protected(snapshot: &ServiceSnapshot, clusters: &Clusters<'_>) -> 
     snapshot.settings.protects(healthy, total)
 }
 
-fn is_listed(instance: &Instance, clusters: &Clusters<'_>) -> bool {
+pub(super) fn is_listed(instance: &Instance, clusters: &Clusters<'_>) -> bool {
     instance.enabled && clusters.admit(instance)
 }
 
 struct Info<'a> {
     snapshot: &'a ServiceSnapshot,
     filter: &'a InfoFilter<'a>,
-    clusters: Clusters<'a>,
     protected: bool,
 }
 
@@ -192,7 +221,7 @@ impl Serialize for Info<'_> {
         info.serialize_field("groupName", key.group().as_str())?;
         info.serialize_field("clusters", self.filter.clusters)?;
         info.serialize_field("cacheMillis", &CACHE_MS)?;
-        info.serialize_field("hosts", &Hosts(self))?;
+        info.serialize_field("hosts", &NO_HOSTS)?;
         info.serialize_field("checksum", "")?;
         // Clients 2.x read the first one, clients 3.x the second one.
         info.serialize_field("allIPs", &false)?;
@@ -203,36 +232,13 @@ impl Serialize for Info<'_> {
     }
 }
 
-struct Hosts<'a>(&'a Info<'a>);
-
-impl Serialize for Hosts<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let info = self.0;
-        let service = &info.snapshot.key;
-        let mut hosts = serializer.serialize_seq(None)?;
-        for instance in info
-            .snapshot
-            .instances
-            .iter()
-            .filter(|one| is_listed(one, &info.clusters))
-        {
-            let healthy = instance.healthy || info.protected;
-            if healthy || !info.filter.healthy_only {
-                hosts.serialize_element(&Host {
-                    service,
-                    instance,
-                    healthy,
-                })?;
-            }
-        }
-        hosts.end()
-    }
-}
-
-struct Host<'a> {
-    service: &'a ServiceKey,
-    instance: &'a Instance,
-    healthy: bool,
+/// An element of `hosts`.
+pub(super) struct Host<'a> {
+    pub(super) service: &'a ServiceKey,
+    pub(super) instance: &'a Instance,
+    pub(super) healthy: bool,
+    /// Leaves out the members that follow from the metadata.
+    pub(super) is_short: bool,
 }
 
 impl Serialize for Host<'_> {
@@ -240,6 +246,9 @@ impl Serialize for Host<'_> {
         let mut host = serializer.serialize_struct("Instance", 14)?;
         let shown = Text(grouped_name(self.service));
         host_fields::<S>(&mut host, self.service, self.instance, self.healthy, &shown)?;
+        if !self.is_short {
+            derived_fields::<S>(&mut host, self.instance)?;
+        }
         host.end()
     }
 }

@@ -1,5 +1,6 @@
 //! The first message on the stream of a client.
 
+use super::delta::DELTAS_LABEL;
 use crate::json::{DecodeError, Members, Scalar, decode_object, deserialize_members};
 use serde::de::{Deserialize, Deserializer, IgnoredAny};
 use std::borrow::Cow;
@@ -64,6 +65,11 @@ impl ConnectionSetup {
     /// The name of the application. Empty if it is unknown.
     pub fn app(&self) -> &str {
         self.label("AppName")
+    }
+
+    /// Whether the client has asked for pushes that contain only what has changed.
+    pub fn takes_deltas(&self) -> bool {
+        self.label(DELTAS_LABEL.0) == DELTAS_LABEL.1
     }
 
     fn label(&self, name: &str) -> &str {

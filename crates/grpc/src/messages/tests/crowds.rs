@@ -19,7 +19,7 @@ impl Sink for Encoded {
     fn deliver(&self, delivery: &Delivery) -> SendOutcome {
         let payload = notify_payload(&delivery.snapshot, &delivery.key.clusters, delivery.token);
         self.0.lock().push((delivery.snapshot.instances.len(), payload));
-        SendOutcome::Sent
+        SendOutcome::sent(0)
     }
 }
 
@@ -74,6 +74,7 @@ async fn a_change_of_one_of_five_thousand_instances_is_encoded_once_for_five_tho
             app: "".into(),
             principal: Principal::Anonymous,
             datagram_bytes_max: 0,
+            takes_deltas: false,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };
         bed.naming.subscribe(&bed.context(), key, info).unwrap();

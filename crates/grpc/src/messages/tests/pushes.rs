@@ -21,7 +21,7 @@ impl Sink for Line {
         };
         let payload = notify_payload(&delivery.snapshot, &delivery.key.clusters, delivery.token);
         let _ = self.0.send((id, payload));
-        SendOutcome::Sent
+        SendOutcome::sent(0)
     }
 }
 

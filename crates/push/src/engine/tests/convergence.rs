@@ -105,7 +105,7 @@ impl Net {
         let room = self.room;
         let outcome = |attempt: &Attempt| match attempt.delivery.key.target {
             Target::Connection { .. } if !room => SendOutcome::Busy,
-            _ => SendOutcome::Sent,
+            _ => SendOutcome::sent(0),
         };
         for attempt in self.world.sent_with(outcome) {
             if outcome(&attempt) == SendOutcome::Busy {

@@ -11,7 +11,7 @@ impl World {
         for (id, service) in &due.attempts {
             let newest = self.list(service);
             if let Some(attempt) = self.engine.begin(*id, &newest, |list, _| list.revision, self.now) {
-                self.engine.record_outcome(&attempt, SendOutcome::Sent, self.now);
+                self.engine.record_outcome(&attempt, SendOutcome::sent(0), self.now);
                 sent.push(attempt);
             }
         }

@@ -1,9 +1,11 @@
 //! Tests of the engine with simulated stores and a simulated clock.
 
 mod addresses;
+mod budgets;
 mod connections;
 mod convergence;
 mod crowds;
+mod deltas;
 mod java_clients;
 
 use super::subscribers::SERVICES_PER_RECIPIENT_MAX;
@@ -62,6 +64,7 @@ fn info() -> SubscriptionInfo {
         app: "unknown".into(),
         principal: Principal::Anonymous,
         datagram_bytes_max: 65_507,
+        takes_deltas: false,
         source: std::net::Ipv4Addr::LOCALHOST.into(),
     }
 }
@@ -95,7 +98,7 @@ impl World {
 
     fn closed() -> Self {
         Self {
-            engine: Engine::new(Config::default().bounded(), 0),
+            engine: Engine::new(Config::default().bounded(), 0, Arc::default()),
             now: Clock::system().now(),
             newest: HashMap::new(),
             next_token: 1,
@@ -185,7 +188,7 @@ impl World {
     }
 
     fn sent(&mut self) -> Vec<Attempt> {
-        self.sent_as(SendOutcome::Sent)
+        self.sent_as(SendOutcome::sent(0))
     }
 
     fn ack(&mut self, attempt: &Attempt) -> bool {
@@ -272,6 +275,7 @@ impl World {
         assert!(engine.services.is_empty() && engine.addresses.is_empty() && engine.tokens.is_empty());
         assert!(engine.probes.is_empty() && engine.probed.is_empty());
         assert!(engine.merges.is_empty() && engine.expiries.is_empty() && engine.delayed.is_empty());
+        assert!(engine.budgets.is_empty());
         assert!(engine.ready.is_empty() && engine.unsubscribed.is_empty());
     }
 }

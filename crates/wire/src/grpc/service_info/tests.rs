@@ -1,7 +1,7 @@
 use super::*;
 use crate::grpc::Payload;
 use crate::list::ID_GENERATOR;
-use muster_model::{ClusterName, Host as HostName, InstanceKey, Kind, Metadata, Renders, Weight};
+use muster_model::{ClusterName, Host as HostName, InstanceKey, Kind, Metadata, Weight};
 use proptest::prelude::*;
 use prost::Message;
 use serde_json::{Value, json};
@@ -127,6 +127,49 @@ fn a_push_is_correct_when_a_snapshot_has_no_room_for_more_encodings() {
         let (_, body) = pushed(notify_payload(&snapshot, &format!("c{n}"), n));
         assert_eq!(body["requestId"], n.to_string());
         assert_eq!(body["serviceInfo"]["clusters"], format!("c{n}"));
+    }
+}
+
+#[test]
+fn a_short_push_lacks_only_the_members_that_follow_from_the_metadata() {
+    let snapshot = snapshot((0..300).map(|n| instance(&format!("h{n:03}"))).collect());
+    let (_, mut whole) = pushed(notify_payload(&snapshot, "", 7));
+    for host in whole["serviceInfo"]["hosts"].as_array_mut().unwrap() {
+        let derived = "instanceHeartBeatInterval instanceHeartBeatTimeOut ipDeleteTimeout instanceIdGenerator";
+        for member in derived.split(' ') {
+            host.as_object_mut().unwrap().remove(member).unwrap();
+        }
+    }
+    assert_eq!(pushed(short_notify_payload(&snapshot, "", 7)).1, whole);
+}
+
+#[test]
+fn lists_that_copy_instances_from_earlier_ones_equal_those_that_are_encoded_anew() {
+    let mut last = snapshot(vec![]);
+    // The second list is protected.
+    for (round, unhealthy_every) in [3, 2, 3, 5].into_iter().enumerate() {
+        let one = |n: usize| Instance {
+            healthy: !n.is_multiple_of(unhealthy_every),
+            ..in_cluster(&format!("h{n:03}"), ["a", "b"][n / 7 % 2])
+        };
+        let fresh = || with_threshold(0.6, (round..round + 300).map(one).collect());
+        last = ServiceSnapshot {
+            renders: last.renders.next(300),
+            ..fresh()
+        };
+        for (clusters, healthy_only) in [("a", true), ("", true), ("", false), (r#""hosts":[]"#, false)] {
+            let filter = InfoFilter { clusters, healthy_only };
+            assert_eq!(queried(&last, &filter), queried(&fresh(), &filter));
+            for bare_names in [false, true] {
+                let filter = crate::ListFilter {
+                    clusters,
+                    healthy_only,
+                    cache_ms: 1,
+                    bare_names,
+                };
+                assert!(crate::service_list(&last, &filter) == crate::service_list(&fresh(), &filter));
+            }
+        }
     }
 }
 
