@@ -53,7 +53,7 @@ impl Configs {
         cluster.start(NODE)?;
         cluster.ready(NODE).await?;
         let last = self.configs - 1;
-        let read = Http::connect(server)?.call("GET", &format!("/nacos/v1/cs/configs?group=bench&dataId=c{last}"))?;
+        let read = Http::connect(server)?.call("GET", &format!("/nacos/v1/cs/configs?{}", key(last)))?;
         ensure!(
             read == content(last, self.rounds - 1, self.bytes).as_bytes(),
             "the last write is lost"
@@ -80,6 +80,11 @@ impl Configs {
     }
 }
 
+/// Returns the parameters that name a configuration. One namespace may not have 100 MB.
+fn key(number: u64) -> String {
+    format!("tenant=bench{}&group=bench&dataId=c{number}", number % 4)
+}
+
 /// Returns a text that differs for each configuration and round.
 fn content(number: u64, round: u64, bytes: u64) -> String {
     let word = format!("{number}.{round}-");
@@ -92,10 +97,7 @@ async fn write(server: SocketAddr, numbers: Vec<u64>, rounds: u64, bytes: u64) -
     let mut connection = Connection::open(server).await?;
     for round in 0..rounds {
         for number in &numbers {
-            let form = format!(
-                "group=bench&dataId=c{number}&content={}",
-                content(*number, round, bytes)
-            );
+            let form = format!("{}&content={}", key(*number), content(*number, round, bytes));
             let head = "POST /nacos/v1/cs/configs HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/x-www-form-urlencoded";
             let request = format!("{head}\r\nContent-Length: {}\r\n\r\n{form}", form.len());
             let status = connection.exchange(request.as_bytes()).await?;
