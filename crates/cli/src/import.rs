@@ -131,6 +131,9 @@ impl<'a> Import<'a> {
 fn name<'a>(row: &'a Row, column: &str) -> Result<&'a str, Problem> {
     match row.text(column)?.trim() {
         "" => Err(row.problem(format!("{}.{column} is empty", row.table))),
+        name if name.contains(char::is_control) => {
+            Err(row.problem(format!("{}.{column} has control characters", row.table)))
+        }
         name => Ok(name),
     }
 }
