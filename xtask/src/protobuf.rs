@@ -6,8 +6,19 @@
 
 use anyhow::Context;
 
-const CLIENT: (&str, &str) = ("client/nacos_grpc_service.proto", "crates/wire/src/grpc/proto.rs");
-const PEER: (&str, &str) = ("peer/peer.proto", "crates/transport/src/grpc/proto.rs");
+/// Each file in `proto/` with the file that is generated from it.
+const FILES: &[(&str, &str)] = &[
+    ("client/nacos_grpc_service.proto", "crates/wire/src/grpc/proto.rs"),
+    ("disk/auth.proto", "crates/auth/src/proto.rs"),
+    ("disk/config.proto", "crates/config/src/proto.rs"),
+    ("disk/naming.proto", "crates/naming/src/proto.rs"),
+    ("disk/persistent.proto", "crates/persistent/src/proto.rs"),
+    ("peer/consensus.proto", "crates/consensus/src/proto.rs"),
+    ("peer/ephemeral.proto", "crates/ephemeral/src/proto.rs"),
+    ("peer/membership.proto", "crates/membership/src/proto.rs"),
+    ("peer/operations.proto", "crates/operations/src/proto.rs"),
+    ("peer/peer.proto", "crates/transport/src/grpc/proto.rs"),
+];
 
 /// Writes the generated files. With `--check` it only tells which of them are out of date.
 ///
@@ -21,8 +32,8 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
 }
 
 fn check() -> anyhow::Result<()> {
-    for (proto, generated) in [CLIENT, PEER] {
-        let text = std::fs::read_to_string(crate::root().join(generated)).context(generated)?;
+    for (proto, generated) in FILES {
+        let text = std::fs::read_to_string(crate::root().join(generated)).context(*generated)?;
         let (first, code) = text.split_once("\n\n").unwrap_or_default();
         anyhow::ensure!(
             first == head(proto, code)?,
@@ -59,25 +70,35 @@ fn write() -> anyhow::Result<()> {
 
 #[cfg(feature = "protobuf")]
 fn write() -> anyhow::Result<()> {
-    let generated = [
-        (
-            CLIENT.1,
-            generate(
-                CLIENT.0,
-                tonic_prost_build::configure()
-                    .build_client(false)
-                    .build_server(false)
-                    // Our own `Any`, whose value is not copied out of the received buffer.
-                    .extern_path(".google.protobuf.Any", "crate::grpc::Any"),
-            )?,
-        ),
-        (PEER.1, generate(PEER.0, tonic_prost_build::configure().bytes("."))?),
-    ];
-    crate::docs::write(&generated, false, "cargo xtask proto")
+    let mut files = Vec::new();
+    for (proto, generated) in FILES {
+        files.push((*generated, generate(proto)?));
+    }
+    crate::docs::write(&files, false, "cargo xtask proto")
+}
+
+/// Chooses the Rust types for the file `name`.
+#[cfg(feature = "protobuf")]
+fn builder(name: &str) -> tonic_prost_build::Builder {
+    // Stored maps are sorted, so that equal messages have equal bytes.
+    let builder = tonic_prost_build::configure().btree_map(".muster");
+    match name {
+        "client/nacos_grpc_service.proto" => builder
+            .build_client(false)
+            .build_server(false)
+            // Our own `Any`, whose value is not copied out of the received buffer.
+            .extern_path(".google.protobuf.Any", "crate::grpc::Any"),
+        // Fields of the type `bytes` share the buffer that they were decoded from. In other files they are copied into a `Vec`.
+        "disk/config.proto" | "disk/persistent.proto" | "peer/consensus.proto" | "peer/peer.proto" => {
+            builder.bytes(".")
+        }
+        "peer/operations.proto" => builder.type_attribute("IdRecord", "#[derive(PartialOrd, Ord)]"),
+        _ => builder,
+    }
 }
 
 #[cfg(feature = "protobuf")]
-fn generate(name: &str, builder: tonic_prost_build::Builder) -> anyhow::Result<String> {
+fn generate(name: &str) -> anyhow::Result<String> {
     use anyhow::ensure;
     let proto = crate::root().join("proto").join(name);
     let folder = proto.parent().context("a file has a folder")?;
@@ -85,13 +106,25 @@ fn generate(name: &str, builder: tonic_prost_build::Builder) -> anyhow::Result<S
     let out = crate::root().join("target/proto");
     let _ = std::fs::remove_dir_all(&out);
     std::fs::create_dir_all(&out)?;
-    builder
+    builder(name)
         .out_dir(&out)
         .compile_fds(protox::compile([&proto], [folder])?)?;
     let file = std::fs::read_dir(&out)?
         .next()
         .context("nothing was generated")??
         .path();
+    // These crates export messages, or have generated services.
+    if !["nacos_grpc_service", "membership", "operations", "peer"]
+        .iter()
+        .any(|stem| proto.ends_with(format!("{stem}.proto")))
+    {
+        let code = std::fs::read_to_string(&file)?;
+        std::fs::write(
+            &file,
+            code.replace("pub struct", "pub(crate) struct")
+                .replace("pub enum", "pub(crate) enum"),
+        )?;
+    }
     let formatted = std::process::Command::new("rustfmt")
         .args(["--edition", "2024"])
         .arg(&file)
@@ -100,5 +133,6 @@ fn generate(name: &str, builder: tonic_prost_build::Builder) -> anyhow::Result<S
     ensure!(formatted.success(), "rustfmt {}", file.display());
     let code = std::fs::read_to_string(file)?;
     let (_, code) = code.split_once('\n').context("the first line names prost")?;
-    Ok(format!("{}\n\n{code}", head(name, code)?))
+    let code = format!("#![allow(dead_code, unreachable_pub, clippy::all, reason = \"generated code\")]\n\n{code}");
+    Ok(format!("{}\n\n{code}", head(name, &code)?))
 }

@@ -46,6 +46,7 @@ mod manage;
 mod metrics;
 mod oauth;
 mod password;
+mod proto;
 mod records;
 mod redirects;
 mod roles;

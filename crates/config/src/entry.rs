@@ -1,5 +1,7 @@
 //! A stored configuration and its form in the replicated table.
 
+pub(crate) use crate::proto::EntryRecord;
+use crate::proto::Md5Record;
 use bytes::Bytes;
 use md5::{Digest, Md5};
 use muster_model::{ConfigDraft, ConfigId, ConfigKey, GroupName, NamespaceId};
@@ -28,34 +30,6 @@ pub struct Entry {
     pub modified_ms: u64,
     /// Grows with each write of any configuration, so it identifies this state of this one.
     pub revision: u64,
-}
-
-/// The stored form of an [`Entry`].
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct EntryRecord {
-    #[prost(string, tag = "1")]
-    content: String,
-    #[prost(string, tag = "2")]
-    pub(crate) md5: String,
-    #[prost(string, tag = "3")]
-    format: String,
-    #[prost(string, tag = "4")]
-    app: String,
-    #[prost(string, tag = "5")]
-    description: String,
-    #[prost(string, tag = "6")]
-    tags: String,
-    #[prost(uint64, tag = "7")]
-    created_ms: u64,
-    #[prost(uint64, tag = "8")]
-    modified_ms: u64,
-}
-
-/// An [`EntryRecord`] without all that a comparison does not need. Decoding it copies no content.
-#[derive(Clone, PartialEq, Message)]
-struct Md5Record {
-    #[prost(string, tag = "2")]
-    md5: String,
 }
 
 impl EntryRecord {

@@ -18,6 +18,7 @@ mod error;
 mod listener;
 mod listeners;
 mod metrics;
+mod proto;
 mod rules;
 mod search;
 mod store;

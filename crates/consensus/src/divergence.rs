@@ -28,13 +28,18 @@ pub(crate) enum Verdict {
     Outvoted,
 }
 
+/// Returns the hash that more than half of the `voters` have.
+pub(crate) fn majority(hashes: &BTreeMap<u64, u64>, voters: usize) -> Option<u64> {
+    let has_majority = |hash: &u64| hashes.values().filter(|other| *other == hash).count() * 2 > voters;
+    hashes.values().copied().find(has_majority)
+}
+
 /// Compares the hash `own` with those of the voters that have answered, by id. They include this member if it votes.
 ///
 /// If no state has a majority, that of the leader counts, or else that of the member with the lowest id.
 pub(crate) fn judge(own: u64, hashes: &BTreeMap<u64, u64>, voters: usize, leader: Option<u64>) -> Verdict {
-    let has_majority = |hash: &&u64| hashes.values().filter(|other| other == hash).count() * 2 > voters;
-    if let Some(majority) = hashes.values().find(has_majority) {
-        return if *majority == own {
+    if let Some(majority) = majority(hashes, voters) {
+        return if majority == own {
             Verdict::Confirmed
         } else {
             Verdict::Outvoted

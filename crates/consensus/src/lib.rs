@@ -82,6 +82,7 @@ mod membership_check;
 pub mod metrics;
 mod network;
 mod node;
+mod proto;
 mod raft;
 mod raft_server;
 mod requests;

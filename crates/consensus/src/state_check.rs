@@ -1,6 +1,6 @@
 //! Compares the hash of the state with those of the other members, before this member serves and regularly afterwards.
 
-use crate::divergence::{Verdict, judge};
+use crate::divergence::{Verdict, judge, majority};
 use crate::metrics;
 use crate::node::Node;
 use crate::wire::{Operation, Outcome, StateHash};
@@ -53,7 +53,7 @@ impl Node {
         while let Some((voter, outcome)) = answers.next().await {
             match outcome {
                 Outcome::StateHash(theirs) => drop(hashes.insert(voter.0, theirs)),
-                Outcome::Index(last) => {
+                Outcome::LogEndsAt(last) => {
                     let evidence = format!(
                         "the log of the leader ends at entry {last}, but this member has applied entry {index}"
                     );
@@ -62,7 +62,7 @@ impl Node {
                 _ => {}
             }
             // A member that is down must not delay the start.
-            if hashes.values().filter(|theirs| **theirs == hash).count() * 2 > voters.len() {
+            if majority(&hashes, voters.len()) == Some(hash) {
                 break;
             }
         }
@@ -93,9 +93,8 @@ impl Node {
                 "different"
             }
             Verdict::Outvoted => {
-                self.guard
-                    .diverge(&format!("a majority has another state at index {index}"));
-                "different"
+                let evidence = format!("a majority has another state at index {index}");
+                return self.guard.diverge(&evidence);
             }
         };
         metrics::STATE_CHECKS.with_label_values(&[outcome]).inc();
@@ -104,7 +103,7 @@ impl Node {
     /// Answers [`Operation::CompareState`] with the hash of this member, or with the index at which the log of the leader ends.
     pub(crate) async fn compare_state(&self, theirs: StateHash, deadline: Instant) -> Outcome {
         if let Some(last) = self.log_ends_before(theirs.index, deadline).await {
-            return Outcome::Index(last);
+            return Outcome::LogEndsAt(last);
         }
         let has_applied = self.wait_applied(theirs.index, deadline).await;
         let Some(hash) = self.guard.hash_at(theirs.index).filter(|_| has_applied) else {

@@ -112,11 +112,12 @@ impl StateGuard {
         self.fatal.set(format!("cannot change the replicated state: {error}"));
     }
 
-    /// Stops this member, so that it reloads its state from the others.
+    /// Stops this member, so that it reloads its state from the others. Counts the check that has found the `evidence`.
     pub(crate) fn diverge(&self, evidence: &str) {
         let mut diverged = self.diverged.lock();
         if diverged.is_none() && self.fatal.get().is_none() {
             *diverged = Some(self.machine.freeze());
+            crate::metrics::STATE_CHECKS.with_label_values(&["different"]).inc();
             let reason = format!("the data of this member differs from that of the cluster: {evidence}");
             self.fatal.reload(reason);
         }

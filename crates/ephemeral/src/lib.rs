@@ -75,6 +75,7 @@ mod expiry;
 pub mod fuzzing;
 mod handle;
 mod metrics;
+mod proto;
 mod replication;
 mod store;
 #[cfg(test)]

@@ -32,6 +32,7 @@ mod handle;
 mod metrics;
 mod ping;
 mod pinger;
+mod proto;
 mod report;
 #[cfg(test)]
 mod tests;

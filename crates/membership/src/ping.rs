@@ -1,6 +1,6 @@
 //! The ping message. Request and response have the same format.
 
-use crate::report::Report;
+pub(crate) use crate::proto::Ping;
 use bytes::Bytes;
 use muster_model::{MemberId, Stamp};
 use prost::Message;
@@ -11,21 +11,6 @@ const STAMP_MS_MAX: u64 = 10_000_000_000_000;
 const MEMBERS_MAX: usize = 1_024;
 /// The list of all members needs 10 KiB, and a report some hundred bytes.
 const PING_BYTES_MAX: usize = 32 << 10;
-
-#[derive(Clone, PartialEq, prost::Message)]
-pub(crate) struct Ping {
-    /// Members that have pinged the sender within its `dead_after`.
-    #[prost(uint64, repeated, tag = "1")]
-    pub(crate) heard: Vec<u64>,
-    #[prost(bool, tag = "2")]
-    pub(crate) ready: bool,
-    #[prost(fixed64, tag = "3")]
-    pub(crate) stamp: u64,
-    #[prost(uint64, tag = "4")]
-    pub(crate) wall_ms: u64,
-    #[prost(message, optional, tag = "5")]
-    pub(crate) report: Option<Report>,
-}
 
 impl Ping {
     pub(crate) fn parse(body: Bytes) -> Result<Self, String> {

@@ -47,6 +47,7 @@ mod naming;
 mod overview;
 mod persistent_changes;
 mod probes;
+mod proto;
 mod read_model;
 mod recent_changes;
 mod revocation;

@@ -1,6 +1,7 @@
 //! Namespaces: their names and descriptions. Using a namespace does not require to create it.
 
 use crate::metrics::REQUESTS;
+use crate::proto::InfoRecord;
 use crate::{Context, Error, Naming, rules};
 use bytes::Bytes;
 use muster_model::{NamespaceId, NamespaceInfo};
@@ -10,15 +11,6 @@ use std::collections::BTreeMap;
 
 /// Start of the keys of namespaces in the replicated key-value table. The id follows.
 const PREFIX: &str = "namespace/";
-
-/// The stored form of a [`NamespaceInfo`].
-#[derive(Clone, PartialEq, Message)]
-struct InfoRecord {
-    #[prost(string, tag = "1")]
-    name: String,
-    #[prost(string, tag = "2")]
-    description: String,
-}
 
 /// A namespace in the list of namespaces.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

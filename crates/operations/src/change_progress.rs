@@ -5,7 +5,9 @@
 
 use crate::ask_members::ask_members;
 use crate::operations::Operations;
-use crate::recent_changes::{Change, IdRecord};
+pub use crate::proto::Progress;
+use crate::proto::{Asked, ProgressQuery as Query, ProgressResponse};
+use crate::recent_changes::Change;
 use crate::selection::address;
 use bytes::Bytes;
 use muster_model::{ChangeId, InstanceKey, ServiceKey};
@@ -17,50 +19,6 @@ use std::time::Instant;
 
 /// Enough for 1,000 services with the longest names.
 const MESSAGE_BYTES_MAX: usize = 2 << 20;
-
-#[derive(Clone, PartialEq, Message)]
-struct Query {
-    #[prost(message, repeated, tag = "1")]
-    asked: Vec<Asked>,
-}
-
-/// The newest change of a service.
-#[derive(Clone, PartialEq, Message)]
-struct Asked {
-    #[prost(string, tag = "1")]
-    namespace: String,
-    #[prost(string, tag = "2")]
-    group: String,
-    #[prost(string, tag = "3")]
-    name: String,
-    #[prost(message, required, tag = "4")]
-    id: IdRecord,
-    /// The instance that has changed.
-    #[prost(string, tag = "5")]
-    address: String,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct ProgressResponse {
-    /// In the order of the query.
-    #[prost(message, repeated, tag = "1")]
-    progress: Vec<Progress>,
-}
-
-/// How far a change has got.
-#[derive(Clone, Copy, PartialEq, Eq, Message)]
-pub struct Progress {
-    /// The subscribers of the service.
-    #[prost(uint64, tag = "1")]
-    pub subscribers: u64,
-    /// Those that have confirmed a list with the change.
-    #[prost(uint64, tag = "2")]
-    pub confirmed: u64,
-    /// The time until the last of them had confirmed it, in microseconds. Each member counts from the moment when it learned of the
-    /// change. `None` if it was pushed to nobody, or if the list has changed again since.
-    #[prost(uint64, optional, tag = "3")]
-    pub slowest_us: Option<u64>,
-}
 
 impl Progress {
     pub fn slowest_ms(&self) -> Option<u64> {
@@ -99,7 +57,7 @@ impl Asked {
             namespace: service.namespace().to_string(),
             group: service.group().to_string(),
             name: service.name().to_string(),
-            id: (*id).into(),
+            id: Some((*id).into()),
             address: instance.to_string(),
         }
     }
@@ -109,7 +67,7 @@ impl Asked {
         Some(Newest {
             service,
             instance: address(&self.address)?,
-            id: self.id.into(),
+            id: self.id.unwrap_or_default().into(),
         })
     }
 }

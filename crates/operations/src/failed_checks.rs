@@ -2,6 +2,8 @@
 
 use crate::ask_members::ask_members;
 use crate::operations::Operations;
+pub use crate::proto::FailedCheck;
+use crate::proto::FailedCheckQuery as Query;
 use crate::selection::address;
 use bytes::Bytes;
 use muster_model::{HealthChecker, Instance, InstanceKey, Kind, MemberId, ServiceKey, ServiceSnapshot};
@@ -10,29 +12,6 @@ use muster_transport::Route;
 use prost::Message;
 use std::collections::BTreeMap;
 use std::time::Instant;
-
-#[derive(Clone, PartialEq, Message)]
-struct Query {
-    #[prost(string, tag = "1")]
-    namespace: String,
-    #[prost(string, tag = "2")]
-    group: String,
-    #[prost(string, tag = "3")]
-    name: String,
-    #[prost(string, tag = "4")]
-    address: String,
-}
-
-/// The last health check of an instance, if it has failed.
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct FailedCheck {
-    /// Empty if the check has passed, or if the member has not checked the instance.
-    #[prost(string, tag = "1")]
-    pub error: String,
-    /// The time since the check.
-    #[prost(uint64, tag = "2")]
-    pub ago_ms: u64,
-}
 
 /// What each member knows, or why it does not answer.
 pub type Checks = BTreeMap<MemberId, Result<FailedCheck, String>>;

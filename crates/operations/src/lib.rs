@@ -22,6 +22,7 @@ pub mod namespaces;
 mod operations;
 mod peer_counts;
 pub mod peers;
+mod proto;
 pub mod recent_changes;
 pub mod selection;
 pub mod shared_answers;

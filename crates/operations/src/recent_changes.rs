@@ -6,6 +6,8 @@
 
 use crate::ask_members::ask_members;
 use crate::operations::Operations;
+use crate::proto::ChangesHead as Head;
+pub use crate::proto::{ChangeRecord as Record, ChangedValue, ChangesQuery as Query, IdRecord};
 use bytes::{Bytes, BytesMut};
 use muster_model::{
     ChangeId, GroupName, InstanceChange, MemberId, NamespaceId, Replaced, ServiceKey, ServiceName, Stamp,
@@ -28,42 +30,6 @@ const ANSWER_BYTES_MAX: usize = 8 << 20;
 const VALUES_MAX: usize = 8;
 const VALUE_CHARS_MAX: usize = 60;
 
-/// Selects changes.
-#[derive(Clone, PartialEq, Message)]
-pub struct Query {
-    #[prost(string, tag = "1")]
-    pub namespace: String,
-    /// If empty, changes in all groups.
-    #[prost(string, tag = "2")]
-    pub group: String,
-    /// If empty, changes of all services.
-    #[prost(string, tag = "3")]
-    pub name: String,
-    /// Older changes are left out.
-    #[prost(uint64, tag = "4")]
-    pub since_ms: u64,
-    /// The most changes in the answer.
-    #[prost(uint64, tag = "5")]
-    pub limit: u64,
-}
-
-#[derive(Clone, Copy, PartialEq, Message)]
-struct Head {
-    #[prost(uint64, tag = "1")]
-    complete_since_ms: u64,
-}
-
-/// The id of a change.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Message)]
-pub struct IdRecord {
-    /// The index in the Raft log, or the stamp of an ephemeral change.
-    #[prost(fixed64, tag = "1")]
-    number: u64,
-    /// The member that has made an ephemeral change. 0 for a change in the Raft log.
-    #[prost(uint64, tag = "2")]
-    origin: u64,
-}
-
 impl From<ChangeId> for IdRecord {
     fn from(id: ChangeId) -> Self {
         let (number, origin) = match id {
@@ -84,46 +50,6 @@ impl From<IdRecord> for ChangeId {
             },
         }
     }
-}
-
-/// A change of an instance.
-#[derive(Clone, PartialEq, Message)]
-pub struct Record {
-    #[prost(message, required, tag = "1")]
-    id: IdRecord,
-    #[prost(uint64, tag = "2")]
-    pub time_ms: u64,
-    #[prost(string, tag = "3")]
-    group: String,
-    #[prost(string, tag = "4")]
-    name: String,
-    #[prost(string, tag = "5")]
-    pub address: String,
-    #[prost(string, tag = "6")]
-    pub event: String,
-    #[prost(string, tag = "7")]
-    pub cause: String,
-    /// Who has asked for it: a principal, or an address if nobody had logged in.
-    #[prost(string, optional, tag = "8")]
-    pub by: Option<String>,
-    /// Where the request came from. Only the member knows it that has handled the request.
-    #[prost(string, optional, tag = "9")]
-    pub source: Option<String>,
-    /// The first values that have changed. Members of older versions do not tell them.
-    #[prost(message, repeated, tag = "10")]
-    pub values: Vec<ChangedValue>,
-}
-
-/// The weight of an instance or a value of its metadata, before and after a change.
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct ChangedValue {
-    /// The key in the metadata. `None` for the weight.
-    #[prost(string, optional, tag = "1")]
-    pub key: Option<String>,
-    #[prost(string, optional, tag = "2")]
-    pub before: Option<String>,
-    #[prost(string, optional, tag = "3")]
-    pub after: Option<String>,
 }
 
 /// Keeps the start of a long text.
@@ -210,7 +136,7 @@ impl Change {
         let source = request.as_ref().map(|request| request.source.to_string());
         let principal = request.and_then(|request| request.principal).or(change.editor);
         let record = Record {
-            id: change.id.into(),
+            id: Some(change.id.into()),
             time_ms: change.stamp.millis(),
             group: change.service.group().to_string(),
             name: change.service.name().to_string(),
@@ -228,7 +154,7 @@ impl Change {
     }
 
     pub fn id(&self) -> ChangeId {
-        self.record.id.into()
+        self.record.id.unwrap_or_default().into()
     }
 }
 
@@ -308,7 +234,7 @@ fn merged(told: BTreeMap<MemberId, Result<OfMember, String>>) -> Vec<Change> {
         for change in told.into_iter().flat_map(|told| told.changes) {
             let known = changes.entry(change.id()).or_insert_with(|| change.clone());
             // The member that has made a change has seen exactly that one. Others may have learned of several at once.
-            let is_own = known.record.source.is_none() && change.record.id.origin == member.0;
+            let is_own = known.record.source.is_none() && change.record.id.is_some_and(|id| id.origin == member.0);
             if change.record.source.is_some() || is_own {
                 *known = change;
             }
@@ -375,7 +301,7 @@ mod tests {
         Change {
             service: service("svc"),
             record: Record {
-                id: IdRecord { number, origin },
+                id: Some(IdRecord { number, origin }),
                 time_ms: number,
                 group: "DEFAULT_GROUP".to_owned(),
                 name: "svc".to_owned(),

@@ -6,6 +6,7 @@
 use crate::ask_members::ask_members;
 use crate::operations::Operations;
 use crate::peer_counts::PeerCounts;
+use crate::proto::{CountRecord as Record, CountsQuery as Query};
 use bytes::{Bytes, BytesMut};
 use muster_model::{GroupName, MemberId, NamespaceId, ServiceKey, ServiceName};
 use muster_naming::{Naming, SubscriptionCounts};
@@ -15,22 +16,6 @@ use std::sync::Arc;
 
 /// Enough for 100,000 services.
 const ANSWER_BYTES_MAX: usize = 8 << 20;
-
-#[derive(Clone, PartialEq, Message)]
-struct Query {
-    #[prost(string, tag = "1")]
-    namespace: String,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct Record {
-    #[prost(string, tag = "1")]
-    group: String,
-    #[prost(string, tag = "2")]
-    name: String,
-    #[prost(uint64, tag = "3")]
-    subscribers: u64,
-}
 
 /// Returns the number of subscribers of each service in a namespace, and the members whose subscribers are missing in it.
 pub async fn of_all_members(

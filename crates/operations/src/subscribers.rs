@@ -6,6 +6,8 @@
 use crate::ask_members::ask_members;
 use crate::metrics::SUBSCRIBERS_MISSED;
 use crate::operations::{Operations, Polling};
+use crate::proto::{PushRecord, SubscriberRecord as Record};
+pub use crate::proto::{SubscribersHead as Head, SubscribersQuery as Query};
 use bytes::{Bytes, BytesMut};
 use muster_model::{GroupName, Instance, MemberId, NamespaceId, ServiceKey, ServiceName};
 use muster_naming::{Context, Error, Naming};
@@ -55,87 +57,6 @@ pub type Subscribers = BTreeMap<SubscriberKey, SubscriberInfo>;
 pub struct OfMember {
     pub subscribers: Subscribers,
     pub head: Head,
-}
-
-/// Selects services. As in Nacos, group and name match if they contain the text.
-#[derive(Clone, PartialEq, Message)]
-pub struct Query {
-    #[prost(string, tag = "1")]
-    namespace: String,
-    #[prost(string, tag = "2")]
-    group: String,
-    #[prost(string, tag = "3")]
-    name: String,
-    /// Selects only the service with exactly this group and name. The head of the response describes its list.
-    #[prost(bool, tag = "4")]
-    exact: bool,
-    /// The response says whether clients still see an instance with one of these addresses.
-    #[prost(string, repeated, tag = "5")]
-    addresses: Vec<String>,
-    /// The response to an exact query only counts the subscribers that have acknowledged no list from this time on.
-    #[prost(uint64, optional, tag = "6")]
-    since_ms: Option<u64>,
-    /// If not empty, selects only subscribers at this IP address.
-    #[prost(string, tag = "7")]
-    ip: String,
-}
-
-#[derive(Clone, Copy, PartialEq, Message)]
-pub struct Head {
-    /// Whether some subscribers were left out.
-    #[prost(bool, tag = "1")]
-    pub cut: bool,
-    /// The time of the newest list.
-    #[prost(uint64, tag = "2")]
-    pub newest_ms: u64,
-    /// Whether the newest list shows one of the addresses to clients.
-    #[prost(bool, tag = "3")]
-    pub shows: bool,
-    /// The number of subscribers that wait for a list, if the query asks for it.
-    #[prost(uint64, tag = "4")]
-    pub waiting: u64,
-    /// Whether clients use lists of this service that learn of a change only when they ask again.
-    #[prost(bool, tag = "5")]
-    pub polled: bool,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct Record {
-    #[prost(string, tag = "1")]
-    group: String,
-    #[prost(string, tag = "2")]
-    name: String,
-    #[prost(string, tag = "3")]
-    target: String,
-    #[prost(string, tag = "4")]
-    clusters: String,
-    #[prost(string, tag = "5")]
-    agent: String,
-    #[prost(string, tag = "6")]
-    app: String,
-    #[prost(bool, tag = "7")]
-    connected: bool,
-    #[prost(uint64, optional, tag = "8")]
-    acked_ms: Option<u64>,
-    #[prost(uint32, tag = "9")]
-    failures: u32,
-    #[prost(message, optional, tag = "10")]
-    last_push: Option<PushRecord>,
-    #[prost(bool, tag = "11")]
-    is_too_large: bool,
-}
-
-/// The newest list that was pushed to a subscriber.
-#[derive(Clone, Copy, PartialEq, Message)]
-struct PushRecord {
-    #[prost(uint64, tag = "1")]
-    list_ms: u64,
-    #[prost(uint32, tag = "2")]
-    attempts: u32,
-    #[prost(uint64, optional, tag = "3")]
-    sent_after_us: Option<u64>,
-    #[prost(uint64, optional, tag = "4")]
-    acked_after_us: Option<u64>,
 }
 
 /// Milliseconds, rounded up because most pushes take less than one.

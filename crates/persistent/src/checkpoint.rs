@@ -15,12 +15,12 @@ use crate::PersistentService;
 use crate::dirty::DirtySet;
 use crate::key_values::{KeyValue, KeyValueRecord, KeyValues};
 use crate::metrics;
+use crate::proto::SealRecord;
 use crate::record::{DecodeError, InstanceRecord, ServiceKeyRecord, ServiceRecord, SwitchesRecord};
 use crate::snapshot::{head_record, service_of};
 use crate::state::ReplicatedState;
 use crate::store::{CheckpointWork, Store};
 use crate::window::{BLOCK, CAPACITY, Window};
-use bytes::Bytes;
 use muster_consensus::Applied;
 use muster_model::{Instance, InstanceKey, ServiceKey, Stamp};
 use muster_storage::{NO_CHECKPOINT, Position, StateTable, TableChanges, TableConfig, TableError, TableRecord, Tables};
@@ -250,32 +250,6 @@ pub(crate) fn everything(state: &ReplicatedState) -> impl Iterator<Item = TableR
         .chain(std::iter::once(switches(state)))
         .chain(key_values.map(|(key, value)| key_value(key, value)))
         .chain(blocks)
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct SealRecord {
-    #[prost(uint32, tag = "1")]
-    version: u32,
-    #[prost(uint64, tag = "2")]
-    term: u64,
-    #[prost(uint64, tag = "3")]
-    leader: u64,
-    #[prost(uint64, tag = "4")]
-    index: u64,
-    #[prost(bytes = "bytes", tag = "5")]
-    note: Bytes,
-    #[prost(uint64, tag = "6")]
-    stamp: u64,
-    #[prost(uint64, tag = "7")]
-    services: u64,
-    #[prost(uint64, tag = "8")]
-    instances: u64,
-    #[prost(uint64, tag = "9")]
-    switches: u64,
-    #[prost(uint64, tag = "10")]
-    answers_ever: u64,
-    #[prost(uint64, tag = "11")]
-    key_values: u64,
 }
 
 pub(crate) fn seal(state: &ReplicatedState, applied: &Applied) -> Vec<u8> {

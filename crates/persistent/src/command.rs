@@ -1,20 +1,21 @@
 //! The commands in the Raft log.
 //!
-//! Tags 10 to 29 are for naming, 30 to 49 are reserved for users, roles and tokens. A member stops at a command that it does
-//! not understand. So each new command and each new field needs a feature level, in [`Action::level`].
+//! Their messages are in `proto/disk/persistent.proto`. A member stops at a command that it does not understand. So each new
+//! command and each new field needs a feature level, in [`Action::level`].
 
-use crate::key_values::{Transaction, TransactionRecord};
-use crate::record::{
-    ClusterRecord, DecodeError, EditorRecord, InstanceKeyRecord, InstanceRecord, ServiceKeyRecord, SettingsRecord,
-    label_selector, metadata, pairs, present, selector,
+use crate::key_values::Transaction;
+use crate::proto::{
+    CommandRecord, CreateServiceRecord, DeregisterRecord, EditRecord, RegisterRecord, SetClusterRecord,
+    SetSwitchRecord, UpdateServiceRecord, command_record::Action as ActionRecord,
 };
+use crate::record::{DecodeError, EditorRecord, ServiceKeyRecord, label_selector, metadata, pairs, present, selector};
 use bytes::Bytes;
 use muster_consensus::Level;
 use muster_model::{
     ClusterName, ClusterSettings, Editor, Instance, InstanceEdit, InstanceKey, MetadataEdit, ServiceKey,
     ServiceSettings, Stamp, Weight,
 };
-use prost::{Message, Oneof};
+use prost::Message;
 use std::collections::BTreeMap;
 
 /// The format of the commands of the first two releases, which accept no other one. The format of a later command is its level.
@@ -126,122 +127,6 @@ impl Command {
             _ => false,
         }
     }
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct CommandRecord {
-    #[prost(fixed64, tag = "1")]
-    origin: u64,
-    #[prost(uint64, tag = "2")]
-    sequence: u64,
-    #[prost(uint64, tag = "3")]
-    stamp: u64,
-    #[prost(uint32, tag = "4")]
-    format: u32,
-    #[prost(string, optional, tag = "5")]
-    trace: Option<String>,
-    #[prost(oneof = "ActionRecord", tags = "10, 11, 12, 13, 14, 15, 16, 17, 18")]
-    action: Option<ActionRecord>,
-}
-
-#[derive(Clone, PartialEq, Oneof)]
-enum ActionRecord {
-    #[prost(message, tag = "10")]
-    Register(RegisterRecord),
-    #[prost(message, tag = "11")]
-    Deregister(DeregisterRecord),
-    #[prost(message, tag = "12")]
-    Edit(EditRecord),
-    #[prost(message, tag = "13")]
-    CreateService(CreateServiceRecord),
-    #[prost(message, tag = "14")]
-    UpdateService(UpdateServiceRecord),
-    #[prost(message, tag = "15")]
-    DeleteService(ServiceKeyRecord),
-    #[prost(message, tag = "16")]
-    SetCluster(SetClusterRecord),
-    #[prost(message, tag = "17")]
-    SetSwitch(SetSwitchRecord),
-    #[prost(message, tag = "18")]
-    Transact(TransactionRecord),
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct RegisterRecord {
-    #[prost(message, optional, tag = "1")]
-    service: Option<ServiceKeyRecord>,
-    #[prost(message, optional, tag = "2")]
-    instance: Option<InstanceRecord>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct DeregisterRecord {
-    #[prost(message, optional, tag = "1")]
-    service: Option<ServiceKeyRecord>,
-    #[prost(message, optional, tag = "2")]
-    key: Option<InstanceKeyRecord>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct EditRecord {
-    #[prost(message, optional, tag = "1")]
-    service: Option<ServiceKeyRecord>,
-    #[prost(message, optional, tag = "2")]
-    key: Option<InstanceKeyRecord>,
-    #[prost(double, optional, tag = "3")]
-    weight: Option<f64>,
-    #[prost(bool, optional, tag = "4")]
-    enabled: Option<bool>,
-    #[prost(bool, optional, tag = "5")]
-    healthy: Option<bool>,
-    /// What to do with `metadata`: 0 nothing, 1 replace, 2 merge, 3 remove its keys.
-    #[prost(uint32, tag = "6")]
-    metadata_edit: u32,
-    #[prost(btree_map = "string, string", tag = "7")]
-    metadata: BTreeMap<String, String>,
-    #[prost(bool, tag = "8")]
-    reset: bool,
-    #[prost(message, optional, tag = "9")]
-    by: Option<EditorRecord>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct CreateServiceRecord {
-    #[prost(message, optional, tag = "1")]
-    service: Option<ServiceKeyRecord>,
-    #[prost(message, optional, tag = "2")]
-    settings: Option<SettingsRecord>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct UpdateServiceRecord {
-    #[prost(message, optional, tag = "1")]
-    service: Option<ServiceKeyRecord>,
-    #[prost(float, tag = "2")]
-    protect_threshold: f32,
-    #[prost(btree_map = "string, string", tag = "3")]
-    metadata: BTreeMap<String, String>,
-    #[prost(bool, tag = "4")]
-    or_create: bool,
-    /// The expression of a label selector.
-    #[prost(string, optional, tag = "5")]
-    label_selector: Option<String>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct SetClusterRecord {
-    #[prost(message, optional, tag = "1")]
-    service: Option<ServiceKeyRecord>,
-    #[prost(message, optional, tag = "2")]
-    cluster: Option<ClusterRecord>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct SetSwitchRecord {
-    #[prost(string, tag = "1")]
-    entry: String,
-    #[prost(string, optional, tag = "2")]
-    value: Option<String>,
 }
 
 impl From<&Action> for ActionRecord {

@@ -4,10 +4,11 @@
 //! deletes happen, or none, because a condition does not hold. This way a caller can read a value and then write only if no
 //! other write has come in between.
 
+use crate::proto::{ConditionRecord, WriteRecord};
+pub(crate) use crate::proto::{KeyValueRecord, TransactionRecord};
 use crate::record::{DecodeError, present};
 use crate::state_hash::{self, Sum};
 use bytes::Bytes;
-use prost::Message;
 use rpds::RedBlackTreeMapSync;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -157,17 +158,6 @@ fn bytes_of(key: &str, value: &KeyValue) -> u64 {
     (key.len() + value.value.len()) as u64
 }
 
-/// A key with its value, as stored in snapshots and checkpoints.
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct KeyValueRecord {
-    #[prost(string, tag = "1")]
-    pub(crate) key: String,
-    #[prost(bytes = "bytes", tag = "2")]
-    pub(crate) value: Bytes,
-    #[prost(uint64, tag = "3")]
-    pub(crate) revision: u64,
-}
-
 impl KeyValueRecord {
     pub(crate) fn new(key: &str, KeyValue { value, revision }: &KeyValue) -> Self {
         Self {
@@ -181,31 +171,6 @@ impl KeyValueRecord {
         let Self { key, value, revision } = self;
         (Arc::from(key), KeyValue { value, revision })
     }
-}
-
-/// A transaction on the log.
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct TransactionRecord {
-    #[prost(message, repeated, tag = "1")]
-    conditions: Vec<ConditionRecord>,
-    #[prost(message, repeated, tag = "2")]
-    writes: Vec<WriteRecord>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct ConditionRecord {
-    #[prost(string, tag = "1")]
-    key: String,
-    #[prost(uint64, optional, tag = "2")]
-    revision: Option<u64>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct WriteRecord {
-    #[prost(string, tag = "1")]
-    key: String,
-    #[prost(bytes = "bytes", optional, tag = "2")]
-    value: Option<Bytes>,
 }
 
 impl From<&Transaction> for TransactionRecord {

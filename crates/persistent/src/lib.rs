@@ -30,6 +30,7 @@ mod level;
 mod metrics;
 mod outcome;
 mod proposer;
+mod proto;
 mod record;
 mod retry;
 mod rules;

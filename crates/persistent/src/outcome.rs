@@ -1,6 +1,7 @@
 //! The outcome of a command, and its encoding for the proposer.
 
 use crate::command::Action;
+use crate::proto::ResponseRecord;
 use crate::record::DecodeError;
 use crate::{Rejection, WriteError};
 use bytes::Bytes;
@@ -55,17 +56,6 @@ pub(crate) enum Response {
 
 /// Maximum length of the explanation of an unknown command, in characters.
 const EXPLANATION_CHARS_MAX: usize = 200;
-
-#[derive(Clone, PartialEq, Message)]
-struct ResponseRecord {
-    #[prost(uint64, tag = "1")]
-    index: u64,
-    #[prost(uint32, tag = "2")]
-    outcome: u32,
-    /// Why the command is unknown. `outcome` is 0 then.
-    #[prost(string, tag = "3")]
-    explanation: String,
-}
 
 impl Response {
     pub(crate) fn encode(&self) -> Bytes {

@@ -2,11 +2,14 @@
 //!
 //! Never change or reuse a tag. A new field needs a default that means what its absence meant before.
 
+pub(crate) use crate::proto::{
+    ClusterRecord, EditedRecord, EditorRecord, InstanceKeyRecord, InstanceRecord, ServiceKeyRecord, ServiceRecord,
+    SettingsRecord, SwitchesRecord,
+};
 use muster_model::{
     ClusterName, ClusterSettings, Edited, Editor, HealthChecker, Host, Instance, InstanceKey, Kind, Metadata,
     Registered, Selector, ServiceKey, ServiceSettings, Weight,
 };
-use prost::Message;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::Arc;
@@ -23,116 +26,6 @@ impl DecodeError {
 }
 
 type Pairs = BTreeMap<String, String>;
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct ServiceKeyRecord {
-    #[prost(string, tag = "1")]
-    pub(crate) namespace: String,
-    #[prost(string, tag = "2")]
-    pub(crate) group: String,
-    #[prost(string, tag = "3")]
-    pub(crate) name: String,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct InstanceKeyRecord {
-    #[prost(string, tag = "1")]
-    pub(crate) host: String,
-    #[prost(uint32, tag = "2")]
-    pub(crate) port: u32,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct InstanceRecord {
-    #[prost(string, tag = "1")]
-    pub(crate) host: String,
-    #[prost(uint32, tag = "2")]
-    pub(crate) port: u32,
-    #[prost(string, tag = "3")]
-    pub(crate) cluster: String,
-    #[prost(double, tag = "4")]
-    pub(crate) weight: f64,
-    #[prost(bool, tag = "5")]
-    pub(crate) enabled: bool,
-    #[prost(bool, tag = "6")]
-    pub(crate) healthy: bool,
-    #[prost(btree_map = "string, string", tag = "7")]
-    pub(crate) metadata: Pairs,
-    /// Set if an operator has changed the instance.
-    #[prost(message, optional, tag = "8")]
-    pub(crate) edited: Option<EditedRecord>,
-}
-
-/// Who has changed an instance, and what its client had registered.
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct EditedRecord {
-    #[prost(message, optional, tag = "1")]
-    by: Option<EditorRecord>,
-    #[prost(double, tag = "2")]
-    weight: f64,
-    #[prost(bool, tag = "3")]
-    enabled: bool,
-    #[prost(btree_map = "string, string", tag = "4")]
-    metadata: Pairs,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct EditorRecord {
-    #[prost(string, tag = "1")]
-    name: String,
-    #[prost(uint64, tag = "2")]
-    at_ms: u64,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct ClusterRecord {
-    #[prost(string, tag = "1")]
-    pub(crate) name: String,
-    /// The type of health checker: 0 TCP, 1 HTTP, 2 none.
-    #[prost(uint32, tag = "2")]
-    pub(crate) checker: u32,
-    #[prost(string, tag = "3")]
-    pub(crate) http_path: String,
-    #[prost(string, tag = "4")]
-    pub(crate) http_headers: String,
-    #[prost(uint32, tag = "5")]
-    pub(crate) http_expected_code: u32,
-    #[prost(uint32, tag = "6")]
-    pub(crate) check_port: u32,
-    #[prost(bool, tag = "7")]
-    pub(crate) use_instance_port: bool,
-    #[prost(btree_map = "string, string", tag = "8")]
-    pub(crate) metadata: Pairs,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct SettingsRecord {
-    #[prost(float, tag = "1")]
-    pub(crate) protect_threshold: f32,
-    #[prost(btree_map = "string, string", tag = "2")]
-    pub(crate) metadata: Pairs,
-    /// Sorted by name.
-    #[prost(message, repeated, tag = "3")]
-    pub(crate) clusters: Vec<ClusterRecord>,
-    /// The expression of a label selector.
-    #[prost(string, optional, tag = "4")]
-    pub(crate) label_selector: Option<String>,
-}
-
-/// A service without its instances.
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct ServiceRecord {
-    #[prost(bool, tag = "1")]
-    pub(crate) created: bool,
-    #[prost(message, optional, tag = "2")]
-    pub(crate) settings: Option<SettingsRecord>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct SwitchesRecord {
-    #[prost(btree_map = "string, string", tag = "1")]
-    pub(crate) values: Pairs,
-}
 
 pub(crate) fn pairs(metadata: &Metadata) -> Pairs {
     metadata.iter().map(|(k, v)| (k.to_owned(), v.to_owned())).collect()

@@ -13,9 +13,8 @@
 
 use crate::PersistentService;
 use crate::key_values::KeyValueRecord;
-use crate::record::{
-    DecodeError, InstanceRecord, ServiceKeyRecord, ServiceRecord, SettingsRecord, SwitchesRecord, present,
-};
+use crate::proto::{EndFrame, HeadFrame, ServiceFrame};
+use crate::record::{DecodeError, InstanceRecord, ServiceRecord, SettingsRecord, SwitchesRecord, present};
 use crate::state::ReplicatedState;
 use crate::window::{BLOCK, CAPACITY, Window};
 use muster_model::{Instance, ServiceKey, Stamp};
@@ -36,28 +35,6 @@ const END: u8 = 255;
 
 /// Number of bytes that are buffered before they are written.
 const WRITE_BYTES: usize = 64 * 1024;
-
-#[derive(Clone, PartialEq, Message)]
-struct HeadFrame {
-    #[prost(uint64, tag = "1")]
-    stamp: u64,
-    #[prost(uint64, tag = "2")]
-    answers_ever: u64,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct ServiceFrame {
-    #[prost(message, optional, tag = "1")]
-    key: Option<ServiceKeyRecord>,
-    #[prost(message, optional, tag = "2")]
-    service: Option<ServiceRecord>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct EndFrame {
-    #[prost(uint64, tag = "1")]
-    frames: u64,
-}
 
 /// Writes a snapshot of the state.
 pub(crate) fn write(state: &ReplicatedState, sink: &mut dyn Write) -> io::Result<()> {

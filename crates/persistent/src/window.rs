@@ -3,6 +3,7 @@
 
 use crate::command::RequestId;
 use crate::outcome::Outcome;
+use crate::proto::{AnswerRecord, BlockRecord};
 use crate::record::DecodeError;
 use prost::Message;
 use std::collections::{HashMap, VecDeque};
@@ -122,26 +123,6 @@ impl PartialEq for Window {
     fn eq(&self, other: &Self) -> bool {
         self.next == other.next && self.kept == other.kept
     }
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct BlockRecord {
-    #[prost(message, repeated, tag = "1")]
-    answers: Vec<AnswerRecord>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct AnswerRecord {
-    #[prost(uint64, tag = "1")]
-    ordinal: u64,
-    #[prost(fixed64, tag = "2")]
-    origin: u64,
-    #[prost(uint64, tag = "3")]
-    sequence: u64,
-    #[prost(uint64, tag = "4")]
-    index: u64,
-    #[prost(uint32, tag = "5")]
-    outcome: u32,
 }
 
 #[cfg(test)]

@@ -1,66 +1,19 @@
 //! Entries of the log, votes and memberships, as they are stored and sent.
 
 use super::codec::{DecodeError, decode, encode};
+pub(crate) use crate::proto::{LogIdMessage, NodeMessage, VoteMessage};
+use crate::proto::{MembershipMessage, VotersMessage};
 use crate::types::{self, Command, Entry, LogId, Membership, Peer, StoredMembership, Vote};
 use bytes::Bytes;
 use muster_model::Member;
 use muster_storage::{LogEntry, Position};
 use openraft::EntryPayload;
-use prost::Message;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Kinds of payloads, on the disk and between members.
 const TAG_BLANK: u8 = 0;
 const TAG_COMMAND: u8 = 1;
 const TAG_MEMBERSHIP: u8 = 2;
-
-#[derive(Clone, Copy, PartialEq, Message)]
-pub(crate) struct LogIdMessage {
-    #[prost(uint64, tag = "1")]
-    term: u64,
-    #[prost(uint64, tag = "2")]
-    leader: u64,
-    #[prost(uint64, tag = "3")]
-    index: u64,
-}
-
-#[derive(Clone, Copy, PartialEq, Message)]
-pub(crate) struct VoteMessage {
-    #[prost(uint64, tag = "1")]
-    term: u64,
-    #[prost(uint64, tag = "2")]
-    leader: u64,
-    #[prost(bool, tag = "3")]
-    committed: bool,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct MembershipMessage {
-    /// The entry that set this membership; none before the first entry.
-    #[prost(message, optional, tag = "1")]
-    set_by: Option<LogIdMessage>,
-    /// One set of voters; two during a change.
-    #[prost(message, repeated, tag = "2")]
-    voters: Vec<VotersMessage>,
-    #[prost(message, repeated, tag = "3")]
-    nodes: Vec<NodeMessage>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct VotersMessage {
-    #[prost(uint64, repeated, tag = "1")]
-    ids: Vec<u64>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct NodeMessage {
-    #[prost(uint64, tag = "1")]
-    pub(crate) id: u64,
-    #[prost(string, tag = "2")]
-    pub(crate) client_address: String,
-    #[prost(string, tag = "3")]
-    pub(crate) peer_address: String,
-}
 
 impl From<&LogId> for LogIdMessage {
     fn from(id: &LogId) -> Self {

@@ -1,135 +1,18 @@
 //! The messages of the Raft protocol.
 
 use super::codec::{DecodeError, missing};
-use super::log::{LogIdMessage, VoteMessage, decode_entry, encode_entry, own_copy, position};
+use super::log::{decode_entry, encode_entry, own_copy, position};
+use crate::proto::{AppendOutcome, EntryMessage};
+pub(crate) use crate::proto::{
+    AppendRequestMessage, AppendResponseMessage, SnapshotChunkMessage, SnapshotResponseMessage, TransferRequestMessage,
+    TransferResponseMessage, VoteRequestMessage, VoteResponseMessage,
+};
 use crate::types::{LogId, Types, Vote};
-use bytes::Bytes;
 use muster_storage::LogEntry;
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse,
     VoteRequest, VoteResponse,
 };
-use prost::Message;
-
-#[derive(Clone, PartialEq, Message)]
-struct EntryMessage {
-    #[prost(message, optional, tag = "1")]
-    id: Option<LogIdMessage>,
-    #[prost(uint32, tag = "2")]
-    tag: u32,
-    #[prost(bytes = "bytes", tag = "3")]
-    payload: Bytes,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct AppendRequestMessage {
-    #[prost(message, optional, tag = "1")]
-    vote: Option<VoteMessage>,
-    #[prost(message, optional, tag = "2")]
-    previous: Option<LogIdMessage>,
-    #[prost(message, repeated, tag = "3")]
-    entries: Vec<EntryMessage>,
-    #[prost(message, optional, tag = "4")]
-    committed: Option<LogIdMessage>,
-    /// The feature level of the cluster; 0 from the first two releases.
-    #[prost(uint32, tag = "20")]
-    pub(crate) cluster_level: u32,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct AppendResponseMessage {
-    #[prost(enumeration = "AppendOutcome", tag = "1")]
-    outcome: i32,
-    #[prost(message, optional, tag = "2")]
-    matched: Option<LogIdMessage>,
-    #[prost(message, optional, tag = "3")]
-    vote: Option<VoteMessage>,
-    /// The free disk space of the follower is below its reserve.
-    #[prost(bool, tag = "4")]
-    pub(crate) disk_is_low: bool,
-    /// The highest feature level that the follower knows; 0 from the first two releases.
-    #[prost(uint32, tag = "20")]
-    pub(crate) known_level: u32,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, prost::Enumeration)]
-#[repr(i32)]
-enum AppendOutcome {
-    /// Never sent.
-    Unknown = 0,
-    Success = 1,
-    Partial = 2,
-    Conflict = 3,
-    HigherVote = 4,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct VoteRequestMessage {
-    #[prost(message, optional, tag = "1")]
-    vote: Option<VoteMessage>,
-    #[prost(message, optional, tag = "2")]
-    last: Option<LogIdMessage>,
-    #[prost(bool, tag = "3")]
-    leadership_transfer: bool,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct VoteResponseMessage {
-    #[prost(message, optional, tag = "1")]
-    vote: Option<VoteMessage>,
-    #[prost(bool, tag = "2")]
-    granted: bool,
-    #[prost(message, optional, tag = "3")]
-    last: Option<LogIdMessage>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct TransferRequestMessage {
-    #[prost(message, optional, tag = "1")]
-    from: Option<VoteMessage>,
-    #[prost(uint64, tag = "2")]
-    to: u64,
-    #[prost(message, optional, tag = "3")]
-    last: Option<LogIdMessage>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct TransferResponseMessage {
-    #[prost(message, optional, tag = "1")]
-    expected_vote: Option<VoteMessage>,
-    #[prost(message, optional, tag = "2")]
-    actual_vote: Option<VoteMessage>,
-    #[prost(bool, tag = "3")]
-    log_not_flushed: bool,
-    #[prost(message, optional, tag = "4")]
-    expected_log: Option<LogIdMessage>,
-    #[prost(message, optional, tag = "5")]
-    actual_log: Option<LogIdMessage>,
-}
-
-/// A part of a snapshot file.
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct SnapshotChunkMessage {
-    #[prost(message, optional, tag = "1")]
-    pub(crate) vote: Option<VoteMessage>,
-    /// A random number for each attempt to send a file.
-    #[prost(uint64, tag = "2")]
-    pub(crate) transfer: u64,
-    #[prost(uint64, tag = "3")]
-    pub(crate) offset: u64,
-    /// The size of the whole file.
-    #[prost(uint64, tag = "4")]
-    pub(crate) total: u64,
-    #[prost(bytes = "bytes", tag = "5")]
-    pub(crate) bytes: Bytes,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct SnapshotResponseMessage {
-    /// The vote of the receiver. Set after the last part, when the snapshot is installed or refused.
-    #[prost(message, optional, tag = "1")]
-    pub(crate) vote: Option<VoteMessage>,
-}
 
 impl From<&AppendEntriesRequest<Types>> for AppendRequestMessage {
     fn from(request: &AppendEntriesRequest<Types>) -> Self {
@@ -338,6 +221,7 @@ mod tests {
     use super::super::codec::{decode, encode};
     use super::*;
     use crate::types::{self, Command, Entry, Membership, Peer};
+    use bytes::Bytes;
     use openraft::EntryPayload;
     use std::collections::{BTreeMap, BTreeSet};
 

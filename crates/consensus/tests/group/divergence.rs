@@ -14,6 +14,17 @@ async fn skip_at(cluster: &Cluster, skipping: &[u64], command: &str) {
     skipping.iter().for_each(|id| cluster.nodes[id].journal.skip(false));
 }
 
+/// Returns how many checks in this process have found a difference.
+fn different_states() -> f64 {
+    let families = prometheus::gather();
+    let checks = families
+        .iter()
+        .find(|family| family.name() == "muster_raft_state_checks_total");
+    let mut outcomes = checks.unwrap().get_metric().iter();
+    let different = outcomes.find(|outcome| outcome.get_label()[0].value() == "different");
+    different.unwrap().get_counter().get_value()
+}
+
 /// Waits until the member has noticed its divergence, and starts it again as a node does. Returns the state that it kept aside.
 async fn reload(cluster: &mut Cluster, id: u64) -> String {
     eventually("the member stops", || async {
@@ -145,8 +156,10 @@ async fn a_member_notices_at_once_that_the_leader_lacks_what_it_has_applied() {
 async fn a_member_notices_a_leader_that_has_led_in_the_same_term_before() {
     let mut cluster = Cluster::started(3).await;
     let [holder, ..] = lose_writes(&mut cluster, 1).await;
+    let counted = different_states();
     cluster.start(holder).await;
     assert!(reload(&mut cluster, holder).await.contains("lost"));
+    assert!(different_states() > counted);
     cluster.voters(holder, &[1, 2, 3]).await;
     cluster.settled().await;
     let [one, two, three] = [1, 2, 3].map(|id| cluster.nodes[&id].journal.commands());

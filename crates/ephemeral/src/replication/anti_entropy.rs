@@ -10,9 +10,9 @@
 //! Members also compare the [details](InstanceState::details) of their records, to repair copies that have passed an older member. With
 //! such a member itself, the comparison begins again without them.
 
+use super::batch::{BATCH_BYTES, BatchBuilder};
 use super::messages::{
-    self, BATCH_BYTES, BatchBuilder, DecodeError, DigestRequest, DigestResponse, FetchRequest, FetchResponse,
-    HASHES_MAX, LeafList,
+    self, DecodeError, DigestRequest, DigestResponse, FetchRequest, FetchResponse, HASHES_MAX, LeafList,
 };
 use super::node::Node;
 use super::peers::Peer;

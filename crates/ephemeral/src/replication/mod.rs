@@ -11,9 +11,10 @@
 //! - [`wrong_versions`] corrects writes that were made while the clock of this node was wrong.
 //!
 //! [`node`] is the state that all of them share, [`peers`] what they know about each other member, and [`messages`]
-//! what they send. [`stall`] detects that the process was suspended.
+//! and [`batch`] what they send. [`stall`] detects that the process was suspended.
 
 pub(crate) mod anti_entropy;
+pub(crate) mod batch;
 pub(crate) mod beats;
 pub(crate) mod differences;
 pub(crate) mod initial_sync;

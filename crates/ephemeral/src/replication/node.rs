@@ -1,6 +1,7 @@
 //! The state that the tasks of this node and its handle share.
 
-use super::messages::{Batch, BatchBuilder, DecodeError};
+use super::batch::BatchBuilder;
+use super::messages::{Batch, DecodeError};
 use super::peers::{Peers, TRACES_MAX, Traced};
 use super::stall::StallDetector;
 use crate::brake::Brake;

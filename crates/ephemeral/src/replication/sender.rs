@@ -3,7 +3,8 @@
 //! There is one task per member. It takes the keys that wait, sends their newest states in one batch and waits for the
 //! response. If the batch fails, its keys wait again. Sending a state twice is harmless.
 
-use super::messages::{self, BATCH_RECORDS, BatchBuilder};
+use super::batch::{BATCH_RECORDS, BatchBuilder};
+use super::messages;
 use super::node::Node;
 use super::peers::Peer;
 use crate::metrics;

@@ -24,7 +24,7 @@ const TEMPORARY_FILE: &str = "ephemeral.warm.new";
 const BUFFER_BYTES: usize = 256 << 10;
 /// Identifies the format and its version.
 const MAGIC: [u8; 8] = *b"MUSTERW1";
-/// A batch can exceed [`messages::BATCH_BYTES`] by one record.
+/// A batch can exceed [`super::batch::BATCH_BYTES`] by one record.
 const FRAME_BYTES_MAX: usize = 16 << 20;
 
 /// Why the file could not be written or read.

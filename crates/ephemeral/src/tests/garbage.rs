@@ -1,10 +1,8 @@
 //! Malformed messages from other members.
 
 use super::cluster::*;
-use crate::replication::messages::{
-    Batch, DigestRequest, FetchRequest, HASHES_MAX, LastSeen, MetadataEntry, ServiceRecords, WireEdited, WireRecord,
-    encode,
-};
+use crate::proto::{MetadataEntry, ServiceRecords, WireEdited, WireRecord};
+use crate::replication::messages::{Batch, DigestRequest, FetchRequest, HASHES_MAX, LastSeen, encode};
 use crate::store::digest::LEAVES;
 use bytes::Bytes;
 use muster_model::MemberId;

@@ -2,8 +2,9 @@
 
 use super::cluster::*;
 use super::edit_races::{CONNECTION, disable, edit, race, weighing};
+use crate::proto::WireRecord;
 use crate::replication::messages::{
-    Batch, DigestRequest, DigestResponse, FetchResponse, SnapshotResponse, WireRecord, decode, encode,
+    Batch, DigestRequest, DigestResponse, FetchResponse, SnapshotResponse, decode, encode,
 };
 use crate::{Config, Ending};
 use bytes::Bytes;

@@ -2,7 +2,7 @@
 
 use super::cluster::*;
 use crate::Config;
-use crate::replication::messages::BATCH_BYTES;
+use crate::replication::batch::BATCH_BYTES;
 use muster_model::{Host, Instance, InstanceKey, Kind, MemberId, ServiceKey};
 use muster_transport::memory::Network;
 use std::time::Duration;

@@ -16,7 +16,6 @@ mod counted_body;
 mod handshake;
 mod limits;
 mod peer_connections;
-#[allow(unreachable_pub, clippy::all, reason = "generated code")]
 mod proto;
 mod server;
 #[cfg(test)]

@@ -1,4 +1,6 @@
-// Generated from proto/peer/peer.proto by `cargo xtask proto`. Hash: dccabe9b15afa62a
+// Generated from proto/peer/peer.proto by `cargo xtask proto`. Hash: 306893db2700fb3d
+
+#![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Request {

@@ -26,7 +26,6 @@ mod instance;
 mod naming_request;
 mod naming_response;
 mod payload;
-#[allow(clippy::derive_partial_eq_without_eq, reason = "generated code")]
 mod proto;
 mod response;
 pub(crate) mod service_info;

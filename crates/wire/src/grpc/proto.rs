@@ -1,4 +1,6 @@
-// Generated from proto/client/nacos_grpc_service.proto by `cargo xtask proto`. Hash: 73ca911aac06e65e
+// Generated from proto/client/nacos_grpc_service.proto by `cargo xtask proto`. Hash: bcd45d1fbf81860b
+
+#![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Metadata {

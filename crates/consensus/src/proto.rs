@@ -1,0 +1,359 @@
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 755c63f6ff2716f2
+
+#![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct LogIdMessage {
+    #[prost(uint64, tag = "1")]
+    pub term: u64,
+    #[prost(uint64, tag = "2")]
+    pub leader: u64,
+    #[prost(uint64, tag = "3")]
+    pub index: u64,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct VoteMessage {
+    #[prost(uint64, tag = "1")]
+    pub term: u64,
+    #[prost(uint64, tag = "2")]
+    pub leader: u64,
+    #[prost(bool, tag = "3")]
+    pub committed: bool,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct MembershipMessage {
+    /// The entry that set this membership; none before the first entry.
+    #[prost(message, optional, tag = "1")]
+    pub set_by: ::core::option::Option<LogIdMessage>,
+    /// One set of voters; two during a change.
+    #[prost(message, repeated, tag = "2")]
+    pub voters: ::prost::alloc::vec::Vec<VotersMessage>,
+    #[prost(message, repeated, tag = "3")]
+    pub nodes: ::prost::alloc::vec::Vec<NodeMessage>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct VotersMessage {
+    #[prost(uint64, repeated, tag = "1")]
+    pub ids: ::prost::alloc::vec::Vec<u64>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct NodeMessage {
+    #[prost(uint64, tag = "1")]
+    pub id: u64,
+    #[prost(string, tag = "2")]
+    pub client_address: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub peer_address: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct EntryMessage {
+    #[prost(message, optional, tag = "1")]
+    pub id: ::core::option::Option<LogIdMessage>,
+    #[prost(uint32, tag = "2")]
+    pub tag: u32,
+    #[prost(bytes = "bytes", tag = "3")]
+    pub payload: ::prost::bytes::Bytes,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct AppendRequestMessage {
+    #[prost(message, optional, tag = "1")]
+    pub vote: ::core::option::Option<VoteMessage>,
+    #[prost(message, optional, tag = "2")]
+    pub previous: ::core::option::Option<LogIdMessage>,
+    #[prost(message, repeated, tag = "3")]
+    pub entries: ::prost::alloc::vec::Vec<EntryMessage>,
+    #[prost(message, optional, tag = "4")]
+    pub committed: ::core::option::Option<LogIdMessage>,
+    /// The feature level of the cluster; 0 from the first two releases.
+    #[prost(uint32, tag = "20")]
+    pub cluster_level: u32,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct AppendResponseMessage {
+    #[prost(enumeration = "AppendOutcome", tag = "1")]
+    pub outcome: i32,
+    #[prost(message, optional, tag = "2")]
+    pub matched: ::core::option::Option<LogIdMessage>,
+    #[prost(message, optional, tag = "3")]
+    pub vote: ::core::option::Option<VoteMessage>,
+    /// The free disk space of the follower is below its reserve.
+    #[prost(bool, tag = "4")]
+    pub disk_is_low: bool,
+    /// The highest feature level that the follower knows; 0 from the first two releases.
+    #[prost(uint32, tag = "20")]
+    pub known_level: u32,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct VoteRequestMessage {
+    #[prost(message, optional, tag = "1")]
+    pub vote: ::core::option::Option<VoteMessage>,
+    #[prost(message, optional, tag = "2")]
+    pub last: ::core::option::Option<LogIdMessage>,
+    #[prost(bool, tag = "3")]
+    pub leadership_transfer: bool,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct VoteResponseMessage {
+    #[prost(message, optional, tag = "1")]
+    pub vote: ::core::option::Option<VoteMessage>,
+    #[prost(bool, tag = "2")]
+    pub granted: bool,
+    #[prost(message, optional, tag = "3")]
+    pub last: ::core::option::Option<LogIdMessage>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct TransferRequestMessage {
+    #[prost(message, optional, tag = "1")]
+    pub from: ::core::option::Option<VoteMessage>,
+    #[prost(uint64, tag = "2")]
+    pub to: u64,
+    #[prost(message, optional, tag = "3")]
+    pub last: ::core::option::Option<LogIdMessage>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct TransferResponseMessage {
+    #[prost(message, optional, tag = "1")]
+    pub expected_vote: ::core::option::Option<VoteMessage>,
+    #[prost(message, optional, tag = "2")]
+    pub actual_vote: ::core::option::Option<VoteMessage>,
+    #[prost(bool, tag = "3")]
+    pub log_not_flushed: bool,
+    #[prost(message, optional, tag = "4")]
+    pub expected_log: ::core::option::Option<LogIdMessage>,
+    #[prost(message, optional, tag = "5")]
+    pub actual_log: ::core::option::Option<LogIdMessage>,
+}
+/// A part of a snapshot file.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct SnapshotChunkMessage {
+    #[prost(message, optional, tag = "1")]
+    pub vote: ::core::option::Option<VoteMessage>,
+    /// A random number for each attempt to send a file.
+    #[prost(uint64, tag = "2")]
+    pub transfer: u64,
+    #[prost(uint64, tag = "3")]
+    pub offset: u64,
+    /// The size of the whole file.
+    #[prost(uint64, tag = "4")]
+    pub total: u64,
+    #[prost(bytes = "bytes", tag = "5")]
+    pub bytes: ::prost::bytes::Bytes,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct SnapshotResponseMessage {
+    /// The vote of the receiver. Set after the last part, when the snapshot is installed or refused.
+    #[prost(message, optional, tag = "1")]
+    pub vote: ::core::option::Option<VoteMessage>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct Request {
+    /// How long the caller waits for the response.
+    #[prost(uint64, tag = "1")]
+    pub within_ms: u64,
+    #[prost(oneof = "request::Operation", tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 30")]
+    pub operation: ::core::option::Option<request::Operation>,
+}
+/// Nested message and enum types in `Request`.
+pub mod request {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub(crate) enum Operation {
+        #[prost(message, tag = "2")]
+        Propose(super::Commands),
+        #[prost(message, tag = "3")]
+        ReadIndex(()),
+        #[prost(message, tag = "4")]
+        AddMember(super::NodeMessage),
+        #[prost(message, tag = "5")]
+        RemoveMember(super::MemberMessage),
+        #[prost(message, tag = "6")]
+        TransferLeader(super::MemberMessage),
+        /// Asks any member whether it knows of a group. Sent by a member with an empty folder, and with the hash 0 by one
+        /// whose log end is in doubt.
+        #[prost(message, tag = "7")]
+        Hello(super::Hello),
+        /// Asks to be removed and added again if the caller is a member. Sent by a member with an empty folder, because it
+        /// has lost its votes and its log.
+        #[prost(message, tag = "8")]
+        Readmit(super::Readmit),
+        /// Asks whether the caller is still a member. Sent by a member that hears no leader.
+        #[prost(message, tag = "9")]
+        CheckMembership(()),
+        /// As `add_member`, but only if the group knows the member. Sent by a member that has another address than before: an
+        /// operator may have removed it. For member 0, it asks any member for its feature level.
+        #[prost(message, tag = "10")]
+        MoveMember(super::NodeMessage),
+        /// Tells any member the hash of the caller's state, and asks for its hash at the same index. A leader whose log ends
+        /// before that index answers with `log_ends_at`.
+        #[prost(message, tag = "30")]
+        CompareState(super::StateHash),
+    }
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct StateHash {
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+    #[prost(fixed64, tag = "2")]
+    pub hash: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct Commands {
+    #[prost(bytes = "bytes", repeated, tag = "1")]
+    pub commands: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The leader writes the commands only in this term; 0 means any.
+    #[prost(uint64, tag = "20")]
+    pub term: u64,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct MemberMessage {
+    /// 0 means any member.
+    #[prost(uint64, tag = "1")]
+    pub id: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct MembersMessage {
+    #[prost(uint64, repeated, tag = "1")]
+    pub ids: ::prost::alloc::vec::Vec<u64>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct Hello {
+    #[prost(uint64, tag = "1")]
+    pub founders_hash: u64,
+    /// The highest feature level that the caller knows.
+    #[prost(uint32, tag = "20")]
+    pub known_level: u32,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct Readmit {
+    #[prost(message, optional, tag = "1")]
+    pub node: ::core::option::Option<NodeMessage>,
+    /// Add the caller even if it is not a member: an earlier request may have removed it.
+    #[prost(bool, tag = "2")]
+    pub again: bool,
+    /// Another member has forwarded this request to the leader. It is not forwarded again.
+    #[prost(bool, tag = "3")]
+    pub forwarded: bool,
+    /// The highest feature level that the member knows.
+    #[prost(uint32, tag = "20")]
+    pub known_level: u32,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct Response {
+    /// One for each command of a proposal, otherwise one.
+    #[prost(message, repeated, tag = "1")]
+    pub results: ::prost::alloc::vec::Vec<ResultMessage>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct ResultMessage {
+    #[prost(
+        oneof = "result_message::Outcome",
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20, 30, 31"
+    )]
+    pub outcome: ::core::option::Option<result_message::Outcome>,
+}
+/// Nested message and enum types in `ResultMessage`.
+pub mod result_message {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub(crate) enum Outcome {
+        #[prost(message, tag = "1")]
+        Committed(super::CommittedMessage),
+        /// Certainly not done. The caller may retry.
+        #[prost(message, tag = "2")]
+        NotDone(()),
+        /// It is not known whether it was done.
+        #[prost(message, tag = "3")]
+        Unknown(()),
+        /// Not done, because this many proposals wait already.
+        #[prost(uint64, tag = "4")]
+        Overloaded(u64),
+        /// Not done, and a retry does not help.
+        #[prost(string, tag = "5")]
+        Refused(::prost::alloc::string::String),
+        /// The result of `read_index`.
+        #[prost(uint64, tag = "6")]
+        Index(u64),
+        /// The member that was added, removed or made leader.
+        #[prost(uint64, tag = "7")]
+        Member(u64),
+        #[prost(message, tag = "8")]
+        Hello(super::HelloResponse),
+        #[prost(message, tag = "9")]
+        NotAMember(()),
+        /// Not done, because the disks of these members are almost full.
+        #[prost(message, tag = "10")]
+        DiskFull(super::MembersMessage),
+        /// The highest feature level that the called member knows.
+        #[prost(uint32, tag = "20")]
+        Level(u32),
+        /// The result of `compare_state`.
+        #[prost(fixed64, tag = "30")]
+        StateHash(u64),
+        /// The result of `compare_state` if the log of the leader ends before the index of the caller: its last index.
+        #[prost(uint64, tag = "31")]
+        LogEndsAt(u64),
+    }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct CommittedMessage {
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub response: ::prost::bytes::Bytes,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct HelloResponse {
+    #[prost(uint64, tag = "1")]
+    pub founders_hash: u64,
+    /// The group exists: a leader has written to the log of this member.
+    #[prost(bool, tag = "2")]
+    pub has_history: bool,
+    /// The highest feature level that this member knows.
+    #[prost(uint32, tag = "20")]
+    pub known_level: u32,
+    /// Members of version 0.1 do not send it.
+    #[prost(message, optional, tag = "40")]
+    pub log_end: ::core::option::Option<LogEnd>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct LogEnd {
+    #[prost(message, optional, tag = "1")]
+    pub last: ::core::option::Option<LogIdMessage>,
+    /// The log has certainly lost later entries.
+    #[prost(bool, tag = "2")]
+    pub is_short: bool,
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub(crate) enum AppendOutcome {
+    /// Never sent.
+    Unknown = 0,
+    Success = 1,
+    Partial = 2,
+    Conflict = 3,
+    HigherVote = 4,
+}
+impl AppendOutcome {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unknown => "APPEND_OUTCOME_UNKNOWN",
+            Self::Success => "APPEND_OUTCOME_SUCCESS",
+            Self::Partial => "APPEND_OUTCOME_PARTIAL",
+            Self::Conflict => "APPEND_OUTCOME_CONFLICT",
+            Self::HigherVote => "APPEND_OUTCOME_HIGHER_VOTE",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "APPEND_OUTCOME_UNKNOWN" => Some(Self::Unknown),
+            "APPEND_OUTCOME_SUCCESS" => Some(Self::Success),
+            "APPEND_OUTCOME_PARTIAL" => Some(Self::Partial),
+            "APPEND_OUTCOME_CONFLICT" => Some(Self::Conflict),
+            "APPEND_OUTCOME_HIGHER_VOTE" => Some(Self::HigherVote),
+            _ => None,
+        }
+    }
+}

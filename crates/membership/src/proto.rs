@@ -1,0 +1,37 @@
+// Generated from proto/peer/membership.proto by `cargo xtask proto`. Hash: 4314e56749bbc100
+
+#![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
+
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Ping {
+    /// Members that have pinged the sender within its `dead_after`.
+    #[prost(uint64, repeated, tag = "1")]
+    pub heard: ::prost::alloc::vec::Vec<u64>,
+    #[prost(bool, tag = "2")]
+    pub ready: bool,
+    #[prost(fixed64, tag = "3")]
+    pub stamp: u64,
+    #[prost(uint64, tag = "4")]
+    pub wall_ms: u64,
+    #[prost(message, optional, tag = "5")]
+    pub report: ::core::option::Option<Report>,
+}
+/// What a member reports about itself with each ping.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Report {
+    /// The version of the program.
+    #[prost(string, tag = "1")]
+    pub version: ::prost::alloc::string::String,
+    /// Why the member does not serve clients, or only in part.
+    #[prost(string, repeated, tag = "2")]
+    pub reasons: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The last entry of the Raft log that the member has applied.
+    #[prost(uint64, optional, tag = "3")]
+    pub applied_index: ::core::option::Option<u64>,
+    /// The ephemeral instances that the member lists. Members of older versions do not send this number and the next one.
+    #[prost(uint64, optional, tag = "4")]
+    pub ephemeral_instances: ::core::option::Option<u64>,
+    /// The subscriptions of clients that use the member.
+    #[prost(uint64, optional, tag = "5")]
+    pub subscriptions: ::core::option::Option<u64>,
+}

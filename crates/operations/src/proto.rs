@@ -1,0 +1,227 @@
+// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: e4d3a89b2aa94cb0
+
+#![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
+
+/// Selects services. As in Nacos, group and name match if they contain the text.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SubscribersQuery {
+    #[prost(string, tag = "1")]
+    pub namespace: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub group: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub name: ::prost::alloc::string::String,
+    /// Selects only the service with exactly this group and name. The head of the response describes its list.
+    #[prost(bool, tag = "4")]
+    pub exact: bool,
+    /// The response says whether clients still see an instance with one of these addresses.
+    #[prost(string, repeated, tag = "5")]
+    pub addresses: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The response to an exact query only counts the subscribers that have acknowledged no list from this time on.
+    #[prost(uint64, optional, tag = "6")]
+    pub since_ms: ::core::option::Option<u64>,
+    /// If not empty, selects only subscribers at this IP address.
+    #[prost(string, tag = "7")]
+    pub ip: ::prost::alloc::string::String,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SubscribersHead {
+    /// Whether some subscribers were left out.
+    #[prost(bool, tag = "1")]
+    pub cut: bool,
+    /// The time of the newest list.
+    #[prost(uint64, tag = "2")]
+    pub newest_ms: u64,
+    /// Whether the newest list shows one of the addresses to clients.
+    #[prost(bool, tag = "3")]
+    pub shows: bool,
+    /// The number of subscribers that wait for a list, if the query asks for it.
+    #[prost(uint64, tag = "4")]
+    pub waiting: u64,
+    /// Whether clients use lists of this service that learn of a change only when they ask again.
+    #[prost(bool, tag = "5")]
+    pub polled: bool,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SubscriberRecord {
+    #[prost(string, tag = "1")]
+    pub group: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub target: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub clusters: ::prost::alloc::string::String,
+    #[prost(string, tag = "5")]
+    pub agent: ::prost::alloc::string::String,
+    #[prost(string, tag = "6")]
+    pub app: ::prost::alloc::string::String,
+    #[prost(bool, tag = "7")]
+    pub connected: bool,
+    #[prost(uint64, optional, tag = "8")]
+    pub acked_ms: ::core::option::Option<u64>,
+    #[prost(uint32, tag = "9")]
+    pub failures: u32,
+    #[prost(message, optional, tag = "10")]
+    pub last_push: ::core::option::Option<PushRecord>,
+    #[prost(bool, tag = "11")]
+    pub is_too_large: bool,
+}
+/// The newest list that was pushed to a subscriber.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PushRecord {
+    #[prost(uint64, tag = "1")]
+    pub list_ms: u64,
+    #[prost(uint32, tag = "2")]
+    pub attempts: u32,
+    #[prost(uint64, optional, tag = "3")]
+    pub sent_after_us: ::core::option::Option<u64>,
+    #[prost(uint64, optional, tag = "4")]
+    pub acked_after_us: ::core::option::Option<u64>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CountsQuery {
+    #[prost(string, tag = "1")]
+    pub namespace: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CountRecord {
+    #[prost(string, tag = "1")]
+    pub group: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "3")]
+    pub subscribers: u64,
+}
+/// Selects changes.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ChangesQuery {
+    #[prost(string, tag = "1")]
+    pub namespace: ::prost::alloc::string::String,
+    /// If empty, changes in all groups.
+    #[prost(string, tag = "2")]
+    pub group: ::prost::alloc::string::String,
+    /// If empty, changes of all services.
+    #[prost(string, tag = "3")]
+    pub name: ::prost::alloc::string::String,
+    /// Older changes are left out.
+    #[prost(uint64, tag = "4")]
+    pub since_ms: u64,
+    /// The most changes in the answer.
+    #[prost(uint64, tag = "5")]
+    pub limit: u64,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ChangesHead {
+    #[prost(uint64, tag = "1")]
+    pub complete_since_ms: u64,
+}
+/// The id of a change.
+#[derive(PartialOrd, Ord, Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct IdRecord {
+    /// The index in the Raft log, or the stamp of an ephemeral change.
+    #[prost(fixed64, tag = "1")]
+    pub number: u64,
+    /// The member that has made an ephemeral change. 0 for a change in the Raft log.
+    #[prost(uint64, tag = "2")]
+    pub origin: u64,
+}
+/// A change of an instance.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ChangeRecord {
+    #[prost(message, optional, tag = "1")]
+    pub id: ::core::option::Option<IdRecord>,
+    #[prost(uint64, tag = "2")]
+    pub time_ms: u64,
+    #[prost(string, tag = "3")]
+    pub group: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(string, tag = "5")]
+    pub address: ::prost::alloc::string::String,
+    #[prost(string, tag = "6")]
+    pub event: ::prost::alloc::string::String,
+    #[prost(string, tag = "7")]
+    pub cause: ::prost::alloc::string::String,
+    /// Who has asked for it: a principal, or an address if nobody had logged in.
+    #[prost(string, optional, tag = "8")]
+    pub by: ::core::option::Option<::prost::alloc::string::String>,
+    /// Where the request came from. Only the member knows it that has handled the request.
+    #[prost(string, optional, tag = "9")]
+    pub source: ::core::option::Option<::prost::alloc::string::String>,
+    /// The first values that have changed. Members of older versions do not tell them.
+    #[prost(message, repeated, tag = "10")]
+    pub values: ::prost::alloc::vec::Vec<ChangedValue>,
+}
+/// The weight of an instance or a value of its metadata, before and after a change.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ChangedValue {
+    /// The key in the metadata. `None` for the weight.
+    #[prost(string, optional, tag = "1")]
+    pub key: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(string, optional, tag = "2")]
+    pub before: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(string, optional, tag = "3")]
+    pub after: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ProgressQuery {
+    #[prost(message, repeated, tag = "1")]
+    pub asked: ::prost::alloc::vec::Vec<Asked>,
+}
+/// The newest change of a service.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Asked {
+    #[prost(string, tag = "1")]
+    pub namespace: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub group: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(message, optional, tag = "4")]
+    pub id: ::core::option::Option<IdRecord>,
+    /// The instance that has changed.
+    #[prost(string, tag = "5")]
+    pub address: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ProgressResponse {
+    /// In the order of the query.
+    #[prost(message, repeated, tag = "1")]
+    pub progress: ::prost::alloc::vec::Vec<Progress>,
+}
+/// How far a change has got.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Progress {
+    /// The subscribers of the service.
+    #[prost(uint64, tag = "1")]
+    pub subscribers: u64,
+    /// Those that have confirmed a list with the change.
+    #[prost(uint64, tag = "2")]
+    pub confirmed: u64,
+    /// The time until the last of them had confirmed it, in microseconds. Each member counts from the moment when it
+    /// learned of the change. `None` if it was pushed to nobody, or if the list has changed again since.
+    #[prost(uint64, optional, tag = "3")]
+    pub slowest_us: ::core::option::Option<u64>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FailedCheckQuery {
+    #[prost(string, tag = "1")]
+    pub namespace: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub group: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub address: ::prost::alloc::string::String,
+}
+/// The last health check of an instance, if it has failed.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FailedCheck {
+    /// Empty if the check has passed, or if the member has not checked the instance.
+    #[prost(string, tag = "1")]
+    pub error: ::prost::alloc::string::String,
+    /// The time since the check.
+    #[prost(uint64, tag = "2")]
+    pub ago_ms: u64,
+}

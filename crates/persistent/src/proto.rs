@@ -1,0 +1,320 @@
+// Generated from proto/disk/persistent.proto by `cargo xtask proto`. Hash: 46f0f52278a674ae
+
+#![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
+
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct ServiceKeyRecord {
+    #[prost(string, tag = "1")]
+    pub namespace: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub group: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub name: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct InstanceKeyRecord {
+    #[prost(string, tag = "1")]
+    pub host: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "2")]
+    pub port: u32,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct InstanceRecord {
+    #[prost(string, tag = "1")]
+    pub host: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "2")]
+    pub port: u32,
+    #[prost(string, tag = "3")]
+    pub cluster: ::prost::alloc::string::String,
+    #[prost(double, tag = "4")]
+    pub weight: f64,
+    #[prost(bool, tag = "5")]
+    pub enabled: bool,
+    #[prost(bool, tag = "6")]
+    pub healthy: bool,
+    #[prost(btree_map = "string, string", tag = "7")]
+    pub metadata: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    /// Set if an operator has changed the instance.
+    #[prost(message, optional, tag = "8")]
+    pub edited: ::core::option::Option<EditedRecord>,
+}
+/// Who has changed an instance, and what its client had registered.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct EditedRecord {
+    #[prost(message, optional, tag = "1")]
+    pub by: ::core::option::Option<EditorRecord>,
+    #[prost(double, tag = "2")]
+    pub weight: f64,
+    #[prost(bool, tag = "3")]
+    pub enabled: bool,
+    #[prost(btree_map = "string, string", tag = "4")]
+    pub metadata: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct EditorRecord {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "2")]
+    pub at_ms: u64,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct ClusterRecord {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// The type of health checker: 0 TCP, 1 HTTP, 2 none.
+    #[prost(uint32, tag = "2")]
+    pub checker: u32,
+    #[prost(string, tag = "3")]
+    pub http_path: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub http_headers: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "5")]
+    pub http_expected_code: u32,
+    #[prost(uint32, tag = "6")]
+    pub check_port: u32,
+    #[prost(bool, tag = "7")]
+    pub use_instance_port: bool,
+    #[prost(btree_map = "string, string", tag = "8")]
+    pub metadata: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct SettingsRecord {
+    #[prost(float, tag = "1")]
+    pub protect_threshold: f32,
+    #[prost(btree_map = "string, string", tag = "2")]
+    pub metadata: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    /// Sorted by name.
+    #[prost(message, repeated, tag = "3")]
+    pub clusters: ::prost::alloc::vec::Vec<ClusterRecord>,
+    /// The expression of a label selector.
+    #[prost(string, optional, tag = "4")]
+    pub label_selector: ::core::option::Option<::prost::alloc::string::String>,
+}
+/// A service without its instances.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct ServiceRecord {
+    #[prost(bool, tag = "1")]
+    pub created: bool,
+    #[prost(message, optional, tag = "2")]
+    pub settings: ::core::option::Option<SettingsRecord>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct SwitchesRecord {
+    #[prost(btree_map = "string, string", tag = "1")]
+    pub values: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+}
+/// Tags 10 to 29 are for naming, 30 to 49 are reserved for users, roles and tokens.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct CommandRecord {
+    #[prost(fixed64, tag = "1")]
+    pub origin: u64,
+    #[prost(uint64, tag = "2")]
+    pub sequence: u64,
+    #[prost(uint64, tag = "3")]
+    pub stamp: u64,
+    #[prost(uint32, tag = "4")]
+    pub format: u32,
+    #[prost(string, optional, tag = "5")]
+    pub trace: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(oneof = "command_record::Action", tags = "10, 11, 12, 13, 14, 15, 16, 17, 18")]
+    pub action: ::core::option::Option<command_record::Action>,
+}
+/// Nested message and enum types in `CommandRecord`.
+pub mod command_record {
+    #[derive(Clone, PartialEq, ::prost::Oneof)]
+    pub(crate) enum Action {
+        #[prost(message, tag = "10")]
+        Register(super::RegisterRecord),
+        #[prost(message, tag = "11")]
+        Deregister(super::DeregisterRecord),
+        #[prost(message, tag = "12")]
+        Edit(super::EditRecord),
+        #[prost(message, tag = "13")]
+        CreateService(super::CreateServiceRecord),
+        #[prost(message, tag = "14")]
+        UpdateService(super::UpdateServiceRecord),
+        #[prost(message, tag = "15")]
+        DeleteService(super::ServiceKeyRecord),
+        #[prost(message, tag = "16")]
+        SetCluster(super::SetClusterRecord),
+        #[prost(message, tag = "17")]
+        SetSwitch(super::SetSwitchRecord),
+        #[prost(message, tag = "18")]
+        Transact(super::TransactionRecord),
+    }
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct RegisterRecord {
+    #[prost(message, optional, tag = "1")]
+    pub service: ::core::option::Option<ServiceKeyRecord>,
+    #[prost(message, optional, tag = "2")]
+    pub instance: ::core::option::Option<InstanceRecord>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct DeregisterRecord {
+    #[prost(message, optional, tag = "1")]
+    pub service: ::core::option::Option<ServiceKeyRecord>,
+    #[prost(message, optional, tag = "2")]
+    pub key: ::core::option::Option<InstanceKeyRecord>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct EditRecord {
+    #[prost(message, optional, tag = "1")]
+    pub service: ::core::option::Option<ServiceKeyRecord>,
+    #[prost(message, optional, tag = "2")]
+    pub key: ::core::option::Option<InstanceKeyRecord>,
+    #[prost(double, optional, tag = "3")]
+    pub weight: ::core::option::Option<f64>,
+    #[prost(bool, optional, tag = "4")]
+    pub enabled: ::core::option::Option<bool>,
+    #[prost(bool, optional, tag = "5")]
+    pub healthy: ::core::option::Option<bool>,
+    /// What to do with `metadata`: 0 nothing, 1 replace, 2 merge, 3 remove its keys.
+    #[prost(uint32, tag = "6")]
+    pub metadata_edit: u32,
+    #[prost(btree_map = "string, string", tag = "7")]
+    pub metadata: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    #[prost(bool, tag = "8")]
+    pub reset: bool,
+    #[prost(message, optional, tag = "9")]
+    pub by: ::core::option::Option<EditorRecord>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct CreateServiceRecord {
+    #[prost(message, optional, tag = "1")]
+    pub service: ::core::option::Option<ServiceKeyRecord>,
+    #[prost(message, optional, tag = "2")]
+    pub settings: ::core::option::Option<SettingsRecord>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct UpdateServiceRecord {
+    #[prost(message, optional, tag = "1")]
+    pub service: ::core::option::Option<ServiceKeyRecord>,
+    #[prost(float, tag = "2")]
+    pub protect_threshold: f32,
+    #[prost(btree_map = "string, string", tag = "3")]
+    pub metadata: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    #[prost(bool, tag = "4")]
+    pub or_create: bool,
+    /// The expression of a label selector.
+    #[prost(string, optional, tag = "5")]
+    pub label_selector: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct SetClusterRecord {
+    #[prost(message, optional, tag = "1")]
+    pub service: ::core::option::Option<ServiceKeyRecord>,
+    #[prost(message, optional, tag = "2")]
+    pub cluster: ::core::option::Option<ClusterRecord>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct SetSwitchRecord {
+    #[prost(string, tag = "1")]
+    pub entry: ::prost::alloc::string::String,
+    #[prost(string, optional, tag = "2")]
+    pub value: ::core::option::Option<::prost::alloc::string::String>,
+}
+/// A key with its value, as stored in snapshots and checkpoints.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct KeyValueRecord {
+    #[prost(string, tag = "1")]
+    pub key: ::prost::alloc::string::String,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub value: ::prost::bytes::Bytes,
+    #[prost(uint64, tag = "3")]
+    pub revision: u64,
+}
+/// A transaction on the log.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct TransactionRecord {
+    #[prost(message, repeated, tag = "1")]
+    pub conditions: ::prost::alloc::vec::Vec<ConditionRecord>,
+    #[prost(message, repeated, tag = "2")]
+    pub writes: ::prost::alloc::vec::Vec<WriteRecord>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct ConditionRecord {
+    #[prost(string, tag = "1")]
+    pub key: ::prost::alloc::string::String,
+    #[prost(uint64, optional, tag = "2")]
+    pub revision: ::core::option::Option<u64>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct WriteRecord {
+    #[prost(string, tag = "1")]
+    pub key: ::prost::alloc::string::String,
+    #[prost(bytes = "bytes", optional, tag = "2")]
+    pub value: ::core::option::Option<::prost::bytes::Bytes>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct ResponseRecord {
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+    #[prost(uint32, tag = "2")]
+    pub outcome: u32,
+    /// Why the command is unknown. `outcome` is 0 then.
+    #[prost(string, tag = "3")]
+    pub explanation: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct BlockRecord {
+    #[prost(message, repeated, tag = "1")]
+    pub answers: ::prost::alloc::vec::Vec<AnswerRecord>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct AnswerRecord {
+    #[prost(uint64, tag = "1")]
+    pub ordinal: u64,
+    #[prost(fixed64, tag = "2")]
+    pub origin: u64,
+    #[prost(uint64, tag = "3")]
+    pub sequence: u64,
+    #[prost(uint64, tag = "4")]
+    pub index: u64,
+    #[prost(uint32, tag = "5")]
+    pub outcome: u32,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct HeadFrame {
+    #[prost(uint64, tag = "1")]
+    pub stamp: u64,
+    #[prost(uint64, tag = "2")]
+    pub answers_ever: u64,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct ServiceFrame {
+    #[prost(message, optional, tag = "1")]
+    pub key: ::core::option::Option<ServiceKeyRecord>,
+    #[prost(message, optional, tag = "2")]
+    pub service: ::core::option::Option<ServiceRecord>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct EndFrame {
+    #[prost(uint64, tag = "1")]
+    pub frames: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct SealRecord {
+    #[prost(uint32, tag = "1")]
+    pub version: u32,
+    #[prost(uint64, tag = "2")]
+    pub term: u64,
+    #[prost(uint64, tag = "3")]
+    pub leader: u64,
+    #[prost(uint64, tag = "4")]
+    pub index: u64,
+    #[prost(bytes = "bytes", tag = "5")]
+    pub note: ::prost::bytes::Bytes,
+    #[prost(uint64, tag = "6")]
+    pub stamp: u64,
+    #[prost(uint64, tag = "7")]
+    pub services: u64,
+    #[prost(uint64, tag = "8")]
+    pub instances: u64,
+    #[prost(uint64, tag = "9")]
+    pub switches: u64,
+    #[prost(uint64, tag = "10")]
+    pub answers_ever: u64,
+    #[prost(uint64, tag = "11")]
+    pub key_values: u64,
+}
