@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 const PACKAGE_PREFIX: &str = "muster-";
 
-const LAYERS: [(&str, u8); 32] = [
+const LAYERS: &[(&str, u8)] = &[
     ("server", 12),
     ("console", 11),
     ("nacos-http", 10),
@@ -39,6 +39,7 @@ const LAYERS: [(&str, u8); 32] = [
     ("storage", 3),
     ("runtime", 2),
     ("telemetry", 2),
+    ("admin-model", 1),
     ("model", 1),
     ("text", 1),
 ];

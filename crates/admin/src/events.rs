@@ -1,21 +1,21 @@
 //! The changes of instances as server-sent events.
 
-use super::changes::query;
-use crate::state::State;
+use crate::changes::{Filter, query};
+use crate::extract::Scope;
+use crate::state::AdminState;
 use bytes::Bytes;
 use futures_util::stream;
 use hyper::StatusCode;
-use muster_http::call::Call;
 use muster_http::code::Code;
+use muster_http::extract::{Authorized, Params, State};
 use muster_http::failure::Failure;
 use muster_http::listings::Listings;
 use muster_http::metrics::HTTP_REFUSED;
 use muster_http::reply::Reply;
 use muster_model::NamespaceId;
 use muster_naming::{ChangeStream, Context, Naming, RequestedChange};
-use muster_operations::recent_changes::{Change, Query, row};
+use muster_operations::recent_changes::{self, Change, Query};
 use muster_runtime::{Permit, Shutdown};
-use muster_wire::v1;
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,25 +37,26 @@ struct Follower {
     _permit: Permit,
 }
 
-pub(crate) fn follow(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (query, namespace) = (query(call)?, v1::namespace(&call.form)?);
+pub(crate) async fn follow(
+    call: Authorized,
+    State(admin): State<Arc<AdminState>>,
+    scope: Scope,
+    Params(filter): Params<Filter>,
+) -> Result<Reply, Failure> {
+    let query = query(&call, &scope, &filter)?;
     let refused = |text: &str| Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text);
     if call.state.stopping.has_begun() {
         return Err(refused("the node is stopping"));
     }
-    let permit = call
-        .api_state::<State>()
-        .event_streams
-        .take(call.peer.ip(), 1)
-        .map_err(|_| {
-            HTTP_REFUSED.with_label_values(&["event_streams"]).inc();
-            refused("this node has reached its limit of event streams, for all or for your address")
-        })?;
+    let permit = admin.event_streams.take(call.peer.ip(), 1).map_err(|_| {
+        HTTP_REFUSED.with_label_values(&["event_streams"]).inc();
+        refused("this node has reached its limit of event streams, for all or for your address")
+    })?;
     let follower = Follower {
         changes: call.naming.watch_changes(query.since_ms > 0),
         query,
-        namespace,
-        naming: call.naming.clone(),
+        namespace: scope.namespace,
+        naming: Naming::clone(&call.naming),
         context: call.context.clone(),
         opened_ms: call.state.clock.wall_ms(),
         listings: call.state.listings.clone(),
@@ -84,7 +85,12 @@ impl Follower {
             .into_iter()
             .filter(|(change, _)| self.query.selects(change) && visible.contains(&change.service));
         wanted
-            .map(|(change, request)| event(change.event.as_str(), &row(&Change::new(change, request))))
+            .map(|(change, request)| {
+                event(
+                    change.event.as_str(),
+                    &recent_changes::event(&Change::new(change, request)),
+                )
+            })
             .collect()
     }
 

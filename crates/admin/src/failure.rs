@@ -8,7 +8,8 @@ use muster_http::nacos_error::{self, PANICKED};
 use muster_http::reply::Reply;
 use muster_naming::Error;
 use muster_wire::Refusal;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 const BODY: FailureBody = FailureBody {
     name: "Operator",
@@ -23,8 +24,18 @@ pub(crate) const DIALECT: Dialect = Dialect {
     rejection: BODY,
 };
 
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ErrorBody<'a> {
+    #[schemars(extend("enum" = [
+        "bad_request", "not_found", "method_not_allowed", "refused", "too_large", "internal", "not_ready", "no_leader", "full",
+        "overloaded", "outcome_unknown", "disk_full", "upgrade_needed",
+    ]))]
+    error: &'a str,
+    message: &'a str,
+}
+
 fn error(status: StatusCode, kind: &str, message: &str) -> Reply {
-    Reply::json_with(status, &json!({ "error": kind, "message": message }))
+    Reply::json_with(status, &ErrorBody { error: kind, message })
 }
 
 fn refuse(failure: Failure) -> Reply {

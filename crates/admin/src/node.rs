@@ -2,6 +2,7 @@
 
 use hyper::StatusCode;
 use hyper::header::HeaderMap;
+use muster_admin_model::answers::Readiness;
 use muster_http::reply::Reply;
 use muster_http::state::AppState;
 use prometheus::TextEncoder;
@@ -20,11 +21,11 @@ pub(crate) fn ready(state: &AppState, _: &HeaderMap) -> Reply {
     };
     Reply::json_with(
         status,
-        &json!({
-            "ready": readiness.ready,
-            "has_leader": readiness.has_leader,
-            "reasons": readiness.reasons,
-        }),
+        &Readiness {
+            ready: readiness.ready,
+            has_leader: readiness.has_leader,
+            reasons: readiness.reasons,
+        },
     )
 }
 

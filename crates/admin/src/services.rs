@@ -1,70 +1,72 @@
 //! Services and their instances, with their real health, which the protection threshold hides from clients.
 
+use crate::extract::{Freshness, Scope, Service};
 use hyper::StatusCode;
-use muster_http::call::Call;
+use muster_admin_model::answers::{
+    self, ClusterDetail, EditedDetail, InstanceDetail, RegisteredDetail, ServiceDetail, ServicePage, ServiceSummary,
+};
+use muster_admin_model::envelopes::Instances;
 use muster_http::code::Code;
+use muster_http::extract::{Authorized, Json, Params};
 use muster_http::failure::Failure;
-use muster_http::reply::Reply;
-use muster_model::{Edited, Instance, Kind, NamespaceId, ServiceKey, ServiceSnapshot};
+use muster_model::{Edited, Instance, Kind, Metadata, NamespaceId, ServiceKey, ServiceSnapshot};
 use muster_naming::ServiceFilter;
-use muster_wire::{Checker, Pairs, Parameter, Protection, Refusal, v1};
-use serde_json::{Value, json};
+use muster_wire::{Checker, Protection, Refusal};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::json;
+use std::collections::BTreeMap;
 
-const PAGE_SIZE_DEFAULT: i32 = 100;
 const PAGE_SIZE_MAX: i32 = 1_000;
 
-pub(crate) const AFTER: Parameter = Parameter::text(
-    "after",
-    "GROUP@@NAME of a service: list those that follow it, instead of a page by number",
-);
+#[derive(Deserialize, JsonSchema)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Page {
+    /// number of the page, from 1
+    page_no: i32,
+    /// rows of a page, 1000 at most
+    #[schemars(range(min = 1, max = PAGE_SIZE_MAX))]
+    page_size: i32,
+    /// GROUP@@NAME of a service: list those that follow it, instead of a page by number
+    after: Option<String>,
+}
 
-/// Whether the request has `consistency=strong`.
-pub(crate) fn is_strong(call: &Call<'_>) -> Result<bool, Refusal> {
-    match call.form.optional("consistency") {
-        None | Some("local") => Ok(false),
-        Some("strong") => Ok(true),
-        Some(other) => Err(Refusal::Text(format!("consistency is local or strong, not {other}"))),
+impl Default for Page {
+    fn default() -> Self {
+        Self {
+            page_no: 1,
+            page_size: 100,
+            after: None,
+        }
     }
 }
 
-/// With `consistency=strong`, waits until this node has applied every acknowledged write.
-pub(crate) async fn catch_up(call: &Call<'_>) -> Result<(), Failure> {
-    if is_strong(call)? {
-        call.naming.read_barrier(&call.context).await?;
-    }
-    Ok(())
-}
-
-pub(crate) async fn list(call: &Call<'_>) -> Result<Reply, Failure> {
-    let form = &call.form;
-    let group = form.optional("groupName").map(|_| v1::group(form)).transpose()?;
-    let filter = ServiceFilter {
-        namespace: v1::namespace(form)?,
-        group,
-    };
-    let after = AFTER.read(form)?;
-    let after = after.map(|text| parse_after(&filter.namespace, text)).transpose()?;
-    let page = form.int("pageNo")?.unwrap_or(1).max(1);
-    let size = form
-        .int("pageSize")?
-        .unwrap_or(PAGE_SIZE_DEFAULT)
-        .clamp(1, PAGE_SIZE_MAX);
-    catch_up(call).await?;
-    let offset = (page as usize - 1).saturating_mul(size as usize);
+pub(crate) async fn list(
+    call: Authorized,
+    Scope { namespace, group }: Scope,
+    Params(wanted): Params<Page>,
+    Params(freshness): Params<Freshness>,
+) -> Result<Json<ServicePage>, Failure> {
+    let after = wanted.after.map(|text| parse_after(&namespace, &text)).transpose()?;
+    let filter = ServiceFilter { namespace, group };
+    let page = wanted.page_no.max(1) as usize;
+    let size = wanted.page_size.clamp(1, PAGE_SIZE_MAX) as usize;
+    freshness.catch_up(&call).await?;
     let read = || match &after {
-        None => call.naming.services(&call.context, &filter, offset, size as usize),
-        Some(after) => call.naming.services_after(&call.context, &filter, after, size as usize),
+        None => call
+            .naming
+            .services(&call.context, &filter, (page - 1).saturating_mul(size), size),
+        Some(after) => call.naming.services_after(&call.context, &filter, after, size),
     };
     let found = call.state.listings.in_turn(call.peer.ip(), read).await??;
     let snapshots = call.snapshots(&found.services)?;
-    let rows: Vec<Value> = snapshots.iter().map(|snapshot| service_row(snapshot)).collect();
-    Ok(Reply::json(&json!({
-        "namespace": filter.namespace.as_str(),
-        "total": found.total,
-        "page": page,
-        "page_size": size,
-        "services": rows,
-    })))
+    Ok(Json(ServicePage {
+        namespace: filter.namespace.to_string(),
+        total: found.total as u64,
+        page: page as u64,
+        page_size: size as u64,
+        services: snapshots.iter().map(|snapshot| service_row(snapshot)).collect(),
+    }))
 }
 
 fn parse_after(namespace: &NamespaceId, text: &str) -> Result<ServiceKey, Refusal> {
@@ -73,20 +75,20 @@ fn parse_after(namespace: &NamespaceId, text: &str) -> Result<ServiceKey, Refusa
     Ok(ServiceKey::parse(namespace.as_str(), group, name)?)
 }
 
-fn service_row(snapshot: &ServiceSnapshot) -> Value {
-    let count = |is: fn(&Instance) -> bool| snapshot.instances.iter().filter(|instance| is(instance)).count();
-    json!({
-        "namespace": snapshot.key.namespace().as_str(),
-        "group": snapshot.key.group().as_str(),
-        "name": snapshot.key.name().as_str(),
-        "instances": snapshot.instances.len(),
-        "healthy": count(|instance| instance.healthy),
-        "enabled": count(|instance| instance.enabled),
-        "ephemeral": count(|instance| instance.kind == Kind::Ephemeral),
-        "persistent": count(|instance| instance.kind == Kind::Persistent),
-        "protected": protection(snapshot)["http"],
-        "disabled_since_ms": disabled_since_ms(snapshot),
-    })
+fn service_row(snapshot: &ServiceSnapshot) -> ServiceSummary {
+    let count = |is: fn(&Instance) -> bool| snapshot.instances.iter().filter(|instance| is(instance)).count() as u64;
+    ServiceSummary {
+        namespace: snapshot.key.namespace().to_string(),
+        group: snapshot.key.group().to_string(),
+        name: snapshot.key.name().to_string(),
+        instances: snapshot.instances.len() as u64,
+        healthy: count(|instance| instance.healthy),
+        enabled: count(|instance| instance.enabled),
+        ephemeral: count(|instance| instance.kind == Kind::Ephemeral),
+        persistent: count(|instance| instance.kind == Kind::Persistent),
+        protected: protection(snapshot).http,
+        disabled_since_ms: disabled_since_ms(snapshot),
+    }
 }
 
 /// When operators disabled the first of the instances that are still disabled. A later edit of that instance counts instead.
@@ -98,7 +100,7 @@ fn disabled_since_ms(snapshot: &ServiceSnapshot) -> Option<u64> {
 }
 
 /// Whether clients see all instances as healthy because of the protection threshold, and why.
-fn protection(snapshot: &ServiceSnapshot) -> Value {
+fn protection(snapshot: &ServiceSnapshot) -> answers::Protection {
     let Protection { http, grpc } = Protection::of(snapshot);
     let healthy = snapshot.instances.iter().filter(|instance| instance.healthy).count();
     let reason = (http || grpc).then(|| {
@@ -108,7 +110,7 @@ fn protection(snapshot: &ServiceSnapshot) -> Value {
             snapshot.settings.protect_threshold
         )
     });
-    json!({ "http": http, "grpc": grpc, "reason": reason })
+    answers::Protection { http, grpc, reason }
 }
 
 /// Converts through the shortest decimal text, so that 0.3 stays 0.3.
@@ -116,83 +118,80 @@ fn widened(value: f32) -> f64 {
     value.to_string().parse().unwrap_or_else(|_| f64::from(value))
 }
 
-pub(crate) async fn detail(call: &Call<'_>) -> Result<Reply, Failure> {
-    let form = &call.form;
-    let key = v1::service(form, v1::ServiceParam::Required)?;
-    catch_up(call).await?;
+pub(crate) async fn detail(
+    call: Authorized,
+    Service(key): Service,
+    Params(freshness): Params<Freshness>,
+) -> Result<Json<ServiceDetail>, Failure> {
+    freshness.catch_up(&call).await?;
     let snapshot = call.naming.snapshot(&call.context, &key)?;
     if !snapshot.exists {
         let text = format!("service {key} not found");
         return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ServiceNotFound, text));
     }
-    let clusters: Vec<Value> = snapshot
-        .clusters()
-        .into_iter()
-        .map(|(name, settings)| {
-            json!({
-                "name": name.as_str(),
-                "checker": Checker(settings.checker),
-                "check_port": settings.check_port,
-                "use_instance_port": settings.use_instance_port,
-                "metadata": Pairs(settings.metadata),
-            })
-        })
-        .collect();
-    Ok(Reply::json(&json!({
-        "namespace": key.namespace().as_str(),
-        "group": key.group().as_str(),
-        "name": key.name().as_str(),
-        "revision": snapshot.revision,
-        "stamp_ms": snapshot.stamp_ms,
-        "protect_threshold": widened(snapshot.settings.protect_threshold),
-        "protection": protection(&snapshot),
-        "metadata": Pairs(snapshot.settings.metadata.clone()),
-        "clusters": clusters,
-        "instances": instance_rows(&snapshot),
-        "subscribers": call.naming.push().reach(&key, 0).subscribers,
-    })))
+    let clusters = snapshot.clusters().into_iter().map(|(name, settings)| ClusterDetail {
+        name: name.to_string(),
+        checker: json!(Checker(settings.checker)),
+        check_port: settings.check_port,
+        use_instance_port: settings.use_instance_port,
+        metadata: pairs(&settings.metadata),
+    });
+    Ok(Json(ServiceDetail {
+        namespace: key.namespace().to_string(),
+        group: key.group().to_string(),
+        name: key.name().to_string(),
+        revision: snapshot.revision,
+        stamp_ms: snapshot.stamp_ms,
+        protect_threshold: widened(snapshot.settings.protect_threshold),
+        protection: protection(&snapshot),
+        metadata: pairs(&snapshot.settings.metadata),
+        clusters: clusters.collect(),
+        instances: instance_rows(&snapshot),
+        subscribers: call.naming.push().reach(&key, 0).subscribers as u64,
+    }))
 }
 
-pub(crate) async fn instances(call: &Call<'_>) -> Result<Reply, Failure> {
-    let form = &call.form;
-    let key = v1::service(form, v1::ServiceParam::Required)?;
-    catch_up(call).await?;
-    Ok(Reply::json(
-        &json!({ "instances": instance_rows(&*call.naming.snapshot(&call.context, &key)?) }),
-    ))
+pub(crate) async fn instances(
+    call: Authorized,
+    Service(key): Service,
+    Params(freshness): Params<Freshness>,
+) -> Result<Json<Instances>, Failure> {
+    freshness.catch_up(&call).await?;
+    let instances = instance_rows(&*call.naming.snapshot(&call.context, &key)?);
+    Ok(Json(Instances { instances }))
 }
 
-fn instance_rows(snapshot: &ServiceSnapshot) -> Vec<Value> {
-    snapshot
-        .instances
-        .iter()
-        .map(|instance| instance_row(instance))
-        .collect()
+fn instance_rows(snapshot: &ServiceSnapshot) -> Vec<InstanceDetail> {
+    snapshot.instances.iter().map(|one| instance_row(one)).collect()
 }
 
-pub(crate) fn instance_row(instance: &Instance) -> Value {
-    json!({
-        "ip": instance.key.host.as_str(),
-        "port": instance.key.port,
-        "cluster": instance.cluster.as_str(),
-        "kind": instance.kind.to_string(),
-        "weight": instance.weight.get(),
-        "enabled": instance.enabled,
-        "healthy": instance.healthy,
-        "metadata": Pairs(instance.metadata.clone()),
-        "edited": instance.edited.as_deref().map(edited),
-    })
+pub(crate) fn instance_row(instance: &Instance) -> InstanceDetail {
+    InstanceDetail {
+        ip: instance.key.host.as_str().to_owned(),
+        port: instance.key.port,
+        cluster: instance.cluster.to_string(),
+        kind: instance.kind.to_string(),
+        weight: instance.weight.get(),
+        enabled: instance.enabled,
+        healthy: instance.healthy,
+        metadata: pairs(&instance.metadata),
+        edited: instance.edited.as_deref().map(edited),
+    }
 }
 
 /// Who has changed an instance, and what its client had registered.
-fn edited(Edited { by, registered }: &Edited) -> Value {
-    json!({
-        "by": &*by.name,
-        "at_ms": by.at_ms,
-        "registered": {
-            "weight": registered.weight.get(),
-            "enabled": registered.enabled,
-            "metadata": Pairs(registered.metadata.clone()),
+fn edited(Edited { by, registered }: &Edited) -> EditedDetail {
+    EditedDetail {
+        by: by.name.to_string(),
+        at_ms: by.at_ms,
+        registered: RegisteredDetail {
+            weight: registered.weight.get(),
+            enabled: registered.enabled,
+            metadata: pairs(&registered.metadata),
         },
-    })
+    }
+}
+
+fn pairs(metadata: &Metadata) -> BTreeMap<String, String> {
+    metadata.iter().map(|(key, value)| (key.into(), value.into())).collect()
 }

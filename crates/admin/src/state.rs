@@ -7,14 +7,14 @@ use tokio::sync::Semaphore;
 /// The most streams of events. Each has a connection of its own.
 const EVENT_STREAMS_MAX: usize = 64;
 
-pub(crate) struct State {
+pub(crate) struct AdminState {
     /// Limits the streams of events.
     pub(crate) event_streams: Arc<Quota>,
     /// Held while a snapshot of the replicated state is in memory.
     pub(crate) snapshot_turn: Arc<Semaphore>,
 }
 
-impl State {
+impl AdminState {
     pub(crate) fn new(share: &SourceShare) -> Self {
         Self {
             event_streams: Quota::new(EVENT_STREAMS_MAX, share),

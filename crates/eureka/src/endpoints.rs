@@ -163,7 +163,7 @@ fn eureka<'c>(call: &'c Call<'_>) -> Result<(&'c Eureka, Request<'c>), Failure> 
         return Err(Failure::Reply(Box::new(reply)));
     }
     let request = Request {
-        naming: call.naming,
+        naming: &call.naming,
         context: &call.context,
         form: &call.form,
         format: Format::of(
@@ -182,7 +182,7 @@ fn sent_body<'c>(call: &'c Call<'_>) -> SentBody<'c> {
         is_gzip: call
             .header("content-encoding")
             .is_some_and(|encoding| encoding.contains("gzip")),
-        bytes: call.body,
+        bytes: &call.body,
         bytes_max: call.state.config.body_bytes_max,
     }
 }

@@ -35,7 +35,7 @@ pub async fn admin_only(call: &Call<'_>, action: &str) -> Result<Arc<Caller>, Fa
 }
 
 fn token<'c>(call: &'c Call<'_>) -> Option<&'c str> {
-    bearer(call.headers).or_else(|| access_token(call.headers, &call.form))
+    bearer(&call.headers).or_else(|| access_token(&call.headers, &call.form))
 }
 
 /// Whether somebody on this machine has sent the request: not through a proxy, and not through a web page in a browser.

@@ -37,7 +37,7 @@ pub(crate) struct Limits {
 pub(crate) struct ClientConnection {
     pub(crate) peer: SocketAddr,
     pub(crate) open: OpenConnection,
-    pub(crate) request_bytes: RequestBytes,
+    pub(crate) request_bytes: Arc<RequestBytes>,
     request_rate: Arc<RequestRate>,
     pub(crate) last_token: LastToken,
 }
@@ -65,7 +65,7 @@ impl Limits {
         Arc::new(ClientConnection {
             peer,
             open: self.connections.open(peer.ip()),
-            request_bytes: RequestBytes::new(self.request_bytes.clone(), peer.ip()),
+            request_bytes: Arc::new(RequestBytes::new(self.request_bytes.clone(), peer.ip())),
             request_rate: self.request_rate.clone(),
             last_token: LastToken::default(),
         })
@@ -110,9 +110,12 @@ impl ClientConnection {
                 ORIGIN,
             )));
         }
+        let bytes_max = endpoint
+            .map_or(0, |endpoint| endpoint.body_bytes_allowed)
+            .max(config.body_bytes_max);
         let body = match endpoint.map_or(BodyKind::Form, |endpoint| endpoint.body) {
-            BodyKind::Form => self.read_form(head, body, config.body_bytes_max).await,
-            BodyKind::Bytes => self.read_body(body, config.body_bytes_max).await,
+            BodyKind::Form => self.read_form(head, body, bytes_max).await,
+            BodyKind::FormOrFile | BodyKind::Bytes => self.read_body(body, bytes_max).await,
             BodyKind::LongBytes => self.read_body(body, config.request_bytes_max).await,
         };
         self.open.client_waits();

@@ -1,5 +1,6 @@
 //! A group of endpoints, and the rules that hold for all of them.
 
+use crate::call::Call;
 use crate::dialect::Dialect;
 use crate::endpoint::Endpoint;
 use crate::failure::Failure;
@@ -35,6 +36,9 @@ pub type Schemas = fn() -> Vec<(&'static str, Value)>;
 /// Gets the head of a request and the configured prefix. Returns `None` to leave the request to others.
 pub type Fallback = fn(&Parts, &str) -> Option<Reply>;
 
+/// Changes what a handler has answered.
+pub type Finish = fn(&Call<'_>, Result<Reply, Failure>) -> Result<Reply, Failure>;
+
 /// Endpoints with one format of errors and one way to log in. The server makes an [`axum::Router`] of each, and merges them.
 ///
 /// There is no other way to add a route, so every request passes the permission check of its [`Endpoint`].
@@ -49,6 +53,7 @@ pub struct Api {
     pub claimed: &'static [&'static str],
     pub rewrite: Option<Rewrite>,
     pub(crate) prepare: Option<Arc<Prepare>>,
+    pub(crate) finish: Finish,
     pub(crate) state: Arc<dyn Any + Send + Sync>,
     pub(crate) schemas: Schemas,
     pub fallback: Option<Fallback>,
@@ -67,13 +72,14 @@ impl Api {
             claimed: &[],
             rewrite: None,
             prepare: None,
+            finish: |_, handled| handled,
             state: Arc::new(()),
             schemas: Vec::new,
             fallback: None,
         }
     }
 
-    /// Gives the handlers a value of their own: see [`Call::api_state`](crate::call::Call::api_state).
+    /// Gives the handlers a value of their own: `State<Arc<T>>` extracts it, and so does [`Call::api_state`].
     pub fn with_state(mut self, state: Arc<impl Any + Send + Sync>) -> Self {
         self.state = state;
         self
@@ -118,6 +124,12 @@ impl Api {
     /// Runs `prepare` after the permission check and before each handler.
     pub fn prepares(mut self, prepare: impl Fn(&AppState) -> Prepared<'_> + Send + Sync + 'static) -> Self {
         self.prepare = Some(Arc::new(prepare));
+        self
+    }
+
+    /// Passes the result of each [`handler!`](crate::handler) through `finish`, also the refusal of an extractor.
+    pub fn finishes(mut self, finish: Finish) -> Self {
+        self.finish = finish;
         self
     }
 

@@ -18,28 +18,46 @@ use muster_operations::member_status::{self, MemberStatus};
 use muster_operations::recent_changes::{self, Latest, Query};
 use muster_wire::{Agent, Form, Refusal, v1, v2};
 use std::any::Any;
+use std::borrow::Cow;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 /// A request to an endpoint that needs the naming service.
 pub struct Call<'a> {
-    pub state: &'a AppState,
-    pub naming: &'a Naming,
-    pub operations: &'a Operations,
-    pub(crate) api_state: &'a (dyn Any + Send + Sync),
+    pub state: Cow<'a, Arc<AppState>>,
+    pub naming: Cow<'a, Naming>,
+    pub operations: Cow<'a, Arc<Operations>>,
+    pub(crate) api_state: Cow<'a, Arc<dyn Any + Send + Sync>>,
     /// The parameters of path, query and body.
     pub form: Form<'a>,
-    pub uri: &'a Uri,
+    pub uri: Cow<'a, Uri>,
     /// The body, if it is no form.
-    pub body: &'a Bytes,
-    pub headers: &'a HeaderMap,
+    pub body: Cow<'a, Bytes>,
+    pub headers: Cow<'a, HeaderMap>,
     pub peer: SocketAddr,
     /// Counts the memory of the request.
-    pub bytes: &'a RequestBytes,
+    pub bytes: Cow<'a, Arc<RequestBytes>>,
     pub context: Context,
 }
 
 impl Call<'_> {
+    /// Copies what the call borrows from the server and the connection.
+    pub(crate) fn into_owned(self) -> Call<'static> {
+        Call {
+            state: Cow::Owned(self.state.into_owned()),
+            naming: Cow::Owned(self.naming.into_owned()),
+            operations: Cow::Owned(self.operations.into_owned()),
+            api_state: Cow::Owned(self.api_state.into_owned()),
+            form: self.form.into_owned(),
+            uri: Cow::Owned(self.uri.into_owned()),
+            body: Cow::Owned(self.body.into_owned()),
+            headers: Cow::Owned(self.headers.into_owned()),
+            peer: self.peer,
+            bytes: Cow::Owned(self.bytes.into_owned()),
+            context: self.context,
+        }
+    }
+
     /// Access control.
     pub fn auth(&self) -> Result<&Auth, Failure> {
         self.state.auth().ok_or_else(|| self.state.starting())
@@ -61,8 +79,8 @@ impl Call<'_> {
     /// All members, as this node sees them.
     pub fn members(&self, status: &Status, view: &View) -> Vec<MemberStatus> {
         member_status::of_cluster(
-            self.operations,
-            self.naming,
+            &self.operations,
+            &self.naming,
             self.state.readiness().reasons,
             status,
             view,
@@ -72,7 +90,7 @@ impl Call<'_> {
     /// Returns the latest changes that the caller may read, `count` at most. It waits for its turn among the long lists.
     pub async fn latest_changes(&self, query: Query, count: usize) -> Result<Latest, Failure> {
         let turns = &self.state.listings.turns;
-        let found = recent_changes::latest(self.operations, self.naming, &self.context, turns, query, count);
+        let found = recent_changes::latest(&self.operations, &self.naming, &self.context, turns, query, count);
         found.await.map_err(listings::refused)
     }
 

@@ -1,10 +1,14 @@
 //! One endpoint: how requests find it, who may use it, what it reads and answers.
 
 use crate::call::Call;
+use crate::describe::Description;
+use crate::extract::Authorized;
 use crate::failure::Failure;
 use crate::reply::Reply;
 use crate::state::AppState;
 use crate::unsupported::Unsupported;
+use axum::extract::Request;
+use axum::response::Response;
 use futures_util::future::BoxFuture;
 use hyper::Method;
 use hyper::header::HeaderMap;
@@ -52,6 +56,11 @@ pub enum Handler {
     Always(fn(&AppState, &HeaderMap) -> Reply),
     Sync(for<'c> fn(&'c Call<'c>) -> Result<Reply, Failure>),
     Async(for<'c> fn(&'c Call<'c>) -> BoxFuture<'c, Result<Reply, Failure>>),
+    /// A handler of axum. [`handler!`] makes it.
+    Typed {
+        call: fn(Request, Authorized) -> BoxFuture<'static, Response>,
+        description: fn() -> &'static Description,
+    },
     /// Always answers 501, with this reason.
     NotOffered(&'static str),
 }
@@ -65,13 +74,30 @@ macro_rules! future {
 }
 pub use crate::future;
 
+/// Makes a [`Handler`] from an async function with [extractors](crate::extract). Their types and that of the result describe the endpoint.
+#[macro_export]
+macro_rules! handler {
+    ($function:path) => {
+        $crate::endpoint::Handler::Typed {
+            call: |request, call| Box::pin($crate::endpoint::AxumHandler::call($function, request, call)),
+            description: || {
+                static DESCRIPTION: std::sync::OnceLock<$crate::describe::Description> = std::sync::OnceLock::new();
+                DESCRIPTION.get_or_init(|| $crate::describe::Signature::description(&$function))
+            },
+        }
+    };
+}
+pub use crate::handler;
+#[doc(hidden)]
+pub use axum::handler::Handler as AxumHandler;
+
 /// Returns a JSON schema.
 pub type Schema = fn() -> Value;
 
 /// The form of a successful answer, with the schema of its content.
 #[derive(Clone, Copy, Debug)]
 pub enum Answer {
-    /// Never successful.
+    /// Never successful, or described by the type that the handler returns.
     None,
     /// Plain text.
     Text(Schema),
@@ -90,6 +116,8 @@ pub enum Answer {
 pub enum BodyKind {
     /// Parameters. A body of another content type is ignored, as Nacos does.
     Form,
+    /// The same, or `multipart/form-data` with a file, which becomes the body of the call.
+    FormOrFile,
     /// Anything that the handler reads itself, as long as a form may be.
     Bytes,
     /// The same, limited only by the memory for all requests.
@@ -131,7 +159,9 @@ pub struct Endpoint {
     /// Answers although the node does not serve.
     pub while_closed: bool,
     pub body: BodyKind,
-    /// Reads many services, so it waits for its turn. Only for synchronous handlers.
+    /// The body may have this length, also if the configured limit is lower.
+    pub body_bytes_allowed: usize,
+    /// Reads many services, so it waits for its turn. The turn ends when the handler first waits for something.
     pub is_listing: bool,
     /// The time for an answer, where it is not the configured write timeout.
     pub timeout: Option<Duration>,
@@ -161,6 +191,7 @@ impl Endpoint {
             only_body: false,
             while_closed: false,
             body: BodyKind::Form,
+            body_bytes_allowed: 0,
             is_listing: false,
             timeout: None,
             is_unlimited: false,
@@ -253,6 +284,12 @@ impl Endpoint {
         self
     }
 
+    /// Takes bodies of this length, also if the configured limit is lower. They count against the memory for all requests.
+    pub const fn body_up_to(mut self, bytes: usize) -> Self {
+        self.body_bytes_allowed = bytes;
+        self
+    }
+
     /// The handler reads many services.
     pub const fn lists_many(mut self) -> Self {
         self.is_listing = true;
@@ -282,7 +319,16 @@ impl Endpoint {
     }
 
     pub fn parameters(&self) -> impl Iterator<Item = &'static Parameter> {
-        self.parameters.iter().flat_map(|group| group.iter())
+        let typed = self.description().map(|description| &*description.parameters);
+        typed.into_iter().chain(self.parameters.iter().copied()).flatten()
+    }
+
+    /// What the types of the handler say.
+    pub(crate) fn description(&self) -> Option<&'static Description> {
+        match self.handler {
+            Handler::Typed { description, .. } => Some(description()),
+            _ => None,
+        }
     }
 
     /// The path and its aliases.

@@ -5,14 +5,17 @@ use crate::api::{Api, Login};
 use crate::call::Call;
 use crate::dialect::{Asked, Rejection};
 use crate::endpoint::{BodyKind, Endpoint, Handler};
+use crate::extract::{self, Authorized};
 use crate::failure::Failure;
 use crate::metrics::{self, HTTP_PANICS};
 use crate::origins::{self, Page, is_preflight};
 use crate::reply::{CONTENT_SECURITY, Reply, ReplyBody, outcome_of};
 use crate::sender::{Sender, identify};
 use crate::state::AppState;
-use crate::unsupported;
+use crate::{unsupported, upload};
 use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use hyper::body::Body;
 use hyper::header;
 use hyper::http::request::Parts;
@@ -28,6 +31,7 @@ use muster_net::timeout::timeout;
 use muster_runtime::SourceShare;
 use muster_telemetry::TraceContext;
 use muster_wire::Form;
+use std::borrow::Cow;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::sync::Arc;
@@ -74,8 +78,10 @@ pub(crate) struct Guard {
 struct Received<'a> {
     head: &'a Parts,
     body: Bytes,
+    /// The form, if the body is a file that was uploaded with it.
+    fields: Option<Bytes>,
     peer: SocketAddr,
-    bytes: &'a RequestBytes,
+    bytes: &'a Arc<RequestBytes>,
     at: Instant,
     last_token: &'a LastToken,
 }
@@ -111,9 +117,19 @@ impl Guard {
                     return self.refuse(api, &head, failure);
                 }
             };
+            let upload = match endpoint.is_some_and(|endpoint| endpoint.body == BodyKind::FormOrFile) {
+                true => Box::pin(upload::read(&head.headers, body.clone())).await,
+                false => None,
+            };
+            let (body, fields) = match upload {
+                None => (body, None),
+                Some(Ok(upload)) => (upload.file, Some(upload.fields)),
+                Some(Err(refusal)) => return self.refuse(api, &head, refusal.into()),
+            };
             let request = Received {
                 head: &head,
                 body,
+                fields,
                 peer: client.peer,
                 bytes: &client.request_bytes,
                 at,
@@ -232,8 +248,8 @@ impl Guard {
             // Probes would hide the other requests.
             Handler::Always(_) | Handler::NotOffered(_) => Span::none(),
             // A node that is its own collector would have to send a span about this, too, and so on.
-            Handler::Sync(_) | Handler::Async(_) if endpoint.takes_spans => Span::none(),
-            Handler::Sync(_) | Handler::Async(_) => span(endpoint, request, &form, &self.state.config.source_share),
+            _ if endpoint.takes_spans => Span::none(),
+            _ => span(endpoint, request, &form, &self.state.config.source_share),
         };
         let _guard = PanicGuard(&span);
         let handled = self.handle_in(&span, route, request, form).await;
@@ -277,6 +293,16 @@ impl Guard {
                 let handled = timeout(limit + GRACE, handler(&call).instrument(span.clone())).await;
                 handled.unwrap_or(Err(Failure::TimedOut(limit)))
             }
+            Handler::Typed { call, description } => {
+                let authorized = Authorized {
+                    call: Arc::new(self.call(route, request, form, context)?.into_owned()),
+                    description: description(),
+                };
+                let request = Request::from_parts(head.clone(), request.body.clone().into());
+                let handling = call(request, authorized.clone());
+                // Boxed, so that the other calls need no room for it.
+                Box::pin(run_typed(route, &authorized, handling).instrument(span.clone())).await
+            }
         }
     }
 
@@ -288,22 +314,22 @@ impl Guard {
         form: Form<'r>,
         context: Context,
     ) -> Result<Call<'r>, Failure> {
-        let state = &*self.state;
+        let state = &self.state;
         let naming = state.naming().ok_or_else(|| state.starting())?;
         if route.api.needs_serving && !route.endpoint.while_closed {
             self.check_serving(naming)?;
         }
         Ok(Call {
-            state,
-            naming,
-            operations: &state.operations,
-            api_state: &*route.api.state,
+            state: Cow::Borrowed(state),
+            naming: Cow::Borrowed(naming),
+            operations: Cow::Borrowed(&state.operations),
+            api_state: Cow::Borrowed(&route.api.state),
             form,
-            uri: &request.head.uri,
-            body: &request.body,
-            headers: &request.head.headers,
+            uri: Cow::Borrowed(&request.head.uri),
+            body: Cow::Borrowed(&request.body),
+            headers: Cow::Borrowed(&request.head.headers),
             peer: request.peer,
-            bytes: request.bytes,
+            bytes: Cow::Borrowed(request.bytes),
             context,
         })
     }
@@ -323,12 +349,34 @@ impl Guard {
     }
 }
 
+/// Runs a handler of axum within its time, and in its turn if it reads many services.
+async fn run_typed(
+    route: &Route,
+    call: &Authorized,
+    mut handling: BoxFuture<'static, axum::response::Response>,
+) -> Result<Reply, Failure> {
+    let (endpoint, state) = (route.endpoint, &call.state);
+    let mut done = None;
+    if endpoint.is_listing {
+        let begin = || (&mut handling).now_or_never();
+        done = state.listings.in_turn(call.peer.ip(), begin).await?;
+    }
+    let limit = endpoint.timeout.unwrap_or(state.config.write_timeout);
+    let response = match done {
+        Some(response) => response,
+        None => timeout(limit + GRACE, handling)
+            .await
+            .map_err(|_| Failure::TimedOut(limit))?,
+    };
+    (route.api.finish)(call, extract::outcome(response).await)
+}
+
 /// Reads the parameters of path, query and body.
 fn form<'r>(route: &Route, request: &'r Received<'_>) -> Form<'r> {
     let endpoint = route.endpoint;
     let query = request.head.uri.query().filter(|_| !endpoint.only_body);
     let body: &[u8] = match endpoint.body {
-        BodyKind::Form => &request.body,
+        BodyKind::Form | BodyKind::FormOrFile => request.fields.as_ref().unwrap_or(&request.body),
         BodyKind::Bytes | BodyKind::LongBytes => &[],
     };
     let mut form = Form::parse(query.unwrap_or("").as_bytes(), body);

@@ -1,7 +1,7 @@
 //! The HTTP server, and what all its APIs share. Each API is a crate of its own, which gives [`HttpServer::bind`] an [`api::Api`].
 //!
-//! An API is a table of [`endpoint::Endpoint`]s: method, path, required permission, handler, parameters and answer. A handler is a
-//! function `fn(&Call) -> Result<Reply, Failure>`.
+//! An API is a table of [`endpoint::Endpoint`]s: method, path, required permission and handler. A handler is an async function with
+//! axum's extractors: see [`extract`]. Those for Nacos's and Eureka's clients are `fn(&Call) -> Result<Reply, Failure>`, and copy nothing.
 //!
 //! - `server` binds the listener, and `connections` serves each connection.
 //! - `service` routes a request with axum.
@@ -9,7 +9,7 @@
 //!   and [`sender`] checks its permission.
 //! - [`listings`] runs the requests that read many services, one after the other.
 //! - A [`dialect`] turns a [`failure::Failure`] into a response in the format of the API.
-//! - [`openapi`] describes the endpoints from the same rows.
+//! - [`openapi`] describes the endpoints from the same rows, and from what [`describe`] finds in the types of their handlers.
 
 pub mod accounts;
 mod admission;
@@ -18,10 +18,12 @@ pub mod call;
 pub mod code;
 mod config;
 mod connections;
+pub mod describe;
 pub mod dialect;
 pub mod document;
 mod domain_errors;
 pub mod endpoint;
+pub mod extract;
 pub mod failure;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
@@ -40,6 +42,7 @@ pub mod spring;
 pub mod state;
 pub mod text_errors;
 pub mod unsupported;
+mod upload;
 
 pub use config::{Config, PAGE_ROWS_MAX, SetLogLevel};
 pub use server::{HttpHandle, HttpServer};

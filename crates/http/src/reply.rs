@@ -2,14 +2,16 @@
 
 use axum::body::Body;
 use bytes::Bytes;
-use futures_util::stream::{BoxStream, StreamExt};
+use futures_util::stream::StreamExt;
 use http_body_util::{Either, Full};
+use hyper::body::Body as _;
 use hyper::header::{self, HeaderName, HeaderValue};
 use hyper::{Response, StatusCode};
 use muster_net::metrics::Outcome;
 use serde::Serialize;
 use std::convert::Infallible;
 use std::fmt;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 const TEXT: HeaderValue = HeaderValue::from_static("text/plain;charset=UTF-8");
@@ -35,8 +37,8 @@ pub fn start_of(text: &str, bytes_max: usize) -> &str {
 /// The body of a response. A complete one needs no box.
 pub type ReplyBody = Either<Full<Bytes>, Body>;
 
-/// Parts of a response that are produced after its head was sent.
-pub(crate) struct Events(BoxStream<'static, Bytes>);
+/// Parts of a response that are produced after its head was sent. The lock is never taken: it makes a [`Reply`] `Sync`.
+pub(crate) struct Events(Mutex<Body>);
 
 impl fmt::Debug for Events {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -77,7 +79,7 @@ impl Reply {
     /// Server-sent events. They are taken from the stream when the client has read the ones before.
     pub fn events(events: impl futures_util::Stream<Item = Bytes> + Send + 'static) -> Self {
         Self {
-            events: Some(Events(events.boxed())),
+            events: Some(Events(Body::from_stream(events.map(Ok::<_, Infallible>)).into())),
             ..Self::new(StatusCode::OK, EVENT_STREAM, Bytes::new())
         }
         .not_cached()
@@ -168,10 +170,37 @@ impl Reply {
             .with_header(header::EXPIRES, HeaderValue::from_static("0"))
     }
 
+    /// The reverse of [`Reply::into_http`].
+    pub(crate) async fn from_http(response: Response<Body>) -> Self {
+        let (mut head, body) = response.into_parts();
+        // The body can still change, and hyper adds its length.
+        head.headers.remove(header::CONTENT_LENGTH);
+        let headers = head.headers.iter().map(|(name, value)| (name.clone(), value.clone()));
+        let mut reply = Self {
+            headers: headers.filter(|(name, _)| name != header::CONTENT_TYPE).collect(),
+            content_type: head.headers.get(header::CONTENT_TYPE).cloned(),
+            ..Self::empty(head.status)
+        };
+        if body.size_hint().exact().is_none() {
+            reply.events = Some(Events(body.into()));
+            return reply;
+        }
+        match axum::body::to_bytes(body, usize::MAX).await {
+            Ok(body) => Self { body, ..reply },
+            Err(error) => Self::text(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
+        }
+    }
+
+    /// Whether the body is a page for a browser.
+    pub fn is_html(&self) -> bool {
+        let content_type = self.content_type.as_ref();
+        content_type.is_some_and(|value| value.as_bytes().starts_with(b"text/html"))
+    }
+
     pub fn into_http(self) -> Response<ReplyBody> {
         let body = match self.events {
             None => Either::Left(Full::new(self.body)),
-            Some(Events(events)) => Either::Right(Body::from_stream(events.map(Ok::<_, Infallible>))),
+            Some(Events(events)) => Either::Right(events.into_inner().unwrap_or_else(PoisonError::into_inner)),
         };
         let mut response = Response::new(body);
         *response.status_mut() = self.status;

@@ -48,7 +48,7 @@ pub(crate) async fn authenticate_or_public(call: &Call<'_>) -> Result<Authentica
     let (id, secret) = (CLIENT_ID.read(&call.form)?, CLIENT_SECRET.read(&call.form)?);
     let (auth, source, deadline) = (call.auth()?, call.peer.ip(), call.context.deadline);
     if let Some(assertion) = ASSERTION.read(&call.form)? {
-        if secret.is_some() || basic(call.headers).is_some() {
+        if secret.is_some() || basic(&call.headers).is_some() {
             return Err(malformed("the client authenticates in two ways"));
         }
         if ASSERTION_TYPE.read(&call.form)? != Some(JWT_BEARER) {
@@ -57,7 +57,7 @@ pub(crate) async fn authenticate_or_public(call: &Call<'_>) -> Result<Authentica
         let authenticated = auth.authenticate_by_assertion(id, assertion, source, deadline);
         return authenticated.await.map_err(failed);
     }
-    let (id, secret) = match (basic(call.headers), id, secret) {
+    let (id, secret) = match (basic(&call.headers), id, secret) {
         (Some(_), _, Some(_)) => return Err(malformed("the secret is sent in two ways")),
         (Some((user, password)), id, None) => {
             let user = Form::decode(&user).into_owned();

@@ -69,7 +69,7 @@ fn with_user(claims: &AccessClaims, member: &str, mut body: Value) -> Value {
 /// Tells a client or another server whose access token it has. Spring looks for `name` and `authorities`.
 pub(crate) async fn user_info(call: &Call<'_>) -> Result<Reply, Failure> {
     let auth = call.auth()?;
-    let claims = match bearer(call.headers) {
+    let claims = match bearer(&call.headers) {
         Some(token) => auth.active_token(token, call.context.deadline).await,
         None => None,
     };

@@ -3,10 +3,10 @@
 use crate::operations::Operations;
 use bytes::Bytes;
 use futures_util::future::join_all;
+use muster_admin_model::answers::AskedMember;
 use muster_model::MemberId;
 use muster_naming::Naming;
 use muster_transport::Route;
-use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -27,8 +27,11 @@ pub fn answering(naming: &Naming) -> BTreeMap<MemberId, Result<(), String>> {
 }
 
 /// Writes which members were asked, and why some of them have not answered.
-pub fn asked<T>(told: &BTreeMap<MemberId, Result<T, String>>) -> Vec<Value> {
-    let member = |(id, told): (&MemberId, &Result<T, String>)| json!({ "id": id.0, "error": told.as_ref().err() });
+pub fn asked<T>(told: &BTreeMap<MemberId, Result<T, String>>) -> Vec<AskedMember> {
+    let member = |(id, told): (&MemberId, &Result<T, String>)| AskedMember {
+        id: id.0,
+        error: told.as_ref().err().cloned(),
+    };
     told.iter().map(member).collect()
 }
 

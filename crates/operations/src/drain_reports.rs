@@ -1,14 +1,14 @@
 //! What the members report about their subscribers during a drain.
 
-use crate::subscribers::OfMember;
+use crate::subscribers::{OfMember, whole_ms};
+use muster_admin_model::answers::{LastPush, MemberSubscribers, Subscriber};
 use muster_model::MemberId;
-use muster_sdk::answers::{MemberSubscribers, Subscriber};
 use std::collections::BTreeMap;
 
 /// The subscribers of a service on each member, or why a member does not tell them.
 pub type Members = BTreeMap<MemberId, Result<OfMember, String>>;
 
-/// Converts the subscribers to the form that [`Confirmations`](crate::drains::Confirmations) reads.
+/// Converts the subscribers to the form of the admin API, which [`Confirmations`](crate::drains::Confirmations) reads.
 pub fn told(members: &Members) -> Vec<MemberSubscribers> {
     let silent = OfMember::default();
     let member = |(id, told): (&MemberId, &Result<OfMember, String>)| {
@@ -21,7 +21,12 @@ pub fn told(members: &Members) -> Vec<MemberSubscribers> {
             connected: info.connected,
             acked_ms: info.acked_ms,
             failures: info.failures,
-            last_push: None,
+            last_push: info.last_push.map(|push| LastPush {
+                list_ms: push.list_ms,
+                attempts: push.attempts,
+                sent_after_ms: push.sent_after.map(whole_ms),
+                acked_after_ms: push.acked_after.map(whole_ms),
+            }),
         });
         MemberSubscribers {
             id: id.0,

@@ -3,15 +3,15 @@
 //! Only the node that has disabled the instances knows the subscribers from before. On other nodes, and after a restart,
 //! instances do not count as safe to stop until subscribers that have left before had time to reconnect.
 
+use muster_admin_model::answers::MemberSubscribers;
 use muster_model::{InstanceKey, ServiceKey};
 use muster_runtime::Clock;
-use muster_sdk::answers::MemberSubscribers;
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use tokio::time::Instant;
 
-pub use muster_sdk::Confirmations;
+pub use muster_admin_model::Confirmations;
 
 /// The most drains that are remembered. A further one replaces the oldest. The page of that one then shows what another node
 /// would show.

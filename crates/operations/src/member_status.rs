@@ -1,16 +1,16 @@
 //! The members, as Raft and the failure detector of this node see them.
 
 use crate::operations::Operations;
+use muster_admin_model::answers;
 use muster_consensus::{RaftMember, Role, Status};
 use muster_membership::{Known, MemberView, Report, View};
 use muster_model::{Member, MemberId};
 use muster_naming::Naming;
-use serde::Serialize;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
 /// A member, and what it tells about itself.
-#[derive(Clone, PartialEq, Debug, Serialize)]
+#[derive(Clone, PartialEq, Debug)]
 pub struct MemberStatus {
     pub id: u64,
     pub client_address: String,
@@ -31,10 +31,30 @@ pub struct MemberStatus {
     /// Why it does not answer.
     pub ping_error: Option<String>,
     /// These are only for the console.
-    #[serde(skip)]
     pub ephemeral_instances: Option<u64>,
-    #[serde(skip)]
     pub subscriptions: Option<u64>,
+}
+
+impl From<MemberStatus> for answers::MemberStatus {
+    fn from(member: MemberStatus) -> Self {
+        Self {
+            id: member.id,
+            client_address: member.client_address,
+            peer_address: member.peer_address,
+            role: member.role.to_owned(),
+            voter: member.voter,
+            alive: member.alive,
+            ready: member.ready,
+            last_seen_ms: member.last_seen_ms,
+            skew_ms: Some(member.skew_ms),
+            matched_index: member.matched_index,
+            version: member.version,
+            reasons: member.reasons,
+            applied_index: member.applied_index,
+            lag: member.lag,
+            ping_error: member.ping_error,
+        }
+    }
 }
 
 pub fn role_name(role: Role) -> &'static str {
@@ -194,7 +214,9 @@ mod tests {
         known.get_mut(&MemberId(4)).unwrap().ping_error = Some("refused".to_owned());
         let shown = members(&follower_of_2(), &view, &known, now + Duration::from_millis(12));
         let of = |field: &str| -> Vec<Value> {
-            let members = shown.iter().map(|member| json!(member));
+            let members = shown
+                .iter()
+                .map(|member| json!(answers::MemberStatus::from(member.clone())));
             members.map(|member| member[field].clone()).collect()
         };
         assert_eq!(of("id"), [1, 2, 4, 3]);

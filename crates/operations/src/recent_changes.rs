@@ -9,6 +9,7 @@ use crate::operations::Operations;
 use crate::proto::ChangesHead as Head;
 pub use crate::proto::{ChangeRecord as Record, ChangedValue, ChangesQuery as Query, IdRecord};
 use bytes::{Bytes, BytesMut};
+use muster_admin_model::answers;
 use muster_model::{
     ChangeId, GroupName, InstanceChange, MemberId, NamespaceId, Replaced, ServiceKey, ServiceName, Stamp,
 };
@@ -211,20 +212,30 @@ pub async fn latest(
 }
 
 /// A change as the admin API and the webhook send it.
-pub fn row(change: &Change) -> Value {
+pub fn row(change: &Change) -> answers::Change {
     let Change { service, record } = change;
-    json!({
-        "id": change.id().to_string(),
-        "time_ms": record.time_ms,
-        "namespace": service.namespace().as_str(),
-        "group": service.group().as_str(),
-        "name": service.name().as_str(),
-        "address": record.address,
-        "event": record.event,
-        "cause": record.cause,
-        "by": record.by,
-        "source": record.source,
-    })
+    answers::Change {
+        id: change.id().to_string(),
+        time_ms: record.time_ms,
+        namespace: service.namespace().to_string(),
+        group: service.group().to_string(),
+        name: service.name().to_string(),
+        address: record.address.clone(),
+        event: record.event.clone(),
+        cause: record.cause.clone(),
+        by: record.by.clone(),
+        source: record.source.clone(),
+        told: None,
+    }
+}
+
+/// A change in a stream of events or in a post of the webhook. It is sent before subscribers can have confirmed it.
+pub fn event(change: &Change) -> Value {
+    let mut event = json!(row(change));
+    if let Some(fields) = event.as_object_mut() {
+        fields.remove("told");
+    }
+    event
 }
 
 /// Joins what the members know of each change. The newest one comes first.

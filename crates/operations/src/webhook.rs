@@ -10,7 +10,7 @@
 
 use crate::metrics::WEBHOOK_EVENTS;
 use crate::operations::Operations;
-use crate::recent_changes::{Change, row};
+use crate::recent_changes::{Change, event};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::header::CONTENT_TYPE;
@@ -182,7 +182,7 @@ impl Webhook {
         let changes = changes
             .into_iter()
             .map(|(change, request)| Change::new(change, request));
-        let events: Vec<Value> = changes.map(|change| row(&change)).collect();
+        let events: Vec<Value> = changes.map(|change| event(&change)).collect();
         let body = Bytes::from(json!({ "events": events }).to_string());
         let (mut pause, mut failures) = (self.pause, 0);
         let status = loop {

@@ -5,6 +5,7 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::servers::{Answer, Call, Repeat};
 use hyper::Method;
+use muster_admin_model::envelopes::AccessEvents;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::time::Duration;
@@ -32,11 +33,6 @@ struct Wrapped<T> {
 struct Page<T> {
     pages_available: usize,
     page_items: Vec<T>,
-}
-
-#[derive(Deserialize)]
-struct Events {
-    events: Vec<AccessEvent>,
 }
 
 impl Client {
@@ -181,7 +177,7 @@ impl Client {
     pub async fn access_events(&self, count: usize, outcome: Option<&str>) -> Result<Vec<AccessEvent>, Error> {
         let mut parameters = vec![("count", count.to_string())];
         parameters.extend(outcome.map(|outcome| ("outcome", outcome.to_owned())));
-        Ok(self.get(EVENTS, &parameters).await?.json::<Events>()?.events)
+        Ok(self.get(EVENTS, &parameters).await?.json::<AccessEvents>()?.events)
     }
 
     async fn change(&self, method: Method, path: &str, parameters: &[(&str, &str)]) -> Result<(), Error> {

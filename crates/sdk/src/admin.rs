@@ -10,6 +10,7 @@ use crate::naming::{content_parameters, grouped_name, key_parameters, metadata_j
 use crate::servers::{Call, Repeat};
 use bytes::Bytes;
 use hyper::Method;
+use muster_admin_model::envelopes::{Instances, NewLeader, NewLevel, Subscribers};
 use muster_model::{
     GroupName, Instance, InstanceKey, Kind, Member, MemberId, Metadata, NamespaceId, ServiceKey, Weight,
 };
@@ -65,16 +66,6 @@ pub struct InstanceChange {
 }
 
 #[derive(Deserialize)]
-struct Instances {
-    instances: Vec<InstanceDetail>,
-}
-
-#[derive(Deserialize)]
-struct Members {
-    members: Vec<MemberSubscribers>,
-}
-
-#[derive(Deserialize)]
 struct Namespaces {
     data: Vec<NamespaceJson>,
 }
@@ -85,11 +76,6 @@ struct NamespaceJson {
     namespace: String,
     namespace_show_name: String,
     namespace_desc: Option<String>,
-}
-
-#[derive(Deserialize)]
-struct Leader {
-    leader: u64,
 }
 
 fn of_service(service: &ServiceKey) -> Vec<(&'static str, String)> {
@@ -214,7 +200,7 @@ impl Client {
         let answer = self
             .call(Method::POST, TRANSFER, &parameters, Repeat::IfNotDone)
             .await?;
-        Ok(MemberId(answer.json::<Leader>()?.leader))
+        Ok(MemberId(answer.json::<NewLeader>()?.leader))
     }
 
     /// Raises the feature level of the cluster to that of the called node, and returns it. Afterwards no member can go back to an
@@ -223,12 +209,8 @@ impl Client {
     /// # Errors
     /// [`Error`], for example if a member runs an older program or does not answer.
     pub async fn finish_upgrade(&self) -> Result<u32, Error> {
-        #[derive(Deserialize)]
-        struct Raised {
-            level: u32,
-        }
         let answer = self.call(Method::POST, FINISH_UPGRADE, &[], Repeat::IfNotDone).await?;
-        Ok(answer.json::<Raised>()?.level)
+        Ok(answer.json::<NewLevel>()?.level)
     }
 
     /// Returns one page of the services of a namespace, in all groups or in one.
@@ -446,7 +428,7 @@ impl Client {
         parameters.extend(named(addresses));
         parameters.extend(since.map(|since| ("waitingSince", since)));
         let answer = self.get(SUBSCRIBERS, &parameters).await?;
-        Ok(answer.json::<Members>()?.members)
+        Ok(answer.json::<Subscribers>()?.members)
     }
 
     /// Returns the latest changes of instances in a namespace, in all groups or in one, `count` at most.

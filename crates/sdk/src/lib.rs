@@ -60,14 +60,12 @@ pub mod typed;
 
 mod accounts;
 mod admin;
-pub mod answers;
 #[cfg(any(feature = "operator", feature = "traces"))]
 mod authorization;
 mod beat;
 mod changes;
 mod client;
 mod config;
-mod confirmations;
 mod connect;
 mod discovery;
 mod error;
@@ -90,6 +88,7 @@ pub use muster_sdk_macros::service_client;
 pub use traces::{Traces, TracesBuilder};
 
 pub use discovery::{Drained, Instance, Naming, NamingBuilder, Registration, Service};
+pub use muster_admin_model::{Confirmations, answers};
 pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};
 
@@ -98,7 +97,6 @@ pub use beat::BeatEvent;
 pub use changes::ChangeEvents;
 pub use client::Client;
 pub use config::Config;
-pub use confirmations::Confirmations;
 pub use connect::Tls;
 pub use naming::{Listed, ServiceRecord};
 pub use oauth_clients::OAuthClientSettings;

@@ -5,7 +5,7 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::servers::Repeat;
 use hyper::Method;
-use serde::Deserialize;
+use muster_admin_model::envelopes::OAuthClients;
 
 const CLIENTS: &str = "/v3/admin/muster/access/clients";
 const SECRET: &str = "/v3/admin/muster/access/client-secret";
@@ -58,18 +58,13 @@ impl OAuthClientSettings {
     }
 }
 
-#[derive(Deserialize)]
-struct Clients {
-    clients: Vec<OAuthClient>,
-}
-
 impl Client {
     /// Returns all OAuth2 clients.
     ///
     /// # Errors
     /// [`Error`].
     pub async fn oauth_clients(&self) -> Result<Vec<OAuthClient>, Error> {
-        Ok(self.get(CLIENTS, &[]).await?.json::<Clients>()?.clients)
+        Ok(self.get(CLIENTS, &[]).await?.json::<OAuthClients>()?.clients)
     }
 
     /// Registers an OAuth2 client. Returns its secret, which the server does not tell again. A `public` client and one with keys have none.

@@ -116,6 +116,14 @@ impl<'a> Form<'a> {
         self
     }
 
+    /// Copies what the form borrows from the request.
+    pub fn into_owned(self) -> Form<'static> {
+        let owned = |(name, value): Pair<'_>| (name.into_owned().into(), value.into_owned().into());
+        Form {
+            pairs: self.pairs.into_iter().map(owned).collect(),
+        }
+    }
+
     /// Decodes a single name or value of a form.
     pub fn decode(text: &str) -> Cow<'_, str> {
         decode(text.as_bytes())

@@ -212,6 +212,18 @@ fn fits(document: &Value, schema: &Value, value: &Value) -> Result<(), String> {
         let none = problems.len() == choices.len();
         return if none { Err(problems.join("; or ")) } else { Ok(()) };
     }
+    if let Some(kinds) = schema["type"].as_array() {
+        let mut one = schema.clone();
+        let choices = kinds.iter().map(|kind| {
+            one["type"] = kind.clone();
+            one.clone()
+        });
+        return fits(
+            document,
+            &serde_json::json!({ "anyOf": choices.collect::<Vec<_>>() }),
+            value,
+        );
+    }
     let right_type = match schema["type"].as_str() {
         None => true,
         Some("object") => value.is_object(),

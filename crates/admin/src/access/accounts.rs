@@ -1,49 +1,62 @@
 //! muster's own endpoints about access control: events, import, and a new key.
 
-use super::parameters::{COUNT, ENDS_OTHER_KEYS, IMPORTED_USERS, OUTCOME};
-use muster_auth::{AuditEntry, ImportedUser, Outcome};
+use muster_admin_model::answers::{AccessEvent, Imported};
+use muster_admin_model::envelopes::{AccessEvents, DONE, Done};
+use muster_auth::{AuditEntry, ImportedUser};
 use muster_http::accounts::{admin_only, request};
-use muster_http::call::Call;
+use muster_http::extract::{Authorized, Json, Params};
 use muster_http::failure::Failure;
-use muster_http::reply::Reply;
 use muster_wire::Refusal;
+use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Value, json};
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(default)]
+pub(super) struct Filter {
+    /// the most events
+    count: usize,
+    /// only events with this end
+    #[schemars(extend("enum" = ["done", "refused", "observed", "failed"]))]
+    outcome: Option<String>,
+}
+
+impl Default for Filter {
+    fn default() -> Self {
+        Self {
+            count: 100,
+            outcome: None,
+        }
+    }
+}
 
 /// The newest events of this node, newest first.
-pub(super) async fn events(call: &Call<'_>) -> Result<Reply, Failure> {
-    let count = COUNT.count(&call.form)?.unwrap_or_default();
-    let outcome = OUTCOME.read(&call.form)?.map(parse_outcome).transpose()?;
-    admin_only(call, "list events").await?;
-    let wanted = |entry: &AuditEntry| outcome.is_none_or(|outcome| entry.event.outcome == outcome);
-    let events: Vec<Value> = call.auth()?.audit(count, wanted).iter().map(row).collect();
-    Ok(Reply::json(&json!({ "events": events })))
+pub(super) async fn events(call: Authorized, Params(filter): Params<Filter>) -> Result<Json<AccessEvents>, Failure> {
+    admin_only(&call, "list events").await?;
+    let outcome = filter.outcome.as_deref();
+    let wanted = |entry: &AuditEntry| outcome.is_none_or(|outcome| entry.event.outcome.as_str() == outcome);
+    let events = call.auth()?.audit(filter.count, wanted).iter().map(row).collect();
+    Ok(Json(AccessEvents { events }))
 }
 
-fn parse_outcome(text: &str) -> Result<Outcome, Refusal> {
-    let all = [Outcome::Done, Outcome::Refused, Outcome::Observed, Outcome::Failed];
-    let named = all.into_iter().find(|outcome| outcome.as_str() == text);
-    named.ok_or_else(|| Refusal::Text(format!("outcome is done, refused, observed or failed, not {text:?}")))
+fn row(entry: &AuditEntry) -> AccessEvent {
+    let event = &entry.event;
+    AccessEvent {
+        time_ms: entry.last_ms,
+        first_time_ms: entry.first_ms,
+        count: entry.count,
+        principal: event.principal.to_string(),
+        source: event.source.map(|source| source.to_string()),
+        action: event.action.clone(),
+        resource: event.resource.clone(),
+        outcome: event.outcome.as_str().to_owned(),
+    }
 }
 
-fn row(entry: &AuditEntry) -> Value {
-    let AuditEntry {
-        first_ms,
-        last_ms,
-        count,
-        event,
-        ..
-    } = entry;
-    json!({
-        "time_ms": last_ms,
-        "first_time_ms": first_ms,
-        "count": count,
-        "principal": event.principal.to_string(),
-        "source": event.source.map(|source| source.to_string()),
-        "action": event.action,
-        "resource": event.resource,
-        "outcome": event.outcome.as_str(),
-    })
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct Import {
+    /// a list of objects with username, password_hash (bcrypt or argon2id) and roles
+    #[schemars(extend("contentMediaType" = "application/json"))]
+    users: String,
 }
 
 #[derive(Deserialize)]
@@ -55,10 +68,9 @@ struct UserRow {
 }
 
 /// Creates users whose passwords another system has hashed.
-pub(super) async fn import_users(call: &Call<'_>) -> Result<Reply, Failure> {
-    let users = IMPORTED_USERS.value(&call.form)?;
-    let users: Vec<UserRow> =
-        serde_json::from_str(users).map_err(|error| Refusal::Text(format!("users is not as expected: {error}")))?;
+pub(super) async fn import_users(call: Authorized, Params(import): Params<Import>) -> Result<Json<Imported>, Failure> {
+    let users: Vec<UserRow> = serde_json::from_str(&import.users)
+        .map_err(|error| Refusal::Text(format!("users is not as expected: {error}")))?;
     let users: Vec<_> = users
         .into_iter()
         .map(|row| ImportedUser {
@@ -67,14 +79,21 @@ pub(super) async fn import_users(call: &Call<'_>) -> Result<Reply, Failure> {
             roles: row.roles,
         })
         .collect();
-    let existing = call.auth()?.import_users(&request(call).await?, &users).await?;
-    Ok(Reply::json(
-        &json!({ "created": users.len() - existing.len(), "existing": existing }),
-    ))
+    let existing = call.auth()?.import_users(&request(&call).await?, &users).await?;
+    let created = users.len() - existing.len();
+    Ok(Json(Imported { created, existing }))
 }
 
-pub(super) async fn rotate_key(call: &Call<'_>) -> Result<Reply, Failure> {
-    let ends_others = ENDS_OTHER_KEYS.truth(&call.form)?.unwrap_or(false);
-    call.auth()?.rotate_key(&request(call).await?, ends_others).await?;
-    Ok(Reply::json(&json!({ "ok": true })))
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct Rotation {
+    /// whether all other keys end now, with all tokens that they have signed
+    #[serde(default)]
+    ends_others: bool,
+}
+
+pub(super) async fn rotate_key(call: Authorized, Params(rotation): Params<Rotation>) -> Result<Json<Done>, Failure> {
+    call.auth()?
+        .rotate_key(&request(&call).await?, rotation.ends_others)
+        .await?;
+    Ok(Json(DONE))
 }

@@ -1,89 +1,152 @@
 //! Handles requests about OAuth2 clients.
 
-use super::parameters::{
-    AUDIENCE, CLIENT_ID, ENDS_OTHERS, GRANT_TYPE_LIST, KEYS, OPAQUE, PUBLIC_CLIENT, REDIRECT_URIS, REFRESH_SECONDS,
-    ROLES, ROTATES_REFRESH, SCOPE, TOKEN_SECONDS,
-};
+use muster_admin_model::answers::{self, OAuthSecret};
+use muster_admin_model::envelopes::{DONE, Done, OAuthClients};
 use muster_auth::{OAuthClient, OAuthClientEdit};
 use muster_http::accounts::request;
-use muster_http::call::Call;
+use muster_http::extract::{Authorized, Json, Params};
 use muster_http::failure::Failure;
-use muster_wire::{Form, Parameter, Refusal};
-use serde_json::{Value, json};
+use muster_wire::Form;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-pub(super) async fn list(call: &Call<'_>) -> Result<Value, Failure> {
-    let clients = call.auth()?.clients(&request(call).await?)?;
-    Ok(json!({ "clients": clients.iter().map(row).collect::<Vec<_>>() }))
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct Id {
+    /// id of the OAuth2 client: letters, digits and . _ ~ -
+    client_id: String,
 }
 
-fn row(client: &OAuthClient) -> Value {
-    json!({
-        "client_id": client.id,
-        "roles": client.roles,
-        "scope": client.scopes.join(" "),
-        "audience": client.audiences.join(" "),
-        "token_seconds": client.token_ttl.as_secs(),
-        "grant_types": client.grant_types,
-        "redirect_uris": client.redirect_uris,
-        "public": client.is_public,
-        "opaque": client.is_opaque,
-        "refresh_seconds": client.refresh_ttl.as_secs(),
-        "rotates_refresh": client.rotates_refresh,
-        "jwks": client.keys,
-    })
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct Settings {
+    /// names of roles, separated by commas
+    roles: Option<String>,
+    /// what its tokens can be limited to, separated by spaces: read, write, admin, trust, and words of other servers
+    scope: Option<String>,
+    /// the servers that its tokens are for, separated by spaces; muster is this cluster
+    audience: Option<String>,
+    /// how long its tokens are valid
+    token_seconds: Option<i32>,
+    /// how it may get tokens, separated by spaces: client_credentials, authorization_code, refresh_token
+    grant_types: Option<String>,
+    /// the addresses that users go back to after they have logged in, separated by spaces
+    redirect_uris: Option<String>,
+    /// whether its access tokens are stored, and not JSON Web Tokens
+    opaque: Option<bool>,
+    /// how long its refresh tokens are valid
+    refresh_seconds: Option<i32>,
+    /// whether each refresh token can be used once, as those of public clients
+    rotates_refresh: Option<bool>,
+    /// its public keys, as a JSON Web Key Set; a new client with keys has no secret
+    #[schemars(extend("contentMediaType" = "application/json"))]
+    jwks: Option<String>,
 }
 
-fn edit(form: &Form<'_>) -> Result<OAuthClientEdit, Refusal> {
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct NewClient {
+    /// whether it has no secret, because others could read it
+    #[serde(default)]
+    public: bool,
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct NewSecret {
+    /// whether all other secrets and all tokens of the client end
+    #[serde(default)]
+    ends_others: bool,
+}
+
+pub(super) async fn list(call: Authorized) -> Result<Json<OAuthClients>, Failure> {
+    let clients = call.auth()?.clients(&request(&call).await?)?;
+    let clients = clients.into_iter().map(row).collect();
+    Ok(Json(OAuthClients { clients }))
+}
+
+fn row(client: OAuthClient) -> answers::OAuthClient {
+    answers::OAuthClient {
+        client_id: client.id,
+        roles: client.roles,
+        scope: client.scopes.join(" "),
+        audience: client.audiences.join(" "),
+        token_seconds: client.token_ttl.as_secs(),
+        grant_types: client.grant_types,
+        redirect_uris: client.redirect_uris,
+        public: client.is_public,
+        opaque: client.is_opaque,
+        refresh_seconds: client.refresh_ttl.as_secs(),
+        rotates_refresh: client.rotates_refresh,
+        jwks: client.keys,
+    }
+}
+
+fn edit(settings: Settings, form: &Form<'_>) -> OAuthClientEdit {
     let split = |text: &str, by: char| -> Vec<String> {
         let parts = text.split(by).map(str::trim).filter(|part| !part.is_empty());
         parts.map(str::to_owned).collect()
     };
-    let words = |parameter: &Parameter| parameter.read(form).map(|text| text.map(|text| split(text, ' ')));
+    let words = |text: Option<String>| text.map(|text| split(&text, ' '));
     // A negative number is refused, as 0 is.
-    let seconds = |parameter: &Parameter| {
-        let given = parameter.int(form)?;
-        Ok::<_, Refusal>(given.map(|seconds| u64::try_from(seconds).unwrap_or(0)))
-    };
-    Ok(OAuthClientEdit {
-        // An empty value takes all roles away.
-        roles: form.verbatim(ROLES.name).map(|roles| split(roles, ',')),
-        scopes: words(&SCOPE)?,
-        audiences: words(&AUDIENCE)?,
-        token_seconds: seconds(&TOKEN_SECONDS)?,
-        grant_types: words(&GRANT_TYPE_LIST)?,
-        redirect_uris: words(&REDIRECT_URIS)?,
-        is_opaque: OPAQUE.truth(form)?,
-        refresh_seconds: seconds(&REFRESH_SECONDS)?,
-        rotates_refresh: ROTATES_REFRESH.truth(form)?,
-        // As with the roles.
-        keys: form.verbatim(KEYS.name).map(|keys| keys.trim().to_owned()),
-    })
+    let seconds = |given: Option<i32>| given.map(|seconds| u64::try_from(seconds).unwrap_or(0));
+    // An empty value takes all roles or keys away.
+    let or_empty = |text: Option<String>, name| text.or_else(|| form.verbatim(name).map(|_| String::new()));
+    OAuthClientEdit {
+        roles: or_empty(settings.roles, "roles").map(|roles| split(&roles, ',')),
+        scopes: words(settings.scope),
+        audiences: words(settings.audience),
+        token_seconds: seconds(settings.token_seconds),
+        grant_types: words(settings.grant_types),
+        redirect_uris: words(settings.redirect_uris),
+        is_opaque: settings.opaque,
+        refresh_seconds: seconds(settings.refresh_seconds),
+        rotates_refresh: settings.rotates_refresh,
+        keys: or_empty(settings.jwks, "jwks").map(|keys| keys.trim().to_owned()),
+    }
 }
 
-pub(super) async fn create(call: &Call<'_>) -> Result<Value, Failure> {
-    let (id, edit) = (CLIENT_ID.value(&call.form)?, edit(&call.form)?);
-    let is_public = PUBLIC_CLIENT.truth(&call.form)?.unwrap_or(false);
-    let sender = request(call).await?;
-    let secret = call.auth()?.create_client(&sender, id, is_public, &edit).await?;
-    Ok(json!({ "client_id": id, "client_secret": secret }))
+pub(super) async fn create(
+    call: Authorized,
+    Params(Id { client_id }): Params<Id>,
+    Params(settings): Params<Settings>,
+    Params(new): Params<NewClient>,
+) -> Result<Json<OAuthSecret>, Failure> {
+    let (sender, edit) = (request(&call).await?, edit(settings, &call.form));
+    let client_secret = call
+        .auth()?
+        .create_client(&sender, &client_id, new.public, &edit)
+        .await?;
+    Ok(Json(OAuthSecret {
+        client_id,
+        client_secret,
+    }))
 }
 
-pub(super) async fn change(call: &Call<'_>) -> Result<Value, Failure> {
-    let (id, edit) = (CLIENT_ID.value(&call.form)?, edit(&call.form)?);
-    call.auth()?.edit_client(&request(call).await?, id, &edit).await?;
-    Ok(json!({ "ok": true }))
+pub(super) async fn change(
+    call: Authorized,
+    Params(Id { client_id }): Params<Id>,
+    Params(settings): Params<Settings>,
+) -> Result<Json<Done>, Failure> {
+    let (sender, edit) = (request(&call).await?, edit(settings, &call.form));
+    call.auth()?.edit_client(&sender, &client_id, &edit).await?;
+    Ok(Json(DONE))
 }
 
-pub(super) async fn create_secret(call: &Call<'_>) -> Result<Value, Failure> {
-    let id = CLIENT_ID.value(&call.form)?;
-    let ends_others = ENDS_OTHERS.truth(&call.form)?.unwrap_or(false);
-    let sender = request(call).await?;
-    let created = call.auth()?.create_client_secret(&sender, id, ends_others).await;
-    Ok(json!({ "client_id": id, "client_secret": created? }))
+pub(super) async fn create_secret(
+    call: Authorized,
+    Params(Id { client_id }): Params<Id>,
+    Params(new): Params<NewSecret>,
+) -> Result<Json<OAuthSecret>, Failure> {
+    let sender = request(&call).await?;
+    let created = call
+        .auth()?
+        .create_client_secret(&sender, &client_id, new.ends_others)
+        .await;
+    let client_secret = Some(created?);
+    Ok(Json(OAuthSecret {
+        client_id,
+        client_secret,
+    }))
 }
 
-pub(super) async fn delete(call: &Call<'_>) -> Result<Value, Failure> {
-    let id = CLIENT_ID.value(&call.form)?;
-    call.auth()?.delete_client(&request(call).await?, id).await?;
-    Ok(json!({ "ok": true }))
+pub(super) async fn delete(call: Authorized, Params(Id { client_id }): Params<Id>) -> Result<Json<Done>, Failure> {
+    call.auth()?.delete_client(&request(&call).await?, &client_id).await?;
+    Ok(Json(DONE))
 }

@@ -3,6 +3,5 @@
 mod accounts;
 mod clients;
 mod endpoints;
-mod parameters;
 
 pub(crate) use endpoints::ENDPOINTS;

@@ -1,47 +1,50 @@
 //! Answers questions about the stored traces.
 
-use super::state::collector;
+use super::state::ApiState;
 use crate::{Condition, Search, Trace, Window};
 use hyper::StatusCode;
-use muster_http::call::Call;
+use muster_http::extract::{Authorized, Json, State};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_telemetry::TraceId;
 use muster_wire::{Form, Refusal};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// Zipkin's defaults.
 const LOOKBACK_MS: u64 = 86_400_000;
 const TRACES: u64 = 10;
 
-pub(super) fn services(call: &Call<'_>) -> Result<Reply, Failure> {
-    Ok(Reply::json(&collector(call).services()))
+type Api = State<Arc<ApiState>>;
+
+pub(super) async fn services(State(api): Api) -> Json<Vec<String>> {
+    Json(api.collector.services())
 }
 
-pub(super) fn remote_services(call: &Call<'_>) -> Result<Reply, Failure> {
-    Ok(Reply::json(&collector(call).remote_services(&service(call)?)))
+pub(super) async fn remote_services(call: Authorized, State(api): Api) -> Result<Json<Vec<String>>, Failure> {
+    Ok(Json(api.collector.remote_services(&service(&call.form)?)))
 }
 
-pub(super) fn span_names(call: &Call<'_>) -> Result<Reply, Failure> {
-    Ok(Reply::json(&collector(call).span_names(&service(call)?)))
+pub(super) async fn span_names(call: Authorized, State(api): Api) -> Result<Json<Vec<String>>, Failure> {
+    Ok(Json(api.collector.span_names(&service(&call.form)?)))
 }
 
-fn service(call: &Call<'_>) -> Result<String, Refusal> {
-    Ok(call.form.required("serviceName")?.to_lowercase())
+fn service(form: &Form<'_>) -> Result<String, Refusal> {
+    Ok(form.required("serviceName")?.to_lowercase())
 }
 
-pub(super) fn tag_keys(call: &Call<'_>) -> Result<Reply, Failure> {
-    Ok(Reply::json(&collector(call).tag_keys()))
+pub(super) async fn tag_keys(State(api): Api) -> Json<Vec<String>> {
+    Json(api.collector.tag_keys().to_vec())
 }
 
-pub(super) fn tag_values(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn tag_values(call: Authorized, State(api): Api) -> Result<Json<Vec<String>>, Failure> {
     let key = call.form.required("key")?;
-    Ok(Reply::json(&collector(call).tag_values(key)))
+    Ok(Json(api.collector.tag_values(key)))
 }
 
-pub(super) fn traces(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn traces(call: Authorized, State(api): Api) -> Result<Reply, Failure> {
     let search = search(&call.form, call.state.clock.wall_ms())?;
-    Ok(Reply::json(&collector(call).search(&search)))
+    Ok(Reply::json(&api.collector.search(&search)))
 }
 
 fn search(form: &Form<'_>, now_ms: u64) -> Result<Search, Refusal> {
@@ -80,10 +83,10 @@ fn number(form: &Form<'_>, name: &str) -> Result<Option<u64>, Refusal> {
     form.optional(name).map(parse).transpose()
 }
 
-pub(super) fn trace(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn trace(call: Authorized, State(api): Api) -> Result<Reply, Failure> {
     let id = parse_id(call.form.required("id")?)?;
     let missing = || Failure::text(StatusCode::NOT_FOUND, format!("{id} not found"));
-    Ok(Reply::json(&collector(call).trace(id).ok_or_else(missing)?))
+    Ok(Reply::json(&api.collector.trace(id).ok_or_else(missing)?))
 }
 
 fn parse_id(text: &str) -> Result<TraceId, Refusal> {
@@ -92,7 +95,7 @@ fn parse_id(text: &str) -> Result<TraceId, Refusal> {
 }
 
 /// Those of the wanted traces that exist. With a single id, clients have to use the other endpoint.
-pub(super) fn some_traces(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn some_traces(call: Authorized, State(api): Api) -> Result<Reply, Failure> {
     let ids = call.form.required("traceIds")?.split(',').map(parse_id);
     // By the lower half. Spans without the upper one belong to all of these ids, and would be repeated for each.
     let ids = ids.map(|id| id.map(|id| (id.low(), id)));
@@ -100,13 +103,12 @@ pub(super) fn some_traces(call: &Call<'_>) -> Result<Reply, Failure> {
     if ids.len() < 2 {
         return Err(Refusal::Text("traceIds needs at least two different ids".to_owned()).into());
     }
-    let collector = collector(call);
-    let found: Vec<Trace> = ids.into_values().filter_map(|id| collector.trace(id)).collect();
+    let found: Vec<Trace> = ids.into_values().filter_map(|id| api.collector.trace(id)).collect();
     Ok(Reply::json(&found))
 }
 
-pub(super) fn dependencies(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn dependencies(call: Authorized, State(api): Api) -> Result<Reply, Failure> {
     let window = window(&call.form, call.state.clock.wall_ms())?;
-    let traces = collector(call).traces_in(window);
+    let traces = api.collector.traces_in(window);
     Ok(Reply::json(&crate::dependencies(&traces)))
 }

@@ -12,6 +12,7 @@ use muster_auth::{
     ADMIN_ROLE, AuditEntry, Authorization, Credentials, Grant, LoginError, OAuthClient, OAuthClientEdit, Request, User,
 };
 use muster_http::call::Call;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_http::sender::session_token;
@@ -25,7 +26,7 @@ const EVENTS_SHOWN: usize = 200;
 /// The visitor as the author of a change, whatever the mode of access control allows.
 pub(super) async fn author(call: &Call<'_>) -> Result<Request, Failure> {
     let (source, deadline) = (call.peer.ip(), call.context.deadline);
-    let credentials = session_token(call.headers).map_or(Credentials::None, Credentials::Token);
+    let credentials = session_token(&call.headers).map_or(Credentials::None, Credentials::Token);
     let caller = match call.auth()?.identify(credentials, source, deadline).await {
         Ok(caller) => caller,
         Err(error @ (LoginError::TokenInvalid | LoginError::TokenExpired)) => {
@@ -49,8 +50,8 @@ pub(super) async fn administrator(call: &Call<'_>) -> Result<Request, Failure> {
     }
 }
 
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (visitor, auth) = (administrator(call).await?, call.auth()?);
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let (visitor, auth) = (administrator(&call).await?, call.auth()?);
     let outcome = call.form.optional("is").unwrap_or_default();
     let search = call.form.optional("q").unwrap_or_default();
     let view = AccessPage {
@@ -87,7 +88,7 @@ pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
         search: search.to_owned(),
         now_ms: call.state.clock.wall_ms(),
     };
-    Ok(page(view.render(&frame(call, Some(Section::Access)))))
+    Ok(page(view.render(&frame(&call, Some(Section::Access)))))
 }
 
 fn user(user: User) -> UserRow {
@@ -159,11 +160,11 @@ fn kind(form: &Form<'_>) -> Result<AccountKind, Refusal> {
 }
 
 /// Shows the form for an account: empty for a new one.
-pub(super) async fn ask(call: &Call<'_>) -> Result<Reply, Failure> {
-    let visitor = administrator(call).await?;
+pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+    let visitor = administrator(&call).await?;
     let (kind, name) = (kind(&call.form)?, call.form.optional("name").unwrap_or_default());
-    let question = present(call, &visitor, kind, name)?;
-    Ok(page(question.render(&frame(call, Some(Section::Access)))))
+    let question = present(&call, &visitor, kind, name)?;
+    Ok(page(question.render(&frame(&call, Some(Section::Access)))))
 }
 
 /// The form with what the account contains now.
@@ -213,18 +214,18 @@ fn present(call: &Call<'_>, visitor: &Request, kind: AccountKind, name: &str) ->
 }
 
 /// Creates or changes an account.
-pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (visitor, form) = (administrator(call).await?, &call.form);
+pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
+    let (visitor, form) = (administrator(&call).await?, &call.form);
     let (kind, name) = (kind(form)?, form.required("name")?);
-    let now = present(call, &visitor, kind, name)?;
-    let frame = frame(call, Some(Section::Access));
+    let now = present(&call, &visitor, kind, name)?;
+    let frame = frame(&call, Some(Section::Access));
     let (status, refused) = if form.optional("basis").is_some_and(|basis| basis != now.basis) {
         (StatusCode::CONFLICT, now.overtaken())
     } else {
         let saved = match kind {
-            AccountKind::User => save_user(call, &visitor, name).await.map(|()| None),
-            AccountKind::Role => save_role(call, &visitor, name).await.map(|()| None),
-            AccountKind::Client => save_client(call, &visitor, name).await,
+            AccountKind::User => save_user(&call, &visitor, name).await.map(|()| None),
+            AccountKind::Role => save_role(&call, &visitor, name).await.map(|()| None),
+            AccountKind::Client => save_client(&call, &visitor, name).await,
         };
         match saved {
             Ok(None) => return Ok(see_other(&kind.page())),
@@ -242,7 +243,7 @@ pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
         audiences: typed("audiences"),
         refused: Some(refused),
         // It may have been saved, if the outcome is unknown.
-        ..present(call, &visitor, kind, name)?
+        ..present(&call, &visitor, kind, name)?
     };
     Ok(page(question.render(&frame)).with_status(status))
 }
@@ -320,9 +321,9 @@ async fn save_client(call: &Call<'_>, visitor: &Request, id: &str) -> Result<Opt
     Ok(None)
 }
 
-pub(super) async fn ask_delete(call: &Call<'_>) -> Result<Reply, Failure> {
-    administrator(call).await?;
-    question(call, None)
+pub(super) async fn ask_delete(call: Authorized) -> Result<Reply, Failure> {
+    administrator(&call).await?;
+    question(&call, None)
 }
 
 fn question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
@@ -331,8 +332,8 @@ fn question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure
     Ok(page(delete_account(&frame, kind, name, refused)))
 }
 
-pub(super) async fn delete(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (visitor, auth) = (administrator(call).await?, call.auth()?);
+pub(super) async fn delete(call: Authorized) -> Result<Reply, Failure> {
+    let (visitor, auth) = (administrator(&call).await?, call.auth()?);
     let (kind, name) = (kind(&call.form)?, call.form.required("name")?);
     let deleted = match kind {
         AccountKind::User => auth.delete_user(&visitor, name).await,
@@ -343,7 +344,7 @@ pub(super) async fn delete(call: &Call<'_>) -> Result<Reply, Failure> {
         Ok(()) => Ok(see_other(&kind.page())),
         Err(error) => {
             let (status, refused) = why_refused(error)?;
-            Ok(question(call, Some(&refused))?.with_status(status))
+            Ok(question(&call, Some(&refused))?.with_status(status))
         }
     }
 }

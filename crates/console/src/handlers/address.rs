@@ -6,6 +6,7 @@ use super::visit::{frame, may, page};
 use crate::{AddressPage, Section};
 use muster_http::call::Call;
 use muster_http::endpoint::{READ, WRITE};
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Resource, ServiceKey};
@@ -27,28 +28,28 @@ fn queries(call: &Call<'_>, host: &str) -> Result<Vec<Query>, Failure> {
     Ok(queries.take(NAMESPACES_MAX).collect())
 }
 
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
     call.naming.check_read(&call.context, Resource::Anything)?;
     let host = call.form.required("host")?;
     let (listings, source) = (&call.state.listings, call.peer.ip());
-    let queries = listings.in_turn(source, || queries(call, host)).await??;
+    let queries = listings.in_turn(source, || queries(&call, host)).await??;
     let has_all_namespaces = queries.len() < NAMESPACES_MAX;
-    let mut subscribers = Subscriptions::of_peers(call, queries).await?;
+    let mut subscribers = Subscriptions::of_peers(&call, queries).await?;
     let answer = || {
-        let may_read = |service: &ServiceKey| may(call, READ, Resource::Service(service));
+        let may_read = |service: &ServiceKey| may(&call, READ, Resource::Service(service));
         let subscriptions: BTreeSet<(ServiceKey, String)> = subscribers
-            .with_local(call)
+            .with_local(&call)
             .iter()
             .filter(|(key, _)| may_read(&key.service))
             .map(|(key, info)| (key.service.clone(), info.app.to_string()))
             .collect();
-        let found = at_host(call.naming, &call.context, host)?;
+        let found = at_host(&call.naming, &call.context, host)?;
         let view = AddressPage {
             host: host.to_owned(),
             is_cut: found.len() == FOUND_MAX,
             may_write: found
                 .iter()
-                .all(|(service, _)| may(call, WRITE, Resource::Service(service))),
+                .all(|(service, _)| may(&call, WRITE, Resource::Service(service))),
             instances: found
                 .into_iter()
                 .map(|(service, instance)| (service, instance_row(&instance)))
@@ -57,7 +58,7 @@ pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
             subscriptions: subscriptions.into_iter().take(FOUND_MAX).collect(),
             is_complete: has_all_namespaces && subscribers.is_complete,
         };
-        Ok(page(view.render(&frame(call, Some(Section::Services)))))
+        Ok(page(view.render(&frame(&call, Some(Section::Services)))))
     };
     listings.run(source, answer).await
 }

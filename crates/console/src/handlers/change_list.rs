@@ -42,7 +42,7 @@ fn value(changed: &recent_changes::ChangedValue) -> ChangedValue {
 /// Returns the latest changes for a page. The caller has checked the permission.
 pub(super) async fn list(call: &Call<'_>, query: Query, count: usize) -> Result<ChangeList, Failure> {
     let found = call.latest_changes(query, count).await?;
-    let progress = change_progress::of_newest(call.operations, call.naming, &found.changes).await?;
+    let progress = change_progress::of_newest(&call.operations, &call.naming, &found.changes).await?;
     let silent = found.members.iter().filter(|(_, told)| told.is_err());
     Ok(ChangeList {
         silent: silent.map(|(id, _)| id.0).collect(),

@@ -7,8 +7,8 @@ use super::switcher::{listed_namespace, namespaces};
 use super::visit::{frame, options, page};
 use crate::{ChangePage, ChangesPage, DeliveryRow, Section, WhyPage};
 use hyper::StatusCode;
-use muster_http::call::Call;
 use muster_http::code::Code;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::Resource;
@@ -20,8 +20,8 @@ use muster_operations::subscribers::{self, by_member};
 /// The changes of one instance on its page.
 const OF_INSTANCE: usize = 20;
 
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
-    let namespace = listed_namespace(call)?;
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let namespace = listed_namespace(&call)?;
     call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
     let query = Query {
         namespace: namespace.to_string(),
@@ -29,16 +29,16 @@ pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
     };
     let search = call.form.optional("q").unwrap_or_default();
     let is_long = call.form.is_true("all") || !search.is_empty();
-    let mut changes = list(call, query, if is_long { CHANGES_MAX } else { SHOWN }).await?;
-    changes.search(options(call.headers).texts, search);
+    let mut changes = list(&call, query, if is_long { CHANGES_MAX } else { SHOWN }).await?;
+    changes.search(options(&call.headers).texts, search);
     let view = ChangesPage {
-        namespaces: namespaces(call, &namespace)?,
+        namespaces: namespaces(&call, &namespace)?,
         namespace: namespace.to_string(),
         search: search.to_owned(),
         changes,
         is_long,
     };
-    Ok(page(view.render(&frame(call, Some(Section::Changes)))))
+    Ok(page(view.render(&frame(&call, Some(Section::Changes)))))
 }
 
 fn not_found(text: String) -> Failure {
@@ -46,7 +46,7 @@ fn not_found(text: String) -> Failure {
 }
 
 /// Shows one change, and which subscribers have the newest list.
-pub(super) async fn show_one(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn show_one(call: Authorized) -> Result<Reply, Failure> {
     let key = key(&call.form)?;
     call.naming.check_read(&call.context, Resource::Service(&key))?;
     let id = call.form.required("id")?;
@@ -54,11 +54,11 @@ pub(super) async fn show_one(call: &Call<'_>) -> Result<Reply, Failure> {
     let place = found.changes.iter().position(|change| change.id().to_string() == id);
     let place = place.ok_or_else(|| not_found("no node remembers this change".to_owned()))?;
     let newest = if place == 0 { &found.changes[..1] } else { &[] };
-    let progress = change_progress::of_newest(call.operations, call.naming, newest).await?;
+    let progress = change_progress::of_newest(&call.operations, &call.naming, newest).await?;
     let change = &found.changes[place];
     let members = by_member(
-        call.operations,
-        call.naming,
+        &call.operations,
+        &call.naming,
         &subscribers::Query::exactly(&key, Vec::new()),
         None,
     )
@@ -87,26 +87,26 @@ pub(super) async fn show_one(call: &Call<'_>) -> Result<Reply, Failure> {
             .collect(),
         now_ms: call.state.clock.wall_ms(),
     };
-    Ok(page(view.render(&frame(call, Some(Section::Changes)))))
+    Ok(page(view.render(&frame(&call, Some(Section::Changes)))))
 }
 
 /// Shows whether clients use an instance, why, and what has happened to it.
-pub(super) async fn why(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn why(call: Authorized) -> Result<Reply, Failure> {
     let key = key(&call.form)?;
-    let shown = read(call, &key).await?;
+    let shown = read(&call, &key).await?;
     let address = call.form.required("address")?;
     let snapshot = &shown.overview.snapshot;
     let mut instances = snapshot.instances.iter();
     let listed = match instances.find(|instance| instance.key.to_string() == address) {
         Some(instance) => {
             let lease = call.naming.lease(&call.context, &key, &instance.key)?;
-            let checks = failed_checks::of_instance(call.operations, call.naming, snapshot, instance).await?;
+            let checks = failed_checks::of_instance(&call.operations, &call.naming, snapshot, instance).await?;
             let why = muster_operations::why::why(snapshot, instance, lease.as_ref(), &checks);
             Some((instance_row(instance), why))
         }
         None => None,
     };
-    let mut changes = list(call, Query::of(&key), CHANGES_MAX).await?;
+    let mut changes = list(&call, Query::of(&key), CHANGES_MAX).await?;
     changes.rows.retain(|row| row.address == address);
     if changes.rows.len() > OF_INSTANCE {
         changes.rows.truncate(OF_INSTANCE);
@@ -127,5 +127,5 @@ pub(super) async fn why(call: &Call<'_>) -> Result<Reply, Failure> {
         listed,
         changes,
     };
-    Ok(page(view.render(&frame(call, Some(Section::Services)))).with_status(status))
+    Ok(page(view.render(&frame(&call, Some(Section::Services)))).with_status(status))
 }

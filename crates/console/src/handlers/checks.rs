@@ -6,6 +6,7 @@ use super::visit::{frame, page, see_other};
 use crate::{CheckQuestion, CheckView, Refused, Section, Texts, page_of};
 use hyper::StatusCode;
 use muster_http::call::Call;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ClusterName, ClusterSettings, HealthChecker, ServiceKey};
@@ -60,11 +61,11 @@ fn present(asked: &Asked) -> CheckView {
     }
 }
 
-pub(super) async fn ask(call: &Call<'_>) -> Result<Reply, Failure> {
-    let asked = asked(call)?;
+pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+    let asked = asked(&call)?;
     let now = present(&asked);
     let basis = now.basis();
-    Ok(question(call, asked.service, now, basis, None))
+    Ok(question(&call, asked.service, now, basis, None))
 }
 
 fn question(call: &Call<'_>, service: ServiceKey, check: CheckView, basis: String, refused: Option<Refused>) -> Reply {
@@ -78,8 +79,8 @@ fn question(call: &Call<'_>, service: ServiceKey, check: CheckView, basis: Strin
 }
 
 /// Changes how the persistent instances of a cluster are checked.
-pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
-    let asked = asked(call)?;
+pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
+    let asked = asked(&call)?;
     let now = present(&asked);
     let basis = now.basis();
     let (status, refused) = if call.form.optional("basis").is_some_and(|seen| seen != basis) {
@@ -92,7 +93,7 @@ pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
         ]);
         (StatusCode::CONFLICT, now)
     } else {
-        match set(call, &asked).await {
+        match set(&call, &asked).await {
             Ok(()) => return Ok(see_other(&format!("{}&tab=settings", page_of(&asked.service)))),
             Err(failure) => why_refused(failure)?,
         }
@@ -106,7 +107,7 @@ pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
         headers: typed("headers"),
         port: typed("port"),
     };
-    Ok(question(call, asked.service, check, basis, Some(refused)).with_status(status))
+    Ok(question(&call, asked.service, check, basis, Some(refused)).with_status(status))
 }
 
 async fn set(call: &Call<'_>, asked: &Asked) -> Result<(), Failure> {
@@ -128,7 +129,7 @@ async fn set(call: &Call<'_>, asked: &Asked) -> Result<(), Failure> {
         check_port: port.unwrap_or(asked.settings.check_port),
         metadata: asked.settings.metadata.clone(),
     };
-    let (naming, context) = (call.naming, &call.context);
+    let (naming, context) = (&call.naming, &call.context);
     Ok(naming
         .set_cluster(context, &asked.service, &asked.cluster, settings)
         .await?)

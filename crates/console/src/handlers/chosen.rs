@@ -65,7 +65,7 @@ async fn of_host(call: &Call<'_>, host: &str) -> Result<Vec<Chosen>, Failure> {
         access: READ,
         ..call.context.clone()
     };
-    let find = || at_host(call.naming, &context, host);
+    let find = || at_host(&call.naming, &context, host);
     let found = call.state.listings.in_turn(call.peer.ip(), find).await??;
     if found.is_empty() {
         let text = format!("there is no instance at {host}");

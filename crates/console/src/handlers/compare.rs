@@ -3,7 +3,7 @@
 use super::visit::{frame, page};
 use crate::{ComparePage, DifferenceRow, Listed, Section};
 use futures_util::future::join_all;
-use muster_http::call::Call;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, InstanceKey, MemberId, ServiceKey};
@@ -31,11 +31,11 @@ async fn ask(
     (member, told)
 }
 
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
     let _turn = call.state.listings.turn_to_ask(call.peer.ip()).await?;
     let members = call.naming.membership().view();
-    let asked = answering(call.naming).into_iter();
-    let asked: Vec<_> = asked.map(|(id, answers)| ask(call.naming, id, answers)).collect();
+    let asked = answering(&call.naming).into_iter();
+    let asked: Vec<_> = asked.map(|(id, answers)| ask(&call.naming, id, answers)).collect();
     let (mut nodes, mut silent) = (vec![members.local], Vec::new());
     let mut all: BTreeMap<(ServiceKey, InstanceKey), Compared> = BTreeMap::new();
     for (member, told) in join_all(asked).await {
@@ -67,7 +67,7 @@ pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
         silent,
         now_ms: call.state.clock.wall_ms(),
     };
-    Ok(page(view.render(&frame(call, Some(Section::Nodes)))))
+    Ok(page(view.render(&frame(&call, Some(Section::Nodes)))))
 }
 
 fn row(service: ServiceKey, key: &InstanceKey, compared: &Compared, nodes: &[MemberId]) -> DifferenceRow {

@@ -5,12 +5,12 @@ use super::switcher::namespace;
 use super::visit::{frame, page};
 use crate::{ConnectPage, Connection, Library, Section};
 use muster_auth::Mode;
-use muster_http::call::Call;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::Resource;
 
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
     call.naming.check_read(&call.context, Resource::Anything)?;
     let (form, config) = (&call.form, &call.state.config);
     let members = call.naming.membership().view();
@@ -31,5 +31,5 @@ pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
         connection,
         library: Library::parse(form.optional("with").unwrap_or_default()),
     };
-    Ok(page(view.render(&frame(call, Some(Section::Services)))))
+    Ok(page(view.render(&frame(&call, Some(Section::Services)))))
 }

@@ -7,6 +7,7 @@ use crate::{ChangePage, Delivery, DeliveryRow, DrainPage, Section, Serving};
 use futures_util::future::join_all;
 use muster_http::call::Call;
 use muster_http::endpoint::READ;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, InstanceEdit, InstanceKey, Resource, ServiceSnapshot};
@@ -21,7 +22,7 @@ use tokio::time::Instant;
 async fn members(call: &Call<'_>, chosen: &Chosen) -> Result<Members, Failure> {
     let addresses = chosen.addresses.iter().map(InstanceKey::to_string).collect();
     let query = Query::exactly(&chosen.service, addresses);
-    Ok(by_member(call.operations, call.naming, &query, None).await?)
+    Ok(by_member(&call.operations, &call.naming, &query, None).await?)
 }
 
 fn disabled(snapshot: &ServiceSnapshot, chosen: &Chosen) -> Disabled {
@@ -38,7 +39,7 @@ fn disabled(snapshot: &ServiceSnapshot, chosen: &Chosen) -> Disabled {
 
 /// Disables instances of a service. [`show`] then tells when they can be stopped.
 pub(super) async fn disable(call: &Call<'_>, chosen: &Chosen) -> Result<(), Failure> {
-    let (naming, service) = (call.naming, &chosen.service);
+    let (naming, service) = (&call.naming, &chosen.service);
     // First, because all members work for the answer.
     naming.check_write(&call.context, Resource::Service(service))?;
     let mut progress = Confirmations::default();
@@ -124,10 +125,10 @@ fn members_that(all: &[Progress], is: impl Fn(&Result<OfMember, String>) -> bool
 }
 
 /// Shows whether instances can be stopped, or who may still use them.
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (target, chosen) = chosen::read(call).await?;
-    let _turn = chosen::turn(call, &target).await?;
-    let asked: Vec<_> = chosen.iter().map(|chosen| progress(call, chosen)).collect();
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let (target, chosen) = chosen::read(&call).await?;
+    let _turn = chosen::turn(&call, &target).await?;
+    let asked: Vec<_> = chosen.iter().map(|chosen| progress(&call, chosen)).collect();
     let all: Vec<Progress> = join_all(asked).await.into_iter().collect::<Result<_, Failure>>()?;
     let mut missing: Vec<DeliveryRow> = all.iter().flat_map(Progress::missing).collect();
     // One can subscribe to several of the services.
@@ -137,7 +138,7 @@ pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
     let missing_total = missing.len();
     missing.truncate(ChangePage::SIZE);
     // Whoever may only change the service learns who has not confirmed, and nothing else about them.
-    let may_read = |chosen: &Chosen| may(call, READ, Resource::Service(&chosen.service));
+    let may_read = |chosen: &Chosen| may(&call, READ, Resource::Service(&chosen.service));
     if !chosen.iter().all(may_read) {
         missing.iter_mut().for_each(|row| row.application.clear());
     }
@@ -156,5 +157,5 @@ pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
         crowded: members_that(&all, |told| told.as_ref().is_ok_and(|told| told.head.cut)),
         services: all.into_iter().map(|progress| progress.serving).collect(),
     };
-    Ok(page(view.render(&frame(call, Some(Section::Services)))))
+    Ok(page(view.render(&frame(&call, Some(Section::Services)))))
 }

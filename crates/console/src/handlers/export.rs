@@ -3,7 +3,7 @@
 use super::applications;
 use super::services::on_all_pages;
 use hyper::header::{self, HeaderValue};
-use muster_http::call::Call;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Resource, utc_date_time};
@@ -26,7 +26,7 @@ const COLUMNS: [&str; 10] = [
     "changed",
 ];
 
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
     let mut wanted = on_all_pages(&call.form)?;
     let is_csv = match call.form.optional("format") {
         None | Some("csv") => true,
@@ -37,8 +37,8 @@ pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
     call.naming
         .check_read(&call.context, Resource::Namespace(&wanted.namespace))?;
     let (subscribers, silent) =
-        subscriber_counts::of_all_members(call.operations, call.naming, &wanted.namespace).await;
-    let is_complete = applications::find(call, &mut wanted).await? && silent.is_empty();
+        subscriber_counts::of_all_members(&call.operations, &call.naming, &wanted.namespace).await;
+    let is_complete = applications::find(&call, &mut wanted).await? && silent.is_empty();
     let answer = || {
         let services = call.naming.overview(&call.context, &wanted, subscribers)?.services;
         let (reply, file) = if is_csv {

@@ -44,7 +44,7 @@ pub(super) fn shown(call: &Call<'_>, handled: Result<Reply, Failure>) -> Result<
     };
     let (status, reason) = sentence(&failure);
     let notice = match failure.denial() {
-        Some(_) if visitor(call) == Visitor::SignedOut => return Ok(sign_in_first(call.headers, &here(call))),
+        Some(_) if visitor(call) == Visitor::SignedOut => return Ok(sign_in_first(&call.headers, &here(call))),
         Some(reason) => Notice::Denied(reason),
         None => Notice::Failed(reason),
     };

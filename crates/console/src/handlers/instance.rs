@@ -9,6 +9,7 @@ use super::visit::{frame, page, see_other};
 use crate::{Act, InstanceQuestion, InstanceRow, Refused, Section, Texts, page_of};
 use hyper::StatusCode;
 use muster_http::call::Call;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{InstanceEdit, InstanceKey, Kind, MetadataEdit, ServiceKey, Weight};
@@ -49,9 +50,9 @@ impl Wanted {
     }
 }
 
-pub(super) async fn ask(call: &Call<'_>) -> Result<Reply, Failure> {
-    let question = question(call, &Wanted::read(&call.form)?).await?;
-    Ok(show(call, &question))
+pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+    let question = question(&call, &Wanted::read(&call.form)?).await?;
+    Ok(show(&call, &question))
 }
 
 fn show(call: &Call<'_>, question: &InstanceQuestion) -> Reply {
@@ -76,16 +77,16 @@ async fn question(call: &Call<'_>, wanted: &Wanted) -> Result<InstanceQuestion, 
 }
 
 /// Does what the form says. If more is at stake now than the visitor has confirmed, the question comes again.
-pub(super) async fn act(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn act(call: Authorized) -> Result<Reply, Failure> {
     let wanted = Wanted::read(&call.form)?;
-    let mut question = question(call, &wanted).await?;
+    let mut question = question(&call, &wanted).await?;
     let basis = call.form.optional("basis");
     let (status, refused) = if basis.is_some_and(|basis| question.is_outdated(basis)) {
         (StatusCode::CONFLICT, outdated(&question))
     } else if question.needs_name() && !is_confirmed(&call.form, &wanted.service) {
         (StatusCode::CONFLICT, Refused::Unconfirmed)
     } else {
-        match change(call, &wanted, &question.instance).await {
+        match change(&call, &wanted, &question.instance).await {
             Ok(()) if wanted.act == Act::Disable => return Ok(see_other(&wanted.chosen().target().link("drain"))),
             Ok(()) => return Ok(see_other(&page_of(&wanted.service))),
             Err(failure) if wanted.act == Act::Enable => return Err(failure),
@@ -95,7 +96,7 @@ pub(super) async fn act(call: &Call<'_>) -> Result<Reply, Failure> {
     let typed = |name| call.form.verbatim(name).map(str::to_owned);
     question.typed = typed("weight").zip(typed("metadata"));
     question.refused = Some(refused);
-    Ok(show(call, &question).with_status(status))
+    Ok(show(&call, &question).with_status(status))
 }
 
 fn outdated(question: &InstanceQuestion) -> Refused {

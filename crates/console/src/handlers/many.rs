@@ -12,6 +12,7 @@ use futures_util::future::join_all;
 use hyper::StatusCode;
 use muster_http::call::Call;
 use muster_http::code::Code;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
@@ -20,9 +21,9 @@ use muster_operations::selection::{preview, select, serving};
 use muster_wire::Refusal;
 use std::collections::BTreeMap;
 
-pub(super) async fn ask(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (question, _) = read(call).await?;
-    Ok(show(call, &question))
+pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+    let (question, _) = read(&call).await?;
+    Ok(show(&call, &question))
 }
 
 fn show(call: &Call<'_>, question: &ManyQuestion) -> Reply {
@@ -73,14 +74,14 @@ fn effect(call: &Call<'_>, act: ManyAct, chosen: &Chosen) -> Result<Effect, Fail
             now: serving(&before.instances),
             total: before.instances.len(),
         },
-        after: serving(&preview(call.naming, &before, &selection, &edit)?),
+        after: serving(&preview(&call.naming, &before, &selection, &edit)?),
         changed: chosen.addresses.len(),
     })
 }
 
 /// Does what the form says. If more is at stake now than the visitor has confirmed, the question comes again.
-pub(super) async fn act(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (mut question, chosen) = read(call).await?;
+pub(super) async fn act(call: Authorized) -> Result<Reply, Failure> {
+    let (mut question, chosen) = read(&call).await?;
     let form = &call.form;
     let (status, refused) = if form.optional("basis").is_some_and(|basis| question.is_outdated(basis)) {
         (StatusCode::CONFLICT, Refused::Outdated)
@@ -88,17 +89,17 @@ pub(super) async fn act(call: &Call<'_>) -> Result<Reply, Failure> {
         (StatusCode::CONFLICT, Refused::Unconfirmed)
     } else {
         let _turn = match question.act {
-            ManyAct::Disable => chosen::turn(call, &question.target).await?,
+            ManyAct::Disable => chosen::turn(&call, &question.target).await?,
             _ => None,
         };
-        match change(call, question.act, &chosen).await {
+        match change(&call, question.act, &chosen).await {
             Ok(()) if question.act == ManyAct::Disable => return Ok(see_other(&question.target.link("drain"))),
             Ok(()) => return Ok(see_other(&question.target.page())),
             Err(failure) => why_refused(failure)?,
         }
     };
     question.refused = Some(refused);
-    Ok(show(call, &question).with_status(status))
+    Ok(show(&call, &question).with_status(status))
 }
 
 /// Changes the instances of each service, also if others fail.

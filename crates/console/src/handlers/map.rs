@@ -7,8 +7,8 @@ use super::switcher::{listed_namespace, namespaces};
 use super::visit::{frame, may, page};
 use crate::{MapPage, MapQuery, Section};
 use muster_collector::{Collector, Window, dependencies};
-use muster_http::call::Call;
 use muster_http::endpoint::ADMIN_READ;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{GroupName, Resource, ServiceOrder};
@@ -18,11 +18,11 @@ use muster_operations::subscribers::Query;
 /// Calls that are older than a day say little about what depends on what now.
 const LOOKBACK_MS: u64 = 86_400_000;
 
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
-    let namespace = listed_namespace(call)?;
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let namespace = listed_namespace(&call)?;
     // First, because all members work for the answer.
     call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
-    let mut subscriptions = Subscriptions::of_peers(call, vec![Query::of_namespace(&namespace)]).await?;
+    let mut subscriptions = Subscriptions::of_peers(&call, vec![Query::of_namespace(&namespace)]).await?;
     let query = MapQuery {
         namespace: namespace.to_string(),
         group: call
@@ -43,12 +43,12 @@ pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
         limit: usize::MAX,
     };
     // Traces tell about all services.
-    let collector = State::of(call)
+    let collector = State::of(&call)
         .collector
         .as_deref()
-        .filter(|_| may(call, ADMIN_READ, Resource::Cluster));
+        .filter(|_| may(&call, ADMIN_READ, Resource::Cluster));
     let answer = || {
-        let subscribers = subscriptions.with_local(call);
+        let subscribers = subscriptions.with_local(&call);
         let mut counts = SubscriptionCounts::new();
         for key in subscribers.keys() {
             *counts.entry(key.service.clone()).or_default() += 1;
@@ -63,7 +63,7 @@ pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
             name => graph.around(&query.group, name, query.depth, MapPage::NODES_MAX),
         };
         let view = MapPage {
-            namespaces: namespaces(call, &namespace)?,
+            namespaces: namespaces(&call, &namespace)?,
             nodes: shown.nodes,
             edges: shown.edges,
             left_out: shown.left_out,
@@ -72,7 +72,7 @@ pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
             silent: subscriptions.silent.iter().copied().collect(),
             query: query.clone(),
         };
-        Ok(page(view.render(&frame(call, Some(Section::Map)))))
+        Ok(page(view.render(&frame(&call, Some(Section::Map)))))
     };
     call.state.listings.run(call.peer.ip(), answer).await
 }

@@ -5,6 +5,7 @@ use super::visit::{frame, may, page, see_other};
 use crate::{NamespaceQuestion, NamespaceView, NamespacesPage, Refused, Section, delete_namespace};
 use muster_http::call::Call;
 use muster_http::endpoint::ADMIN_WRITE;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{NamespaceId, NamespaceInfo, Resource};
@@ -29,24 +30,24 @@ fn all(call: &Call<'_>) -> Result<Vec<NamespaceView>, Failure> {
     Ok(rows)
 }
 
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
     let view = NamespacesPage {
-        rows: all(call)?,
-        may_write: may(call, ADMIN_WRITE, Resource::Cluster),
+        rows: all(&call)?,
+        may_write: may(&call, ADMIN_WRITE, Resource::Cluster),
     };
-    Ok(page(view.render(&frame(call, Some(Section::Services)))))
+    Ok(page(view.render(&frame(&call, Some(Section::Services)))))
 }
 
 /// Shows the form for a namespace: empty for a new one.
-pub(super) async fn ask(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
     let id = call.form.optional("id").unwrap_or_default();
-    let known = all(call)?.into_iter().find(|namespace| namespace.id == id);
+    let known = all(&call)?.into_iter().find(|namespace| namespace.id == id);
     // Somebody can have deleted it since the visitor has seen it.
     let unknown = || NamespaceView {
         id: id.to_owned(),
         ..NamespaceView::default()
     };
-    Ok(question(call, known.unwrap_or_else(unknown), id.is_empty(), None))
+    Ok(question(&call, known.unwrap_or_else(unknown), id.is_empty(), None))
 }
 
 fn question(call: &Call<'_>, namespace: NamespaceView, is_new: bool, refused: Option<Refused>) -> Reply {
@@ -59,7 +60,7 @@ fn question(call: &Call<'_>, namespace: NamespaceView, is_new: bool, refused: Op
 }
 
 /// Creates a namespace, or changes its name and description.
-pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
     let typed = |name: &str| call.form.optional(name).unwrap_or_default().to_owned();
     let view = NamespaceView {
         id: typed("id"),
@@ -68,17 +69,17 @@ pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
         services: 0,
     };
     let is_new = call.form.is_true("new");
-    match save_info(call, &view, is_new).await {
+    match save_info(&call, &view, is_new).await {
         Ok(()) => Ok(see_other("namespaces")),
         Err(failure) => {
             let (status, refused) = why_refused(failure)?;
-            Ok(question(call, view, is_new, Some(refused)).with_status(status))
+            Ok(question(&call, view, is_new, Some(refused)).with_status(status))
         }
     }
 }
 
 async fn save_info(call: &Call<'_>, view: &NamespaceView, is_new: bool) -> Result<(), Failure> {
-    let (naming, context) = (call.naming, &call.context);
+    let (naming, context) = (&call.naming, &call.context);
     let id = if is_new {
         new_id(Some(&view.id))?
     } else {
@@ -99,8 +100,8 @@ async fn save_info(call: &Call<'_>, view: &NamespaceView, is_new: bool) -> Resul
     Ok(saved?)
 }
 
-pub(super) async fn ask_delete(call: &Call<'_>) -> Result<Reply, Failure> {
-    removal(call, None)
+pub(super) async fn ask_delete(call: Authorized) -> Result<Reply, Failure> {
+    removal(&call, None)
 }
 
 fn removal(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
@@ -109,13 +110,13 @@ fn removal(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure>
 }
 
 /// Deletes name and description of a namespace. Its services stay.
-pub(super) async fn delete(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn delete(call: Authorized) -> Result<Reply, Failure> {
     let id = NamespaceId::parse(call.form.required("id")?).map_err(Refusal::from)?;
     match call.naming.delete_namespace(&call.context, &id).await {
         Ok(()) => Ok(see_other("namespaces")),
         Err(error) => {
             let (status, refused) = why_refused(error)?;
-            Ok(removal(call, Some(&refused))?.with_status(status))
+            Ok(removal(&call, Some(&refused))?.with_status(status))
         }
     }
 }

@@ -6,12 +6,13 @@ use super::switcher::namespace;
 use super::visit::{frame, page, see_other};
 use crate::{NewService, Refused, Section, page_of};
 use muster_http::call::Call;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Resource, ServiceKey, ServiceSettings};
 
-pub(super) async fn ask(call: &Call<'_>) -> Result<Reply, Failure> {
-    show(call, None)
+pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+    show(&call, None)
 }
 
 fn show(call: &Call<'_>, refused: Option<Refused>) -> Result<Reply, Failure> {
@@ -29,12 +30,12 @@ fn show(call: &Call<'_>, refused: Option<Refused>) -> Result<Reply, Failure> {
 }
 
 /// Creates the service, or shows the form again with the reason why it cannot be created.
-pub(super) async fn create(call: &Call<'_>) -> Result<Reply, Failure> {
-    match create_named(call).await {
+pub(super) async fn create(call: Authorized) -> Result<Reply, Failure> {
+    match create_named(&call).await {
         Ok(service) => Ok(see_other(&page_of(&service))),
         Err(failure) => {
             let (status, refused) = why_refused(failure)?;
-            Ok(show(call, Some(refused))?.with_status(status))
+            Ok(show(&call, Some(refused))?.with_status(status))
         }
     }
 }

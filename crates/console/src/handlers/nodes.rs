@@ -7,6 +7,7 @@ use hyper::StatusCode;
 use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::endpoint::ADMIN_WRITE;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{MemberId, Resource};
@@ -14,24 +15,24 @@ use muster_operations::member_status::MemberStatus;
 use muster_operations::subscribers::whole_ms;
 use muster_wire::Refusal;
 
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
-    let naming = call.naming;
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let naming = &call.naming;
     let (status, view, counts) = (naming.raft_status(), naming.membership().view(), naming.counts());
     let members = call.members(&status, &view);
     let view = NodesPage {
         local: view.local.0,
         leader: status.leader.map(|id| id.0),
         quorum: view.quorum,
-        nodes: members.into_iter().map(|member| row(call, member)).collect(),
+        nodes: members.into_iter().map(|member| row(&call, member)).collect(),
         services: counts.services,
         ephemeral: counts.ephemeral_instances,
         persistent: counts.persistent_instances,
         subscriptions: counts.subscriptions,
         digest: format!("{:016x}", naming.ephemeral().digest()),
         minutes: call.operations.last_hour.minutes(),
-        may_write: may(call, ADMIN_WRITE, Resource::Cluster),
+        may_write: may(&call, ADMIN_WRITE, Resource::Cluster),
     };
-    Ok(page(view.render(&frame(call, Some(Section::Nodes)))))
+    Ok(page(view.render(&frame(&call, Some(Section::Nodes)))))
 }
 
 fn row(call: &Call<'_>, member: MemberStatus) -> NodeRow {
@@ -57,8 +58,8 @@ fn row(call: &Call<'_>, member: MemberStatus) -> NodeRow {
     }
 }
 
-pub(super) async fn ask_leader(call: &Call<'_>) -> Result<Reply, Failure> {
-    question(call, None)
+pub(super) async fn ask_leader(call: Authorized) -> Result<Reply, Failure> {
+    question(&call, None)
 }
 
 fn question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
@@ -68,12 +69,12 @@ fn question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure
     Ok(page(transfer_leader(&frame, to, refused)))
 }
 
-pub(super) async fn make_leader(call: &Call<'_>) -> Result<Reply, Failure> {
-    match muster_operations::members::transfer_leader(call.naming, &call.context, &call.form).await {
+pub(super) async fn make_leader(call: Authorized) -> Result<Reply, Failure> {
+    match muster_operations::members::transfer_leader(&call.naming, &call.context, &call.form).await {
         Ok(_) => Ok(see_other("nodes")),
         Err(failure) => {
             let (status, refused) = why_refused(failure)?;
-            Ok(question(call, Some(&refused))?.with_status(status))
+            Ok(question(&call, Some(&refused))?.with_status(status))
         }
     }
 }
@@ -83,8 +84,8 @@ fn members(call: &Call<'_>) -> Vec<MemberStatus> {
     call.members(&status, &view)
 }
 
-pub(super) async fn ask_add(call: &Call<'_>) -> Result<Reply, Failure> {
-    Ok(new_node(call, None))
+pub(super) async fn ask_add(call: Authorized) -> Result<Reply, Failure> {
+    Ok(new_node(&call, None))
 }
 
 fn new_node(call: &Call<'_>, refused: Option<Refused>) -> Reply {
@@ -111,18 +112,18 @@ fn new_node(call: &Call<'_>, refused: Option<Refused>) -> Reply {
 }
 
 /// Adds a member as `muster cluster add` does, or shows the form again with the reason why it was not added.
-pub(super) async fn add(call: &Call<'_>) -> Result<Reply, Failure> {
-    match muster_operations::members::add(call.naming, &call.context, &call.form).await {
+pub(super) async fn add(call: Authorized) -> Result<Reply, Failure> {
+    match muster_operations::members::add(&call.naming, &call.context, &call.form).await {
         Ok(_) => Ok(see_other("nodes")),
         Err(failure) => {
             let (status, refused) = why_refused(failure)?;
-            Ok(new_node(call, Some(refused)).with_status(status))
+            Ok(new_node(&call, Some(refused)).with_status(status))
         }
     }
 }
 
-pub(super) async fn ask_remove(call: &Call<'_>) -> Result<Reply, Failure> {
-    Ok(show_removal(call, &removal(call)?))
+pub(super) async fn ask_remove(call: Authorized) -> Result<Reply, Failure> {
+    Ok(show_removal(&call, &removal(&call)?))
 }
 
 fn removal(call: &Call<'_>) -> Result<NodeRemoval, Failure> {
@@ -145,19 +146,19 @@ fn show_removal(call: &Call<'_>, removal: &NodeRemoval) -> Reply {
 }
 
 /// Removes a member as `muster cluster remove` does, if its address was typed and as many nodes stay as the visitor has seen.
-pub(super) async fn remove(call: &Call<'_>) -> Result<Reply, Failure> {
-    let mut removal = removal(call)?;
+pub(super) async fn remove(call: Authorized) -> Result<Reply, Failure> {
+    let mut removal = removal(&call)?;
     let seen: Option<usize> = call.form.optional("basis").and_then(|seen| seen.parse().ok());
     let (status, refused) = if seen.is_some_and(|seen| removal.voters < seen) {
         (StatusCode::CONFLICT, Refused::Outdated)
     } else if call.form.optional("confirm") != Some(removal.address.as_str()) {
         (StatusCode::CONFLICT, Refused::Unconfirmed)
     } else {
-        match muster_operations::members::remove(call.naming, &call.context, &call.form).await {
+        match muster_operations::members::remove(&call.naming, &call.context, &call.form).await {
             Ok(_) => return Ok(see_other("nodes")),
             Err(failure) => why_refused(failure)?,
         }
     };
     removal.refused = Some(refused);
-    Ok(show_removal(call, &removal).with_status(status))
+    Ok(show_removal(&call, &removal).with_status(status))
 }

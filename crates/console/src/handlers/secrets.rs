@@ -5,12 +5,13 @@ use super::failure::why_refused;
 use super::visit::{frame, page, see_other};
 use crate::{AccountKind, Refused, Section, client_secret, new_client_secret, new_signing_keys};
 use muster_http::call::Call;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 
-pub(super) async fn ask_secret(call: &Call<'_>) -> Result<Reply, Failure> {
-    administrator(call).await?;
-    secret_question(call, None)
+pub(super) async fn ask_secret(call: Authorized) -> Result<Reply, Failure> {
+    administrator(&call).await?;
+    secret_question(&call, None)
 }
 
 fn secret_question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
@@ -19,25 +20,25 @@ fn secret_question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, 
 }
 
 /// Shows the new secret. The one before stays valid, unless the visitor ends it.
-pub(super) async fn make_secret(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (visitor, id) = (administrator(call).await?, call.form.required("name")?);
+pub(super) async fn make_secret(call: Authorized) -> Result<Reply, Failure> {
+    let (visitor, id) = (administrator(&call).await?, call.form.required("name")?);
     let ends_others = call.form.is_true("end");
     match call.auth()?.create_client_secret(&visitor, id, ends_others).await {
         Ok(secret) => {
-            let frame = frame(call, Some(Section::Access));
+            let frame = frame(&call, Some(Section::Access));
             // Browsers may keep other pages on disk.
             Ok(page(client_secret(&frame, id, &secret)).not_cached())
         }
         Err(error) => {
             let (status, refused) = why_refused(error)?;
-            Ok(secret_question(call, Some(&refused))?.with_status(status))
+            Ok(secret_question(&call, Some(&refused))?.with_status(status))
         }
     }
 }
 
-pub(super) async fn ask_keys(call: &Call<'_>) -> Result<Reply, Failure> {
-    administrator(call).await?;
-    Ok(keys_question(call, None))
+pub(super) async fn ask_keys(call: Authorized) -> Result<Reply, Failure> {
+    administrator(&call).await?;
+    Ok(keys_question(&call, None))
 }
 
 fn keys_question(call: &Call<'_>, refused: Option<&Refused>) -> Reply {
@@ -45,13 +46,13 @@ fn keys_question(call: &Call<'_>, refused: Option<&Refused>) -> Reply {
 }
 
 /// Lets new keys sign all tokens. The visitor can end all tokens of the old ones, also its own.
-pub(super) async fn make_keys(call: &Call<'_>) -> Result<Reply, Failure> {
-    let visitor = administrator(call).await?;
+pub(super) async fn make_keys(call: Authorized) -> Result<Reply, Failure> {
+    let visitor = administrator(&call).await?;
     match call.auth()?.rotate_key(&visitor, call.form.is_true("end")).await {
         Ok(()) => Ok(see_other(&AccountKind::Client.page())),
         Err(error) => {
             let (status, refused) = why_refused(error)?;
-            Ok(keys_question(call, Some(&refused)).with_status(status))
+            Ok(keys_question(&call, Some(&refused)).with_status(status))
         }
     }
 }

@@ -14,6 +14,7 @@ use crate::{
 };
 use hyper::StatusCode;
 use muster_http::call::Call;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{
@@ -57,7 +58,7 @@ pub(super) struct Shown {
 
 pub(super) async fn read(call: &Call<'_>, key: &ServiceKey) -> Result<Shown, Failure> {
     let snapshot = call.naming.snapshot(&call.context, key)?;
-    let (subscribers, silent) = subscriber_counts::of_service(call.operations, call.naming, key).await;
+    let (subscribers, silent) = subscriber_counts::of_service(&call.operations, &call.naming, key).await;
     let overview = ServiceOverview::new(snapshot, subscribers);
     let missing = overview.state == ServiceState::Missing;
     let missing = if missing { std::slice::from_ref(key) } else { &[] };
@@ -68,11 +69,11 @@ pub(super) async fn read(call: &Call<'_>, key: &ServiceKey) -> Result<Shown, Fai
     })
 }
 
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
     let tab = Tab::parse(call.form.optional("tab").unwrap_or_default());
-    let view = view(call, tab).await?;
+    let view = view(&call, tab).await?;
     let exists = view.exists || view.service.state == ServiceState::Missing;
-    let reply = page(view.render(&frame(call, Some(Section::Services))));
+    let reply = page(view.render(&frame(&call, Some(Section::Services))));
     Ok(if exists {
         reply
     } else {
@@ -122,7 +123,7 @@ async fn view(call: &Call<'_>, tab: Tab) -> Result<ServicePage, Failure> {
         }
         Tab::Subscribers => {
             let query = Query::exactly(&key, Vec::new());
-            let members = by_member(call.operations, call.naming, &query, None).await?;
+            let members = by_member(&call.operations, &call.naming, &query, None).await?;
             let found = each_once(&members);
             view.total = found.len();
             let shown = found.into_iter().skip(skipped).take(ServicePage::SIZE);
@@ -219,8 +220,8 @@ pub(super) fn metadata(form: &Form<'_>) -> Result<Option<Metadata>, Refusal> {
     form.verbatim("metadata").map(crate::metadata::parse).transpose()
 }
 
-pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
-    let mut view = view(call, Tab::Settings).await?;
+pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
+    let mut view = view(&call, Tab::Settings).await?;
     let basis = call.form.optional("basis");
     let (status, refused) = if basis.is_some_and(|basis| basis != view.settings.basis()) {
         let now = Refused::Overtaken(vec![
@@ -229,7 +230,7 @@ pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
         ]);
         (StatusCode::CONFLICT, now)
     } else {
-        match save_settings(call).await {
+        match save_settings(&call).await {
             Ok(()) => return Ok(see_other(&format!("{}&tab=settings", page_of(&key(&call.form)?)))),
             Err(failure) => why_refused(failure)?,
         }
@@ -237,7 +238,7 @@ pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
     let typed = |name| call.form.verbatim(name).map(str::to_owned);
     view.typed = Some((typed("threshold").unwrap_or_default(), typed("metadata")));
     view.refused = Some(refused);
-    Ok(page(view.render(&frame(call, Some(Section::Services)))).with_status(status))
+    Ok(page(view.render(&frame(&call, Some(Section::Services)))).with_status(status))
 }
 
 async fn save_settings(call: &Call<'_>) -> Result<(), Failure> {
@@ -261,8 +262,8 @@ pub(super) fn is_confirmed(form: &Form<'_>, key: &ServiceKey) -> bool {
     form.optional("confirm") == Some(key.name().as_str())
 }
 
-pub(super) async fn ask_delete(call: &Call<'_>) -> Result<Reply, Failure> {
-    question(call, None).await
+pub(super) async fn ask_delete(call: Authorized) -> Result<Reply, Failure> {
+    question(&call, None).await
 }
 
 async fn question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
@@ -271,17 +272,17 @@ async fn question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, F
     Ok(page(delete_service(&frame, &shown.row, refused)))
 }
 
-pub(super) async fn delete(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn delete(call: Authorized) -> Result<Reply, Failure> {
     let key = key(&call.form)?;
     if !is_confirmed(&call.form, &key) {
-        let asked = question(call, Some(&Refused::Unconfirmed)).await?;
+        let asked = question(&call, Some(&Refused::Unconfirmed)).await?;
         return Ok(asked.with_status(StatusCode::CONFLICT));
     }
     match call.naming.delete_service(&call.context, &key).await {
         Ok(()) => Ok(see_other(&ServicesQuery::of(key.namespace()).link())),
         Err(error) => {
             let (status, refused) = why_refused(error)?;
-            Ok(question(call, Some(&refused)).await?.with_status(status))
+            Ok(question(&call, Some(&refused)).await?.with_status(status))
         }
     }
 }

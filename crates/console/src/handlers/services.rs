@@ -7,6 +7,7 @@ use super::visit::{frame, may, own_address, page};
 use crate::{Cause, Section, ServiceRow, ServicesPage, ServicesQuery};
 use muster_http::call::Call;
 use muster_http::endpoint::{ADMIN_WRITE, WRITE};
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, NamespaceId, Resource, ServiceKey, ServiceOrder, ServiceState};
@@ -18,8 +19,8 @@ use std::collections::HashMap;
 /// The namespaces that are searched if nothing is found in the chosen one.
 const NAMESPACES_SEARCHED: usize = 20;
 
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
-    let namespace = listed_namespace(call)?;
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let namespace = listed_namespace(&call)?;
     let query = ServicesQuery {
         namespace: namespace.to_string(),
         ..read(&call.form)?
@@ -27,29 +28,29 @@ pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
     // First, because all members work for the answer.
     call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
     let sees_all = call.naming.visible(&call.context).is_everything();
-    let list = if sees_all && asks_again(call) {
+    let list = if sees_all && asks_again(&call) {
         // Open pages ask again and again. Without sharing, each of them would search all services.
-        let shared = State::of(call).lists.about(&query, call.state.clock.now());
+        let shared = State::of(&call).lists.about(&query, call.state.clock.now());
         let read = || async {
-            let list = list(call, &query, &namespace).await?;
+            let list = list(&call, &query, &namespace).await?;
             Ok::<_, Failure>((call.state.clock.now(), list))
         };
         shared.get_or_try_init(read).await?.1.clone()
     } else {
-        list(call, &query, &namespace).await?
+        list(&call, &query, &namespace).await?
     };
     let view = ServicesPage {
-        may_write: may(call, WRITE, Resource::Namespace(&namespace)),
-        may_manage: may(call, ADMIN_WRITE, Resource::Cluster),
+        may_write: may(&call, WRITE, Resource::Namespace(&namespace)),
+        may_manage: may(&call, ADMIN_WRITE, Resource::Cluster),
         address: format!(
             "{}{}",
-            own_address(call),
+            own_address(&call),
             call.state.config.prefix.trim_end_matches('/')
         ),
         now_ms: call.state.clock.wall_ms(),
         ..list
     };
-    Ok(page(view.render(&frame(call, Some(Section::Services)))))
+    Ok(page(view.render(&frame(&call, Some(Section::Services)))))
 }
 
 /// Whether the script of an open page asks. It does so again and again, and accepts an answer that is up to a second old.
@@ -59,7 +60,7 @@ fn asks_again(call: &Call<'_>) -> bool {
 
 /// Reads the part of the page that is the same for all visitors with these permissions.
 async fn list(call: &Call<'_>, query: &ServicesQuery, namespace: &NamespaceId) -> Result<ServicesPage, Failure> {
-    let (subscribers, silent) = subscriber_counts::of_all_members(call.operations, call.naming, namespace).await;
+    let (subscribers, silent) = subscriber_counts::of_all_members(&call.operations, &call.naming, namespace).await;
     let mut asked = wanted(query, namespace);
     let is_complete = applications::find(call, &mut asked).await?;
     let answer = || -> Result<ServicesPage, Failure> {

@@ -8,6 +8,7 @@ use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use muster_auth::{Auth, Credentials, LoginError, NO_TOKEN, Session};
 use muster_http::call::Call;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
@@ -19,13 +20,13 @@ const CONSOLE: &str = "web console";
 /// How long a browser keeps the options.
 const OPTIONS_KEPT: Duration = Duration::from_secs(365 * 24 * 3_600);
 
-pub(super) async fn show_sign_in(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn show_sign_in(call: Authorized) -> Result<Reply, Failure> {
     let to = call.form.optional("to").unwrap_or("services");
     let wants_other = call.form.optional("again").is_some();
-    if !wants_other && matches!(visitor(call), Visitor::User(_)) {
+    if !wants_other && matches!(visitor(&call), Visitor::User(_)) {
         return Ok(see_other(to));
     }
-    Ok(sign_in_page(call, None))
+    Ok(sign_in_page(&call, None))
 }
 
 fn sign_in_page(call: &Call<'_>, refused: Option<String>) -> Reply {
@@ -40,7 +41,7 @@ fn sign_in_page(call: &Call<'_>, refused: Option<String>) -> Reply {
 }
 
 /// Checks the password like the logins of Nacos's API.
-pub(super) async fn sign_in(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn sign_in(call: Authorized) -> Result<Reply, Failure> {
     let user = call.form.optional("username").unwrap_or_default();
     let password = call.form.verbatim("password").unwrap_or_default();
     let auth = call.state.auth().ok_or_else(|| Failure::unavailable("STARTING"))?;
@@ -49,11 +50,11 @@ pub(super) async fn sign_in(call: &Call<'_>) -> Result<Reply, Failure> {
         Ok(Session { token, ttl, .. }) if token != NO_TOKEN => {
             auth.record_session(user, call.peer.ip(), "log in", CONSOLE);
             let to = call.form.optional("to").unwrap_or_default();
-            Ok(see_other(to).with_header(header::SET_COOKIE, cookie(call, SESSION_COOKIE, &token, ttl)))
+            Ok(see_other(to).with_header(header::SET_COOKIE, cookie(&call, SESSION_COOKIE, &token, ttl)))
         }
         // While access control is off, a wrong login succeeds without a token.
-        Ok(_) => Ok(refused(call, &LoginError::Refused)),
-        Err(error) => Ok(refused(call, &error)),
+        Ok(_) => Ok(refused(&call, &LoginError::Refused)),
+        Err(error) => Ok(refused(&call, &error)),
     }
 }
 
@@ -62,8 +63,8 @@ fn refused(call: &Call<'_>, error: &LoginError) -> Reply {
 }
 
 /// Ends the login on all members, because somebody may have copied the cookie.
-pub(super) async fn sign_out(call: &Call<'_>) -> Result<Reply, Failure> {
-    let ended = match session_token(call.headers) {
+pub(super) async fn sign_out(call: Authorized) -> Result<Reply, Failure> {
+    let ended = match session_token(&call.headers) {
         Some(token) => call.auth()?.log_out(token, call.context.deadline).await,
         None => Ok(None),
     };
@@ -77,16 +78,16 @@ pub(super) async fn sign_out(call: &Call<'_>) -> Result<Reply, Failure> {
         Err(error) => {
             let (status, reason) = sentence(&error.into());
             let reason = format!("this browser is signed out, but the login stays valid until it expires: {reason}");
-            sign_in_page(call, Some(reason)).with_status(status)
+            sign_in_page(&call, Some(reason)).with_status(status)
         }
     };
-    Ok(reply.with_header(header::SET_COOKIE, no_session(call)))
+    Ok(reply.with_header(header::SET_COOKIE, no_session(&call)))
 }
 
 /// Shows the form for a new password to everybody who has signed in.
-pub(super) async fn ask_password(call: &Call<'_>) -> Result<Reply, Failure> {
-    match visitor(call) {
-        Visitor::User(_) => Ok(page(change_password(&frame(call, None), None))),
+pub(super) async fn ask_password(call: Authorized) -> Result<Reply, Failure> {
+    match visitor(&call) {
+        Visitor::User(_) => Ok(page(change_password(&frame(&call, None), None))),
         Visitor::Anybody | Visitor::SignedOut => Err(signed_out()),
     }
 }
@@ -96,12 +97,12 @@ fn signed_out() -> Failure {
 }
 
 /// Changes the password of the visitor. All logins with the old one end, also this one.
-pub(super) async fn save_password(call: &Call<'_>) -> Result<Reply, Failure> {
-    match set_password(call).await {
-        Ok(()) => Ok(see_other("sign-in").with_header(header::SET_COOKIE, no_session(call))),
+pub(super) async fn save_password(call: Authorized) -> Result<Reply, Failure> {
+    match set_password(&call).await {
+        Ok(()) => Ok(see_other("sign-in").with_header(header::SET_COOKIE, no_session(&call))),
         Err(failure) => {
             let (status, refused) = why_refused(failure)?;
-            Ok(page(change_password(&frame(call, None), Some(&refused))).with_status(status))
+            Ok(page(change_password(&frame(&call, None), Some(&refused))).with_status(status))
         }
     }
 }
@@ -119,13 +120,13 @@ async fn set_password(call: &Call<'_>) -> Result<(), Failure> {
     Ok(auth.set_password(&visitor, user, typed("new")).await?)
 }
 
-pub(super) async fn set_options(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn set_options(call: Authorized) -> Result<Reply, Failure> {
     let text = |name| call.form.optional(name).unwrap_or_default();
     let language = Texts::of_code(text("language")).unwrap_or_default();
     let theme = Theme::parse(text("theme")).unwrap_or_default();
     let keys = if text("keys").is_empty() { "off" } else { "on" };
     let value = format!("{}.{}.{keys}", language.code(), theme.as_str());
-    Ok(see_other(text("to")).with_header(header::SET_COOKIE, cookie(call, OPTIONS_COOKIE, &value, OPTIONS_KEPT)))
+    Ok(see_other(text("to")).with_header(header::SET_COOKIE, cookie(&call, OPTIONS_COOKIE, &value, OPTIONS_KEPT)))
 }
 
 /// Removes the cookie of a login.

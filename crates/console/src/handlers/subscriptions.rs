@@ -24,7 +24,7 @@ impl<'c> Subscriptions<'c> {
         let turn = call.state.listings.turn_to_ask(call.peer.ip()).await?;
         let asked: Vec<_> = queries
             .iter()
-            .map(|query| subscribers::ask(call.operations, call.naming, query, None))
+            .map(|query| subscribers::ask(&call.operations, &call.naming, query, None))
             .collect();
         let told = join_all(asked).await.into_iter().flatten();
         let members = call.naming.membership().view();

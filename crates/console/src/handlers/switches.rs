@@ -6,6 +6,7 @@ use crate::{Refused, Section, SwitchQuestion, SwitchRow, SwitchesPage, Texts};
 use hyper::StatusCode;
 use muster_http::call::Call;
 use muster_http::endpoint::ADMIN_WRITE;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::Resource;
@@ -33,16 +34,16 @@ fn row(switches: &Switches, entry: &'static str) -> SwitchRow {
     }
 }
 
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
     let switches = call.naming.switches();
     let view = SwitchesPage {
         rows: Switches::WITH_EFFECT
             .into_iter()
             .map(|entry| row(&switches, entry))
             .collect(),
-        may_write: may(call, ADMIN_WRITE, Resource::Cluster),
+        may_write: may(&call, ADMIN_WRITE, Resource::Cluster),
     };
-    Ok(page(view.render(&frame(call, Some(Section::Nodes)))))
+    Ok(page(view.render(&frame(&call, Some(Section::Nodes)))))
 }
 
 /// The switch that a form is about.
@@ -53,10 +54,10 @@ fn asked(call: &Call<'_>) -> Result<SwitchRow, Refusal> {
     Ok(row(&call.naming.switches(), entry))
 }
 
-pub(super) async fn ask(call: &Call<'_>) -> Result<Reply, Failure> {
-    let now = asked(call)?;
+pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+    let now = asked(&call)?;
     let value = now.value.clone();
-    Ok(question(call, now, value, None))
+    Ok(question(&call, now, value, None))
 }
 
 fn question(call: &Call<'_>, now: SwitchRow, value: String, refused: Option<Refused>) -> Reply {
@@ -65,8 +66,8 @@ fn question(call: &Call<'_>, now: SwitchRow, value: String, refused: Option<Refu
 }
 
 /// Sets a switch if its name was typed, and if it still has the value that the visitor has seen.
-pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (now, form) = (asked(call)?, &call.form);
+pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
+    let (now, form) = (asked(&call)?, &call.form);
     let value = form.optional("value").unwrap_or_default();
     let (status, refused) = if form.verbatim("basis").is_some_and(|basis| basis != now.value) {
         (
@@ -82,5 +83,5 @@ pub(super) async fn save(call: &Call<'_>) -> Result<Reply, Failure> {
     } else {
         (StatusCode::CONFLICT, Refused::Unconfirmed)
     };
-    Ok(question(call, now, value.to_owned(), Some(refused)).with_status(status))
+    Ok(question(&call, now, value.to_owned(), Some(refused)).with_status(status))
 }

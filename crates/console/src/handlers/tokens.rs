@@ -8,12 +8,13 @@ use hyper::StatusCode;
 use muster_auth::Request;
 use muster_http::call::Call;
 use muster_http::code::Code;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 
-pub(super) async fn ask(call: &Call<'_>) -> Result<Reply, Failure> {
-    let visitor = administrator(call).await?;
-    question(call, &visitor, None)
+pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+    let visitor = administrator(&call).await?;
+    question(&call, &visitor, None)
 }
 
 fn question(call: &Call<'_>, visitor: &Request, refused: Option<&Refused>) -> Result<Reply, Failure> {
@@ -27,8 +28,8 @@ fn question(call: &Call<'_>, visitor: &Request, refused: Option<&Refused>) -> Re
     Ok(page(end_tokens(&frame, &token(held), refused)))
 }
 
-pub(super) async fn end(call: &Call<'_>) -> Result<Reply, Failure> {
-    let visitor = administrator(call).await?;
+pub(super) async fn end(call: Authorized) -> Result<Reply, Failure> {
+    let visitor = administrator(&call).await?;
     let ended = call
         .auth()?
         .end_authorization(&visitor, call.form.required("id")?)
@@ -37,7 +38,7 @@ pub(super) async fn end(call: &Call<'_>) -> Result<Reply, Failure> {
         Ok(()) => Ok(see_other("access?tab=tokens")),
         Err(error) => {
             let (status, refused) = why_refused(error)?;
-            Ok(question(call, &visitor, Some(&refused))?.with_status(status))
+            Ok(question(&call, &visitor, Some(&refused))?.with_status(status))
         }
     }
 }

@@ -5,8 +5,8 @@ use super::visit::{frame, own_address, page};
 use crate::{Section, SpanRow, TracePage, TraceRow, TracesPage, TracesQuery};
 use hyper::StatusCode;
 use muster_collector::{Condition, Node, Search, Trace, Window, local_name, remote_name, tree};
-use muster_http::call::Call;
 use muster_http::code::Code;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_telemetry::TraceId;
@@ -15,8 +15,8 @@ use muster_wire::{Form, Refusal};
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-pub(super) async fn list(call: &Call<'_>) -> Result<Reply, Failure> {
-    let collector = State::of(call).needed_collector()?;
+pub(super) async fn list(call: Authorized) -> Result<Reply, Failure> {
+    let collector = State::of(&call).needed_collector()?;
     let (query, now_ms) = (read(&call.form), call.state.clock.wall_ms());
     let answer = || {
         let found = match id(&query.search).and_then(|id| collector.trace(id)) {
@@ -31,11 +31,11 @@ pub(super) async fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         let view = TracesPage {
             services,
             rows: found.iter().map(row).collect(),
-            address: own_address(call),
+            address: own_address(&call),
             now_ms,
             query: query.clone(),
         };
-        Ok(page(view.render(&frame(call, Some(Section::Traces)))))
+        Ok(page(view.render(&frame(&call, Some(Section::Traces)))))
     };
     call.state.listings.run(call.peer.ip(), answer).await
 }
@@ -114,8 +114,8 @@ fn row(trace: &Trace) -> TraceRow {
     }
 }
 
-pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
-    let collector = State::of(call).needed_collector()?;
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let collector = State::of(&call).needed_collector()?;
     let asked = call.form.required("id")?;
     let id: TraceId = asked
         .parse()
@@ -139,7 +139,7 @@ pub(super) async fn show(call: &Call<'_>) -> Result<Reply, Failure> {
                 .collect(),
             now_ms: call.state.clock.wall_ms(),
         };
-        Ok(page(view.render(&frame(call, Some(Section::Traces)))))
+        Ok(page(view.render(&frame(&call, Some(Section::Traces)))))
     };
     call.state.listings.run(call.peer.ip(), answer).await
 }

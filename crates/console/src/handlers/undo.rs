@@ -8,6 +8,7 @@ use crate::target::Target;
 use hyper::StatusCode;
 use muster_http::call::Call;
 use muster_http::code::Code;
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::InstanceEdit;
@@ -16,7 +17,7 @@ use muster_operations::selection::select;
 
 /// Edits instances of a service, and remembers how they were.
 pub(super) async fn edit(call: &Call<'_>, chosen: &Chosen, edit: &InstanceEdit) -> Result<(), Failure> {
-    let (naming, service) = (call.naming, &chosen.service);
+    let (naming, service) = (&call.naming, &chosen.service);
     let present = naming.snapshot(&call.context, service)?;
     let selection = select(&present, Some(chosen.addresses.clone()))?;
     let before = naming.edit_selected(&call.context, service, &selection, edit).await?;
@@ -27,8 +28,8 @@ pub(super) async fn edit(call: &Call<'_>, chosen: &Chosen, edit: &InstanceEdit) 
 }
 
 /// Takes back the visitor's latest edit of a service.
-pub(super) async fn undo(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (naming, service) = (call.naming, key(&call.form)?);
+pub(super) async fn undo(call: Authorized) -> Result<Reply, Failure> {
+    let (naming, service) = (&call.naming, key(&call.form)?);
     let (by, now) = (naming.editor(&call.context).name, call.state.clock.now());
     let snapshot = naming.snapshot(&call.context, &service)?;
     let Some(latest) = call.operations.edits.find(&by, now, &snapshot) else {

@@ -60,7 +60,7 @@ pub(super) fn frame(call: &Call<'_>, current: Option<Section>) -> Frame {
     let visitor = visitor(call);
     let is_stranger = visitor == Visitor::SignedOut && call.state.config.access == Mode::Enforced;
     Frame {
-        options: options(call.headers),
+        options: options(&call.headers),
         sections: if is_stranger { Vec::new() } else { sections(call) },
         current,
         namespace: namespace(&call.form)
@@ -87,7 +87,7 @@ fn sections(call: &Call<'_>) -> Vec<Section> {
 
 /// Who has signed in, also if access control is off.
 fn signed_in(call: &Call<'_>) -> Option<Arc<Caller>> {
-    call.state.auth()?.recheck(session_token(call.headers)?)
+    call.state.auth()?.recheck(session_token(&call.headers)?)
 }
 
 pub(super) fn visitor(call: &Call<'_>) -> Visitor {
@@ -131,7 +131,8 @@ pub(super) fn page(page: Markup) -> Reply {
 /// Leaves the page out if the browser has it already, and compresses it otherwise. The script asks for the page every second to keep
 /// it up to date, and mostly nothing has changed.
 pub(super) fn packed(headers: &HeaderMap, mut reply: Reply) -> Reply {
-    if reply.body.is_empty() {
+    // An export can be long.
+    if !reply.is_html() {
         return reply;
     }
     let mut hasher = DefaultHasher::new();

@@ -37,7 +37,7 @@ pub fn parameters(endpoint: &Endpoint) -> Vec<Value> {
 
 /// The form of an operation that has one.
 pub fn body(endpoint: &Endpoint) -> Option<Value> {
-    if endpoint.body != BodyKind::Form {
+    if matches!(endpoint.body, BodyKind::Bytes | BodyKind::LongBytes) {
         let schema = json!({ "type": "string", "format": "binary" });
         return Some(json!({ "required": true, "content": { "application/octet-stream": { "schema": schema } } }));
     }
@@ -58,20 +58,22 @@ pub fn body(endpoint: &Endpoint) -> Option<Value> {
         }
         properties.insert(parameter.name.to_owned(), schema);
     }
-    let form = json!({ "type": "object", "required": required, "properties": properties });
+    let mut form = json!({ "type": "object", "required": required, "properties": properties });
     let description = match endpoint.only_body {
         true => "The query is not read.",
         false => "Each parameter can be sent in the query instead.",
     };
-    Some(json!({
-        "description": description,
-        "required": endpoint.only_body,
-        "content": { "application/x-www-form-urlencoded": { "schema": form } },
-    }))
+    let mut content = json!({ "application/x-www-form-urlencoded": { "schema": form } });
+    if endpoint.body == BodyKind::FormOrFile {
+        form["properties"]["file"] = json!({ "type": "string", "format": "binary" });
+        content["multipart/form-data"] = json!({ "schema": form });
+    }
+    Some(json!({ "description": description, "required": endpoint.only_body, "content": content }))
 }
 
 fn takes_form(endpoint: &Endpoint) -> bool {
-    matches!(endpoint.verb, Verb::Post | Verb::Put | Verb::Patch) && endpoint.body == BodyKind::Form
+    matches!(endpoint.verb, Verb::Post | Verb::Put | Verb::Patch)
+        && matches!(endpoint.body, BodyKind::Form | BodyKind::FormOrFile)
 }
 
 fn sentence(summary: &str) -> String {

@@ -17,6 +17,9 @@ pub fn limits(endpoint: &Endpoint, parameter: &Parameter) -> Value {
     {
         return schema();
     }
+    if let Some(limits) = of_field(endpoint, parameter.name) {
+        return limits;
+    }
     match parameter.name {
         "serviceName" => service_name(endpoint, parameter),
         "after" => json!({ "maxLength": GROUPED_CHARS_MAX, "pattern": GROUPED_PATTERN }),
@@ -34,10 +37,8 @@ pub fn limits(endpoint: &Endpoint, parameter: &Parameter) -> Value {
         "pageSize" => json!({ "minimum": 1, "maximum": i32::MAX }),
         "id" | "to" => json!({ "format": "int64", "minimum": 1 }),
         "consistencyType" => json!({ "enum": ["ephemeral", "persist"] }),
-        "consistency" => json!({ "enum": ["local", "strong"] }),
         "state" => json!({ "enum": ["STARTING", "UP", "SUSPICIOUS", "DOWN", "ISOLATION"] }),
         "search" => json!({ "enum": ["accurate", "blur"] }),
-        "outcome" => json!({ "enum": ["done", "refused", "observed", "failed"] }),
         "count" => json!({ "minimum": 0, "maximum": i32::MAX }),
         "refresh_seconds" => json!({ "minimum": 60, "maximum": 31_536_000 }),
         "token_seconds" => json!({ "minimum": 10, "maximum": 86_400 }),
@@ -49,6 +50,20 @@ pub fn limits(endpoint: &Endpoint, parameter: &Parameter) -> Value {
         }
         _ => json!({}),
     }
+}
+
+/// The limits that the type of a handler's parameter has, if any.
+fn of_field(endpoint: &Endpoint, name: &str) -> Option<Value> {
+    const KEYWORDS: [&str; 6] = ["enum", "minimum", "maximum", "minLength", "maxLength", "pattern"];
+    let mut fields = endpoint.description()?.fields.iter();
+    let (_, schema) = fields.find(|(parameter, _)| parameter.name == name)?;
+    let mut limits = schema.as_object()?.clone();
+    limits.retain(|keyword, _| KEYWORDS.contains(&keyword.as_str()));
+    // A form has no null.
+    if let Some(Value::Array(choices)) = limits.get_mut("enum") {
+        choices.retain(|choice| !choice.is_null());
+    }
+    (!limits.is_empty()).then(|| limits.into())
 }
 
 fn service_name(endpoint: &Endpoint, parameter: &Parameter) -> Value {

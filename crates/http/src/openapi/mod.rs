@@ -6,6 +6,7 @@ pub mod limits;
 pub mod operation;
 
 use crate::api::Api;
+use crate::endpoint::Endpoint;
 use crate::spring;
 use serde_json::{Map, Value, json};
 
@@ -29,12 +30,6 @@ pub fn document(apis: &[Api], prefix: &str, version: &str) -> Value {
         .iter()
         .map(|(name, description)| json!({ "name": name, "description": description }))
         .collect();
-    let schemas: Map<String, Value> = apis
-        .iter()
-        .flat_map(|api| (api.schemas)())
-        .chain([spring::schema()])
-        .map(|(name, schema)| (name.to_owned(), schema))
-        .collect();
     json!({
         "openapi": "3.1.0",
         "info": {
@@ -46,8 +41,29 @@ pub fn document(apis: &[Api], prefix: &str, version: &str) -> Value {
         "servers": [{ "url": if prefix.is_empty() { "/" } else { prefix } }],
         "tags": tags,
         "paths": paths,
-        "components": { "schemas": schemas, "responses": responses },
+        "components": { "schemas": schemas(apis), "responses": responses },
     })
+}
+
+/// The named schemas: those that the APIs list, and those of the types that their handlers return.
+fn schemas(apis: &[Api]) -> Map<String, Value> {
+    let listed = apis.iter().flat_map(|api| (api.schemas)()).chain([spring::schema()]);
+    let mut schemas: Map<String, Value> = listed.map(|(name, schema)| (name.to_owned(), schema)).collect();
+    let endpoints = apis
+        .iter()
+        .filter(|api| api.tag.is_some())
+        .flat_map(|api| api.endpoints);
+    for (name, schema) in endpoints
+        .filter_map(Endpoint::description)
+        .flat_map(|typed| &typed.schemas)
+    {
+        let other = schemas.insert(name.clone(), schema.clone());
+        debug_assert!(
+            other.is_none_or(|other| other == *schema),
+            "two schemas are called {name}"
+        );
+    }
+    schemas
 }
 
 fn add(paths: &mut Map<String, Value>, api: &Api, responses: &mut Map<String, Value>) {

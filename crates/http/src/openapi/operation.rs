@@ -77,7 +77,9 @@ pub fn operation(
 
 fn responses(endpoint: &Endpoint, dialect: &Dialect, components: &mut Map<String, Value>) -> Value {
     let mut responses = Map::new();
-    if let Some((kind, schema)) = success(endpoint.answer) {
+    let typed = endpoint.description().and_then(|typed| typed.answer.clone());
+    let typed = typed.map(|schema| ("application/json", schema));
+    if let Some((kind, schema)) = success(endpoint.answer).or(typed) {
         let well = json!({ "description": "Done.", "content": { kind: { "schema": schema } } });
         responses.insert("200".to_owned(), well);
     }

@@ -203,7 +203,7 @@ pub(crate) async fn subscribed(
         false => None,
     };
     let (mut found, is_complete) = match of_all_members {
-        true => subscribers::of_peers(call.operations, call.naming, &query).await,
+        true => subscribers::of_peers(&call.operations, &call.naming, &query).await,
         false => (Subscribers::new(), true),
     };
     let list = || {

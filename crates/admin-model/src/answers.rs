@@ -1,17 +1,20 @@
 //! The answers of muster's own HTTP API.
 
+#![allow(missing_docs, reason = "docs/admin-answers.md explains the fields")]
+
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The state of the cluster as one node sees it.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Cluster"))]
 pub struct ClusterStatus {
     pub local: u64,
     pub version: String,
     pub standalone: bool,
     pub ready: bool,
     pub reasons: Vec<String>,
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["leader", "follower", "candidate", "learner", "stopped"])))]
     pub role: String,
     pub term: u64,
     pub leader: Option<u64>,
@@ -22,7 +25,7 @@ pub struct ClusterStatus {
     pub snapshot_index: u64,
     pub quorum_silent_ms: Option<u64>,
     pub fatal: Option<String>,
-    /// `None` from a node before version 0.2.0.
+    /// Absent from a node before version 0.2.0.
     #[serde(default)]
     pub feature_level: Option<FeatureLevel>,
     pub quorum: bool,
@@ -40,6 +43,7 @@ pub struct ClusterStatus {
 
 /// Which commands the cluster uses, and so which programs its members can run.
 #[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FeatureLevel {
     /// The level of the cluster.
     pub cluster: u32,
@@ -51,11 +55,12 @@ pub struct FeatureLevel {
 
 /// One member as that node sees it.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct MemberStatus {
     pub id: u64,
     pub client_address: String,
     pub peer_address: String,
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["leader", "follower", "candidate", "learner", "stopped", "unknown"])))]
     pub role: String,
     pub voter: bool,
     pub alive: bool,
@@ -73,7 +78,11 @@ pub struct MemberStatus {
 
 /// One page of a list of services.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "OperatorServices")
+)]
 pub struct ServicePage {
     pub namespace: String,
     pub total: u64,
@@ -84,7 +93,11 @@ pub struct ServicePage {
 
 /// A service in a list.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "OperatorServiceRow")
+)]
 pub struct ServiceSummary {
     pub namespace: String,
     pub group: String,
@@ -111,7 +124,11 @@ pub struct NamespaceRow {
 
 /// The settings and instances of a service.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "OperatorService")
+)]
 pub struct ServiceDetail {
     pub namespace: String,
     pub group: String,
@@ -128,7 +145,7 @@ pub struct ServiceDetail {
 
 /// Whether clients see all instances of a service as healthy, because too few of them are.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Protection {
     pub http: bool,
     pub grpc: bool,
@@ -137,7 +154,11 @@ pub struct Protection {
 
 /// A cluster of a service.
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "OperatorCluster")
+)]
 pub struct ClusterDetail {
     pub name: String,
     pub checker: serde_json::Value,
@@ -148,11 +169,16 @@ pub struct ClusterDetail {
 
 /// An instance with its true health. It may be disabled.
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "OperatorInstance")
+)]
 pub struct InstanceDetail {
     pub ip: String,
     pub port: u16,
     pub cluster: String,
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["ephemeral", "persistent"])))]
     pub kind: String,
     pub weight: f64,
     pub enabled: bool,
@@ -164,7 +190,7 @@ pub struct InstanceDetail {
 
 /// The last change of an instance by an operator.
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct EditedDetail {
     pub by: String,
     pub at_ms: u64,
@@ -173,7 +199,7 @@ pub struct EditedDetail {
 
 /// What the client of a changed instance has registered.
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RegisteredDetail {
     pub weight: f64,
     pub enabled: bool,
@@ -182,6 +208,7 @@ pub struct RegisteredDetail {
 
 /// The result of a change of instances.
 #[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct EditedInstances {
     /// The changed instances as they are now, or as they would be.
     pub instances: Vec<InstanceDetail>,
@@ -191,7 +218,7 @@ pub struct EditedInstances {
 
 /// The number of instances that clients send requests to.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Serving {
     pub before: u64,
     pub after: u64,
@@ -199,7 +226,7 @@ pub struct Serving {
 
 /// Whether clients use an instance, and why.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Explanation {
     pub instance: InstanceDetail,
     pub used: bool,
@@ -214,7 +241,7 @@ pub struct Explanation {
 
 /// The last health check of a persistent instance, if it has failed.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FailedCheck {
     pub error: String,
     pub member: u64,
@@ -223,7 +250,7 @@ pub struct FailedCheck {
 
 /// What keeps an ephemeral instance listed.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Lease {
     pub idle_ms: u64,
     pub timeout_ms: u64,
@@ -234,6 +261,7 @@ pub struct Lease {
 
 /// The instances at an address.
 #[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Found {
     /// The instances, in all namespaces.
     pub instances: Vec<FoundInstance>,
@@ -246,7 +274,7 @@ pub struct Found {
 
 /// An instance with its service.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FoundInstance {
     pub namespace: String,
     pub group: String,
@@ -256,7 +284,11 @@ pub struct FoundInstance {
 
 /// The subscribers of a service on one member.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "SubscribersOfMember")
+)]
 pub struct MemberSubscribers {
     pub id: u64,
     pub error: Option<String>,
@@ -272,7 +304,11 @@ pub struct MemberSubscribers {
 
 /// A subscriber, and the newest list that it has acknowledged.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "SubscriberStatus")
+)]
 pub struct Subscriber {
     pub address: String,
     pub app: String,
@@ -287,7 +323,7 @@ pub struct Subscriber {
 
 /// The newest list that was pushed to a subscriber.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct LastPush {
     pub list_ms: u64,
     pub attempts: u32,
@@ -297,7 +333,7 @@ pub struct LastPush {
 
 /// The latest changes of instances.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Changes {
     pub members: Vec<AskedMember>,
     pub known_since_ms: Option<u64>,
@@ -306,7 +342,7 @@ pub struct Changes {
 
 /// A member that was asked, and why it did not answer.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct AskedMember {
     pub id: u64,
     pub error: Option<String>,
@@ -314,7 +350,11 @@ pub struct AskedMember {
 
 /// A change of an instance.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "InstanceChange")
+)]
 pub struct Change {
     pub id: String,
     pub time_ms: u64,
@@ -332,7 +372,7 @@ pub struct Change {
 
 /// How many subscribers have learned of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Told {
     pub subscribers: u64,
     pub confirmed: u64,
@@ -341,7 +381,7 @@ pub struct Told {
 
 /// What a restored snapshot contains.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Restored {
     pub last_change_ms: u64,
     pub services: u64,
@@ -352,7 +392,7 @@ pub struct Restored {
 
 /// Whether a node answers clients.
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Readiness {
     pub ready: bool,
     pub has_leader: bool,
@@ -411,6 +451,7 @@ pub struct Permission {
 
 /// An OAuth2 client.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct OAuthClient {
     /// Its id.
     pub client_id: String,
@@ -441,16 +482,17 @@ pub struct OAuthClient {
 
 /// A new secret of an OAuth2 client.
 #[derive(Clone, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct OAuthSecret {
     /// The id of the client.
     pub client_id: String,
-    /// The secret. The server does not tell it again. `None` for a public client and for one with keys.
+    /// The secret. The server does not tell it again. There is none for a public client and for one with keys.
     pub client_secret: Option<String>,
 }
 
 /// A change of accounts, or a refused request.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[allow(missing_docs, reason = "the fields are those of docs/admin-api.md")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct AccessEvent {
     pub time_ms: u64,
     pub first_time_ms: u64,
@@ -459,11 +501,13 @@ pub struct AccessEvent {
     pub source: Option<String>,
     pub action: String,
     pub resource: String,
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["done", "refused", "observed", "failed"])))]
     pub outcome: String,
 }
 
 /// The result of an import.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Imported {
     /// How many users were created.
     pub created: usize,

@@ -1,0 +1,11 @@
+//! The answers of muster's admin API. The server writes these types, and the client library and the command line read them.
+//!
+//! The OpenAPI document is derived from them, so their comments also describe the API.
+
+#![warn(missing_docs)]
+
+pub mod answers;
+mod confirmations;
+pub mod envelopes;
+
+pub use confirmations::Confirmations;

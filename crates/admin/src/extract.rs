@@ -1,0 +1,87 @@
+//! Extractors for what several endpoints read.
+
+use axum::extract::FromRequestParts;
+use hyper::http::request::Parts;
+use muster_http::call::Call;
+use muster_http::describe::{Describe, Description};
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_model::{GroupName, NamespaceId, ServiceKey};
+use muster_wire::{Parameter, v1, v2};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+const SERVICE: Parameter = Parameter::text("serviceName", "NAME, or GROUP@@NAME").required();
+const ANY_GROUP: Parameter = Parameter::text("groupName", "group of the services; all if absent");
+
+/// The service that a request names.
+pub(crate) struct Service(pub(crate) ServiceKey);
+
+impl FromRequestParts<Authorized> for Service {
+    type Rejection = Failure;
+
+    async fn from_request_parts(_: &mut Parts, call: &Authorized) -> Result<Self, Failure> {
+        Ok(Self(v1::service(&call.form, v1::ServiceParam::Required)?))
+    }
+}
+
+impl Describe for Service {
+    fn describe(description: &mut Description) {
+        description.takes(&[SERVICE, v2::GROUP, v2::NAMESPACE]);
+    }
+}
+
+/// A namespace, or one of its groups.
+pub(crate) struct Scope {
+    pub(crate) namespace: NamespaceId,
+    pub(crate) group: Option<GroupName>,
+}
+
+impl FromRequestParts<Authorized> for Scope {
+    type Rejection = Failure;
+
+    async fn from_request_parts(_: &mut Parts, call: &Authorized) -> Result<Self, Failure> {
+        let form = &call.form;
+        Ok(Self {
+            group: form.optional(ANY_GROUP.name).map(|_| v1::group(form)).transpose()?,
+            namespace: v1::namespace(form)?,
+        })
+    }
+}
+
+impl Describe for Scope {
+    fn describe(description: &mut Description) {
+        description.takes(&[v2::NAMESPACE, ANY_GROUP]);
+    }
+}
+
+/// How new the data of an answer must be.
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct Freshness {
+    /// strong: first apply every acknowledged persistent write; local: answer from memory
+    #[serde(default)]
+    #[schemars(extend("default" = "local"))]
+    consistency: Consistency,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum Consistency {
+    #[default]
+    Local,
+    Strong,
+}
+
+impl Freshness {
+    pub(crate) fn is_strong(&self) -> bool {
+        self.consistency == Consistency::Strong
+    }
+
+    /// For a strong read, waits until this node has applied every acknowledged write.
+    pub(crate) async fn catch_up(&self, call: &Call<'_>) -> Result<(), Failure> {
+        if self.is_strong() {
+            call.naming.read_barrier(&call.context).await?;
+        }
+        Ok(())
+    }
+}
