@@ -138,7 +138,11 @@ install_one() {
     dubbo-2.7) install_dubbo 2.7 ;;
     eureka-spring) install_eureka_spring eureka-spring eureka/pom.xml ;;
     eureka-spring-2021) install_eureka_spring eureka-spring-2021 eureka/pom-2021.xml ;;
-    eureka-server) install_eureka_server ;;
+    eureka-server)
+      install_eureka_spring eureka-spring eureka/pom.xml
+      install_eureka_server
+      ;;
+    eureka-server-only) install_eureka_server ;;
     eureka-netflix-*) install_eureka_netflix "${1#eureka-netflix-}" ;;
     eureka-node) install_node eureka-node eureka ;;
     nacos-*) install_nacos "${1#nacos-}" ;;

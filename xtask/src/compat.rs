@@ -93,6 +93,9 @@ struct Options {
 /// # Errors
 /// Fails if a client or the server cannot be installed, or if a step fails or is missing.
 pub(crate) fn run(args: &[String]) -> Result<()> {
+    if let Some(("compare", args)) = args.split_first().map(|(first, args)| (first.as_str(), args)) {
+        return compare(args);
+    }
     let options = Options::parse_from(args);
     let clients = chosen(&options.names)?;
     let root = Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -118,6 +121,21 @@ pub(crate) fn run(args: &[String]) -> Result<()> {
         None => server(options.release)?,
     };
     place::enter(args, &bin)
+}
+
+/// Sends the same requests to muster and to real Nacos and Eureka servers.
+fn compare(args: &[String]) -> Result<()> {
+    let script = compat_folder(&crate::root()).join("compare/compare.py");
+    let mut command = Command::new("python3");
+    command
+        .arg("-B")
+        .arg(&script)
+        .arg("--bin")
+        .arg(server(false)?)
+        .args(args);
+    let status = command.status().context("cannot run python3")?;
+    ensure!(status.success(), "{} failed: {status}", script.display());
+    Ok(())
 }
 
 /// Returns the named clients. `all`, or only names of scenarios, adds those that run by default.

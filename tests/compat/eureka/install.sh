@@ -41,7 +41,7 @@ install_eureka_netflix() {
 }
 
 install_eureka_server() {
-  install_eureka_spring eureka-spring eureka/pom.xml
+  need java javac mvn
   eureka_jars eureka-server eureka/pom-server.xml
   if ! fresh eureka-server eureka/pom-server.xml eureka/server/*.java; then
     rm -rf "$cache/eureka-server/classes"

@@ -16,7 +16,14 @@ install_nacos() {
     mkdir -p "$cache/$name/classes"
     # Two libraries have classes of the same names. Nacos is compiled against those of Hessian 4, and this folder is searched first.
     (cd "$cache/$name/classes" && jar --extract --file ../lib/hessian-4.*.jar com)
-    javac --release 11 -proc:none -cp "$cache/$name/lib/*" -d "$cache/$name/classes" "${sources[@]}"
+    local patched=()
+    if [ "$1" = 2.2.4 ]; then
+      # This build has turned the line into a comment that creates the Raft groups, so nothing persistent can be written.
+      patched=("$cache/$name/classes/com/alibaba/nacos/core/distributed/raft/JRaftProtocol.java")
+      (cd "$cache/$name/classes" && jar --extract --file ../lib/nacos-core-*-sources.jar "${patched[0]#*/classes/}")
+      sed -i 's|//\(raftServer.createMultiRaftGroup\)|\1|' "${patched[0]}"
+    fi
+    javac -sourcepath '' --release 11 -proc:none -cp "$cache/$name/lib/*" -d "$cache/$name/classes" "${sources[@]}" "${patched[@]}"
     stamp "$name"
   fi
 }
