@@ -39,7 +39,8 @@ pub fn apis(share: &SourceShare) -> Vec<Api> {
     let actuator = Api::new(ACTUATOR, text_errors::DIALECT, Login::Basic);
     let node = Api::new(NODE, text_errors::DIALECT, Login::Basic)
         .at_root()
-        .claims(&[""]);
+        .claims(&[""])
+        .fallback(node::replaced_paths);
     vec![
         admin.documented("muster"),
         access.documented("muster"),

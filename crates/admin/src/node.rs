@@ -1,7 +1,8 @@
 //! Health, metrics and the OpenAPI document. They are answered whether or not the node serves.
 
-use hyper::StatusCode;
-use hyper::header::HeaderMap;
+use hyper::header::{ACCEPT, HeaderMap, HeaderValue};
+use hyper::http::request::Parts;
+use hyper::{Method, StatusCode};
 use muster_admin_model::answers::Readiness;
 use muster_http::reply::Reply;
 use muster_http::state::AppState;
@@ -36,6 +37,23 @@ pub(crate) fn actuator_health(state: &AppState, _: &HeaderMap) -> Reply {
         false => (StatusCode::SERVICE_UNAVAILABLE, "OUT_OF_SERVICE"),
     };
     Reply::json_with(status, &json!({ "status": text }))
+}
+
+/// Answers the paths at which wait scripts and probes ask Eureka's and Nacos's servers. The console leads browsers on from the start page.
+pub(crate) fn replaced_paths(head: &Parts, state: &AppState) -> Option<Reply> {
+    if head.method != Method::GET && head.method != Method::HEAD {
+        return None;
+    }
+    let is_html = |kind: &HeaderValue| kind.to_str().is_ok_and(|kind| kind.contains("text/html"));
+    let is_browser = head.method == Method::GET && head.headers.get_all(ACCEPT).iter().any(is_html);
+    let path = head.uri.path().trim_end_matches('/');
+    let is_start_page = path.is_empty() || path == state.config.prefix.trim_end_matches('/');
+    match path {
+        "/actuator/health/liveness" => Some(live(state, &head.headers)),
+        "/actuator/info" | "/info" => Some(Reply::json(&json!({}))),
+        "/actuator/health" | "/actuator/health/readiness" | "/health" => Some(actuator_health(state, &head.headers)),
+        _ => (is_start_page && !is_browser).then(|| actuator_health(state, &head.headers)),
+    }
 }
 
 pub(crate) fn metrics(_: &AppState, _: &HeaderMap) -> Reply {

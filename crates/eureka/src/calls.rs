@@ -2,12 +2,11 @@
 
 use crate::answer::{Answer, Format, Refusal};
 use crate::body::{self, SentBody};
-use crate::details::Details;
 use crate::entry::Action::Deleted;
 use crate::entry::{Entry, Filter};
 use crate::heartbeats::Heartbeats;
 use crate::overview::{self, Cluster};
-use crate::placing;
+use crate::placing::{self, StatusChange};
 use crate::progress::Progress;
 use crate::registration::{Registration, time_ms};
 use crate::registry::Registry;
@@ -17,8 +16,8 @@ use crate::snapshot::{Snapshot, is_shown};
 use crate::status::Status;
 use bytes::Bytes;
 use muster_membership::View;
-use muster_model::{Action, InstanceEdit, Kind, MetadataEdit, Resource, ServiceKey};
-use muster_naming::{Beat, BeatAnswer, Context, Error, Naming};
+use muster_model::{Action, InstanceEdit, MetadataEdit, Resource, ServiceKey};
+use muster_naming::{Context, Error, Naming};
 use muster_runtime::blocking;
 use muster_wire::Form;
 use std::collections::BTreeMap;
@@ -72,6 +71,8 @@ impl Request<'_> {
 /// Answers Eureka clients on this node.
 pub struct Eureka {
     pub(crate) registry: Registry,
+    /// Held from the choice of an address until it is registered, so that two ids do not both take a free one.
+    pub(crate) placing: tokio::sync::Mutex<()>,
     started: Instant,
     heartbeats: Heartbeats,
     /// The second after the start in which a client has last asked for a list. The first one is 1, and 0 means never.
@@ -85,6 +86,7 @@ impl Eureka {
     pub async fn start(naming: &Naming, now: Instant) -> Arc<Self> {
         let eureka = Arc::new(Self {
             registry: Registry::new(naming),
+            placing: tokio::sync::Mutex::default(),
             started: now,
             heartbeats: Heartbeats::default(),
             asked_s: AtomicU64::new(0),
@@ -127,32 +129,9 @@ impl Eureka {
         )?;
         let bytes = body::plain(sent)?;
         let registration = Registration::read(sent.content_type, &bytes, &app, now_ms)?;
-        self.put(request, registration, &self.registry.current()).await?;
+        self.add(request, registration).await?;
         // Node's and Java's clients accept no other status.
         Ok(Answer::empty(204))
-    }
-
-    /// Registers an instance beside those in `snapshot`.
-    pub(crate) async fn put(
-        &self,
-        request: &Request<'_>,
-        registration: Registration,
-        snapshot: &Snapshot,
-    ) -> Result<(), Refusal> {
-        // Otherwise, whoever may register one service could get the requests for any other.
-        for service in placing::other_services(&registration) {
-            request.check(Action::Write, Resource::ServiceInAnyCase(&service))?;
-        }
-        let placed = placing::place(registration, snapshot)?;
-        let naming = request.naming;
-        let registered = match &placed.left {
-            None => naming.register(request.context, &placed.service, placed.instance).await,
-            Some((service, key)) => {
-                let moved = naming.register_moved(request.context, &placed.service, placed.instance, (service, key));
-                moved.await
-            }
-        };
-        registered.map(|_| ()).map_err(Refusal::of_content)
     }
 
     /// `PUT apps/{app}/{id}`: a heartbeat.
@@ -161,19 +140,18 @@ impl Eureka {
     /// [`Refusal::NotFound`] if the client has to register again.
     pub async fn renew(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
         self.heartbeats.add(self.running(request));
-        let (snapshot, app) = (self.registry.current(), request.app());
-        let known = snapshot.find(&app, request.id()).filter(|entry| entry.is_own).cloned();
-        let entry = match known.or_else(|| cancelled(&snapshot, &app, request.id())) {
+        let changed_ms = request.form.optional("lastDirtyTimestamp").map_or(0, time_ms);
+        let entry = match self.newest(request).filter(|entry| entry.is_own) {
             Some(entry) => entry,
+            None if self.has_left(request, changed_ms) => return Err(unknown(request, &request.app(), Action::Write)),
             None => self.own(request).await?,
         };
-        let changed_ms = request.form.optional("lastDirtyTimestamp").map_or(0, time_ms);
-        if renew(request, &entry, false).await? && changed_ms <= entry.details.dirty_ms {
+        if self.renew_lease(request, &entry, false).await? && changed_ms <= entry.details.dirty_ms {
             return Ok(Answer::empty(200));
         }
         // The client has registered again at another member, or the request that did it was lost.
         let newer = self.copied(request, changed_ms).await?;
-        if newer.is_own && renew(request, &newer, false).await? {
+        if newer.is_own && self.renew_lease(request, &newer, false).await? {
             Ok(Answer::empty(200))
         } else {
             Err(Refusal::NotFound)
@@ -186,12 +164,8 @@ impl Eureka {
     /// [`Refusal`].
     pub async fn cancel(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
         let entry = self.own(request).await?;
-        let key = &entry.instance.key;
-        let left = request
-            .naming
-            .deregister(request.context, &entry.service, key, Kind::Ephemeral)
-            .await?;
-        left.map(|_| Answer::empty(200)).ok_or(Refusal::NotFound)
+        self.remove(request, &entry).await?;
+        Ok(Answer::empty(200))
     }
 
     /// `PUT apps/{app}/{id}/status`: an operator takes an instance out of service, or puts it back.
@@ -200,9 +174,8 @@ impl Eureka {
     /// [`Refusal`].
     pub async fn set_status(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
         let entry = self.any(request).await?;
-        let value = request.form.optional("value").and_then(Status::parse);
-        let value = value.ok_or_else(|| Refusal::Invalid("value must be a status such as UP".to_owned()))?;
-        self.put_status(request, entry, Some(value)).await
+        let value = status_value(request)?.ok_or_else(no_status)?;
+        self.put_status(request, entry, StatusChange::Set(value)).await
     }
 
     /// `DELETE apps/{app}/{id}/status`: what the client says counts again.
@@ -211,7 +184,8 @@ impl Eureka {
     /// [`Refusal`].
     pub async fn remove_status(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
         let entry = self.any(request).await?;
-        self.put_status(request, entry, None).await
+        self.put_status(request, entry, StatusChange::Remove(status_value(request)?))
+            .await
     }
 
     /// Sets the status of an instance for an operator. If its client has registered again in the meantime, the status is set for
@@ -220,10 +194,10 @@ impl Eureka {
         &self,
         request: &Request<'_>,
         mut entry: Arc<Entry>,
-        status: Option<Status>,
+        change: StatusChange,
     ) -> Result<Answer, Refusal> {
         for pause_ms in LOOK_PAUSES_MS {
-            match edited(request, &entry, placing::set_status(&entry, status)).await {
+            match edited(request, &entry, placing::change_status(&entry, change)).await {
                 Err(Refusal::Naming(Error::InstanceNotFound { .. })) => {}
                 answer => return answer,
             }
@@ -231,7 +205,7 @@ impl Eureka {
             let newer = self.registry.current().find(&entry.app, &entry.details.id).cloned();
             entry = newer.ok_or(Refusal::NotFound)?;
         }
-        edited(request, &entry, placing::set_status(&entry, status)).await
+        edited(request, &entry, placing::change_status(&entry, change)).await
     }
 
     /// `PUT apps/{app}/{id}/metadata`: adds the pairs of `query`.
@@ -351,7 +325,10 @@ impl Eureka {
     pub fn instance_anywhere(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
         let snapshot = self.readable(request)?;
         let visible = request.naming.visible(request.context);
-        let found = snapshot.apps.keys().filter_map(|app| snapshot.find(app, request.id()));
+        let found = snapshot
+            .apps
+            .keys()
+            .filter_map(|app| snapshot.find_in_path(app, request.id()));
         let mut found = found.filter(|entry| visible.contains(&entry.service));
         let entry = found.next().ok_or(Refusal::NotFound)?;
         Ok(request.format.answer(render::instance(entry, request.format)))
@@ -445,7 +422,16 @@ impl Eureka {
     }
 
     fn newest(&self, request: &Request<'_>) -> Option<Arc<Entry>> {
-        self.registry.current().find(&request.app(), request.id()).cloned()
+        let snapshot = self.registry.current();
+        snapshot.find_in_path(&request.app(), request.id()).cloned()
+    }
+
+    /// Whether the registration that was changed at this time has left lately. Then no copy of it is on the way.
+    fn has_left(&self, request: &Request<'_>, changed_ms: u64) -> bool {
+        let (snapshot, app) = (self.registry.current(), request.app());
+        let mut latest = snapshot.changes.iter().rev().take(CANCELLED_AMONG);
+        let last = latest.find(|entry| *entry.app == *app && entry.details.id == request.id());
+        last.is_some_and(|entry| entry.action == Deleted && entry.details.dirty_ms >= changed_ms)
     }
 
     /// Finds the instance that an Eureka client has registered.
@@ -497,44 +483,19 @@ pub(crate) fn unknown(request: &Request<'_>, app: &str, action: Action) -> Refus
     }
 }
 
-/// Finds an instance that has left lately. Its client may have sent a heartbeat at the same time, and would register again if it were
-/// told that the instance is unknown.
-fn cancelled(snapshot: &Snapshot, app: &str, id: &str) -> Option<Arc<Entry>> {
-    let is_asked = |entry: &&Arc<Entry>| entry.is_own && *entry.app == *app && entry.details.id == id;
-    let mut latest = snapshot.changes.iter().rev().take(CANCELLED_AMONG);
-    let cancelled = latest.find(is_asked)?;
-    // This client must not renew the lease of another one. It gets another address when it registers again.
-    let is_taken = placing::is_taken(&cancelled.instance.key, &cancelled.details, snapshot.app(app));
-    (!is_taken).then(|| cancelled.clone())
+/// Reads the status in the query.
+fn status_value(request: &Request<'_>) -> Result<Option<Status>, Refusal> {
+    let value = request.form.optional("value");
+    value
+        .map(|value| Status::parse(value).ok_or_else(no_status))
+        .transpose()
 }
 
-/// Renews the lease of an instance. Returns whether it is still known. `is_elsewhere`: the client has sent the heartbeat to an Eureka
-/// server outside of this cluster.
-pub(crate) async fn renew(request: &Request<'_>, entry: &Entry, is_elsewhere: bool) -> Result<bool, Refusal> {
-    let beat = Beat::Light(entry.instance.key.clone());
-    let answer = request.naming.beat(request.context, &entry.service, beat)?;
-    let is_known = matches!(answer, BeatAnswer::Renewed { .. });
-    if is_known && entry.action != Deleted && entry.details.is_elsewhere != is_elsewhere {
-        // The client has moved between the servers.
-        let details = Details {
-            is_elsewhere,
-            ..entry.details.clone()
-        };
-        let edit = InstanceEdit {
-            attachment: Some(details.attachment().into()),
-            ..InstanceEdit::default()
-        };
-        // Boxed, because it is rare and large.
-        match Box::pin(edited(request, entry, edit)).await {
-            // The client has registered again in the meantime. Its next heartbeat finds the new entry.
-            Ok(_) | Err(Refusal::Naming(Error::InstanceNotFound { .. })) => {}
-            Err(refusal) => return Err(refusal),
-        }
-    }
-    Ok(is_known)
+fn no_status() -> Refusal {
+    Refusal::Invalid("value must be a status such as UP".to_owned())
 }
 
-async fn edited(request: &Request<'_>, entry: &Entry, edit: InstanceEdit) -> Result<Answer, Refusal> {
+pub(crate) async fn edited(request: &Request<'_>, entry: &Entry, edit: InstanceEdit) -> Result<Answer, Refusal> {
     let edited = request
         .naming
         .edit_seen(request.context, &entry.service, &entry.instance, edit);

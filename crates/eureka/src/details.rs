@@ -9,6 +9,15 @@ use std::collections::BTreeMap;
 pub(crate) const INTERVAL_S: u32 = 30;
 /// The lease of clients that name none.
 pub(crate) const DURATION_S: u32 = 90;
+/// The ports of clients that name none.
+pub(crate) const PORT: Port = Port {
+    number: 7001,
+    enabled: true,
+};
+pub(crate) const SECURE_PORT: Port = Port {
+    number: 7002,
+    enabled: false,
+};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Port {
@@ -29,6 +38,9 @@ pub(crate) struct Details {
     /// The status that an operator has set instead, until the operator removes it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) overridden: Option<Status>,
+    /// Whether the operator has set it after the last registration.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_override_newer: bool,
     /// When the client last changed its registration, by its own clock.
     pub(crate) dirty_ms: u64,
     /// Whether the client sends its heartbeats to an Eureka server outside of this cluster.
@@ -36,12 +48,18 @@ pub(crate) struct Details {
     pub(crate) is_elsewhere: bool,
     pub(crate) port: Port,
     pub(crate) secure_port: Port,
+    /// Whether muster has added the metadata that tells clients of other protocols to use TLS.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) adds_secure: bool,
     pub(crate) interval_s: u32,
     pub(crate) duration_s: u32,
     pub(crate) country: u64,
     /// Metadata of Amazon's cloud. `None` in other data centers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) amazon: Option<BTreeMap<String, String>>,
+    /// Whether the data center has the name `Netflix`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_netflix: bool,
     #[serde(flatten)]
     pub(crate) texts: Texts,
 }
@@ -81,12 +99,16 @@ pub fn registered_by(instance: &Instance) -> Option<&'static str> {
 }
 
 impl Details {
-    /// The status that follows from both. An operator cannot put an instance into service that says it is down.
+    /// The status that follows from both. A client that then says it is down or starting overrules the operator.
     pub(crate) fn resulting_status(&self) -> Status {
-        match self.status {
-            Status::Up | Status::OutOfService => self.overridden.unwrap_or(self.status),
-            other => other,
-        }
+        let is_running = matches!(self.status, Status::Up | Status::OutOfService);
+        let overridden = self.overridden.filter(|_| is_running || self.is_override_newer);
+        overridden.unwrap_or(self.status)
+    }
+
+    /// Host name, IP address and plain port.
+    pub(crate) fn place(&self) -> (&str, &str, u16) {
+        (&self.host, &self.ip, self.port.number)
     }
 
     pub(crate) fn attachment(&self) -> String {

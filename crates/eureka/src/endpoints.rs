@@ -131,30 +131,48 @@ fn deny(_: &str, _: &Asked<'_>) -> Reply {
 /// Returns the path in the form of the rows above. Clients also send `/eureka/v2`, double slashes and a slash at the end, and ids
 /// may contain slashes.
 fn plain_path(path: &str) -> Cow<'_, str> {
+    // Spring's server has this page at its root.
+    if path == "/lastn" {
+        return ROOT.into();
+    }
     let Some(below) = path
         .strip_prefix(ROOT)
         .filter(|below| below.is_empty() || below.starts_with('/'))
     else {
         return path.into();
     };
-    let mut segments: Vec<_> = below.split('/').filter(|segment| !segment.is_empty()).collect();
-    if matches!(segments.first(), Some(&("v1" | "v2"))) {
-        segments.remove(0);
-    }
+    let (kind, rest) = match first_segment(below) {
+        ("v1" | "v2", rest) => first_segment(rest),
+        split => split,
+    };
+    let (app, rest) = if kind == "apps" {
+        first_segment(rest)
+    } else {
+        ("", rest)
+    };
+    let trimmed = rest.trim_matches('/');
+    // The slashes of an id or a name are encoded, and others are left.
+    let (named, tail) = match (kind, rest.trim_end_matches('/').rsplit_once('/')) {
+        _ if trimmed.is_empty() => ("", ""),
+        ("apps", Some((id, action @ ("status" | "metadata")))) if trimmed != action => (id, action),
+        ("apps" | "instances", _) => (rest, ""),
+        ("vips" | "svips", _) => (trimmed, ""),
+        _ => ("", trimmed),
+    };
+    let named = named.replace('/', "%2F");
     let mut plain = String::with_capacity(path.len());
     plain.push_str(ROOT);
-    // Slashes before these segments belong to an id or a name.
-    let rest = match segments[..] {
-        ["apps", _, _, .., "status" | "metadata"] => 3..segments.len() - 1,
-        ["apps", _, _, ..] => 3..segments.len(),
-        ["instances" | "vips" | "svips", ..] => 2..segments.len(),
-        _ => 0..0,
-    };
-    for (at, segment) in segments.iter().enumerate() {
-        plain.push_str(if rest.contains(&at) { "%2F" } else { "/" });
-        plain.push_str(segment);
+    let segments = [kind, app, &named].into_iter().chain(tail.split('/'));
+    for segment in segments.filter(|segment| !segment.is_empty()) {
+        plain.extend(["/", segment]);
     }
     plain.into()
+}
+
+/// Splits a path into its first segment, and what follows the slash after that.
+fn first_segment(path: &str) -> (&str, &str) {
+    let path = path.trim_start_matches('/');
+    path.split_once('/').unwrap_or((path, ""))
 }
 
 fn eureka<'c>(call: &'c Call<'_>) -> Result<(&'c Eureka, Request<'c>), Failure> {
@@ -331,6 +349,10 @@ mod tests {
             ("/eureka/apps/A/h:a:80", "/eureka/apps/A/h:a:80"),
             ("/eureka/apps/A/a/b/c", "/eureka/apps/A/a%2Fb%2Fc"),
             ("/eureka/v2/apps/A/a/b/status", "/eureka/apps/A/a%2Fb/status"),
+            ("/eureka/apps/A/http://h/", "/eureka/apps/A/http:%2F%2Fh%2F"),
+            ("/eureka/apps/A/a//b/status/", "/eureka/apps/A/a%2F%2Fb/status"),
+            ("/eureka/peerreplication//batch/", "/eureka/peerreplication/batch"),
+            ("/lastn", "/eureka"),
             ("/eureka/apps/A/status", "/eureka/apps/A/status"),
             ("/eureka/instances/a/b", "/eureka/instances/a%2Fb"),
             ("/eureka/v2/vips/a/b/", "/eureka/vips/a%2Fb"),

@@ -1,13 +1,22 @@
 //! One instance, as Eureka clients see it.
 
+use crate::address;
 use crate::details::{DURATION_S, Details, INTERVAL_S, Port, Texts};
 use crate::status::Status;
 use crate::tree::Node;
 use muster_model::{Instance, ServiceKey};
 use std::sync::Arc;
 
-/// Metadata with this start is meant for Nacos's clients. muster keeps the times of leases there.
+/// Metadata with this start is meant for Nacos's clients.
 const PRESERVED: &str = "preserved.";
+/// The metadata in which all protocols look for the times of a lease: interval, timeout and removal.
+pub(crate) const LEASE_KEYS: [&str; 3] = [
+    "preserved.heart.beat.interval",
+    "preserved.heart.beat.timeout",
+    "preserved.ip.delete.timeout",
+];
+/// Metadata that tells Spring's clients of Nacos to use TLS.
+pub(crate) const SECURE: (&str, &str) = ("secure", "true");
 
 /// Metadata that marks instances of other protocols for Eureka servers, so that muster does not copy them back.
 pub(crate) const OWN_MARK: (&str, &str) = ("registered-at", "muster");
@@ -40,11 +49,17 @@ pub(crate) struct Entry {
     pub(crate) details: Details,
     /// Whether an Eureka client has registered it.
     pub(crate) is_own: bool,
+    /// Whether it is at its spare [`address`].
+    pub(crate) is_standby: bool,
+    /// For a standby: whether an operator has closed the address that it shares. See [`Entry::closes_address`].
+    pub(crate) is_closed: bool,
     /// Whether others may call it, as far as beats and health checks say.
     pub(crate) is_usable: bool,
     pub(crate) action: Action,
     /// When this id appeared here, in milliseconds since the Unix epoch.
     pub(crate) since_ms: u64,
+    /// When it was up for the first time, or 0.
+    pub(crate) up_ms: u64,
     pub(crate) changed_ms: u64,
 }
 
@@ -54,15 +69,19 @@ pub(crate) type Filter<'a> = &'a dyn Fn(&Entry) -> bool;
 impl Entry {
     pub(crate) fn new(app: &Arc<str>, service: &ServiceKey, instance: &Arc<Instance>, now_ms: u64) -> Self {
         let own = instance.attachment.as_deref().and_then(Details::parse);
+        let is_spare = |own: &Details| instance.key.port == 0 && instance.key == address::spare(&own.id);
         Self {
             app: app.clone(),
             service: service.clone(),
             instance: instance.clone(),
             is_own: own.is_some(),
+            is_standby: own.as_ref().is_some_and(is_spare),
+            is_closed: false,
             is_usable: instance.healthy,
             details: own.unwrap_or_else(|| of_other_protocol(service, instance, now_ms)),
             action: Action::Added,
             since_ms: now_ms,
+            up_ms: 0,
             changed_ms: now_ms,
         }
     }
@@ -80,9 +99,13 @@ impl Entry {
     /// precedence.
     pub(crate) fn status(&self) -> Status {
         let said = self.details.resulting_status();
-        match (self.instance.enabled, said) {
+        let (enabled, has_weight) = match self.is_standby {
+            true => (said == Status::Up, !self.is_closed),
+            false => (self.instance.enabled, self.instance.weight.get() > 0.0),
+        };
+        match (enabled, said) {
             (true, _) if !self.is_usable => Status::Down,
-            (true, _) if self.instance.weight.get() == 0.0 => Status::OutOfService,
+            (true, _) if !has_weight => Status::OutOfService,
             (true, _) => Status::Up,
             (false, Status::Up) => Status::OutOfService,
             (false, said) => said,
@@ -92,12 +115,18 @@ impl Entry {
     /// The status that an operator has set, with any protocol.
     pub(crate) fn overridden(&self) -> Option<Status> {
         let enabled = self.instance.enabled;
-        let is_switched = enabled != (self.details.resulting_status() == Status::Up);
+        let is_switched = !self.is_standby && enabled != (self.details.resulting_status() == Status::Up);
         match is_switched {
             true if enabled => Some(Status::Up).filter(|up| *up != self.details.status),
             true => Some(Status::OutOfService),
             false => self.details.overridden,
         }
+    }
+
+    /// Whether an operator has stopped the calls to this address with another protocol, which knows no ids. That holds for all ids at it.
+    pub(crate) fn closes_address(&self) -> bool {
+        let is_disabled = !self.instance.enabled && self.details.resulting_status() == Status::Up;
+        !self.is_standby && (is_disabled || self.instance.weight.get() == 0.0)
     }
 
     /// Whether one of the names in a list of virtual hosts is `name`.
@@ -117,11 +146,15 @@ impl Entry {
     }
 
     /// The metadata of the client. The name of a cluster is the zone for Eureka clients.
-    fn metadata(&self) -> Vec<(&str, &str)> {
+    pub(crate) fn metadata(&self) -> Vec<(&str, &str)> {
         let all = self.instance.metadata.iter();
+        let is_for_others = |key: &str| match self.is_own {
+            true => LEASE_KEYS.contains(&key) || self.details.adds_secure && key == SECURE.0,
+            false => key.starts_with(PRESERVED),
+        };
         // Old clients read `@class` as the name of a Java class.
         let mut shown: Vec<_> = all
-            .filter(|(key, _)| !key.is_empty() && !key.starts_with('@') && !key.starts_with(PRESERVED))
+            .filter(|(key, _)| !key.is_empty() && !key.starts_with('@') && !is_for_others(key))
             .collect();
         let cluster = self.instance.cluster.as_str();
         if cluster != "DEFAULT" && self.instance.metadata.get("zone").is_none() {
@@ -215,7 +248,10 @@ impl Entry {
                     "@class",
                     Node::text("com.netflix.appinfo.InstanceInfo$DefaultDataCenterInfo"),
                 ),
-                ("name", Node::text("MyOwn")),
+                (
+                    "name",
+                    Node::text(if self.details.is_netflix { "Netflix" } else { "MyOwn" }),
+                ),
             ]),
             Some(pairs) => {
                 let pairs = pairs.iter().map(|(key, value)| (&**key, &**value));
@@ -229,13 +265,18 @@ impl Entry {
     }
 
     fn lease(&self) -> Node<'_> {
+        let left_ms = if self.action == Action::Deleted {
+            self.changed_ms
+        } else {
+            0
+        };
         Node::Object(vec![
             ("renewalIntervalInSecs", Node::Number(self.details.interval_s.into())),
             ("durationInSecs", Node::Number(self.details.duration_s.into())),
             ("registrationTimestamp", Node::Number(self.since_ms)),
             ("lastRenewalTimestamp", Node::Number(self.changed_ms)),
-            ("evictionTimestamp", Node::Number(0)),
-            ("serviceUpTimestamp", Node::Number(self.since_ms)),
+            ("evictionTimestamp", Node::Number(left_ms)),
+            ("serviceUpTimestamp", Node::Number(self.up_ms)),
         ])
     }
 }
@@ -262,21 +303,22 @@ fn of_other_protocol(service: &ServiceKey, instance: &Instance, now_ms: u64) -> 
     // A comma ends a name. After it, this service could have the name of another one, whose clients would then call it.
     let vip = Some(name.to_owned()).filter(|name| !name.contains(','));
     let metadata = |key| instance.metadata.get(key).filter(|value| !value.is_empty());
-    let is_secure = metadata("secure") == Some("true");
+    let is_secure = metadata(SECURE.0) == Some(SECURE.1);
     let scheme = if is_secure { "https" } else { "http" };
+    let origin = match host.contains(':') && !host.starts_with('[') {
+        true => format!("{scheme}://[{host}]"),
+        false => format!("{scheme}://{host}"),
+    };
     let management = metadata("management.port").map_or_else(|| port.to_string(), str::to_owned);
     let actuator = format!(
-        "{scheme}://{host}:{management}{}/actuator",
+        "{origin}:{management}{}/actuator",
         metadata("management.context-path").unwrap_or_default()
     );
     Details {
         id: format!("{host}:{name}:{port}{cluster}"),
         host: host.to_owned(),
         ip: host.to_owned(),
-        status: Status::Up,
-        overridden: None,
         dirty_ms: now_ms,
-        is_elsewhere: false,
         port: Port {
             number: port,
             enabled: !is_secure,
@@ -288,14 +330,14 @@ fn of_other_protocol(service: &ServiceKey, instance: &Instance, now_ms: u64) -> 
         interval_s: INTERVAL_S,
         duration_s: DURATION_S,
         country: 1,
-        amazon: None,
         texts: Texts {
-            home_page: Some(format!("{scheme}://{host}:{port}/")),
+            home_page: Some(format!("{origin}:{port}/")),
             status_page: Some(format!("{actuator}/info")),
             health_check: Some(format!("{actuator}/health")),
             vip: vip.clone(),
             secure_vip: vip,
             ..Texts::default()
         },
+        ..Details::default()
     }
 }

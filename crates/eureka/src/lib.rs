@@ -12,13 +12,15 @@
 //! ```
 //!
 //! An instance of an Eureka client is an ordinary ephemeral instance. What only Eureka clients know of it, such as its id, is
-//! attached to it as text ([`details`]). Instances of other protocols are described from what they have ([`entry`]).
+//! attached to it as text ([`details`]). Several ids can share an [`address`]. Instances of other protocols are described from what they
+//! have ([`entry`]).
 //!
 //! A cluster that replaces Eureka servers replicates with them ([`servers`], [`received`]), until they are gone.
 //!
 //! Clients ask again and again for the whole registry and for what has changed. Both are written once for each [`snapshot`], and
 //! all clients with the same permissions get the same bytes.
 
+mod address;
 mod answer;
 mod batch;
 mod body;
@@ -34,11 +36,13 @@ mod overview;
 mod placing;
 mod progress;
 mod received;
+mod registering;
 mod registration;
 mod registry;
 mod render;
 mod rendered;
 mod servers;
+mod service_names;
 mod snapshot;
 mod status;
 mod tree;

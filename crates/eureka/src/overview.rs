@@ -1,10 +1,10 @@
 //! What people and scripts ask about the server itself: the status, and the page that they see in a browser.
 
 use crate::entry::{Action, Entry, Filter};
-use crate::names::escape;
 use crate::progress::Progress;
 use crate::snapshot::Snapshot;
 use crate::tree::Node;
+use maud::{DOCTYPE, Markup, PreEscaped, html};
 use muster_membership::View;
 use muster_model::utc_date_time;
 use std::collections::BTreeMap;
@@ -18,10 +18,8 @@ pub(crate) const STATUS: &str = "com.netflix.eureka.util.StatusInfo";
 const ROWS_MAX: usize = 1_000;
 const INSTANCES_MAX: usize = 50;
 
-const HEAD: &str = "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<title>muster: Eureka clients</title>\n\
-    <style>body{font-family:sans-serif;margin:2em}table{border-collapse:collapse}td,th{border:1px solid #999;padding:.3em .6em;\
-    text-align:left;vertical-align:top}</style>\n</head>\n<body>\n<h1>muster</h1>\n\
-    <p>Eureka clients use this address, for example as <code>eureka.client.service-url.defaultZone</code>.</p>\n";
+const STYLE: &str = "body{font-family:sans-serif;margin:2em}table{border-collapse:collapse}\
+    td,th{border:1px solid #999;padding:.3em .6em;text-align:left;vertical-align:top}";
 
 /// What the page shows of the cluster.
 pub(crate) struct Cluster<'a> {
@@ -83,77 +81,54 @@ fn uptime(running: Duration) -> String {
 }
 
 /// This node, the members and the Eureka servers that they replace, the applications and what has changed last, as HTML. `cluster` is
-/// `None` if the caller may not see it, and `leases` is the text of [`leases`].
+/// `None` if the caller may not see it.
 pub(crate) fn page(
     snapshot: &Snapshot,
     cluster: Option<&Cluster<'_>>,
-    leases: &str,
+    leases: &Markup,
     now_ms: u64,
     is_visible: Filter<'_>,
 ) -> String {
-    let mut out = HEAD.to_owned();
-    if let Some(cluster) = cluster {
-        node(&mut out, cluster, now_ms);
-        members(&mut out, cluster.view);
-        if !cluster.servers.is_empty() {
-            let rows = cluster
-                .servers
-                .iter()
-                .map(|one| [text(&one.url), text(&one.to_string())]);
-            let title = "Eureka servers that muster replaces";
-            table(&mut out, title, &["Address", "State"], rows);
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                title { "muster: Eureka clients" }
+                style { (PreEscaped(STYLE)) }
+            }
+            body {
+                h1 { "muster" }
+                p { "Eureka clients use this address, for example as " code { "eureka.client.service-url.defaultZone" } "." }
+                @if let Some(cluster) = cluster {
+                    (node(cluster, now_ms))
+                    (members(cluster.view))
+                    @if !cluster.servers.is_empty() { (servers(cluster.servers)) }
+                }
+                (leases)
+                (applications(snapshot, is_visible))
+                (changes(snapshot, now_ms, is_visible))
+            }
         }
-    }
-    out.push_str(leases);
-    let apps = snapshot.apps.iter().filter_map(|(name, app)| {
-        let shown: Vec<_> = app.iter().filter(|entry| is_visible(entry)).collect();
-        (!shown.is_empty()).then(|| [text(name), shown.len().to_string(), zones(&shown), instances(&shown)])
-    });
-    let names = ["Name", "Instances", "Zones", "Status"];
-    table(&mut out, "Applications", &names, apps);
-    let changes = snapshot
-        .changes
-        .iter()
-        .rev()
-        .filter(|entry| is_visible(entry))
-        .map(|entry| {
-            let what = match entry.action {
-                Action::Added => "registered",
-                Action::Modified => "changed",
-                Action::Deleted => "removed",
-            };
-            let seconds = now_ms.saturating_sub(entry.changed_ms) / 1_000;
-            [
-                format!("{seconds} s ago"),
-                text(&entry.app),
-                text(&entry.details.id),
-                what.to_owned(),
-            ]
-        });
-    table(
-        &mut out,
-        "Last changes",
-        &["Time", "Application", "Instance", "Change"],
-        changes,
-    );
-    out.push_str("</body>\n</html>\n");
-    out
+    };
+    page.into_string()
 }
 
 /// Says whether instances leave the list. `overdue` are those whose lease has ended some time ago.
-pub(crate) fn leases(view: &View, overdue: usize) -> String {
-    if !view.quorum {
-        return "<p><strong>No lease ends now</strong>, because this node reaches only a minority of the nodes. Instances may be listed \
-                that are gone.</p>\n"
-            .to_owned();
+pub(crate) fn leases(view: &View, overdue: usize) -> Markup {
+    html! {
+        p {
+            @if !view.quorum {
+                strong { "No lease ends now" }
+                ", because this node reaches only a minority of the nodes. Instances may be listed that are gone."
+            } @else if overdue > 0 {
+                strong { "Instances that stay in the list although their lease has ended: " (overdue) "." }
+                " Removals are switched off, or held because many clients have become silent at the same time."
+            } @else {
+                "Instances leave the list when their lease ends."
+            }
+        }
     }
-    if overdue > 0 {
-        return format!(
-            "<p><strong>Instances that stay in the list although their lease has ended: {overdue}.</strong> Removals are switched off, or \
-             held because many clients have become silent at the same time.</p>\n"
-        );
-    }
-    "<p>Instances leave the list when their lease ends.</p>\n".to_owned()
 }
 
 /// Returns the memory that this process uses. `None` if the system is not Linux.
@@ -164,16 +139,15 @@ pub(crate) fn memory_mib() -> Option<u64> {
     Some(kib / 1_024)
 }
 
-fn node(out: &mut String, cluster: &Cluster<'_>, now_ms: u64) {
+fn node(cluster: &Cluster<'_>, now_ms: u64) -> Markup {
     let minutes = cluster.running.as_secs() / 60;
-    let memory = cluster.memory_mib.map(|mib| format!("{mib} MiB"));
-    let row = [
-        utc_date_time(now_ms),
-        format!("{} h {} min", minutes / 60, minutes % 60),
-        cluster.cpus.to_string(),
-        memory.unwrap_or_else(|| "unknown".to_owned()),
-        cluster.heartbeats.to_string(),
-    ];
+    let row = html! {
+        td { (utc_date_time(now_ms)) }
+        td { (minutes / 60) " h " (minutes % 60) " min" }
+        td { (cluster.cpus) }
+        td { @if let Some(mib) = cluster.memory_mib { (mib) " MiB" } @else { "unknown" } }
+        td { (cluster.heartbeats) }
+    };
     let names = [
         "Time (UTC)",
         "Running for",
@@ -181,76 +155,88 @@ fn node(out: &mut String, cluster: &Cluster<'_>, now_ms: u64) {
         "Memory",
         "Heartbeats in the last full minute",
     ];
-    table(out, "This node", &names, std::iter::once(row));
+    table("This node", &names, std::iter::once(row))
 }
 
-fn members(out: &mut String, view: &View) {
+fn members(view: &View) -> Markup {
     let rows = view.members.iter().map(|member| {
         let state = match (member.alive, member.ready) {
             (true, true) => "ready",
             (true, false) => "starting",
             (false, _) => "not reachable",
         };
-        [text(&member.member.client_address), state.to_owned()]
+        html! { td { (member.member.client_address) } td { (state) } }
     });
-    table(out, "Nodes", &["Address", "State"], rows);
+    table("Nodes", &["Address", "State"], rows)
 }
 
-/// Writes at most [`ROWS_MAX`] rows of cells, which contain HTML.
-fn table<const N: usize>(out: &mut String, title: &str, names: &[&str; N], rows: impl Iterator<Item = [String; N]>) {
-    out.push_str(&format!(
-        "<h2>{title}</h2>\n<table>\n<tr><th>{}</tr>\n",
-        names.join("<th>")
-    ));
-    let mut rows = rows.peekable();
-    for row in rows.by_ref().take(ROWS_MAX) {
-        out.push_str(&format!("<tr><td>{}</tr>\n", row.join("<td>")));
-    }
-    out.push_str("</table>\n");
-    if rows.peek().is_some() {
-        out.push_str(&format!("<p>Only the first {ROWS_MAX} are shown.</p>\n"));
+fn servers(servers: &[Arc<Progress>]) -> Markup {
+    let rows = servers
+        .iter()
+        .map(|one| html! { td { (one.url) } td { (one.to_string()) } });
+    table("Eureka servers that muster replaces", &["Address", "State"], rows)
+}
+
+fn applications(snapshot: &Snapshot, is_visible: Filter<'_>) -> Markup {
+    let rows = snapshot.apps.iter().filter_map(|(name, app)| {
+        let shown: Vec<_> = app.iter().filter(|entry| is_visible(entry)).collect();
+        let row = || html! { td { (&**name) } td { (shown.len()) } td { (zones(&shown)) } td { (instances(&shown)) } };
+        (!shown.is_empty()).then(row)
+    });
+    table("Applications", &["Name", "Instances", "Zones", "Status"], rows)
+}
+
+fn changes(snapshot: &Snapshot, now_ms: u64, is_visible: Filter<'_>) -> Markup {
+    let latest = snapshot.changes.iter().rev().filter(|entry| is_visible(entry));
+    let rows = latest.map(|entry| {
+        let what = match entry.action {
+            Action::Added => "registered",
+            Action::Modified => "changed",
+            Action::Deleted => "removed",
+        };
+        let seconds = now_ms.saturating_sub(entry.changed_ms) / 1_000;
+        html! { td { (seconds) " s ago" } td { (&*entry.app) } td { (entry.details.id) } td { (what) } }
+    });
+    table("Last changes", &["Time", "Application", "Instance", "Change"], rows)
+}
+
+/// A table with at most [`ROWS_MAX`] rows. Each row is a list of cells.
+fn table(title: &str, names: &[&str], mut rows: impl Iterator<Item = Markup>) -> Markup {
+    html! {
+        h2 { (title) }
+        table {
+            tr { @for name in names { th { (name) } } }
+            @for cells in rows.by_ref().take(ROWS_MAX) { tr { (cells) } }
+        }
+        @if rows.next().is_some() { p { "Only the first " (ROWS_MAX) " are shown." } }
     }
 }
 
 /// Each zone with the number of its instances.
-fn zones(shown: &[&Arc<Entry>]) -> String {
+fn zones(shown: &[&Arc<Entry>]) -> Markup {
     let mut counts = BTreeMap::<&str, usize>::new();
     for zone in shown.iter().filter_map(|entry| entry.zone()) {
         *counts.entry(zone).or_default() += 1;
     }
-    let zones = counts.iter().take(INSTANCES_MAX);
-    let zones: Vec<_> = zones.map(|(zone, count)| format!("{} ({count})", text(zone))).collect();
-    zones.join("<br>")
+    html! { @for (zone, count) in counts.iter().take(INSTANCES_MAX) { div { (zone) " (" (count) ")" } } }
 }
 
 /// Each instance with its status, and a link to its own page.
-fn instances(shown: &[&Arc<Entry>]) -> String {
-    let mut lines: Vec<_> = shown
-        .iter()
-        .take(INSTANCES_MAX)
-        .map(|entry| {
-            let id = text(&entry.details.id);
-            let page = entry.details.texts.status_page.as_deref().unwrap_or_default();
-            // Other schemes could run scripts.
-            let is_link = page.starts_with("http://") || page.starts_with("https://");
-            let id = if is_link {
-                format!("<a rel=\"noreferrer\" href=\"{}\">{id}</a>", text(page))
-            } else {
-                id
-            };
-            format!("{} {id}", entry.status().as_str())
-        })
-        .collect();
-    if shown.len() > INSTANCES_MAX {
-        lines.push("…".to_owned());
+fn instances(shown: &[&Arc<Entry>]) -> Markup {
+    // Other schemes could run scripts.
+    let is_link = |page: &&str| page.starts_with("http://") || page.starts_with("https://");
+    html! {
+        @for entry in shown.iter().take(INSTANCES_MAX) {
+            div {
+                (entry.status().as_str()) " "
+                @match entry.details.texts.status_page.as_deref().filter(is_link) {
+                    Some(page) => a rel="noreferrer" href=(page) { (entry.details.id) },
+                    None => (entry.details.id),
+                }
+            }
+        }
+        @if shown.len() > INSTANCES_MAX { "…" }
     }
-    lines.join("<br>")
-}
-
-fn text(text: &str) -> String {
-    let mut out = String::new();
-    escape(&mut out, text);
-    out
 }
 
 #[cfg(test)]
@@ -280,10 +266,12 @@ mod tests {
         });
         let list = ServiceSnapshot::new(service("orders"), 1, instances);
         let snapshot = Snapshot::empty(1).with(&[Arc::new(list)]).unwrap();
-        let page = page(&snapshot, Some(&cluster), "", 1_700_000_000_000, &|_: &Entry| true);
+        let page = page(&snapshot, Some(&cluster), &html! {}, 1_700_000_000_000, &|_: &Entry| {
+            true
+        });
         for part in [
-            "<td>2023-11-14T22:13:20<td>49 h 3 min<td>2<td>52 MiB<td>7</tr>",
-            "<td>ORDERS<td>3<td>a (2)<br>b (1)<td>UP ",
+            "<td>2023-11-14T22:13:20</td><td>49 h 3 min</td><td>2</td><td>52 MiB</td><td>7</td></tr>",
+            "<td>ORDERS</td><td>3</td><td><div>a (2)</div><div>b (1)</div></td><td><div>UP ",
         ] {
             assert!(page.contains(part), "{part} in {page}");
         }

@@ -1,15 +1,14 @@
 //! Decides where a registration goes: its service and the address that identifies it there.
 
+use crate::address::{self, spare};
 use crate::answer::Refusal;
 use crate::details::Details;
-use crate::entry::Entry;
+use crate::entry::{Entry, LEASE_KEYS, SECURE};
 use crate::registration::Registration;
+use crate::service_names::{app_name, service_name};
 use crate::snapshot::Snapshot;
 use crate::status::Status;
-use muster_model::{
-    GroupName, Host, Instance, InstanceEdit, InstanceKey, Kind, NameError, NamespaceId, ServiceKey, ServiceName,
-};
-use std::net::IpAddr;
+use muster_model::{GroupName, Instance, InstanceEdit, InstanceKey, Kind, NameError, NamespaceId, ServiceKey, Weight};
 use std::sync::Arc;
 
 /// A lease lasts at least this many intervals. A client whose lease ends between two heartbeats would come and go.
@@ -21,6 +20,10 @@ pub(crate) struct Placed {
     pub(crate) instance: Instance,
     /// Where the same client was registered before.
     pub(crate) left: Option<(ServiceKey, InstanceKey)>,
+    /// The standby for the id that has had the address.
+    pub(crate) displaced: Option<Instance>,
+    /// Takes back edits of operators that the registry would keep, because it takes the registration for a repetition.
+    pub(crate) reset: Option<InstanceEdit>,
 }
 
 /// The namespace of all Eureka clients. Their protocol has none.
@@ -37,8 +40,8 @@ impl From<NameError> for Refusal {
 /// The service of an application. Spring sends the name in its own case as the virtual host.
 pub(crate) fn service(app: &str, vip: Option<&str>) -> Result<ServiceKey, Refusal> {
     let name = match vip {
-        Some(vip) if vip.to_uppercase() == app => ServiceName::parse(vip)?,
-        _ => ServiceName::parse(&app.to_lowercase())?,
+        Some(vip) if vip.to_uppercase() == app => service_name(vip)?,
+        _ => service_name(&app.to_lowercase())?,
     };
     Ok(ServiceKey::new(namespace(), GroupName::default_group(), name))
 }
@@ -50,92 +53,166 @@ pub(crate) fn other_services(registration: &Registration) -> impl Iterator<Item 
     let names = lists.flat_map(|names| names.split(',')).map(str::trim);
     // Texts that cannot be the name of a service are skipped.
     let services = names.filter_map(|name| service(&name.to_uppercase(), Some(name)).ok());
-    services.filter(move |service| service.name().as_str().to_uppercase() != registration.app)
+    services.filter(move |service| app_name(service.name()) != registration.app)
 }
 
-/// Whether only the machine itself can use an address.
-fn is_local(host: &str) -> bool {
-    let ip = host.parse::<IpAddr>();
-    host == "localhost" || ip.is_ok_and(|ip| ip.is_loopback() || ip.is_unspecified())
+/// The instances of the other Eureka clients of an application.
+fn others<'k>(details: &Details, known: &'k [Arc<Entry>]) -> impl Iterator<Item = &'k Arc<Entry>> {
+    known
+        .iter()
+        .filter(|other| other.is_own && other.details.id != details.id)
 }
 
-/// Whether an Eureka client on another host is listed with an address.
-pub(crate) fn is_taken(key: &InstanceKey, details: &Details, known: &[Arc<Entry>]) -> bool {
-    known.iter().any(|other| {
-        other.is_own
-            && other.instance.key == *key
-            && other.details.id != details.id
-            && other.details.host != details.host
+fn is_secure(details: &Details, known: &[Arc<Entry>]) -> bool {
+    address::uses_secure_port(details, others(details, known).map(|other| &other.details))
+}
+
+/// The address that an instance wants, among the `known` ones of its application.
+pub(crate) fn address(details: &Details, known: &[Arc<Entry>]) -> InstanceKey {
+    address::choose(details, is_secure(details, known), |key| {
+        others(details, known).any(|other| other.instance.key == *key && other.details.host != details.host)
     })
 }
 
-/// The address of an instance. It identifies the instance for all other protocols, so two Eureka clients must not share one.
-///
-/// Usually it is the IP address. Containers on several hosts may all have the same one, and examples of Node's client send
-/// 127.0.0.1. Eureka clients call the host name, so that is the address then.
-pub(crate) fn address(details: &Details, known: &[Arc<Entry>]) -> Result<InstanceKey, Refusal> {
-    let port = match (details.port.enabled, details.secure_port.enabled) {
-        (false, true) => details.secure_port.number,
-        _ => details.port.number,
-    };
-    let by_ip = InstanceKey::new(Host::parse(&details.ip)?, port);
-    if (is_taken(&by_ip, details, known) || is_local(&details.ip)) && !is_local(&details.host) {
-        return Ok(InstanceKey::new(Host::parse(&details.host)?, port));
-    }
-    Ok(by_ip)
+/// Whether an instance can move to the address that it wants, because no instance has it.
+pub(crate) fn can_move(entry: &Entry, known: &[Arc<Entry>]) -> bool {
+    let wanted = address(&entry.details, known);
+    known.iter().all(|other| other.instance.key != wanted)
 }
 
-pub(crate) fn place(registration: Registration, snapshot: &Snapshot) -> Result<Placed, Refusal> {
-    let Registration {
-        app,
-        mut details,
-        metadata,
-    } = registration;
-    let service = service(&app, details.texts.vip.as_deref())?;
-    let known = snapshot.app(&app);
-    let before = snapshot.find(&app, &details.id).filter(|entry| entry.is_own);
-    let mut instance = Instance::new(address(&details, known)?, Kind::Ephemeral);
-    details.overridden = details
-        .overridden
-        .or_else(|| before.and_then(|before| before.overridden()));
-    instance.metadata = metadata.into_iter().chain(lease(&details)).collect();
-    instance.enabled = details.status == Status::Up;
-    // The registry keeps what an operator has changed if the client repeats its registration.
-    let is_repeated = before.is_some_and(|before| instance.with_edits_of(&before.instance).is_some());
-    if !is_repeated {
-        instance.enabled = details.resulting_status() == Status::Up;
+/// The registration that gives an instance as it is listed.
+pub(crate) fn registration_of(entry: &Entry) -> Registration {
+    let metadata = entry.metadata().into_iter();
+    Registration {
+        app: entry.app.to_string(),
+        details: Details {
+            overridden: entry.overridden(),
+            ..entry.details.clone()
+        },
+        metadata: metadata
+            .map(|(key, value)| (key.to_owned(), value.to_owned()))
+            .collect(),
     }
-    instance.attachment = Some(details.attachment().into());
+}
+
+pub(crate) fn place(mut registration: Registration, snapshot: &Snapshot) -> Result<Placed, Refusal> {
+    let (app, details) = (&registration.app, &mut registration.details);
+    let service = service(app, details.texts.vip.as_deref())?;
+    let known = snapshot.app(app);
+    let before = snapshot.find(app, &details.id).filter(|entry| entry.is_own);
+    // An override that exists counts more than one in a client's registration. Another server has the newer one.
+    let set = before.and_then(|before| before.overridden());
+    details.overridden = match details.is_elsewhere {
+        true => details.overridden.or(set),
+        false => set.or(details.overridden),
+    };
+    let mut key = address(details, known);
+    let mut holder = others(details, known).find(|other| other.instance.key == key && other.service == service);
+    if holder.is_some() && before.is_some_and(|before| before.is_standby) {
+        (key, holder) = (spare(&details.id), None);
+    }
     let left = before
         .map(|before| (before.service.clone(), before.instance.key.clone()))
-        .filter(|(old, key)| *old != service || *key != instance.key);
+        .filter(|(old, old_key)| *old != service || *old_key != key);
+    let (instance, reset) = if key == spare(&details.id) {
+        (standby(registration), None)
+    } else {
+        let is_secure = is_secure(details, known);
+        let replaced = holder.or(before.filter(|_| left.is_none()));
+        at_address(registration, key, is_secure, replaced.map(Arc::as_ref))
+    };
     Ok(Placed {
         service,
         instance,
         left,
+        displaced: holder.map(|holder| standby(registration_of(holder))),
+        reset,
     })
 }
 
-/// The change with which an operator sets the status of an instance. With `None`, its client decides again.
-///
+/// The instance that replaces the one at its address, and [`Placed::reset`].
+fn at_address(
+    registration: Registration,
+    key: InstanceKey,
+    is_secure: bool,
+    replaced: Option<&Entry>,
+) -> (Instance, Option<InstanceEdit>) {
+    let details = &registration.details;
+    let (says_up, is_up) = (details.status == Status::Up, details.resulting_status() == Status::Up);
+    let is_same_id = replaced.is_some_and(|old| old.details.id == details.id);
+    let is_changed =
+        replaced.is_some_and(|old| (old.details.status, old.details.dirty_ms) != (details.status, details.dirty_ms));
+    let mut instance = instance(registration, key, is_secure);
+    let kept = |instance: &Instance| replaced.and_then(|old| instance.with_edits_of(&old.instance));
+    // The registry keeps what an operator has changed if the client repeats its registration.
+    instance.enabled = says_up;
+    if kept(&instance).is_none() {
+        instance.enabled = is_up;
+    }
+    let is_wrong = kept(&instance).is_some_and(|kept| !is_same_id || is_changed && kept.enabled && !is_up);
+    let reset = is_wrong.then(|| InstanceEdit {
+        reset: true,
+        enabled: Some(is_up),
+        ..InstanceEdit::default()
+    });
+    (instance, reset)
+}
+
+fn standby(registration: Registration) -> Instance {
+    let key = spare(&registration.details.id);
+    Instance {
+        enabled: false,
+        // Members of older releases can enable it.
+        weight: Weight::new(0.0).expect("0 is a weight"),
+        ..instance(registration, key, false)
+    }
+}
+
+fn instance(registration: Registration, key: InstanceKey, is_secure: bool) -> Instance {
+    let Registration {
+        mut details, metadata, ..
+    } = registration;
+    details.adds_secure = is_secure && metadata.iter().all(|(key, _)| key != SECURE.0);
+    let secure = details.adds_secure.then(|| (SECURE.0.to_owned(), SECURE.1.to_owned()));
+    Instance {
+        metadata: metadata.into_iter().chain(secure).chain(lease(&details)).collect(),
+        attachment: Some(details.attachment().into()),
+        ..Instance::new(key, Kind::Ephemeral)
+    }
+}
+
+/// What an operator does with the status of an instance.
+#[derive(Clone, Copy)]
+pub(crate) enum StatusChange {
+    Set(Status),
+    /// The client decides again. Until its next registration, the instance has this status, if there is one.
+    Remove(Option<Status>),
+}
+
 /// Only an instance with the status `UP` gets requests, whatever protocol the caller speaks.
-pub(crate) fn set_status(entry: &Entry, status: Option<Status>) -> InstanceEdit {
+pub(crate) fn change_status(entry: &Entry, change: StatusChange) -> InstanceEdit {
     let mut details = entry.details.clone();
-    details.overridden = status.filter(|status| *status != details.status);
+    let was_set = entry.overridden().is_some();
+    details.overridden = match change {
+        StatusChange::Set(status) => Some(status).filter(|status| was_set || *status != details.status),
+        StatusChange::Remove(next) => {
+            let next = next.filter(|next| was_set && entry.is_own && *next != Status::Unknown);
+            details.status = next.unwrap_or(details.status);
+            None
+        }
+    };
+    details.is_override_newer = details.overridden.is_some() && details.status != Status::Up;
     InstanceEdit {
-        enabled: Some(details.resulting_status() == Status::Up),
+        enabled: Some(details.resulting_status() == Status::Up && !entry.is_standby),
         attachment: entry.is_own.then(|| details.attachment().into()),
         ..InstanceEdit::default()
     }
 }
 
-/// The times of a lease, where all protocols look for them. There is no time in which an instance is unhealthy and still listed.
-fn lease(details: &Details) -> [(String, String); 3] {
+/// The times of a lease. There is no time in which an instance is unhealthy and still listed.
+fn lease(details: &Details) -> impl Iterator<Item = (String, String)> {
     let interval_ms = u64::from(details.interval_s) * 1_000;
     let duration_ms = (u64::from(details.duration_s) * 1_000).max(interval_ms * u64::from(INTERVALS_MIN));
-    [
-        ("preserved.heart.beat.interval".to_owned(), interval_ms.to_string()),
-        ("preserved.heart.beat.timeout".to_owned(), duration_ms.to_string()),
-        ("preserved.ip.delete.timeout".to_owned(), duration_ms.to_string()),
-    ]
+    let times = LEASE_KEYS.into_iter().zip([interval_ms, duration_ms, duration_ms]);
+    times.map(|(key, ms)| (key.to_owned(), ms.to_string()))
 }

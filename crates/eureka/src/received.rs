@@ -3,13 +3,13 @@
 use crate::answer::{Answer, Format, Refusal};
 use crate::batch::{self, Answered, Item, Verb};
 use crate::body::{self, SentBody};
-use crate::calls::{Eureka, Request, renew, unknown};
+use crate::calls::{Eureka, Request, unknown};
 use crate::entry::Entry;
-use crate::placing;
+use crate::placing::{self, StatusChange};
 use crate::registration::Registration;
 use crate::snapshot::Snapshot;
 use crate::status::Status;
-use muster_model::{Access, Action, Kind, Resource};
+use muster_model::{Access, Action, Resource};
 use muster_naming::{Beat, Context, Error};
 use muster_runtime::long_work;
 use serde_json::Value;
@@ -81,21 +81,17 @@ impl Eureka {
             Verb::Heartbeat => return self.heartbeat(request, item).await,
             Verb::Cancel => {
                 let entry = self.find_own(request, item)?;
-                let key = &entry.instance.key;
-                let left = request
-                    .naming
-                    .deregister(request.context, &entry.service, key, Kind::Ephemeral);
-                left.await?.ok_or(Refusal::NotFound)?;
+                self.remove(request, &entry).await?;
             }
             Verb::StatusUpdate => {
                 let set = item.status.as_deref().and_then(Status::parse);
                 let set = set.ok_or_else(|| Refusal::Invalid("status must be one such as UP".to_owned()))?;
                 let entry = self.find(request, item)?;
-                self.put_status(request, entry, Some(set)).await?;
+                self.put_status(request, entry, StatusChange::Set(set)).await?;
             }
             Verb::DeleteStatusOverride => {
                 let entry = self.find(request, item)?;
-                self.put_status(request, entry, None).await?;
+                self.put_status(request, entry, StatusChange::Remove(None)).await?;
             }
         }
         Ok(None)
@@ -103,7 +99,7 @@ impl Eureka {
 
     async fn heartbeat(&self, request: &Request<'_>, item: &Item<Value>) -> Result<Option<Arc<Entry>>, Refusal> {
         let entry = self.find_own(request, item)?;
-        let is_known = renew(request, &entry, true).await?;
+        let is_known = self.renew_lease(request, &entry, true).await?;
         let known_ms = entry.details.dirty_ms;
         match item.last_dirty_timestamp {
             // The server then sends the whole instance.
@@ -143,7 +139,7 @@ impl Eureka {
         let (app, details) = (&registration.app, &registration.details);
         let (service, key) = (
             placing::service(app, details.texts.vip.as_deref())?,
-            placing::address(details, &[])?,
+            placing::address(details, &[]),
         );
         let lease = request.naming.lease(request.context, &service, &key)?;
         let is_new = lease.is_none() && before.find(app, &details.id).is_none();
@@ -164,7 +160,7 @@ impl Eureka {
     ) -> Result<(), Refusal> {
         let Some(known) = snapshot.find(&registration.app, &registration.details.id) else {
             let app = snapshot.app(&registration.app);
-            let key = placing::address(&registration.details, app)?;
+            let key = placing::address(&registration.details, app);
             // An application with two clients. The one of the other protocol uses this cluster itself, so its registration stays.
             if let Some(other) = app.iter().find(|other| !other.is_own && other.instance.key == key) {
                 return request.check(Action::Write, Resource::Service(&other.service));

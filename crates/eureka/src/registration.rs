@@ -2,7 +2,7 @@
 
 use crate::answer::Refusal;
 use crate::body::values;
-use crate::details::{DURATION_S, Details, INTERVAL_S, Port, Texts};
+use crate::details::{DURATION_S, Details, INTERVAL_S, PORT, Port, SECURE_PORT, Texts};
 use crate::names;
 use crate::status::Status;
 use roxmltree::{Document, ParsingOptions};
@@ -53,14 +53,8 @@ impl Registration {
         let fields = Fields(instance.as_object().ok_or_else(unreadable)?);
         let app = fields.text("app").unwrap_or_default().to_uppercase();
         let mut registration = fields.registration(&app, now_ms)?;
-        let set = fields
-            .text("overriddenStatus")
-            .or_else(|| fields.text("overriddenstatus"));
         let details = &mut registration.details;
         details.is_elsewhere = true;
-        details.overridden = set
-            .and_then(|set| Status::parse(&set))
-            .filter(|set| *set != Status::Unknown);
         // Servers do not tell what the client itself has said. Most clients whose status an operator has set are up.
         if details.overridden == Some(details.status) {
             details.status = Status::Up;
@@ -99,6 +93,12 @@ impl Fields<'_> {
         self.0.get(name).and_then(scalar)
     }
 
+    /// A text that may also be blank.
+    fn verbatim(&self, name: &str) -> Option<String> {
+        let sent = self.0.get(name)?;
+        sent.as_str().map(str::to_owned).or_else(|| scalar(sent))
+    }
+
     /// A number that fits into an `int` of Java. Because of a larger one, its clients would lose the whole registry.
     fn int(&self, name: &str) -> Option<u32> {
         let number: i32 = self.text(name)?.trim().parse().ok()?;
@@ -123,14 +123,15 @@ impl Fields<'_> {
         Ok(pairs)
     }
 
-    /// A port such as `{"$":8080,"@enabled":"true"}` or `8080`.
+    /// A port such as `{"$":8080,"@enabled":"true"}` or `8080`. A negative one, which Spring sends without a web server, is 0.
     fn port(&self, name: &str, otherwise: Port) -> Result<Port, Refusal> {
         let (number, enabled) = match self.0.get(name) {
             None | Some(Value::Null) => return Ok(otherwise),
             Some(Value::Object(port)) => (port.get("$"), port.get("@enabled").and_then(scalar)),
             number => (number, None),
         };
-        let number = number.and_then(scalar).and_then(|text| text.trim().parse().ok());
+        let number = number.and_then(scalar).and_then(|text| text.trim().parse::<i32>().ok());
+        let number = number.and_then(|number| u16::try_from(number.max(0)).ok());
         Ok(Port {
             number: number.ok_or_else(unreadable)?,
             enabled: enabled.map_or(otherwise.enabled, |enabled| enabled.eq_ignore_ascii_case("true")),
@@ -155,24 +156,14 @@ impl Fields<'_> {
         let host = self.text("hostName");
         let mut details = Details {
             status: self.status(),
+            overridden: self.overridden(),
             // Clients compare it with a number, so it must not be missing.
             dirty_ms: self.text("lastDirtyTimestamp").map_or(now_ms, |text| time_ms(&text)),
-            port: self.port(
-                "port",
-                Port {
-                    number: 7001,
-                    enabled: true,
-                },
-            )?,
-            secure_port: self.port(
-                "securePort",
-                Port {
-                    number: 7002,
-                    enabled: false,
-                },
-            )?,
+            port: self.port("port", PORT)?,
+            secure_port: self.port("securePort", SECURE_PORT)?,
             country: self.int("countryId").map_or(1, u64::from),
             amazon,
+            is_netflix: center.as_deref() == Some("Netflix"),
             texts: self.texts(),
             ..Details::default()
         };
@@ -187,6 +178,10 @@ impl Fields<'_> {
             .text("instanceId")
             .or_else(|| own_id(&metadata, &details, host.as_deref()));
         details.id = id.ok_or_else(|| missing("instanceId"))?;
+        if let Some(amazon) = &mut details.amazon {
+            let id = amazon.entry("instance-id".to_owned());
+            id.or_insert_with(|| details.id.clone());
+        }
         details.host = host.ok_or_else(|| missing("hostname"))?;
         details.ip = self.text("ipAddr").ok_or_else(|| missing("ip address"))?;
         let app = self.text("app").ok_or_else(|| missing("appName"))?.to_uppercase();
@@ -213,17 +208,24 @@ impl Fields<'_> {
         sent.map_or(Status::Up, |text| Status::parse(&text).unwrap_or(Status::Unknown))
     }
 
+    fn overridden(&self) -> Option<Status> {
+        let sent = self
+            .text("overriddenStatus")
+            .or_else(|| self.text("overriddenstatus"))?;
+        Status::parse(&sent).filter(|status| *status != Status::Unknown)
+    }
+
     fn texts(&self) -> Texts {
         Texts {
             sid: self.text("sid").filter(|sid| sid != "na" && sid != "unknown"),
-            app_group: self.text("appGroupName"),
-            home_page: self.text("homePageUrl"),
-            status_page: self.text("statusPageUrl"),
-            health_check: self.text("healthCheckUrl"),
-            secure_health_check: self.text("secureHealthCheckUrl"),
-            vip: self.text("vipAddress"),
-            secure_vip: self.text("secureVipAddress"),
-            asg: self.text("asgName"),
+            app_group: self.verbatim("appGroupName").map(|name| name.to_uppercase()),
+            home_page: self.verbatim("homePageUrl"),
+            status_page: self.verbatim("statusPageUrl"),
+            health_check: self.verbatim("healthCheckUrl"),
+            secure_health_check: self.verbatim("secureHealthCheckUrl"),
+            vip: self.verbatim("vipAddress"),
+            secure_vip: self.verbatim("secureVipAddress"),
+            asg: self.verbatim("asgName"),
         }
     }
 }
@@ -272,7 +274,9 @@ fn element(node: roxmltree::Node<'_, '_>, depth: usize) -> Option<Value> {
     for child in node.children().filter(roxmltree::Node::is_element) {
         members.insert(names::key(child.tag_name().name()), element(child, depth + 1)?);
     }
-    let text = node.text().unwrap_or_default().trim();
+    let text = node.text().unwrap_or_default();
+    let is_metadata = node.parent().is_some_and(|parent| parent.has_tag_name("metadata"));
+    let text = if is_metadata { text } else { text.trim() };
     let has_elements = members.keys().any(|name| !name.starts_with('@'));
     match (has_elements, members.is_empty()) {
         (false, true) => return Some(text.into()),

@@ -6,11 +6,12 @@
 use crate::changes::Changes;
 use crate::entry::{Action, Entry};
 use crate::rendered::Rendered;
-use crate::status::Counts;
+use crate::service_names::app_name;
+use crate::status::{Counts, Status};
 use muster_model::{Instance, InstanceKey, Kind, ServiceKey, ServiceSnapshot};
 use muster_wire::Protection;
 use rpds::RedBlackTreeMapSync;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 /// How long a change is told. A client asks again after 5 minutes at the latest, when its requests have timed out.
@@ -65,6 +66,17 @@ impl Snapshot {
         Some(&app[at])
     }
 
+    /// Finds an instance by the id in a path. Clients add slashes at its ends, and some merge the slashes inside.
+    pub(crate) fn find_in_path(&self, app: &str, id: &str) -> Option<&Arc<Entry>> {
+        let trimmed = id.trim_matches('/');
+        let is_merged = |entry: &&Arc<Entry>| {
+            let parts = entry.details.id.split('/').filter(|part| !part.is_empty());
+            entry.details.id.contains('/') && parts.eq(trimmed.split('/'))
+        };
+        let found = self.find(app, id).or_else(|| self.find(app, trimmed));
+        found.or_else(|| self.app(app).iter().find(is_merged))
+    }
+
     pub(crate) fn entries(&self) -> impl Iterator<Item = &Arc<Entry>> {
         self.apps.values().flat_map(|app| app.iter())
     }
@@ -78,7 +90,7 @@ impl Snapshot {
         let (mut newest_ms, mut is_same) = (self.newest_ms, true);
         for list in lists {
             newest_ms = newest_ms.max(list.stamp_ms);
-            let name: Arc<str> = list.key.name().as_str().to_uppercase().into();
+            let name: Arc<str> = app_name(list.key.name()).into();
             let before = apps.get(&name).cloned().unwrap_or_default();
             let after = replaced(&name, &before, list);
             let left = before.iter().filter(|entry| position(&after, entry).is_err());
@@ -168,6 +180,10 @@ fn replaced(name: &Arc<str>, before: &[Arc<Entry>], list: &ServiceSnapshot) -> A
                 // Node's client ignores an addition of what it knows.
                 entry.action = Action::Modified;
                 entry.since_ms = before[at].since_ms;
+                entry.up_ms = before[at].up_ms;
+            }
+            if entry.up_ms == 0 && entry.status() == Status::Up {
+                entry.up_ms = list.stamp_ms;
             }
             Arc::new(entry)
         }
@@ -175,11 +191,29 @@ fn replaced(name: &Arc<str>, before: &[Arc<Entry>], list: &ServiceSnapshot) -> A
     let others = before.iter().filter(|entry| entry.service != list.key).cloned();
     let mut entries: Vec<_> = list.instances.iter().map(entry).chain(others).collect();
     // An instance that has moved is listed at both addresses for a moment. The newer registration counts.
-    let newest_first = |entry: &Arc<Entry>| std::cmp::Reverse(entry.details.dirty_ms);
+    let newest_first = |entry: &Arc<Entry>| (std::cmp::Reverse(entry.details.dirty_ms), entry.is_standby);
     entries.sort_by(|a, b| {
         let ids = a.details.id.cmp(&b.details.id);
         ids.then_with(|| newest_first(a).cmp(&newest_first(b)))
     });
     entries.dedup_by(|later, first| later.details.id == first.details.id);
+    close_standbys(&mut entries, list.stamp_ms);
     entries.into()
+}
+
+/// Takes the standbys out of service whose address an operator has closed, and puts the others back.
+fn close_standbys(entries: &mut [Arc<Entry>], now_ms: u64) {
+    let closing: Vec<_> = entries.iter().filter(|entry| entry.closes_address()).cloned().collect();
+    let closed: HashSet<_> = closing.iter().map(|entry| entry.details.place()).collect();
+    for entry in entries.iter_mut().filter(|entry| entry.is_standby) {
+        let is_closed = closed.contains(&entry.details.place());
+        if is_closed != entry.is_closed {
+            *entry = Arc::new(Entry {
+                is_closed,
+                action: Action::Modified,
+                changed_ms: now_ms,
+                ..Entry::clone(entry)
+            });
+        }
+    }
 }

@@ -33,8 +33,8 @@ type Prepare = dyn Fn(&AppState) -> Prepared<'_> + Send + Sync;
 pub type Prepared<'s> = BoxFuture<'s, Result<(), Failure>>;
 /// Returns JSON schemas with their names.
 pub type Schemas = fn() -> Vec<(&'static str, Value)>;
-/// Gets the head of a request and the configured prefix. Returns `None` to leave the request to others.
-pub type Fallback = fn(&Parts, &str) -> Option<Reply>;
+/// Gets the head of a request. Returns `None` to leave the request to others.
+pub type Fallback = fn(&Parts, &AppState) -> Option<Reply>;
 
 /// Changes what a handler has answered.
 pub type Finish = fn(&Call<'_>, Result<Reply, Failure>) -> Result<Reply, Failure>;

@@ -198,7 +198,7 @@ impl Guard {
             }
             Err(rejection) => {
                 let mut fallbacks = self.apis.iter().filter_map(|api| api.fallback);
-                let offered = fallbacks.find_map(|fallback| fallback(head, &self.state.config.prefix));
+                let offered = fallbacks.find_map(|fallback| fallback(head, &self.state));
                 offered.unwrap_or_else(|| self.reject(api, head, rejection))
             }
         }

@@ -4,6 +4,7 @@ use crate::dialect::{Asked, FailureBody, Rejection};
 use crate::reply::Reply;
 use crate::schema::{object, said, text, whole};
 use hyper::StatusCode;
+use muster_auth::LoginError;
 use muster_model::utc_date_time;
 use serde::Serialize;
 use serde_json::Value;
@@ -55,7 +56,13 @@ pub fn error(status: StatusCode, message: &str, asked: &Asked<'_>) -> Reply {
 
 /// Nacos's filter answers so in every version. The status is never 401, because clients log in again after 403.
 pub fn deny(reason: &str, asked: &Asked<'_>) -> Reply {
-    error(StatusCode::FORBIDDEN, reason, asked)
+    // Some programs log in again only after Nacos's text.
+    let is_expired = reason == LoginError::TokenExpired.to_string();
+    error(
+        StatusCode::FORBIDDEN,
+        if is_expired { "token expired!" } else { reason },
+        asked,
+    )
 }
 
 pub fn reject(rejection: Rejection, asked: &Asked<'_>) -> Reply {

@@ -390,7 +390,10 @@ impl Naming {
     /// # Errors
     /// [`Error::MetadataTooLong`], [`Error::Timings`].
     pub fn edited(&self, instance: &Instance, edit: &InstanceEdit) -> Result<Instance, Error> {
-        self.config().check_edit(edit)?;
+        // An instance with an attachment may have longer metadata, and its edits are not stored.
+        if instance.attachment.is_none() {
+            self.config().check_edit(edit)?;
+        }
         let next = edit.apply(instance);
         if edit.metadata.is_some() {
             self.config().check_instance(&next)?;

@@ -8,9 +8,9 @@ use muster_model::{
 
 const NAMESPACE_CHARS_MAX: usize = 256;
 
-/// How many times longer the metadata of a beat may be than that of a registration. Enough for a provider of Dubbo 3 with
-/// hundreds of methods.
-const BEAT_METADATA_TIMES: usize = 16;
+/// How many times longer metadata may be where Nacos's limit does not hold: in a beat, and for an instance with an attachment.
+/// Enough for a provider of Dubbo 3 with hundreds of methods.
+const LONG_METADATA_TIMES: usize = 16;
 
 /// How many times longer the attachment of an instance may be than its metadata. It contains a dozen names and addresses.
 const ATTACHMENT_TIMES: usize = 16;
@@ -31,16 +31,18 @@ fn check_length(chars: usize, chars_max: usize) -> Result<(), Error> {
 impl Config {
     /// Checks the metadata, the attachment and the lease times of an instance.
     pub(crate) fn check_instance(&self, instance: &Instance) -> Result<(), Error> {
+        if let Some(attached) = &instance.attachment {
+            check_length(attached.len(), self.metadata_chars_max.saturating_mul(ATTACHMENT_TIMES))?;
+            return self.check_beat(instance);
+        }
         self.check_metadata(&instance.metadata)?;
-        let attached = instance.attachment.as_deref().unwrap_or_default();
-        check_length(attached.len(), self.metadata_chars_max.saturating_mul(ATTACHMENT_TIMES))?;
         BeatTimings::from_metadata(&instance.metadata)?;
         Ok(())
     }
 
     /// Checks an instance that a beat brings. Its client already runs and cannot react to an error, so more metadata is accepted.
     pub(crate) fn check_beat(&self, instance: &Instance) -> Result<(), Error> {
-        let chars_max = self.metadata_chars_max.saturating_mul(BEAT_METADATA_TIMES);
+        let chars_max = self.metadata_chars_max.saturating_mul(LONG_METADATA_TIMES);
         check_length(length_of(&instance.metadata), chars_max)?;
         BeatTimings::from_metadata(&instance.metadata)?;
         Ok(())

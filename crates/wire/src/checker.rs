@@ -39,6 +39,30 @@ struct CheckerJson<'a> {
     expected_response_code: Scalar<'a>,
 }
 
+/// Says why no request can be sent with this path and these headers, which `|` separates.
+fn fault(path: &str, headers: &str) -> Option<&'static str> {
+    let is_token = |name: &str| {
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || "!#$%&'*+-.^_`~".contains(c);
+        !name.is_empty() && name.chars().all(is_allowed)
+    };
+    let is_header = |header: &str| header.split_once(':').is_some_and(|(name, _)| is_token(name.trim()));
+    let names_scheme = path.split(['?', '/']).next().is_some_and(|first| first.ends_with(':'));
+    if path.starts_with("//") || names_scheme {
+        Some("the path must not name a host")
+    } else if path.contains(|c: char| c.is_control() || " <>`".contains(c)) {
+        Some("the path must not contain spaces, control characters, <, > or `")
+    } else if headers.contains(|c: char| c.is_control() && c != '\t') {
+        Some("headers must not contain line breaks or other control characters")
+    } else if !headers
+        .split('|')
+        .all(|header| header.trim().is_empty() || is_header(header))
+    {
+        Some("headers must be written as Name:value|Name:value")
+    } else {
+        None
+    }
+}
+
 /// Parses `healthChecker`: a JSON object with a `type`.
 ///
 /// # Errors
@@ -58,10 +82,14 @@ pub fn parse_checker(text: &str) -> Result<HealthChecker, Refusal> {
             if let Some(name) = names.find(|name| !HealthChecker::may_send(name)) {
                 return Err(wrong(format!("the header {name} cannot be set")));
             }
+            let path = text_of(json.path);
+            if let Some(why) = fault(&path, &headers) {
+                return Err(wrong(why.to_owned()));
+            }
             let code = json.expected_response_code.nonblank().unwrap_or("200".into());
             Ok(HealthChecker::Http {
                 expected_code: code.parse().map_err(|_| Refusal::NotANumber(code.into_owned()))?,
-                path: text_of(json.path),
+                path,
                 headers,
             })
         }
@@ -75,6 +103,27 @@ pub fn parse_checker(text: &str) -> Result<HealthChecker, Refusal> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_check_that_cannot_be_sent_is_refused() {
+        let parsed = |path: &str, headers: &str| {
+            let checker = serde_json::json!({ "type": "HTTP", "path": path, "headers": headers });
+            parse_checker(&checker.to_string())
+        };
+        for (path, headers) in [
+            ("//host/p", ""),
+            ("http://host/p", ""),
+            ("/a b", ""),
+            ("/", "A:b\r\nC:d"),
+            ("/", "A"),
+            ("/", "A b:c"),
+        ] {
+            assert!(parsed(path, headers).is_err(), "{path} {headers}");
+        }
+        for (path, headers) in [("", ""), ("health", "A: b|C:d:e|"), ("/h?to=http://a//b", "")] {
+            assert!(parsed(path, headers).is_ok(), "{path} {headers}");
+        }
+    }
 
     #[test]
     fn headers_that_frame_or_route_a_request_are_refused_by_name() {

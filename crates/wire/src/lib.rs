@@ -38,7 +38,10 @@ pub use checker::{Checker, parse_checker};
 pub use config::{ListenedConfig, NO_BETA, NO_ENCRYPTION, NO_TAG, changed_configs, config_key, listening_configs};
 pub use form::Form;
 pub use json::DecodeError;
-pub use list::{ListFilter, grouped_name, host, service_hosts, service_list, service_list_for_datagram};
+pub use list::{
+    ListFilter, ProtectionRule, grouped_name, host, service_hosts, service_list, service_list_by,
+    service_list_for_datagram,
+};
 pub use metadata::{Pairs, parse_batch_targets, parse_metadata};
 pub use names::{check_cluster_filter, parse_cluster, parse_grouped, parse_host, service_key};
 pub use parameter::{Parameter, ParameterKind, ParameterPlace};

@@ -6,7 +6,7 @@
 
 use crate::hosts::{HostFormat, NO_HOSTS, with_hosts, write_hosts};
 use crate::metadata::Pairs;
-use muster_model::{Instance, Kind, ServiceKey, ServiceSnapshot};
+use muster_model::{Instance, Kind, ServiceKey, ServiceSettings, ServiceSnapshot};
 use serde::Serialize;
 use serde::ser::{SerializeStruct, Serializer};
 use std::borrow::Cow;
@@ -30,15 +30,29 @@ pub struct ListFilter<'a> {
     pub bare_names: bool,
 }
 
+/// Whose rule decides when a list shows unhealthy instances as healthy.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ProtectionRule {
+    /// For v1 and datagrams.
+    Nacos1,
+    /// For v2 and v3. Only services with settings are protected, and `healthyOnly` comes first.
+    Nacos2,
+}
+
 /// Renders the list. For a service that does not exist, `hosts` is empty.
 pub fn service_list(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) -> Vec<u8> {
-    render(snapshot, filter, true)
+    service_list_by(ProtectionRule::Nacos1, snapshot, filter)
+}
+
+/// As [`service_list`], with a choice of the rule.
+pub fn service_list_by(rule: ProtectionRule, snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) -> Vec<u8> {
+    render(&List::new(rule, snapshot, filter, true))
 }
 
 /// Renders the list for a datagram. As in Nacos, it has no `groupName`: only 1.x clients receive datagrams, and they
 /// use `name`.
 pub fn service_list_for_datagram(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) -> Vec<u8> {
-    render(snapshot, filter, false)
+    render(&List::new(ProtectionRule::Nacos1, snapshot, filter, false))
 }
 
 /// The name of a service as Nacos writes it: `GROUP@@NAME`.
@@ -46,10 +60,10 @@ pub fn grouped_name(service: &ServiceKey) -> impl fmt::Display + '_ {
     Grouped(service)
 }
 
-/// Renders only the `hosts` of the list, as a JSON array.
+/// Renders only the `hosts` of the list, as a JSON array, for v3.
 pub fn service_hosts(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) -> Vec<u8> {
     let mut bytes = Vec::new();
-    List::new(snapshot, filter, true).write_hosts(&mut bytes);
+    List::new(ProtectionRule::Nacos2, snapshot, filter, true).write_hosts(&mut bytes);
     bytes
 }
 
@@ -63,9 +77,8 @@ pub fn host<'a>(service: &'a ServiceKey, instance: &'a Instance) -> impl Seriali
     }
 }
 
-fn render(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>, with_group: bool) -> Vec<u8> {
-    let list = List::new(snapshot, filter, with_group);
-    with_hosts(&list, |out| list.write_hosts(out))
+fn render(list: &List<'_>) -> Vec<u8> {
+    with_hosts(list, |out| list.write_hosts(out))
 }
 
 /// A set of clusters, parsed from a comma-separated list. The empty set stands for all clusters.
@@ -97,6 +110,24 @@ pub(crate) fn protected(snapshot: &ServiceSnapshot, clusters: &Clusters<'_>) -> 
     snapshot.settings.protects(healthy, total)
 }
 
+/// The rule of Nacos 2: it applies only to services with settings of their own, and disabled instances do not count. A service without
+/// any healthy instance is then protected even at the threshold 0.
+pub(crate) fn protected_in_nacos_2(snapshot: &ServiceSnapshot, clusters: &Clusters<'_>) -> bool {
+    if *snapshot.settings == ServiceSettings::default() {
+        return false;
+    }
+    let (mut total, mut healthy) = (0, 0);
+    for instance in snapshot
+        .instances
+        .iter()
+        .filter(|one| one.enabled && clusters.admit(one))
+    {
+        total += 1;
+        healthy += usize::from(instance.healthy);
+    }
+    snapshot.settings.protects(healthy, total)
+}
+
 struct List<'a> {
     snapshot: &'a ServiceSnapshot,
     filter: &'a ListFilter<'a>,
@@ -108,9 +139,12 @@ struct List<'a> {
 }
 
 impl<'a> List<'a> {
-    fn new(snapshot: &'a ServiceSnapshot, filter: &'a ListFilter<'a>, with_group: bool) -> Self {
+    fn new(rule: ProtectionRule, snapshot: &'a ServiceSnapshot, filter: &'a ListFilter<'a>, with_group: bool) -> Self {
         let clusters = Clusters::parse(filter.clusters);
-        let protected = protected(snapshot, &clusters);
+        let protected = match rule {
+            ProtectionRule::Nacos1 => protected(snapshot, &clusters),
+            ProtectionRule::Nacos2 => !filter.healthy_only && protected_in_nacos_2(snapshot, &clusters),
+        };
         let shown = match filter.bare_names {
             true => snapshot.key.name().as_str().into(),
             false => grouped_name(&snapshot.key).to_string().into(),

@@ -1,6 +1,5 @@
 //! Whether clients see all instances as healthy, because too few of them are.
 
-use crate::grpc::service_info;
 use crate::list::{self, Clusters};
 use muster_model::ServiceSnapshot;
 
@@ -8,9 +7,9 @@ use muster_model::ServiceSnapshot;
 /// list of some clusters depends on the instances in those.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Protection {
-    /// Lists over HTTP and in datagrams, by the rule of Nacos 1.4.
+    /// Lists of v1 and in datagrams, by the rule of Nacos 1.4.
     pub http: bool,
-    /// Lists over gRPC, by the rule of Nacos 2.
+    /// Lists over gRPC and of v2 and v3, by the rule of Nacos 2.
     pub grpc: bool,
 }
 
@@ -19,7 +18,7 @@ impl Protection {
         let all = Clusters::parse("");
         Self {
             http: list::protected(snapshot, &all),
-            grpc: service_info::protected(snapshot, &all),
+            grpc: list::protected_in_nacos_2(snapshot, &all),
         }
     }
 }

@@ -328,7 +328,7 @@ async fn the_page_counts_the_heartbeats_of_clients_and_not_those_that_eureka_ser
     let page = eureka.page(&request(&a_minute_later), 0, context.received).unwrap();
     let page = std::str::from_utf8(&page.body).unwrap();
     assert!(
-        page.contains("<td>0 h 1 min<td>") && page.contains("<td>1</tr>"),
+        page.contains("<td>0 h 1 min</td>") && page.contains("<td>1</td></tr>"),
         "{page}"
     );
 }
@@ -373,8 +373,8 @@ async fn a_cancelled_instance_is_gone_and_cannot_be_cancelled_again() {
     let rig = registered().await;
     let path = format!("/apps/ORDER-SVC/{ID}");
     ask(&rig, "DELETE", &path, "", "").await.is(200, "");
-    // A heartbeat that the client sent before it cancelled. If it were refused, the client would register again.
-    ask(&rig, "PUT", &path, "", "").await.is(200, "");
+    // A client that still runs registers again.
+    ask(&rig, "PUT", &path, "", "").await.is(404, "");
     ask(&rig, "DELETE", &path, "", "").await.is(404, "");
     ask(&rig, "GET", "/apps/ORDER-SVC", "", "").await.is(404, "");
     assert_eq!(list(&rig, "/apps").await, listed("", &[]));
@@ -728,7 +728,7 @@ async fn the_latest_changes_are_a_page_for_browsers() {
     let rig = registered().await;
     let page = ask(&rig, "GET", "/lastn", "Accept: text/html\r\n", "").await;
     assert_eq!(page.header("content-type"), Some("text/html;charset=UTF-8"));
-    let change = format!("<td>ORDER-SVC<td>{ID}<td>registered</tr>");
+    let change = format!("<td>ORDER-SVC</td><td>{ID}</td><td>registered</td>");
     assert!(page.body.contains(&change), "{}", page.body);
 }
 
@@ -868,7 +868,7 @@ async fn an_instance_in_amazons_cloud_keeps_its_data_center_and_has_its_id() {
         assert!(xml.contains(part), "{part} in {xml}");
     }
     let page = ask(&rig, "GET", "", "", "").await.body;
-    assert!(page.contains("<td>us-east-1a (1)<td>"), "{page}");
+    assert!(page.contains("<div>us-east-1a (1)</div>"), "{page}");
 }
 
 /// Spring sends nulls and numbers with `RestTemplate`, and texts with Jersey.
@@ -1183,4 +1183,109 @@ async fn credentials_come_with_the_address_of_the_server() {
     }
     let orders = ask(&rig, "GET", "/vips/orders", &headers, "").await.json();
     assert_eq!(orders["applications"]["application"], json!([]));
+}
+
+/// A registration at the address of [`registered`].
+fn with_id(id: &str) -> Value {
+    let mut instance = spring("10.0.0.1", 8080);
+    instance["instanceId"] = id.into();
+    instance
+}
+
+#[tokio::test]
+async fn ids_that_differ_in_their_secure_ports_are_called_at_these() {
+    for plain in [80, 8080] {
+        let rig = Rig::open().await;
+        for (id, secure) in [("a", 8443), ("b", 8444)] {
+            let mut instance = with_id(id);
+            instance["port"]["$"] = plain.into();
+            instance["securePort"] = json!({ "$": secure, "@enabled": "true" });
+            post(&rig, "ORDER-SVC", &instance).await.is(204, "");
+        }
+        assert_eq!(list(&rig, "/apps").await.0, "UP_2_");
+        assert_eq!(rig.listed("order-svc").await, ["10.0.0.1:8443", "10.0.0.1:8444"]);
+    }
+}
+
+#[tokio::test]
+async fn ids_with_one_address_have_their_own_status_and_lease() {
+    let rig = Rig::open().await;
+    let send = async |method, path: &str| {
+        ask(&rig, method, &format!("/apps/ORDER-SVC/{path}"), "", "")
+            .await
+            .status
+    };
+    post(&rig, "ORDER-SVC", &with_id("a")).await.is(204, "");
+    assert_eq!(send("PUT", "a/status?value=OUT_OF_SERVICE").await, 200);
+    post(&rig, "ORDER-SVC", &with_id("b")).await.is(204, "");
+    assert_eq!(list(&rig, "/apps").await.0, "OUT_OF_SERVICE_1_UP_1_");
+    assert_eq!(send("DELETE", "a/status").await, 200);
+    assert_eq!(list(&rig, "/apps").await.0, "UP_2_");
+    assert_eq!(rig.listed("order-svc").await, ["10.0.0.1:8080"]);
+    assert_eq!(send("DELETE", "b").await, 200);
+    assert_eq!(rig.listed("order-svc").await, ["10.0.0.1:8080"]);
+    assert_eq!([send("PUT", "a").await, send("PUT", "b").await], [200, 404]);
+    assert_eq!(list(&rig, "/apps").await, listed("UP_1_", &["a UP MODIFIED"]));
+}
+
+#[tokio::test]
+async fn a_registration_keeps_its_override_long_metadata_and_slashes_in_its_id() {
+    let rig = Rig::open().await;
+    let mut instance = with_id("http://a");
+    instance["overriddenStatus"] = "OUT_OF_SERVICE".into();
+    instance["metadata"] = json!({ "long": "x".repeat(5_000) });
+    post(&rig, "ORDER-SVC", &instance).await.is(204, "");
+    for id in ["http://a", "http:/a"] {
+        let shown = get(&rig, &format!("/apps/ORDER-SVC/{id}")).await["instance"].take();
+        assert_eq!(shown["status"], "OUT_OF_SERVICE");
+        assert_eq!(shown["metadata"], instance["metadata"]);
+        assert_eq!(shown["leaseInfo"]["serviceUpTimestamp"], 0);
+    }
+}
+
+#[tokio::test]
+async fn urls_of_ipv6_addresses_have_brackets() {
+    let rig = Rig::open().await;
+    rig.call("POST", "/v1/ns/instance?serviceName=six&ip=::1&port=80")
+        .await
+        .is(200, "ok");
+    let shown = get(&rig, "/apps/SIX").await;
+    assert_eq!(shown["application"]["instance"][0]["homePageUrl"], "http://[::1]:80/");
+}
+
+#[tokio::test]
+async fn wait_scripts_for_the_replaced_servers_learn_whether_the_node_is_ready() {
+    for (rig, status, text) in [
+        (Rig::open().await, 200, "UP"),
+        (Rig::closed().await, 503, "OUT_OF_SERVICE"),
+    ] {
+        for path in ["/", "/actuator/health", "/health", "/nacos/"] {
+            let request = format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n");
+            rig.raw(request.as_bytes())
+                .await
+                .is(status, &json!({ "status": text }).to_string());
+        }
+    }
+}
+
+#[tokio::test]
+async fn only_v1_shows_the_last_unhealthy_instance_as_healthy() {
+    let rig = Rig::open().await;
+    rig.call(
+        "POST",
+        "/v1/ns/instance?serviceName=s&ip=10.0.0.1&port=80&healthy=false",
+    )
+    .await
+    .is(200, "ok");
+    for (version, hosts, healthy) in [
+        ("v1", "/hosts", true),
+        ("v2", "/data/hosts", false),
+        ("v3/client", "/data", false),
+    ] {
+        let answer = rig
+            .call("GET", &format!("/{version}/ns/instance/list?serviceName=s"))
+            .await
+            .json();
+        assert_eq!(answer.pointer(hosts).unwrap()[0]["healthy"], healthy, "{version}");
+    }
 }

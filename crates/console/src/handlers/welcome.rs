@@ -4,6 +4,7 @@ use hyper::header::{self, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, StatusCode};
 use muster_http::reply::Reply;
+use muster_http::state::AppState;
 
 /// Whether a person asks for the start page of the server, with or without the prefix. Programs do not accept HTML, and get the answer of
 /// Nacos.
@@ -17,7 +18,8 @@ fn is_wanted(head: &Parts, prefix: &str) -> bool {
 }
 
 /// Redirects to the first page, if a person asks for the start page.
-pub(super) fn welcome(head: &Parts, prefix: &str) -> Option<Reply> {
+pub(super) fn welcome(head: &Parts, state: &AppState) -> Option<Reply> {
+    let prefix = &state.config.prefix;
     is_wanted(head, prefix).then(|| redirect(prefix))
 }
 

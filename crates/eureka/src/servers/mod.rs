@@ -17,10 +17,11 @@ mod listed;
 mod told;
 
 use crate::answer::{Format, Refusal};
-use crate::calls::{self, Eureka, Request};
+use crate::calls::{Eureka, Request};
 use crate::changes::Identity;
 use crate::entry::{Action, Entry};
 use crate::progress::{Progress, ReplicationState};
+use crate::registering;
 use crate::registration::Registration;
 use crate::snapshot::Snapshot;
 use connection::Error;
@@ -294,7 +295,7 @@ impl Link {
             // The client may have come back here in the meantime.
             if is_silent(&self.naming, &context, &entry) {
                 // Or it has deregistered.
-                let _ = calls::renew(&request, &entry, true).await;
+                let _ = registering::renew(&request, &entry, true).await;
             }
         }
         Ok(())

@@ -7,7 +7,9 @@ use muster_http::reply::{Reply, start_of};
 use muster_model::{RenderKey, ServiceKey, ServiceSnapshot};
 use muster_naming::Switches;
 use muster_push::{Subscribed, SubscriptionInfo, SubscriptionKey, Target};
-use muster_wire::{Agent, ListFilter, Refusal, check_cluster_filter, service_hosts, service_list, v1};
+use muster_wire::{
+    Agent, ListFilter, ProtectionRule, Refusal, check_cluster_filter, service_hosts, service_list_by, v1,
+};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -17,6 +19,7 @@ const DIALECT: u16 = 0x200;
 const HEALTHY_ONLY: u16 = 1;
 const BARE_NAMES: u16 = 2;
 const HOSTS_ALONE: u16 = 4;
+const RULE_OF_NACOS_2: u16 = 8;
 
 /// The longest text, in bytes, that is kept of what a subscriber says about itself.
 const TEXT_BYTES_MAX: usize = 128;
@@ -28,6 +31,7 @@ pub(crate) struct ListQuery<'a> {
     pub(crate) clusters: &'a str,
     pub(crate) healthy_only: bool,
     pub(crate) bare_names: bool,
+    pub(crate) rule: ProtectionRule,
     /// Where pushes go. Without a port there is no subscription.
     pub(crate) push_ip: Option<&'a str>,
     pub(crate) push_port: Option<u16>,
@@ -44,6 +48,7 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         clusters,
         healthy_only: call.form.is_true("healthyOnly"),
         bare_names: !call.agent().grouped_names(),
+        rule: ProtectionRule::Nacos1,
         push_ip: call.form.optional("clientIP"),
         push_port: push_port(call.form.int("udpPort")?)?,
     };
@@ -57,6 +62,7 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
 pub(crate) fn answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<Bytes, Failure> {
     let switches = call.naming.switches();
     let (clusters, healthy_only, bare_names) = (query.clusters, query.healthy_only, query.bare_names);
+    let rule = query.rule;
     let (snapshot, cache_ms) = match query.push_port.map(|port| (port, call.agent())) {
         Some((port, agent)) if agent.pushes() => subscribe(call, query, port, agent, &switches)?,
         _ => (
@@ -70,7 +76,7 @@ pub(crate) fn answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<Bytes, Fai
         cache_ms,
         bare_names,
     };
-    Ok(rendered(&snapshot, &filter))
+    Ok(rendered(rule, &snapshot, &filter))
 }
 
 /// The port for pushes. 0 and negative numbers mean none.
@@ -126,9 +132,14 @@ fn shortened(text: &str) -> Box<str> {
 }
 
 /// The encoded list, cached per snapshot and filter.
-fn rendered(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) -> Bytes {
-    let render = || Bytes::from(service_list(snapshot, filter));
-    snapshot.renders.get_or_render(&key(filter, 0), render)
+fn rendered(rule: ProtectionRule, snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) -> Bytes {
+    let render = || Bytes::from(service_list_by(rule, snapshot, filter));
+    let shape = if rule == ProtectionRule::Nacos2 {
+        RULE_OF_NACOS_2
+    } else {
+        0
+    };
+    snapshot.renders.get_or_render(&key(filter, shape), render)
 }
 
 /// The instances as a JSON array, cached per snapshot and filter.

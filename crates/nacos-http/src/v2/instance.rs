@@ -15,7 +15,7 @@ use muster_http::nacos_error;
 use muster_http::reply::Reply;
 use muster_model::{ClusterName, Instance, InstanceEdit, InstanceKey, Metadata, MetadataEdit, ServiceKey};
 use muster_naming::Error;
-use muster_wire::{Form, Refusal, check_cluster_filter, parse_cluster, v1, v2};
+use muster_wire::{Form, ProtectionRule, Refusal, check_cluster_filter, parse_cluster, v1, v2};
 use std::sync::Arc;
 
 pub(crate) async fn register(call: &Call<'_>) -> Result<Reply, Failure> {
@@ -123,6 +123,7 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         clusters,
         healthy_only: HEALTHY_ONLY.truth(form)?.unwrap_or(false),
         bare_names: false,
+        rule: ProtectionRule::Nacos2,
         push_ip: PUSH_IP.read(form)?,
         push_port: list::push_port(PUSH_PORT.int(form)?)?,
     };

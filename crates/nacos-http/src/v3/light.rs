@@ -26,8 +26,7 @@ pub(crate) async fn register(call: &Call<'_>) -> Result<Reply, Failure> {
     }
 }
 
-/// Lists the enabled instances, healthy or not. If the protection threshold is reached, all are shown as healthy, as in every list
-/// for clients.
+/// Lists the enabled instances, healthy or not. If a service with settings reaches its protection threshold, all are shown as healthy.
 pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     let service = v2::service(&call.form)?;
     let clusters = v2::CLUSTERS.read(&call.form)?.unwrap_or("");

@@ -8,9 +8,9 @@
 //! sum of [`instance_hash`] over its list, modulo 2^64, equals `hash`. Otherwise it refuses it, and gets the whole list.
 
 use super::payload::payload;
-use super::service_info::{DIALECT_DELTA, Host, is_listed, protected};
+use super::service_info::{DIALECT_DELTA, Host, is_listed};
 use crate::hosts::HostFormat;
-use crate::list::Clusters;
+use crate::list::{Clusters, protected_in_nacos_2};
 use bytes::Bytes;
 use muster_model::{Instance, InstanceKey, Renders, ServiceSnapshot};
 use prost::Message;
@@ -131,7 +131,7 @@ impl<'a> Listed<'a> {
         Self {
             snapshot,
             clusters,
-            protected: protected(snapshot, clusters),
+            protected: protected_in_nacos_2(snapshot, clusters),
         }
     }
 

@@ -15,9 +15,9 @@
 
 use super::payload::{payload_bytes, put_payload_head};
 use crate::hosts::{HostFormat, NO_HOSTS, with_hosts, write_hosts};
-use crate::list::{Clusters, Text, derived_fields, grouped_name, host_fields};
+use crate::list::{Clusters, Text, derived_fields, grouped_name, host_fields, protected_in_nacos_2};
 use bytes::Bytes;
-use muster_model::{Instance, RenderKey, Renders, ServiceKey, ServiceSettings, ServiceSnapshot};
+use muster_model::{Instance, RenderKey, Renders, ServiceKey, ServiceSnapshot};
 use serde::Serialize;
 use serde::ser::{SerializeStruct, Serializer};
 use std::io::Write;
@@ -159,7 +159,7 @@ fn list(snapshot: &ServiceSnapshot, filter: &InfoFilter<'_>) -> Bytes {
 /// Renders `{…,"lastRefTime":`. The number and a brace must follow.
 fn render(snapshot: &ServiceSnapshot, filter: &InfoFilter<'_>, is_short: bool) -> Vec<u8> {
     let clusters = Clusters::parse(filter.clusters);
-    let protected = protected(snapshot, &clusters);
+    let protected = protected_in_nacos_2(snapshot, &clusters);
     let format = if is_short {
         HostFormat::GrpcShort
     } else {
@@ -183,24 +183,6 @@ fn render(snapshot: &ServiceSnapshot, filter: &InfoFilter<'_>, is_short: bool) -
     debug_assert_eq!(brace, Some(b'}'));
     bytes.extend_from_slice(br#","lastRefTime":"#);
     bytes
-}
-
-/// Whether so few instances are healthy that the list shows all as healthy. This is the rule of Nacos 2: it applies
-/// only to services with settings of their own. A service without any healthy instance is then protected even at the
-/// threshold 0.
-///
-/// HTTP lists follow the rule of Nacos 1.4, which applies to all services. In both, protection comes before
-/// `healthyOnly`.
-pub(crate) fn protected(snapshot: &ServiceSnapshot, clusters: &Clusters<'_>) -> bool {
-    if *snapshot.settings == ServiceSettings::default() {
-        return false;
-    }
-    let (mut total, mut healthy) = (0, 0);
-    for instance in snapshot.instances.iter().filter(|one| is_listed(one, clusters)) {
-        total += 1;
-        healthy += usize::from(instance.healthy);
-    }
-    snapshot.settings.protects(healthy, total)
 }
 
 pub(super) fn is_listed(instance: &Instance, clusters: &Clusters<'_>) -> bool {

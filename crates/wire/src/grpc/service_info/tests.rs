@@ -1,7 +1,7 @@
 use super::*;
 use crate::grpc::Payload;
 use crate::list::ID_GENERATOR;
-use muster_model::{ClusterName, Host as HostName, InstanceKey, Kind, Metadata, Weight};
+use muster_model::{ClusterName, Host as HostName, InstanceKey, Kind, Metadata, ServiceSettings, Weight};
 use proptest::prelude::*;
 use prost::Message;
 use serde_json::{Value, json};
