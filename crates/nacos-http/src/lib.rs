@@ -6,6 +6,7 @@
 mod auth;
 mod clients;
 mod configs;
+mod pages;
 mod result;
 mod shapes;
 mod state;

@@ -235,7 +235,7 @@ async fn absurd_pages_are_answered() {
 }
 
 #[tokio::test]
-async fn each_list_is_cut_at_the_largest_page() {
+async fn a_page_that_the_limit_would_cut_is_refused() {
     let rig = Rig::enforced_with(|config| config.page_rows_max = 2).await;
     let token = rig.admin_token().await;
     for name in ["a", "b", "c"] {
@@ -261,6 +261,9 @@ async fn each_list_is_cut_at_the_largest_page() {
         ("/v3/auth/permission/list?", "/data/pageItems"),
     ] {
         let path = format!("{list}pageNo=1&pageSize=2147483647");
+        let answer = rig.call_by(token, "GET", &path, "").await;
+        assert_eq!(answer.status, 400, "{path}: {}", answer.body);
+        let path = format!("{list}pageNo=1&pageSize=2");
         let answer = rig.call_by(token, "GET", &path, "").await;
         let shown = answer.json().pointer(rows).and_then(Value::as_array).map(Vec::len);
         assert_eq!(shown, Some(2), "{path}: {}", answer.body);

@@ -73,13 +73,13 @@ async fn a_list_has_disabled_instances_and_refuses_unknown_services_and_clusters
         .await
         .is(
             404,
-            r#"{"code":21008,"message":"service not exist","data":"service DEFAULT_GROUP@@nobody is not found!"}"#,
+            r#"{"code":30000,"message":"server error","data":"service DEFAULT_GROUP@@nobody is not found!"}"#,
         );
     rig.call("GET", "/v3/admin/ns/instance/list?serviceName=svc&clusterName=x")
         .await
         .is(
             404,
-            r#"{"code":20004,"message":"resource not found","data":"cluster x is not found!"}"#,
+            r#"{"code":30000,"message":"server error","data":"cluster x is not found!"}"#,
         );
 }
 

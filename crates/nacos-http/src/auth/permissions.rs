@@ -42,6 +42,7 @@ pub(super) async fn list(call: &Call<'_>) -> Result<Page<Value>, Failure> {
     let wanted = matcher(&call.form, ROLE_ASKED.read(&call.form)?)?;
     let grants = call.auth()?.grants(&request(call).await?)?.into_iter();
     let found: Vec<_> = grants.filter(|grant| wanted(&grant.role)).collect();
+    crate::pages::check(call, found.len())?;
     let row = |grant: &Grant| json!({ "role": grant.role, "resource": grant.resource, "action": grant.action });
     let rows = page.of(found.iter()).map(row).collect();
     Ok(page.answer(found.len(), rows))

@@ -36,6 +36,7 @@ pub(super) async fn list(call: &Call<'_>) -> Result<Page<Value>, Failure> {
         .flat_map(|user| user.roles.iter().map(move |role| (role, &user.name)))
         .filter(|(role, _)| wanted_role(role))
         .collect();
+    crate::pages::check(call, rows.len())?;
     let shown = page
         .of(rows.iter())
         .map(|(role, user)| json!({ "role": role, "username": user }));

@@ -69,6 +69,7 @@ pub(super) async fn list(call: &Call<'_>) -> Result<Page<Value>, Failure> {
     let users = call.auth()?.users(&request(call).await?)?.into_iter();
     let found: Vec<_> = users.filter(|user| wanted(&user.name)).collect();
     let total = found.len();
+    crate::pages::check(call, total)?;
     let rows = page.of(found.into_iter());
     let rows = rows.map(|user| json!({ "username": user.name, "password": "", "roles": user.roles }));
     Ok(page.answer(total, rows.collect()))

@@ -1,5 +1,6 @@
 //! `/v1/ns/catalog`: lists for consoles.
 
+use crate::pages;
 use crate::v1::service::{existing, pattern};
 use hyper::StatusCode;
 use muster_http::call::Call;
@@ -13,8 +14,6 @@ use std::sync::Arc;
 
 /// Rows of a page if the request does not say.
 const PAGE_SIZE: i32 = 20;
-/// The most services of a page that contains their instances. Nacos has the same limit for pages of v2.
-pub(crate) const WITH_INSTANCES_MAX: usize = 500;
 
 struct PageRequest {
     /// From 1.
@@ -44,10 +43,7 @@ impl PageRequest {
 pub(crate) fn services(call: &Call<'_>) -> Result<Reply, Failure> {
     let form = &call.form;
     let with_instances = form.strict_flag("withInstances")?.unwrap_or(false);
-    let mut page = PageRequest::read(call)?;
-    if with_instances {
-        page.size = page.size.min(WITH_INSTANCES_MAX);
-    }
+    let page = PageRequest::read(call)?;
     let hide_empty = form.strict_flag("hasIpCount")?.unwrap_or(false);
     let name = pattern(form.optional("serviceNameParam"))?;
     let group = pattern(form.optional("groupNameParam"))?;
@@ -70,6 +66,7 @@ pub(crate) fn services(call: &Call<'_>) -> Result<Reply, Failure> {
             .collect();
     }
     let count = keys.len();
+    pages::check(call, count)?;
     let shown = call.snapshots(&page.of(keys))?;
     if with_instances {
         let rows: Vec<Value> = shown.iter().map(|snapshot| with_hosts(snapshot)).collect();
@@ -134,6 +131,7 @@ pub(crate) fn instances(call: &Call<'_>) -> Result<Reply, Failure> {
         .filter(|instance| instance.cluster.as_str() == cluster)
         .collect();
     let count = all.len();
+    pages::check(call, count)?;
     let list: Vec<_> = page
         .of(all)
         .into_iter()

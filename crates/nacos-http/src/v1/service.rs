@@ -123,6 +123,7 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     };
     let offset = usize::try_from(page - 1).unwrap_or(0).saturating_mul(size);
     let found = call.naming.services(&call.context, &filter, offset, size)?;
+    crate::pages::check(call, found.total)?;
     let doms: Vec<String> = found
         .services
         .iter()
@@ -180,8 +181,9 @@ pub(crate) async fn subscribers(call: &Call<'_>) -> Result<Reply, Failure> {
     let offset = usize::try_from(page - 1).unwrap_or(0).saturating_mul(size);
     let of_all_members = call.form.strict_flag("aggregation")?.unwrap_or(true);
     let answer = |found: Subscribers| {
+        crate::pages::check(call, found.len())?;
         let shown: Vec<_> = found.iter().skip(offset).take(size).map(subscriber).collect();
-        Reply::json(&json!({ "count": found.len(), "subscribers": shown }))
+        Ok(Reply::json(&json!({ "count": found.len(), "subscribers": shown })))
     };
     subscribed(call, &service, of_all_members, answer).await
 }
@@ -192,7 +194,7 @@ pub(crate) async fn subscribed(
     call: &Call<'_>,
     service: &ServiceKey,
     of_all_members: bool,
-    answer: impl FnOnce(Subscribers) -> Reply,
+    answer: impl FnOnce(Subscribers) -> Result<Reply, Failure>,
 ) -> Result<Reply, Failure> {
     call.naming
         .check_read(&call.context, Resource::Namespace(service.namespace()))?;
@@ -210,7 +212,7 @@ pub(crate) async fn subscribed(
         found.extend(subscribers::local(call.naming.push(), &query));
         let visible = call.naming.visible(&call.context);
         found.retain(|key, _| visible.contains(&key.service));
-        Ok(answer(found))
+        answer(found)
     };
     let reply = call.state.listings.run(call.peer.ip(), list).await?;
     Ok(match is_complete {

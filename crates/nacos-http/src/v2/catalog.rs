@@ -39,6 +39,7 @@ fn page(call: &Call<'_>) -> Result<Reply, Failure> {
         .iter()
         .filter(|one| healthy.is_none_or(|is| one.healthy == is) && enabled.is_none_or(|is| one.enabled == is))
         .collect();
+    crate::pages::check(call, wanted.len())?;
     let offset = (page - 1).saturating_mul(size);
     if offset > 0 && offset >= wanted.len() {
         return Ok(result::success(&json!({ "count": wanted.len() })));

@@ -52,14 +52,15 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     let clusters: Vec<&str> = asked.split(',').filter(|name| !name.is_empty()).collect();
     let healthy_only = HEALTHY_ONLY.truth(&call.form)?.unwrap_or(false);
     let snapshot = call.naming.snapshot(&call.context, &service)?;
-    let not_found = |code, text: String| Err(Failure::detailed(StatusCode::NOT_FOUND, code, text));
+    // Nacos has no code of its own for these.
+    let not_found = |text: String| Err(Failure::detailed(StatusCode::NOT_FOUND, Code::Server, text));
     if !snapshot.exists {
         let text = format!("service {} is not found!", grouped_name(&service));
-        return not_found(Code::ServiceNotFound, text);
+        return not_found(text);
     }
     let known = snapshot.clusters();
     if let Some(missing) = clusters.iter().find(|name| !known.contains_key(**name)) {
-        return not_found(Code::ResourceNotFound, format!("cluster {missing} is not found!"));
+        return not_found(format!("cluster {missing} is not found!"));
     }
     let hosts: Vec<v3::Host> = snapshot
         .instances

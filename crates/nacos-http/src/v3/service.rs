@@ -1,7 +1,6 @@
 //! `/v3/admin/ns/service`, where it differs from v2.
 
 use crate::result;
-use crate::v1::catalog::WITH_INSTANCES_MAX;
 use crate::v1::service::{pattern, subscribed};
 use crate::v2::parameters::{
     AGGREGATION, GROUP_PATTERN, IGNORE_EMPTY, NAME_PATTERN, PAGE, PAGE_SIZE_100, WITH_INSTANCES,
@@ -68,13 +67,10 @@ pub(crate) fn detail(call: &Call<'_>) -> Result<Reply, Failure> {
 /// Lists services as rows, or with `withInstances` in detail.
 pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     let form = &call.form;
-    let mut page = PageRequest::read(call)?;
+    let page = PageRequest::read(call)?;
     let (name, group) = (pattern(NAME_PATTERN.read(form)?)?, pattern(GROUP_PATTERN.read(form)?)?);
     let hide_empty = IGNORE_EMPTY.truth(form)?.unwrap_or(false);
     let with_instances = WITH_INSTANCES.truth(form)?.unwrap_or(false);
-    if with_instances {
-        page = page.of_at_most(WITH_INSTANCES_MAX);
-    }
     let filter = ServiceFilter {
         namespace: v2::namespace(form)?,
         group: None,
@@ -87,6 +83,7 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         keys = used.map(|snapshot| snapshot.key.clone()).collect();
     }
     let total = keys.len();
+    crate::pages::check(call, total)?;
     let shown = call.snapshots(page.of(keys.iter()))?;
     let shown = shown.iter();
     if with_instances {
@@ -103,8 +100,9 @@ pub(crate) async fn subscribers(call: &Call<'_>) -> Result<Reply, Failure> {
     let page = PageRequest::read(call)?;
     let of_all_members = AGGREGATION.truth(&call.form)?.unwrap_or(true);
     let answer = |found: Subscribers| {
+        crate::pages::check(call, found.len())?;
         let items: Vec<Value> = page.of(found.iter()).map(subscriber).collect();
-        result::success(&page.answer(found.len(), items))
+        Ok(result::success(&page.answer(found.len(), items)))
     };
     subscribed(call, &service, of_all_members, answer).await
 }
