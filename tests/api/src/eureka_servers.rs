@@ -133,7 +133,7 @@ async fn an_eureka_server_and_the_cluster_have_the_instances_of_each_other() {
     let mut echo = with_lease("10.0.0.8", 90);
     echo["metadata"] = json!({ "registered-at": "muster" });
     let mut unusable = with_lease("10.0.0.7", 90);
-    unusable["metadata"] = json!({ "long": "x".repeat(2_000) });
+    unusable["metadata"] = json!({ "long": "x".repeat(20_000) });
     let server = OldServer {
         instances: vec![unusable, echo, with_lease("10.0.0.9", 90)],
         ..OldServer::default()

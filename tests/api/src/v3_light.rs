@@ -91,7 +91,7 @@ async fn a_list_is_an_array_of_the_enabled_instances_of_all_or_some_clusters() {
 }
 
 #[tokio::test]
-async fn a_service_without_one_healthy_instance_is_protected() {
+async fn a_service_without_one_healthy_instance_is_protected_only_if_it_has_settings() {
     let rig = Rig::open().await;
     rig.form(
         "POST",
@@ -104,6 +104,10 @@ async fn a_service_without_one_healthy_instance_is_protected() {
         let answer = rig.call("GET", &format!("{path}?serviceName=svc")).await.json();
         answer["data"][0]["healthy"].clone()
     };
+    assert_eq!(healthy("/v3/client/ns/instance/list").await, false);
+    rig.call("PUT", "/v3/admin/ns/service?serviceName=svc&protectThreshold=0.5")
+        .await
+        .is(200, OK);
     assert_eq!(healthy("/v3/client/ns/instance/list").await, true);
     assert_eq!(
         healthy("/v3/admin/ns/instance/list").await,
