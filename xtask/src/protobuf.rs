@@ -114,7 +114,7 @@ fn generate(name: &str) -> anyhow::Result<String> {
         .context("nothing was generated")??
         .path();
     // These crates export messages, or have generated services.
-    if !["nacos_grpc_service", "membership", "operations", "peer"]
+    if !["nacos_grpc_service", "membership", "operations", "peer", "persistent"]
         .iter()
         .any(|stem| proto.ends_with(format!("{stem}.proto")))
     {

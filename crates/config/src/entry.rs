@@ -1,23 +1,62 @@
-//! A stored configuration and its form in the replicated table.
+//! A version of a configuration, and how the replicated table names it.
 
-pub(crate) use crate::proto::EntryRecord;
-use crate::proto::Md5Record;
+use crate::gray::{BETA, Gray};
 use bytes::Bytes;
 use md5::{Digest, Md5};
-use muster_model::{ConfigDraft, ConfigId, ConfigKey, GroupName, NamespaceId};
-use muster_persistent::KeyValue;
-use prost::Message;
-
-/// Start of the keys of configurations in the replicated table. Namespace, group and id follow, separated by slashes.
-pub(crate) const PREFIX: &str = "config/";
+use muster_model::ConfigDraft;
+use muster_persistent::{ConfigPut, StoredConfig};
+use std::fmt;
+use std::ops::Deref;
 
 /// The formats that Nacos knows. Anything else counts as `text`.
 const FORMATS: [&str; 7] = ["text", "json", "yaml", "properties", "xml", "html", "toml"];
 
-/// A stored configuration.
+/// The text of a configuration. It shares the bytes of the replicated table, so it is cheap to clone.
+#[derive(Clone, PartialEq, Eq, Default)]
+pub struct Content(Bytes);
+
+impl Content {
+    pub fn as_str(&self) -> &str {
+        // Only texts are stored.
+        str::from_utf8(&self.0).unwrap_or_default()
+    }
+
+    pub fn into_bytes(self) -> Bytes {
+        self.0
+    }
+}
+
+impl Deref for Content {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        self.as_str()
+    }
+}
+
+impl fmt::Display for Content {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self)
+    }
+}
+
+/// Shows only the length, because contents have passwords.
+impl fmt::Debug for Content {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Content({} bytes)", self.0.len())
+    }
+}
+
+/// A version of a configuration: the main content, a gray version, or one of the history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Entry {
-    pub content: String,
+    /// Identifies the configuration. It depends only on the key, and is below 2^53, so JavaScript can hold it.
+    pub id: u64,
+    /// Counts the writes of the configuration and of its gray versions, from 1.
+    pub version: u64,
+    /// Changes with each write of this version. See [`Expect::Revision`](crate::Expect::Revision).
+    pub revision: u64,
+    pub content: Content,
     /// MD5 of the content as UTF-8, in lower-case digits. Clients compare it with that of their copy.
     pub md5: String,
     /// The format of the content, such as `yaml`.
@@ -26,147 +65,148 @@ pub struct Entry {
     pub description: String,
     /// Words to search for, separated by commas.
     pub tags: String,
+    /// Three notes of the publisher, which the store does not read.
+    pub usage: String,
+    pub effect: String,
+    pub schema: String,
+    /// The encrypted key with which the publisher has encrypted the content.
+    pub data_key: String,
     pub created_ms: u64,
     pub modified_ms: u64,
-    /// Grows with each write of any configuration, so it identifies this state of this one.
-    pub revision: u64,
-}
-
-impl EntryRecord {
-    /// Creates the record of a draft that replaces `held`.
-    pub(crate) fn new(draft: &ConfigDraft, held: Option<&Entry>, now_ms: u64) -> Self {
-        let format = draft.format.as_deref().unwrap_or_default().to_ascii_lowercase();
-        let (app, tags, created_ms) = held.map_or_else(
-            || (String::new(), String::new(), now_ms),
-            |held| (held.app.clone(), held.tags.clone(), held.created_ms),
-        );
-        Self {
-            content: draft.content.clone(),
-            md5: md5_of(&draft.content),
-            format: if FORMATS.contains(&&*format) {
-                format
-            } else {
-                FORMATS[0].to_owned()
-            },
-            app: draft.app.clone().unwrap_or(app),
-            description: draft.description.clone().unwrap_or_default(),
-            tags: draft.tags.clone().unwrap_or(tags),
-            created_ms,
-            modified_ms: now_ms,
-        }
-    }
-
-    /// Whether more than the times differs from a stored configuration.
-    pub(crate) fn differs_from(&self, held: &Entry) -> bool {
-        let parts = [
-            (&self.content, &held.content),
-            (&self.format, &held.format),
-            (&self.app, &held.app),
-            (&self.description, &held.description),
-            (&self.tags, &held.tags),
-        ];
-        parts.iter().any(|(new, held)| new != held)
-    }
+    /// Who wrote this version. Empty if that is unknown.
+    pub author: String,
+    /// The address of the author.
+    pub source: String,
+    pub creator: String,
+    pub creator_source: String,
+    /// `None` for the main content.
+    pub gray: Option<Gray>,
 }
 
 impl Entry {
-    pub(crate) fn decode(stored: &KeyValue) -> Option<Self> {
-        let record = EntryRecord::decode(&*stored.value).ok()?;
-        Some(Self {
-            content: record.content,
+    pub(crate) fn new(name: &str, StoredConfig { record, revision }: StoredConfig) -> Self {
+        Self {
+            id: id_of(name),
+            version: record.version,
+            revision,
+            content: Content(record.content),
             md5: record.md5,
             format: record.format,
             app: record.app,
             description: record.description,
             tags: record.tags,
+            usage: record.usage,
+            effect: record.effect,
+            schema: record.schema,
+            data_key: record.data_key,
             created_ms: record.created_ms,
             modified_ms: record.modified_ms,
-            revision: stored.revision,
-        })
+            author: record.author,
+            source: record.source,
+            creator: record.creator,
+            creator_source: record.creator_source,
+            gray: record.gray.map(Gray::from),
+        }
+    }
+
+    /// Whether it is the gray version with this name.
+    pub fn is_gray(&self, name: &str) -> bool {
+        self.gray.as_ref().is_some_and(|gray| gray.name == name)
+    }
+
+    pub fn is_beta(&self) -> bool {
+        self.is_gray(BETA)
+    }
+
+    /// Returns the draft that publishes this version again, with all details.
+    pub fn draft(&self) -> ConfigDraft {
+        ConfigDraft {
+            content: self.content.as_str().to_owned(),
+            format: Some(self.format.clone()),
+            app: Some(self.app.clone()),
+            description: Some(self.description.clone()),
+            tags: Some(self.tags.clone()),
+            usage: Some(self.usage.clone()),
+            effect: Some(self.effect.clone()),
+            schema: Some(self.schema.clone()),
+            data_key: Some(self.data_key.clone()),
+            author: None,
+        }
     }
 }
 
-/// The MD5 of a stored configuration.
-pub(crate) fn stored_md5(value: &Bytes) -> Option<String> {
-    Md5Record::decode(&**value).ok().map(|record| record.md5)
+/// Converts a draft to the form that the log has.
+pub(crate) fn put_of(draft: &ConfigDraft) -> ConfigPut {
+    let known = |format: &String| {
+        let found = FORMATS.into_iter().find(|known| known.eq_ignore_ascii_case(format));
+        found.unwrap_or(FORMATS[0]).to_owned()
+    };
+    ConfigPut {
+        content: Bytes::copy_from_slice(draft.content.as_bytes()),
+        md5: format!("{:032x}", digest(&draft.content)),
+        format: draft.format.as_ref().map(known),
+        app: draft.app.clone(),
+        description: draft.description.clone(),
+        tags: draft.tags.clone(),
+        usage: draft.usage.clone(),
+        effect: draft.effect.clone(),
+        schema: draft.schema.clone(),
+        data_key: draft.data_key.clone(),
+    }
 }
 
-fn md5_of(content: &str) -> String {
-    Md5::digest(content).iter().map(|byte| format!("{byte:02x}")).collect()
+/// The MD5 of a text, as a number.
+pub(crate) fn digest(text: &str) -> u128 {
+    u128::from_be_bytes(Md5::digest(text).into())
 }
 
-/// The key of a configuration in the replicated table.
-pub(crate) fn path_of(key: &ConfigKey) -> String {
-    format!("{PREFIX}{key}")
-}
-
-/// Reads the key of a configuration from that of the table. `None` for keys of other records.
-pub(crate) fn key_of(path: &str) -> Option<ConfigKey> {
-    let mut parts = path.strip_prefix(PREFIX)?.splitn(3, '/');
-    Some(ConfigKey {
-        namespace: NamespaceId::parse(parts.next()?).ok()?,
-        group: GroupName::parse(parts.next()?).ok()?,
-        id: ConfigId::parse(parts.next()?).ok()?,
-    })
+/// The id of the configuration with this name. Users keep ids, so this must never change.
+pub(crate) fn id_of(name: &str) -> u64 {
+    (digest(name) >> (128 - 53)) as u64
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use muster_model::ConfigKey;
+
+    fn put(content: &str, format: &str) -> ConfigPut {
+        put_of(&ConfigDraft {
+            content: content.to_owned(),
+            format: Some(format.to_owned()),
+            ..ConfigDraft::default()
+        })
+    }
 
     #[test]
     fn the_md5_is_that_of_the_utf_8_bytes() {
-        // `printf 'hello' | md5sum`, and the same for the text with an umlaut.
-        assert_eq!(md5_of("hello"), "5d41402abc4b2a76b9719d911017c592");
-        assert_eq!(md5_of("grün"), "7b934a60ddc07b8f5b1134c03430bba6");
+        // `printf 'hello' | md5sum`, and the same for the other texts.
+        assert_eq!(put("hello", "").md5, "5d41402abc4b2a76b9719d911017c592");
+        assert_eq!(put("grün", "").md5, "7b934a60ddc07b8f5b1134c03430bba6");
+        assert_eq!(put("a", "").md5, "0cc175b9c0f1b6a831c399e269772661");
     }
 
     #[test]
-    fn missing_fields_of_a_draft_are_kept_or_reset_as_by_nacos() {
-        let draft = |format: &str| ConfigDraft {
-            content: "a: 1".to_owned(),
-            format: Some(format.to_owned()),
-            app: Some("shop".to_owned()),
-            description: Some("first".to_owned()),
-            tags: Some("a,b".to_owned()),
-        };
-        let first = EntryRecord::new(&draft("YAML"), None, 5);
-        assert_eq!((&*first.format, first.created_ms), ("yaml", 5));
-        let stored = KeyValue {
-            value: first.encode_to_vec().into(),
-            revision: 1,
-        };
-        let bare = ConfigDraft {
-            content: "b".to_owned(),
-            ..ConfigDraft::default()
-        };
-        let second = EntryRecord::new(&bare, Entry::decode(&stored).as_ref(), 9);
-        assert_eq!((&*second.app, &*second.tags), ("shop", "a,b"));
-        assert_eq!((&*second.format, &*second.description), ("text", ""));
-        assert_eq!((second.created_ms, second.modified_ms), (5, 9));
-        assert_eq!(EntryRecord::new(&draft("exe"), None, 5).format, "text");
+    fn an_unknown_format_counts_as_text() {
+        assert_eq!(put("a", "YAML").format.as_deref(), Some("yaml"));
+        assert_eq!(put("a", "exe").format.as_deref(), Some("text"));
     }
 
     #[test]
-    fn the_md5_is_read_without_the_content() {
-        let draft = ConfigDraft {
-            content: "hello".to_owned(),
-            ..ConfigDraft::default()
-        };
-        let value = EntryRecord::new(&draft, None, 1).encode_to_vec().into();
-        assert_eq!(stored_md5(&value).as_deref(), Some("5d41402abc4b2a76b9719d911017c592"));
+    fn the_id_is_the_first_53_bits_of_the_md5_of_the_name() {
+        assert_eq!(id_of("hello"), 0x5d41_402a_bc4b_2a76 >> 11);
     }
 
     #[test]
-    fn keys_in_the_table_are_parsed_and_keys_of_other_data_are_ignored() {
-        let key = ConfigKey {
-            namespace: NamespaceId::public(),
-            group: GroupName::parse("dubbo").unwrap(),
-            id: ConfigId::parse("org.demo.Greeting:1.0::provider:shop").unwrap(),
-        };
-        assert_eq!(key_of(&path_of(&key)), Some(key));
-        for other in ["namespace/a/b/c", "config/a/b", "config/a/b/", "config"] {
-            assert_eq!(key_of(other), None, "{other}");
+    fn names_in_the_table_are_parsed() {
+        let key = ConfigKey::parse("", "dubbo", "org.demo.Greeting:1.0::provider:shop").unwrap();
+        assert_eq!(ConfigKey::from_name(&key.to_string()), Some(key));
+        assert!(
+            ConfigKey::from_name("public/../..").is_some(),
+            "earlier releases have stored it"
+        );
+        for other in ["a/b", "a/b/", "a/b/c/d", ""] {
+            assert_eq!(ConfigKey::from_name(other), None, "{other}");
         }
     }
 }

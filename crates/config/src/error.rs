@@ -9,6 +9,11 @@ pub enum Error {
     /// The configuration is not the one that the caller wants to replace.
     #[error("the configuration has changed")]
     Changed,
+    /// There is no such version.
+    #[error("{0}")]
+    NotFound(String),
+    #[error("a configuration can have {max} gray versions")]
+    TooManyGrays { max: usize },
     /// A part of the configuration breaks a rule.
     #[error("{0}")]
     Invalid(String),
@@ -28,6 +33,7 @@ impl From<WriteError> for Error {
     fn from(error: WriteError) -> Self {
         match error {
             WriteError::Propose(error) => Error::Consensus(error),
+            WriteError::Rejected(Rejection::ConditionFailed) => Error::Changed,
             WriteError::Rejected(full @ Rejection::TableFull) => Error::Full(full.to_string()),
             WriteError::Rejected(other) => Error::Internal(other.to_string()),
         }

@@ -1,20 +1,26 @@
-//! A small configuration store, enough for the metadata and mappings of Dubbo and for small settings.
+//! The configuration centre: contents with their history and gray versions, and the clients that listen to them.
 //!
-//! The entries are in the replicated key-value table of `muster_persistent`, under the prefix `config/`. So a write is
-//! acknowledged after a majority has it on disk, and every member answers queries from its own memory.
+//! The versions are in the replicated key-value table of `muster_persistent`. So a write is acknowledged after a majority has it on
+//! disk, and every member answers queries from its own memory (docs/adr/022-configurations.md).
 //!
 //! ```text
-//! publish, remove ──> rules, limits ──> Persistent::transact ──> table ──> watch_keys ──> usage, listeners
-//! query, search   ──> table                                                                  └──> gRPC pushes, long polls
+//! publish, remove, import ──> rules, limits ──> Persistent::configure ──> table ──> watch_keys ──> usage, listeners
+//! query, search, history  ──> table                                                                   └──> gRPC pushes, long polls
 //! ```
-//! - [`Store`] is the handle.
+//! - [`Store`] is the handle. It checks all permissions, and records all changes in the audit. The APIs do neither.
+//! - [`Gray`] says which clients get a version instead of the main content.
 //! - [`Listener`] tells one client which of its configurations have changed.
 //!
 //! The limits on number and size are checked by the member that receives a request, against its own state. Members that
 //! write at the same moment can exceed a limit by the writes that are on their way.
 
+mod current;
 mod entry;
 mod error;
+mod existence;
+mod gray;
+mod history;
+mod import;
 mod listener;
 mod listeners;
 mod metrics;
@@ -25,13 +31,21 @@ mod store;
 #[doc(hidden)]
 pub mod testing;
 mod usage;
+mod writes;
 
 #[cfg(test)]
 mod tests;
 
-pub use entry::Entry;
+pub use current::Current;
+pub use entry::{Content, Entry};
 pub use error::Error;
+pub use existence::KeyEvents;
+pub use gray::{BETA, Client, Gray, Labels, ROLLOUT, Rule};
+pub use history::{Operation, Version};
+pub use import::{Effect, Plan, Policy, Step};
 pub use listener::Listener;
+pub use listeners::Listening;
 pub use search::{Page, Search};
 pub use store::Store;
 pub use usage::Limits;
+pub use writes::{Expect, Published};

@@ -1,8 +1,8 @@
 //! [`Listener`] tells one client when its configurations change.
 
-use crate::listeners::Mailbox;
+use crate::listeners::{Listening, Mailbox};
 use crate::store::resource;
-use crate::{Error, Store};
+use crate::{Client, Error, Store};
 use muster_model::ConfigKey;
 use muster_naming::Context;
 use parking_lot::Mutex;
@@ -30,11 +30,18 @@ impl Store {
             keys: Mutex::default(),
         }
     }
+
+    /// Returns the clients of this node that listen to `key`, or to any configuration, and that have `address`, or any. It checks no
+    /// permission, because other members ask for it.
+    pub fn listening(&self, key: Option<&ConfigKey>, address: Option<&str>) -> Vec<Listening> {
+        let wanted = |client: &Client| address.is_none_or(|address| client.address == address);
+        self.listeners().list(key, wanted, self.clock().now())
+    }
 }
 
 impl Listener {
     /// Listens to configurations, which need not exist. With each comes the MD5 of the client's copy, or an empty text if it has
-    /// none. Returns those that differ from the copies already.
+    /// none. Returns those whose version for `client` differs from the copy already.
     ///
     /// Configurations that the caller may not read are left out, so that one of them does not keep a client from all others.
     ///
@@ -43,34 +50,35 @@ impl Listener {
     pub fn listen_to<'c, C>(
         &self,
         context: &Context,
+        client: &Arc<Client>,
         configs: &'c [C],
         parts: impl Fn(&C) -> (&ConfigKey, &str),
     ) -> Result<Vec<&'c C>, Error> {
         let (mut differing, mut denied, mut listens) = (Vec::new(), None, false);
         for config in configs {
             let (key, md5) = parts(config);
-            if let Err(error) = self.store.naming().check_read(context, resource(key)) {
+            if let Err(error) = self.store.check_read(context, resource(key)) {
                 denied = Some(error);
                 continue;
             }
             listens = true;
-            if self.listen(key, md5)? {
+            if self.listen(key, client, md5)? {
                 differing.push(config);
             }
         }
         match denied {
-            Some(denied) if !listens => Err(denied.into()),
+            Some(denied) if !listens => Err(denied),
             _ => Ok(differing),
         }
     }
 
-    fn listen(&self, key: &ConfigKey, md5: &str) -> Result<bool, Error> {
-        self.add(key, md5)?;
+    fn listen(&self, key: &ConfigKey, client: &Arc<Client>, md5: &str) -> Result<bool, Error> {
+        self.add(key, client, md5)?;
         // Read after the listener was added, so that no change is missed.
-        Ok(self.store.md5(key) != md5)
+        Ok(self.store.read_current(key).md5_of(client) != md5)
     }
 
-    fn add(&self, key: &ConfigKey, md5: &str) -> Result<(), Error> {
+    fn add(&self, key: &ConfigKey, client: &Arc<Client>, md5: &str) -> Result<(), Error> {
         let mut keys = self.keys.lock();
         if keys.len() >= PER_LISTENER_MAX && !keys.contains(key) {
             let text = format!("a client can listen to {PER_LISTENER_MAX} configurations");
@@ -78,7 +86,7 @@ impl Listener {
         }
         let listened_max = self.store.limits().listened_max;
         let listeners = self.store.listeners();
-        keys.insert(listeners.add(self.id, key, md5, &self.mailbox, listened_max)?);
+        keys.insert(listeners.add(self.id, key, client, md5, &self.mailbox, listened_max)?);
         Ok(())
     }
 
@@ -86,6 +94,14 @@ impl Listener {
     pub fn forget(&self, key: &ConfigKey) {
         if self.keys.lock().remove(key) {
             self.store.listeners().remove(key, self.id);
+        }
+    }
+
+    /// Ends a long poll that has told its client of a change. The client counts as a listener until it polls again, or some seconds.
+    pub fn leave(mut self) {
+        let (now, listened_max) = (self.store.clock().now(), self.store.limits().listened_max);
+        for key in self.keys.get_mut().drain() {
+            self.store.listeners().leave(key, self.id, now, listened_max);
         }
     }
 

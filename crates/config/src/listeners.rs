@@ -1,13 +1,27 @@
 //! Remembers which clients of this node listen to which configurations.
 
-use crate::Error;
+use crate::current::Current;
 use crate::metrics::CONFIG_LISTENED;
+use crate::{Client, Error};
 use muster_model::ConfigKey;
 use parking_lot::Mutex;
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 use tokio::sync::Notify;
+
+/// How long a client counts as a listener after its long poll has told it of a change. It reads the content and polls again.
+const RETURNS_WITHIN: Duration = Duration::from_secs(5);
+
+/// A client that listens to a configuration.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Listening {
+    pub key: ConfigKey,
+    pub client: Arc<Client>,
+    /// MD5 of its copy, as it has last named it. Empty if it has none.
+    pub md5: String,
+}
 
 /// All listeners of this node.
 #[derive(Default)]
@@ -19,13 +33,24 @@ struct Registry {
     /// Number of pairs of a listener and a configuration.
     listened: usize,
     last_id: u64,
+    /// Clients between two long polls, with the MD5s of their copies. Without them, a change would seem to have reached all clients at
+    /// the moment when it has reached none.
+    away: HashMap<(ConfigKey, Arc<Client>), Copies>,
+    /// The entries that were added to `away` since `swept`.
+    left: usize,
+    swept: Option<Instant>,
 }
+
+/// The MD5s of the copies that equal clients have, each with the time until which its client is expected back.
+type Copies = Vec<(Box<str>, Instant)>;
 
 /// A configuration that one listener listens to.
 struct Listened {
-    /// MD5 of the client's copy, empty if it has none. `None` after the client was told of a change: then it is unknown
-    /// until the client names it again.
-    md5: Option<Box<str>>,
+    client: Arc<Client>,
+    /// MD5 of the client's copy, empty if it has none.
+    md5: Box<str>,
+    /// Whether the client was told of a change since it has named `md5`. Then it may have any copy.
+    is_told: bool,
     mailbox: Arc<Mailbox>,
 }
 
@@ -56,9 +81,9 @@ impl Mailbox {
 
 impl Listened {
     /// Tells the listener of a change, unless the client has this content already.
-    fn compare(&mut self, key: &ConfigKey, md5: &str) {
-        if self.md5.as_deref() != Some(md5) {
-            self.md5 = None;
+    fn compare(&mut self, key: &ConfigKey, current: &Current) {
+        if self.is_told || *self.md5 != *current.md5_of(&self.client) {
+            self.is_told = true;
             self.mailbox.put(key);
         }
     }
@@ -78,6 +103,7 @@ impl Listeners {
         &self,
         id: u64,
         key: &ConfigKey,
+        client: &Arc<Client>,
         md5: &str,
         mailbox: &Arc<Mailbox>,
         listened_max: usize,
@@ -93,11 +119,14 @@ impl Listeners {
                     "this node has reached its limit of {listened_max} configurations that clients listen to"
                 )));
             }
+            registry.returned(&key, client);
             registry.listened += 1;
             CONFIG_LISTENED.set(registry.listened as i64);
         }
         let listened = Listened {
-            md5: Some(md5.into()),
+            client: Arc::clone(client),
+            md5: md5.into(),
+            is_told: false,
             mailbox: Arc::clone(mailbox),
         };
         registry.by_key.entry(key.clone()).or_default().insert(id, listened);
@@ -108,32 +137,96 @@ impl Listeners {
         self.0.lock().remove(key, id);
     }
 
-    /// Tells all listeners of `key` that its content has this MD5 now.
-    pub(crate) fn changed(&self, key: &ConfigKey, md5: &str) {
-        if let Some(listened) = self.0.lock().by_key.get_mut(key) {
-            listened.values_mut().for_each(|listened| listened.compare(key, md5));
+    /// Removes a configuration from a listener whose client will listen to it again in a moment.
+    pub(crate) fn leave(&self, key: ConfigKey, id: u64, now: Instant, listened_max: usize) {
+        let mut registry = self.0.lock();
+        if registry.swept.is_none_or(|swept| swept + RETURNS_WITHIN <= now) {
+            registry.away.retain(|_, copies| {
+                copies.retain(|(_, until)| *until > now);
+                !copies.is_empty()
+            });
+            (registry.swept, registry.left) = (Some(now), 0);
+        }
+        if let Some(Listened { client, md5, .. }) = registry.remove(&key, id)
+            && registry.left < listened_max
+        {
+            registry.left += 1;
+            let copies = registry.away.entry((key, client)).or_default();
+            copies.push((md5, now + RETURNS_WITHIN));
         }
     }
 
-    /// Compares all configurations with the copies of the clients, after changes were missed.
-    pub(crate) fn compare_all(&self, md5: impl Fn(&ConfigKey) -> String) {
-        // `md5` takes long for many configurations, and clients that listen to further ones wait for the lock.
-        let keys: Vec<ConfigKey> = self.0.lock().by_key.keys().cloned().collect();
-        keys.iter().for_each(|key| self.changed(key, &md5(key)));
+    /// Tells the listeners of `key` who get another content now. `current` is called only if there are listeners.
+    pub(crate) fn changed(&self, key: &ConfigKey, current: impl FnOnce() -> Current) {
+        if let Some(listened) = self.0.lock().by_key.get_mut(key) {
+            let current = current();
+            listened
+                .values_mut()
+                .for_each(|listened| listened.compare(key, &current));
+        }
+    }
+
+    /// Returns the configurations that have listeners.
+    pub(crate) fn keys(&self) -> Vec<ConfigKey> {
+        self.0.lock().by_key.keys().cloned().collect()
+    }
+
+    /// Returns the listeners of `key`, or of all configurations, whose clients are `wanted`.
+    pub(crate) fn list(
+        &self,
+        key: Option<&ConfigKey>,
+        wanted: impl Fn(&Client) -> bool,
+        now: Instant,
+    ) -> Vec<Listening> {
+        let registry = self.0.lock();
+        let of_keys: Vec<_> = match key {
+            Some(key) => registry.by_key.get_key_value(key).into_iter().collect(),
+            None => registry.by_key.iter().collect(),
+        };
+        let present = of_keys
+            .into_iter()
+            .flat_map(|(key, listened)| listened.values().map(move |one| (key, &one.client, &one.md5)));
+        let away = registry
+            .away
+            .iter()
+            .filter(|((held, _), _)| key.is_none_or(|key| key == held));
+        let away = away.flat_map(|((key, client), copies)| {
+            let expected = copies.iter().filter(move |(_, until)| *until > now);
+            expected.map(move |(md5, _)| (key, client, md5))
+        });
+        let found = present.chain(away).filter(|(_, client, _)| wanted(client));
+        let listening = found.map(|(key, client, md5)| Listening {
+            key: key.clone(),
+            client: Arc::clone(client),
+            md5: md5.to_string(),
+        });
+        listening.collect()
     }
 }
 
 impl Registry {
-    fn remove(&mut self, key: &ConfigKey, id: u64) {
-        let Entry::Occupied(mut listened) = self.by_key.entry(key.clone()) else {
-            return;
+    fn remove(&mut self, key: &ConfigKey, id: u64) -> Option<Listened> {
+        let Entry::Occupied(mut of_key) = self.by_key.entry(key.clone()) else {
+            return None;
         };
-        if listened.get_mut().remove(&id).is_some() {
-            self.listened -= 1;
-            CONFIG_LISTENED.set(self.listened as i64);
+        let listened = of_key.get_mut().remove(&id)?;
+        if of_key.get().is_empty() {
+            of_key.remove();
         }
-        if listened.get().is_empty() {
-            listened.remove();
+        self.listened -= 1;
+        CONFIG_LISTENED.set(self.listened as i64);
+        Some(listened)
+    }
+
+    /// Forgets that a client was between two long polls.
+    fn returned(&mut self, key: &ConfigKey, client: &Arc<Client>) {
+        if !self.away.is_empty()
+            && let Entry::Occupied(mut copies) = self.away.entry((key.clone(), Arc::clone(client)))
+        {
+            copies.get_mut().pop();
+            if copies.get().is_empty() {
+                copies.remove();
+            }
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Checks the parts of a configuration before it is stored.
 
 use crate::Error;
-use muster_model::ConfigDraft;
+use muster_model::{ConfigDraft, ConfigKey};
 
 /// As in Nacos.
 const DESCRIPTION_CHARS_MAX: usize = 128;
@@ -11,6 +11,29 @@ const APP_CHARS_MAX: usize = 128;
 const TAGS_MAX: usize = 5;
 /// As in Nacos.
 const TAG_CHARS_MAX: usize = 64;
+/// For `usage` and `effect`, as in Nacos.
+const NOTE_CHARS_MAX: usize = 32;
+/// As in Nacos.
+const SCHEMA_CHARS_MAX: usize = 32_768;
+/// The length of Nacos's column.
+const DATA_KEY_CHARS_MAX: usize = 1_024;
+
+/// Checks the key of a configuration that is written. Earlier releases have stored other keys, which can be read and removed.
+///
+/// # Errors
+/// [`Error::Invalid`].
+pub(crate) fn check_key(key: &ConfigKey) -> Result<(), Error> {
+    // Clients and exports use both as the names of files.
+    match [key.group.as_str(), key.id.as_str()]
+        .iter()
+        .any(|name| matches!(*name, "." | ".."))
+    {
+        true => Err(Error::Invalid(
+            "group and id of a configuration must not be . or ..".to_owned(),
+        )),
+        false => Ok(()),
+    }
+}
 
 /// Checks a draft.
 ///
@@ -27,6 +50,17 @@ pub(crate) fn check(draft: &ConfigDraft, content_bytes_max: usize) -> Result<(),
     }
     check_length("the description", draft.description.as_deref(), DESCRIPTION_CHARS_MAX)?;
     check_length("the name of the application", draft.app.as_deref(), APP_CHARS_MAX)?;
+    check_length("the use", draft.usage.as_deref(), NOTE_CHARS_MAX)?;
+    check_length("the effect", draft.effect.as_deref(), NOTE_CHARS_MAX)?;
+    check_length("the schema", draft.schema.as_deref(), SCHEMA_CHARS_MAX)?;
+    let data_key = draft.data_key.as_deref();
+    check_length("the encrypted data key", data_key, DATA_KEY_CHARS_MAX)?;
+    // It is sent as an HTTP header.
+    if data_key.is_some_and(|key| !key.chars().all(|c| c.is_ascii_graphic())) {
+        return Err(Error::Invalid(
+            "the encrypted data key is not printable ASCII".to_owned(),
+        ));
+    }
     let tags = draft.tags.as_deref().unwrap_or_default();
     if tags.split(',').count() > TAGS_MAX {
         return Err(Error::Invalid(format!("there are more than {TAGS_MAX} tags")));
@@ -50,10 +84,10 @@ mod tests {
     fn each_part_has_a_limit_that_the_error_names() {
         let draft = ConfigDraft {
             content: "x".repeat(10),
-            format: None,
             app: Some("a".repeat(128)),
             description: Some("ü".repeat(128)),
             tags: Some(vec!["t".repeat(64); 5].join(",")),
+            ..ConfigDraft::default()
         };
         assert_eq!(check(&draft, 10), Ok(()));
         let refused = |change: fn(&mut ConfigDraft), part: &str| {
@@ -66,6 +100,10 @@ mod tests {
         refused(|draft| draft.content.push('x'), "11 bytes, more than 10");
         refused(|draft| draft.app = Some("a".repeat(129)), "application");
         refused(|draft| draft.description = Some("a".repeat(129)), "description");
+        refused(|draft| draft.usage = Some("a".repeat(33)), "use");
+        refused(|draft| draft.effect = Some("a".repeat(33)), "effect");
+        refused(|draft| draft.schema = Some("a".repeat(32_769)), "schema");
+        refused(|draft| draft.data_key = Some("a\nb".to_owned()), "data key");
         refused(|draft| draft.tags = Some("t".repeat(65)), "64 characters");
         refused(|draft| draft.tags = Some("a,b,c,d,e,f".to_owned()), "more than 5 tags");
     }

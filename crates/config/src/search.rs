@@ -1,15 +1,16 @@
 //! Searches among the configurations of a namespace.
 
-use crate::entry::{Entry, PREFIX, key_of};
-use crate::store::resource;
+use crate::entry::{Entry, id_of};
+use crate::store::{reading, resource};
 use crate::{Error, Store};
 use muster_model::{ConfigKey, NamespaceId, Resource, matches_wildcards};
 use muster_naming::Context;
+use std::collections::{BTreeMap, HashSet};
 
 /// The longest filter. Enough for five tags, the most that a configuration can have.
 const FILTER_BYTES_MAX: usize = 1_024;
 
-/// What a search asks for. An empty text matches everything, and `*` stands for any text.
+/// What a search asks for. An empty text matches everything.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Search {
     pub namespace: NamespaceId,
@@ -21,6 +22,8 @@ pub struct Search {
     pub tags: String,
     /// Formats, separated by commas.
     pub formats: String,
+    /// Whether `*` stands for any text. Otherwise it stands for itself.
+    pub wildcards: bool,
 }
 
 /// Part of the results of a search.
@@ -43,6 +46,7 @@ impl Search {
             app: String::new(),
             tags: String::new(),
             formats: String::new(),
+            wildcards: true,
         }
     }
 
@@ -64,9 +68,19 @@ impl Search {
         }
     }
 
+    fn matches(&self, filter: &str, text: &str) -> bool {
+        filter == text || (self.wildcards && matches_wildcards(filter, text))
+    }
+
     fn finds_key(&self, key: &ConfigKey) -> bool {
-        let fits = |pattern: &str, text: &str| pattern.is_empty() || matches_wildcards(pattern, text);
+        let fits = |filter: &str, text: &str| filter.is_empty() || self.matches(filter, text);
         fits(&self.group, key.group.as_str()) && fits(&self.id, key.id.as_str())
+    }
+
+    fn reads_entries(&self) -> bool {
+        [&self.content, &self.app, &self.tags, &self.formats]
+            .iter()
+            .any(|filter| !filter.is_empty())
     }
 
     fn finds(&self, entry: &Entry) -> bool {
@@ -74,12 +88,12 @@ impl Search {
             wanted.is_empty()
                 || wanted
                     .split(',')
-                    .any(|wanted| held.split(',').any(|held| matches_wildcards(wanted, held)))
+                    .any(|wanted| held.split(',').any(|held| self.matches(wanted, held)))
         };
         has_one(&self.tags, &entry.tags)
             && has_one(&self.formats, &entry.format)
-            && (self.app.is_empty() || matches_wildcards(&self.app, &entry.app))
-            && (self.content.is_empty() || matches_wildcards(&self.content, &entry.content))
+            && (self.app.is_empty() || self.matches(&self.app, &entry.app))
+            && (self.content.is_empty() || self.matches(&self.content, &entry.content))
     }
 }
 
@@ -90,26 +104,85 @@ impl Store {
     /// # Errors
     /// Denied if the caller may read nothing in the namespace; [`Error::Invalid`] for a filter that is too long.
     pub fn search(&self, context: &Context, search: &Search, offset: usize, limit: usize) -> Result<Page, Error> {
-        self.naming()
-            .check_read(context, Resource::Namespace(&search.namespace))?;
+        self.check_read(context, Resource::Namespace(&search.namespace))?;
         search.check()?;
+        let (table, context) = (self.persistent().table(), reading(context));
+        let visible = self.naming().visible(&context);
         let mut page = Page::default();
-        let visible = self.naming().visible(context);
-        for (path, stored) in self.persistent().values(&format!("{PREFIX}{}/", search.namespace)) {
-            let Some(key) = key_of(&path).filter(|key| search.finds_key(key)) else {
+        for name in table.config_names(&format!("{}/", search.namespace)) {
+            let Some(key) =
+                ConfigKey::from_name(name).filter(|key| search.finds_key(key) && visible.shows(resource(key)))
+            else {
                 continue;
             };
-            let Some(entry) = Entry::decode(&stored).filter(|entry| search.finds(entry)) else {
-                continue;
-            };
-            if !visible.shows(resource(&key)) {
+            let entry = || table.config(name).map(|stored| Entry::new(name, stored));
+            if search.reads_entries() && !entry().is_some_and(|entry| search.finds(&entry)) {
                 continue;
             }
             if page.total >= offset && page.entries.len() < limit {
-                page.entries.push((key, entry));
+                page.entries.extend(entry().map(|entry| (key, entry)));
             }
             page.total += 1;
         }
         Ok(page)
+    }
+
+    /// Returns the keys of the configurations in a namespace that the caller may read, sorted.
+    ///
+    /// # Errors
+    /// [`Error::Denied`] if the caller may read nothing in the namespace.
+    pub fn keys(&self, context: &Context, namespace: &NamespaceId) -> Result<Vec<ConfigKey>, Error> {
+        self.check_read(context, Resource::Namespace(namespace))?;
+        let (table, context) = (self.persistent().table(), reading(context));
+        let visible = self.naming().visible(&context);
+        let keys = table
+            .config_names(&format!("{namespace}/"))
+            .into_iter()
+            .filter_map(ConfigKey::from_name);
+        Ok(keys.filter(|key| visible.shows(resource(key))).collect())
+    }
+
+    /// Returns the namespaces with configurations that the caller may read, and the number of these.
+    pub fn namespaces(&self, context: &Context) -> BTreeMap<NamespaceId, usize> {
+        let (table, context) = (self.persistent().table(), reading(context));
+        let visible = self.naming().visible(&context);
+        let names = table.config_names("");
+        let parts: Vec<_> = names.iter().filter_map(|name| name.split_once('/')).collect();
+        let count = |of_namespace: &[(&str, &str)]| {
+            let id = NamespaceId::parse(of_namespace[0].0).ok()?;
+            let namespace = &id;
+            let rests = of_namespace.iter().filter_map(|(_, rest)| rest.split_once('/'));
+            let shown = rests.filter(|&(group, id)| visible.shows(Resource::Config { namespace, group, id }));
+            let count = shown.count();
+            (count > 0).then_some((id, count))
+        };
+        parts.chunk_by(|a, b| a.0 == b.0).filter_map(count).collect()
+    }
+
+    /// Returns the keys of the configurations with these [ids](Entry::id), each with its id. Those that the caller may neither read
+    /// nor write are left out, as if they did not exist.
+    pub fn ids_and_keys(
+        &self,
+        context: &Context,
+        namespace: Option<&NamespaceId>,
+        ids: &[u64],
+    ) -> Vec<(u64, ConfigKey)> {
+        let (table, as_reader) = (self.persistent().table(), reading(context));
+        let visible = [context, &*as_reader].map(|context| self.naming().visible(context));
+        let wanted: HashSet<_> = ids.iter().collect();
+        let start = namespace.map(|namespace| format!("{namespace}/")).unwrap_or_default();
+        let found = table.config_names(&start).into_iter().filter_map(|name| {
+            let id = Some(id_of(name)).filter(|id| wanted.contains(id))?;
+            Some((id, ConfigKey::from_name(name)?))
+        });
+        found
+            .filter(|(_, key)| visible.iter().any(|visible| visible.shows(resource(key))))
+            .collect()
+    }
+
+    /// As [`Store::ids_and_keys`], without the ids.
+    pub fn keys_of(&self, context: &Context, namespace: Option<&NamespaceId>, ids: &[u64]) -> Vec<ConfigKey> {
+        let found = self.ids_and_keys(context, namespace, ids);
+        found.into_iter().map(|(_, key)| key).collect()
     }
 }

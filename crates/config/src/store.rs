@@ -1,15 +1,16 @@
-//! [`Store`] is the handle to the configurations: it reads, writes and removes them.
+//! [`Store`] is the handle to the configurations. It reads them, and follows the changes of the replicated table.
 
-use crate::entry::{Entry, EntryRecord, PREFIX, key_of, path_of, stored_md5};
+use crate::current::Current;
 use crate::listeners::Listeners;
+use crate::metrics::{self, CONFIG_HISTORY_BYTES};
 use crate::usage::Usage;
-use crate::{Error, Limits, metrics, rules};
-use muster_model::{ConfigDraft, ConfigKey, Resource};
+use crate::{Client, Entry, Error, Limits};
+use muster_model::{Access, Action, ConfigKey, Resource};
 use muster_naming::{Context, Naming};
-use muster_persistent::{KeysChanged, Persistent, Rejection, Transaction, Write, WriteError};
+use muster_persistent::{KeysChanged, Persistent, config_name};
 use muster_runtime::{Clock, TaskKind, Tasks};
 use parking_lot::Mutex;
-use prost::Message;
+use std::borrow::Cow;
 use std::sync::Arc;
 use tokio::sync::broadcast::error::RecvError;
 
@@ -19,6 +20,17 @@ pub(crate) fn resource(key: &ConfigKey) -> Resource<'_> {
         namespace: &key.namespace,
         group: key.group.as_str(),
         id: key.id.as_str(),
+    }
+}
+
+/// The context for reads. In a request that also writes, such as a clone, the permission to write must not allow them.
+pub(crate) fn reading(context: &Context) -> Cow<'_, Context> {
+    match context.access {
+        Access::Naming(Action::Write) => Cow::Owned(Context {
+            access: Access::Naming(Action::Read),
+            ..context.clone()
+        }),
+        _ => Cow::Borrowed(context),
     }
 }
 
@@ -78,141 +90,105 @@ impl Store {
         &self.inner.limits
     }
 
-    pub(crate) fn naming(&self) -> &Naming {
+    /// Knows who may do what.
+    pub fn naming(&self) -> &Naming {
         &self.inner.naming
     }
 
-    /// Returns a configuration as this member knows it.
+    pub(crate) fn clock(&self) -> &Clock {
+        &self.inner.clock
+    }
+
+    pub(crate) fn usage(&self) -> &Mutex<Usage> {
+        &self.inner.usage
+    }
+
+    pub(crate) fn check_read(&self, context: &Context, resource: Resource<'_>) -> Result<(), Error> {
+        Ok(self.naming().check_read(&reading(context), resource)?)
+    }
+
+    /// Returns the main content of a configuration as this member knows it.
     ///
     /// # Errors
     /// [`Error::Denied`].
     pub fn query(&self, context: &Context, key: &ConfigKey) -> Result<Option<Entry>, Error> {
-        self.naming().check_read(context, resource(key))?;
-        Ok(self.entry(key))
+        self.check_read(context, resource(key))?;
+        let name = key.to_string();
+        let stored = self.persistent().table().config(&name);
+        Ok(stored.map(|stored| Entry::new(&name, stored)))
+    }
+
+    /// Returns the version of a configuration that `client` gets.
+    ///
+    /// # Errors
+    /// [`Error::Denied`].
+    pub fn query_as(&self, context: &Context, key: &ConfigKey, client: &Client) -> Result<Option<Entry>, Error> {
+        Ok(self.current(context, key)?.into_version_of(client))
+    }
+
+    /// Returns the gray versions of a configuration, in the order in which they are tried.
+    ///
+    /// # Errors
+    /// [`Error::Denied`].
+    pub fn grays(&self, context: &Context, key: &ConfigKey) -> Result<Vec<Entry>, Error> {
+        Ok(self.current(context, key)?.into_grays())
+    }
+
+    /// Returns all versions of a configuration that clients get.
+    ///
+    /// # Errors
+    /// [`Error::Denied`].
+    pub fn current(&self, context: &Context, key: &ConfigKey) -> Result<Current, Error> {
+        self.check_read(context, resource(key))?;
+        Ok(self.read_current(key))
+    }
+
+    pub(crate) fn read_current(&self, key: &ConfigKey) -> Current {
+        Current::read(&self.persistent().table(), key)
+    }
+
+    /// Whether lists for this caller show a configuration.
+    pub fn shows(&self, context: &Context, key: &ConfigKey) -> bool {
+        self.naming().visible(&reading(context)).shows(resource(key))
     }
 
     /// Whether the caller of a request may read a configuration now. For requests that wait, during which rights can change.
     pub fn may_still_read(&self, context: &Context, key: &ConfigKey) -> bool {
         let mut context = context.clone();
         self.naming().renew_rights(&mut context);
-        self.naming().check_read(&context, resource(key)).is_ok()
-    }
-
-    fn entry(&self, key: &ConfigKey) -> Option<Entry> {
-        Entry::decode(&self.persistent().value(&path_of(key))?)
-    }
-
-    /// Returns the MD5 of a configuration, or an empty text if it does not exist.
-    pub(crate) fn md5(&self, key: &ConfigKey) -> String {
-        let stored = self.persistent().value(&path_of(key));
-        stored.and_then(|stored| stored_md5(&stored.value)).unwrap_or_default()
-    }
-
-    /// Creates or replaces a configuration. With `replaces`, the one that exists must have this MD5. If none exists, it is
-    /// created in any case, as in Nacos.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn publish(
-        &self,
-        context: &Context,
-        key: &ConfigKey,
-        draft: &ConfigDraft,
-        replaces: Option<&str>,
-    ) -> Result<(), Error> {
-        self.naming().check_write(context, resource(key))?;
-        rules::check(draft, self.limits().content_bytes_max)?;
-        let path = path_of(key);
-        let mut change = None;
-        loop {
-            if replaces.is_some() {
-                // This member may not have applied the write that the caller knows of.
-                self.persistent().read_barrier(context.deadline).await?;
-            }
-            let held = self.entry(key);
-            if let (Some(expected), Some(held)) = (replaces, &held)
-                && held.md5 != expected
-            {
-                return Err(Error::Changed);
-            }
-            let revision = held.as_ref().map(|held| held.revision);
-            let record = {
-                let record = EntryRecord::new(draft, held.as_ref(), self.inner.clock.wall_ms());
-                // Applications publish the same again when they start. These publications would hide the changes.
-                if change.is_none() && held.is_none_or(|held| record.differs_from(&held)) {
-                    change = Some(self.naming().audit(context, "publish configuration", resource(key)));
-                }
-                record.encode_to_vec()
-            };
-            let bytes = path.len() + record.len();
-            self.inner
-                .usage
-                .lock()
-                .check(&path, &key.namespace, bytes, self.limits())?;
-            let mut transaction = Transaction::put_if(path.clone(), revision, record.into());
-            if replaces.is_none() {
-                transaction.conditions.clear();
-            }
-            match self.persistent().transact(transaction, context.deadline).await {
-                // Another write came in between.
-                Err(WriteError::Rejected(Rejection::ConditionFailed)) => {}
-                written => {
-                    written?;
-                    self.measure(&path.into());
-                    if let Some(change) = &mut change {
-                        change.done();
-                    }
-                    return Ok(());
-                }
-            }
-        }
-    }
-
-    /// Removes a configuration. It need not exist.
-    ///
-    /// # Errors
-    /// [`Error::Denied`], [`Error::Consensus`].
-    pub async fn remove(&self, context: &Context, key: &ConfigKey) -> Result<(), Error> {
-        self.naming().check_write(context, resource(key))?;
-        let mut change = self.naming().audit(context, "remove configuration", resource(key));
-        let path = path_of(key);
-        let write = Write {
-            key: path.clone(),
-            value: None,
-        };
-        let transaction = Transaction {
-            conditions: Vec::new(),
-            writes: vec![write],
-        };
-        self.persistent().transact(transaction, context.deadline).await?;
-        self.measure(&path.into());
-        change.done();
-        Ok(())
+        self.check_read(&context, resource(key)).is_ok()
     }
 
     /// Updates the usage after a change, and tells the listeners.
     fn changed(&self, path: &Arc<str>) {
-        let Some(key) = key_of(path) else { return };
+        let Some(key) = config_name(path).and_then(ConfigKey::from_name) else {
+            return;
+        };
         self.measure(path);
-        self.listeners().changed(&key, &self.md5(&key));
+        self.listeners().changed(&key, || self.read_current(&key));
     }
 
-    /// Brings the size of one configuration up to date. Its writer does this too, so that the next write is checked against it.
-    fn measure(&self, path: &Arc<str>) {
+    /// Brings the size of one version up to date. Its writer does this too, so that the next write is checked against it.
+    pub(crate) fn measure(&self, path: &Arc<str>) {
         // The table is read while the lock is held, so that the last of several calls sees the newest state.
-        let mut usage = self.inner.usage.lock();
-        let stored = self.persistent().value(path);
-        usage.set(path, stored.map(|stored| path.len() + stored.value.len()));
+        let mut usage = self.usage().lock();
+        let table = self.persistent().table();
+        usage.set(path, table.get(path).map(|stored| path.len() + stored.value.len()));
+        CONFIG_HISTORY_BYTES.set(table.history_bytes() as i64);
     }
 
     /// Computes the usage again, and tells the listeners what has changed. For the start, and after changes were missed.
     fn read_all(&self) {
-        let mut usage = self.inner.usage.lock();
+        let mut usage = self.usage().lock();
         *usage = Usage::default();
-        for (path, stored) in self.persistent().values(PREFIX) {
-            usage.set(&path, Some(path.len() + stored.value.len()));
+        let table = self.persistent().table();
+        for (path, stored) in table.current_configs() {
+            usage.set(path, Some(path.len() + stored.value.len()));
         }
+        CONFIG_HISTORY_BYTES.set(table.history_bytes() as i64);
         drop(usage);
-        self.listeners().compare_all(|key| self.md5(key));
+        for key in self.listeners().keys() {
+            self.listeners().changed(&key, || self.read_current(&key));
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! Tests of the store with the real replicated state, without Raft.
 
 use crate::testing::store_with;
-use crate::{Error, Limits, Listener, Search, Store};
+use crate::{Client, Effect, Error, Expect, Gray, Limits, Listener, Operation, Policy, ROLLOUT, Rule, Search, Store};
 use muster_consensus::ProposeError;
 use muster_model::{
     Access, Action, Caller, ConfigDraft, ConfigId, ConfigKey, GroupName, NamespaceId, Permission, Permissions,
@@ -27,7 +27,11 @@ impl Rig {
 
     async fn publish(&self, id: &str, content: &str, replaces: Option<&str>) -> Result<(), Error> {
         let context = self.bed.context();
-        self.store.publish(&context, &key(id), &draft(content), replaces).await
+        let expect = replaces.map_or(Expect::Any, |md5| Expect::Md5(md5.to_owned()));
+        self.store
+            .publish(&context, &key(id), &draft(content), expect)
+            .await
+            .map(drop)
     }
 
     async fn remove(&self, id: &str) -> Result<(), Error> {
@@ -36,11 +40,11 @@ impl Rig {
 
     fn content(&self, id: &str) -> Option<String> {
         let entry = self.store.query(&self.bed.context(), &key(id)).unwrap();
-        entry.map(|entry| entry.content)
+        entry.map(|entry| entry.content.to_string())
     }
 
     fn md5(&self, id: &str) -> String {
-        self.store.md5(&key(id))
+        self.store.read_current(&key(id)).md5_of(&Client::default()).to_owned()
     }
 }
 
@@ -52,7 +56,7 @@ impl Drop for Rig {
 
 fn listen(rig: &Rig, listener: &Listener, key: &ConfigKey, md5: &str) -> Result<bool, Error> {
     let configs = [(key.clone(), md5.to_owned())];
-    let differing = listener.listen_to(&rig.bed.context(), &configs, |(key, md5)| (key, md5))?;
+    let differing = listener.listen_to(&rig.bed.context(), &Arc::default(), &configs, |(key, md5)| (key, md5))?;
     Ok(!differing.is_empty())
 }
 
@@ -101,7 +105,9 @@ async fn of_many_conditional_writes_at_once_none_is_lost() {
     let rig = Rig::start(Limits::default());
     let append = async |word: String| loop {
         let held = rig.store.query(&rig.bed.context(), &key("a")).unwrap();
-        let (content, md5) = held.map_or((String::new(), "0".to_owned()), |held| (held.content, held.md5));
+        let (content, md5) = held.map_or((String::new(), "0".to_owned()), |held| {
+            (held.content.to_string(), held.md5)
+        });
         match rig.publish("a", &format!("{content},{word}"), Some(&md5)).await {
             Err(Error::Changed) => tokio::task::yield_now().await,
             written => return written.unwrap(),
@@ -179,7 +185,10 @@ async fn writes_of_other_members_reach_listeners_and_the_sums() {
     listen(&rig, &listener, &key("a"), "").unwrap();
     let other = store_with(&rig.bed, limits);
     let context = rig.bed.context();
-    other.publish(&context, &key("a"), &draft("one"), None).await.unwrap();
+    other
+        .publish(&context, &key("a"), &draft("one"), Expect::Any)
+        .await
+        .unwrap();
     assert_eq!(listener.changed().await, BTreeSet::from([key("a")]));
     assert!(matches!(rig.publish("b", "one", None).await, Err(Error::Full(_))));
 }
@@ -223,14 +232,24 @@ async fn nobody_reads_changes_or_listens_to_a_configuration_without_permission()
     assert!(denied(rig.store.query(&reader, &key("b")).map(drop)));
     assert!(denied(rig.store.query(&writer, &key("a")).map(drop)));
     for id in ["a", "b"] {
-        assert!(denied(rig.store.publish(&reader, &key(id), &draft("two"), None).await));
+        assert!(denied(
+            rig.store
+                .publish(&reader, &key(id), &draft("two"), Expect::Any)
+                .await
+                .map(drop)
+        ));
         assert!(denied(rig.store.remove(&reader, &key(id)).await));
     }
     rig.store
-        .publish(&writer, &key("a"), &draft("two"), None)
+        .publish(&writer, &key("a"), &draft("two"), Expect::Any)
         .await
         .unwrap();
-    assert!(denied(rig.store.publish(&writer, &key("b"), &draft("two"), None).await));
+    assert!(denied(
+        rig.store
+            .publish(&writer, &key("b"), &draft("two"), Expect::Any)
+            .await
+            .map(drop)
+    ));
     assert_eq!(
         (rig.content("a").as_deref(), rig.content("b").as_deref()),
         (Some("two"), Some("one"))
@@ -242,7 +261,7 @@ async fn nobody_reads_changes_or_listens_to_a_configuration_without_permission()
     let listen = |ids: &[&str]| {
         let keys: Vec<_> = ids.iter().map(|id| key(id)).collect();
         listener
-            .listen_to(&reader, &keys, |key| (key, ""))
+            .listen_to(&reader, &Arc::default(), &keys, |key| (key, ""))
             .map(|differing| differing.len())
     };
     assert_eq!(listen(&["a", "b"]), Ok(1));
@@ -258,11 +277,11 @@ async fn a_search_filters_and_pages() {
             content: format!("port: {number}"),
             format: Some(if number < 5 { "yaml" } else { "json" }.to_owned()),
             app: Some("shop".to_owned()),
-            description: None,
             tags: Some(format!("even{},all", number % 2)),
+            ..ConfigDraft::default()
         };
         let (context, key) = (rig.bed.context(), key(&format!("app-{number}")));
-        rig.store.publish(&context, &key, &draft, None).await.unwrap();
+        rig.store.publish(&context, &key, &draft, Expect::Any).await.unwrap();
     }
     let found = |change: fn(&mut Search), offset, limit| {
         let mut search = Search::all(NamespaceId::public());
@@ -321,5 +340,141 @@ async fn operators_can_see_who_has_changed_a_configuration() {
             "anonymous: remove configuration public:DEFAULT_GROUP:config/a: failed",
             "anonymous: remove configuration public:DEFAULT_GROUP:config/a: done",
         ]
+    );
+}
+
+#[tokio::test]
+async fn the_history_has_each_change_and_a_rollback_restores_the_type() {
+    let rig = Rig::start(Limits::default());
+    let (store, context, a) = (&rig.store, rig.bed.context(), key("a"));
+    for (content, format) in [("A", "yaml"), ("A", "yaml"), ("B", "json")] {
+        let format = Some(format.to_owned());
+        let draft = ConfigDraft {
+            format,
+            ..draft(content)
+        };
+        store.publish(&context, &a, &draft, Expect::Any).await.unwrap();
+    }
+    let read = store.query(&context, &a).unwrap().unwrap();
+    rig.remove("a").await.unwrap();
+    let history = store.history(&context, &a).unwrap();
+    let rows: Vec<_> = history
+        .iter()
+        .map(|row| (row.operation, row.before.as_ref().map(|it| &*it.content)))
+        .collect();
+    assert_eq!(
+        rows,
+        [
+            (Operation::Removed, Some("B")),
+            (Operation::Updated, Some("A")),
+            (Operation::Created, None)
+        ]
+    );
+    assert_eq!(store.removed(&context, &a.namespace).unwrap().len(), 1);
+    store.rollback(&context, &a, 1, Expect::Absent).await.unwrap();
+    let back = store.query(&context, &a).unwrap().unwrap();
+    assert_eq!(
+        (&*back.content, &*back.format, back.version, back.id),
+        ("A", "yaml", 4, read.id)
+    );
+    let second_editor = store
+        .publish(&context, &a, &draft("C"), Expect::Revision(read.revision))
+        .await;
+    assert_eq!(second_editor, Err(Error::Changed));
+}
+
+#[tokio::test]
+async fn the_history_stays_within_its_budget_and_one_writer_does_not_displace_the_others() {
+    let rig = Rig::start(Limits {
+        history_bytes_max: 100_000,
+        ..Limits::default()
+    });
+    let rows = |id| rig.store.history(&rig.bed.context(), &key(id)).unwrap().len();
+    for (id, writes) in [("edited", 2), ("busy", 500)] {
+        for number in 0..writes {
+            rig.publish(id, &format!("{number:01000}"), None).await.unwrap();
+        }
+    }
+    assert_eq!(rows("edited"), 2);
+    for number in 0..1_000 {
+        rig.publish(&(number % 50).to_string(), &format!("{number:01000}"), None)
+            .await
+            .unwrap();
+    }
+    assert!((90_000..=100_000).contains(&rig.bed.persistent.table().history_bytes()));
+    assert_eq!(rows("edited"), 1);
+}
+
+#[tokio::test]
+async fn a_backup_has_history_gray_versions_and_the_longest_content() {
+    let (rig, other) = (Rig::start(Limits::default()), Rig::start(Limits::default()));
+    let (context, a) = (rig.bed.context(), key("a"));
+    rig.publish("a", "one", None).await.unwrap();
+    rig.publish("a", &"x".repeat(2 << 20), None).await.unwrap();
+    rig.store
+        .publish_gray(&context, &a, &Gray::rollout(5), &draft("g"), Expect::Any)
+        .await
+        .unwrap();
+    let saved = muster_persistent::SavedState::read(&rig.bed.persistent.saved().write().unwrap()).unwrap();
+    other
+        .bed
+        .persistent
+        .restore(&saved, other.bed.context().deadline)
+        .await
+        .unwrap();
+    let history = other.store.history(&context, &a).unwrap();
+    let rows: Vec<_> = history
+        .iter()
+        .map(|row| (row.entry.content.len(), row.is_current))
+        .collect();
+    assert_eq!(rows, [(1, true), (2 << 20, true), (3, false)]);
+}
+
+#[tokio::test]
+async fn a_rollout_reaches_its_share_and_is_promoted_in_one_write() {
+    let rig = Rig::start(Limits::default());
+    let (store, context, a) = (&rig.store, rig.bed.context(), key("a"));
+    rig.publish("a", "old", None).await.unwrap();
+    let listener = store.listener();
+    listen(&rig, &listener, &a, &rig.md5("a")).unwrap();
+    store
+        .publish_gray(&context, &a, &Gray::rollout(0), &draft("new"), Expect::Any)
+        .await
+        .unwrap();
+    assert!(!listen(&rig, &listener, &a, &store.query(&context, &a).unwrap().unwrap().md5).unwrap());
+    store.set_rule(&context, &a, ROLLOUT, Rule::Share(100)).await.unwrap();
+    assert_eq!(listener.changed().await, BTreeSet::from([a.clone()]));
+    assert_eq!(rig.content("a").as_deref(), Some("old"));
+    let index = rig.bed.persistent.applied_index();
+    store.promote(&context, &a, ROLLOUT).await.unwrap();
+    assert_eq!(rig.bed.persistent.applied_index(), index + 1);
+    assert_eq!(
+        (rig.content("a").as_deref(), store.grays(&context, &a).unwrap().len()),
+        (Some("new"), 0)
+    );
+}
+
+#[tokio::test]
+async fn an_import_checks_everything_first_and_a_second_run_changes_nothing() {
+    let rig = Rig::start(Limits::default());
+    rig.publish("b", "old", None).await.unwrap();
+    let import = async |ids: [&str; 2], policy| {
+        let items = ids.map(|id| (key(id), draft("new")));
+        let plan = rig.store.import(&rig.bed.context(), &items, policy).await.unwrap();
+        plan.steps.into_iter().map(|step| step.effect).collect::<Vec<_>>()
+    };
+    assert_eq!(
+        import(["a", "b"], Policy::Abort).await,
+        [Effect::Create, Effect::Conflict]
+    );
+    assert!(matches!(import(["a", ".."], Policy::Skip).await[1], Effect::Invalid(_)));
+    assert_eq!(import(["a", "b"], Policy::Skip).await, [Effect::Create, Effect::Skip]);
+    assert_eq!(
+        import(["a", "b"], Policy::Overwrite).await,
+        [Effect::Unchanged, Effect::Update]
+    );
+    assert_eq!(
+        import(["a", "b"], Policy::Abort).await,
+        [Effect::Unchanged, Effect::Unchanged]
     );
 }

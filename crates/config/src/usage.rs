@@ -1,9 +1,8 @@
 //! How many configurations there are, how large they are, and how many there may be.
 
 use crate::Error;
-use crate::entry::key_of;
 use crate::metrics::{CONFIG_BYTES, CONFIG_ENTRIES};
-use muster_model::NamespaceId;
+use muster_persistent::config_name;
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -12,7 +11,7 @@ use std::sync::Arc;
 pub struct Limits {
     /// Longest content of one configuration.
     pub content_bytes_max: usize,
-    /// Most configurations.
+    /// Most configurations. A gray version counts as one.
     pub entries_max: usize,
     /// Largest size of all configurations together, with their keys.
     pub bytes_max: usize,
@@ -20,6 +19,8 @@ pub struct Limits {
     pub namespace_entries_max: usize,
     /// Largest size of the configurations of one namespace.
     pub namespace_bytes_max: usize,
+    /// Largest size of the history of all configurations.
+    pub history_bytes_max: usize,
     /// Most configurations that clients of this node listen to, counted for each client.
     pub listened_max: usize,
 }
@@ -27,13 +28,14 @@ pub struct Limits {
 impl Default for Limits {
     fn default() -> Self {
         Self {
-            // Nacos's default quota for one configuration.
-            content_bytes_max: 100 * 1024,
-            entries_max: 100_000,
-            // Half of the replicated table, which also contains users and namespaces.
-            bytes_max: 128 * 1024 * 1024,
-            namespace_entries_max: 50_000,
-            namespace_bytes_max: 64 * 1024 * 1024,
+            // The longest form that Nacos's web server accepts.
+            content_bytes_max: 2 << 20,
+            entries_max: 250_000,
+            bytes_max: 512 << 20,
+            // Half, so that one namespace cannot fill the store.
+            namespace_entries_max: 125_000,
+            namespace_bytes_max: 256 << 20,
+            history_bytes_max: 64 << 20,
             // About 100 MB.
             listened_max: 500_000,
         }
@@ -46,23 +48,28 @@ struct Amount {
     bytes: usize,
 }
 
+/// The namespace of the version at this key of the table.
+fn namespace_of(path: &str) -> Option<&str> {
+    config_name(path)?.split('/').next()
+}
+
 /// The size of each configuration, and their sums.
 #[derive(Default)]
 pub(crate) struct Usage {
     sizes: HashMap<Arc<str>, usize>,
-    namespaces: HashMap<NamespaceId, Amount>,
+    namespaces: HashMap<Box<str>, Amount>,
     all: Amount,
 }
 
 impl Usage {
     /// Sets the size of the configuration at `path`. `None` if it does not exist.
     pub(crate) fn set(&mut self, path: &Arc<str>, bytes: Option<usize>) {
-        let Some(key) = key_of(path) else { return };
+        let Some(namespace) = namespace_of(path) else { return };
         let held = match bytes {
             Some(bytes) => self.sizes.insert(Arc::clone(path), bytes),
             None => self.sizes.remove(path),
         };
-        let of_namespace = self.namespaces.entry(key.namespace.clone()).or_default();
+        let of_namespace = self.namespaces.entry(namespace.into()).or_default();
         for amount in [&mut self.all, of_namespace] {
             if let Some(held) = held {
                 amount.entries -= 1;
@@ -74,47 +81,46 @@ impl Usage {
             }
         }
         if of_namespace.entries == 0 {
-            self.namespaces.remove(&key.namespace);
+            self.namespaces.remove(namespace);
         }
         CONFIG_ENTRIES.set(self.all.entries as i64);
         CONFIG_BYTES.set(self.all.bytes as i64);
     }
 
-    /// Checks that the configuration at `path` may have this size. One that does not grow is always allowed.
+    /// Checks that the versions at these keys of the table may have these sizes. One that does not grow is always allowed.
     ///
     /// # Errors
     /// [`Error::Full`] names the limit.
-    pub(crate) fn check(
-        &self,
-        path: &str,
-        namespace: &NamespaceId,
-        bytes: usize,
-        limits: &Limits,
-    ) -> Result<(), Error> {
-        let held = self.sizes.get(path).copied();
-        let of_namespace = self.namespaces.get(namespace).copied().unwrap_or_default();
-        let grown = bytes.saturating_sub(held.unwrap_or(0));
-        if grown == 0 {
-            return Ok(());
-        }
-        let exceeds = |amount: Amount, entries_max: usize, bytes_max: usize| {
-            if held.is_none() && amount.entries >= entries_max {
-                Some(format!("{entries_max} configurations"))
-            } else if amount.bytes + grown > bytes_max {
-                Some(format!("{bytes_max} bytes of configurations"))
-            } else {
-                None
+    pub(crate) fn check(&self, sizes: &[(String, usize)], limits: &Limits) -> Result<(), Error> {
+        let (mut all, mut namespaces) = (self.all, HashMap::new());
+        for (path, bytes) in sizes {
+            let held = self.sizes.get(path.as_str()).copied();
+            let grown = bytes.saturating_sub(held.unwrap_or(0));
+            let Some(namespace) = namespace_of(path).filter(|_| grown > 0) else {
+                continue;
+            };
+            let add = |amount: &mut Amount, entries_max: usize, bytes_max: usize| {
+                amount.entries += usize::from(held.is_none());
+                amount.bytes += grown;
+                if held.is_none() && amount.entries > entries_max {
+                    Some(format!("{entries_max} configurations"))
+                } else if amount.bytes > bytes_max {
+                    Some(format!("{bytes_max} bytes of configurations"))
+                } else {
+                    None
+                }
+            };
+            let stored = || self.namespaces.get(namespace).copied().unwrap_or_default();
+            let of_namespace = namespaces.entry(namespace).or_insert_with(stored);
+            if let Some(limit) = add(of_namespace, limits.namespace_entries_max, limits.namespace_bytes_max) {
+                let text = format!("namespace {namespace} has reached its limit of {limit}");
+                return Err(Error::Full(text));
             }
-        };
-        if let Some(limit) = exceeds(of_namespace, limits.namespace_entries_max, limits.namespace_bytes_max) {
-            return Err(Error::Full(format!(
-                "namespace {namespace} has reached its limit of {limit}"
-            )));
+            if let Some(limit) = add(&mut all, limits.entries_max, limits.bytes_max) {
+                return Err(Error::Full(format!("the cluster has reached its limit of {limit}")));
+            }
         }
-        match exceeds(self.all, limits.entries_max, limits.bytes_max) {
-            Some(limit) => Err(Error::Full(format!("the cluster has reached its limit of {limit}"))),
-            None => Ok(()),
-        }
+        Ok(())
     }
 }
 
@@ -129,14 +135,14 @@ mod tests {
         bytes_max: 100,
         namespace_entries_max: 2,
         namespace_bytes_max: 70,
+        history_bytes_max: 0,
         listened_max: 0,
     };
 
     fn check(usage: &Usage, namespace: &str, id: &str, bytes: usize) -> Result<(), String> {
         let path = format!("config/{namespace}/g/{id}");
-        let namespace = NamespaceId::parse(namespace).unwrap();
         usage
-            .check(&path, &namespace, bytes, &LIMITS)
+            .check(&[(path, bytes)], &LIMITS)
             .map_err(|error| error.to_string())
     }
 
@@ -161,6 +167,21 @@ mod tests {
         assert_eq!(check(&usage, "c", "1", 1), Err(number.to_owned()));
         set(&mut usage, "a", "2", None);
         assert_eq!(check(&usage, "c", "1", 1), Ok(()));
+    }
+
+    #[test]
+    fn configurations_that_are_written_together_count_together() {
+        let sizes = ["config/a/g/1", "config-gray/a/g/1/beta"].map(|path| (path.to_owned(), 36));
+        assert!(Usage::default().check(&sizes[..1], &LIMITS).is_ok());
+        assert!(Usage::default().check(&sizes, &LIMITS).is_err());
+    }
+
+    #[test]
+    fn the_defaults_hold_100_000_configurations_of_2_kb_in_one_namespace() {
+        // 400 bytes for the key and the details.
+        let size = |number| (format!("config/a/g/{number}"), 2_048 + 400);
+        let sizes: Vec<_> = (0..100_000).map(size).collect();
+        assert_eq!(Usage::default().check(&sizes, &Limits::default()), Ok(()));
     }
 
     #[test]

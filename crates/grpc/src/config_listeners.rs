@@ -6,7 +6,7 @@
 use crate::connection::Connection;
 use crate::lifecycle::EndReason;
 use crate::requests::{Gone, request};
-use muster_config::{Error, Listener, Store};
+use muster_config::{Client, Error, Listener, Store};
 use muster_model::{Caller, ConfigKey, ConnectionId, NamespaceId};
 use muster_naming::Context;
 use muster_runtime::{TaskKind, Tasks};
@@ -59,6 +59,7 @@ impl ConfigListeners {
         store: &Store,
         connection: &Arc<Connection>,
         context: &Context,
+        client: Client,
         configs: &'c [ListenedConfig],
     ) -> Result<Vec<&'c ListenedConfig>, Error> {
         let session = self.session(store, connection, context);
@@ -70,7 +71,7 @@ impl ConfigListeners {
         }
         session
             .listener
-            .listen_to(context, configs, |config| (&config.key, &config.md5))
+            .listen_to(context, &Arc::new(client), configs, |config| (&config.key, &config.md5))
     }
 
     /// Ends listening to configurations.

@@ -8,6 +8,7 @@ use crate::setup::Setup;
 use crate::unread_responses::UnreadResponses;
 use bytes::Bytes;
 use muster_auth::LastToken;
+use muster_config::Client;
 use muster_model::{Caller, ConnectionId, Principal};
 use muster_net::connections::ConnectionInfo;
 use muster_net::silence;
@@ -262,6 +263,21 @@ impl Connection {
     /// Whether a stream was set up for naming.
     pub(crate) fn is_naming(&self) -> bool {
         self.state.lock().lifecycle.is_naming()
+    }
+
+    /// Describes the client that reads configurations over this connection.
+    pub(crate) fn config_client(&self) -> Client {
+        let state = self.state.lock();
+        let mut setups = state.lifecycle.setups().map(|(_, setup)| setup);
+        let setup = setups.find(|setup| setup.request.module() == "config");
+        let mut client = setup
+            .or_else(|| state.setup())
+            .map(Setup::config_client)
+            .unwrap_or_default();
+        if client.address.is_empty() {
+            client.address = self.peer.ip().to_canonical().to_string();
+        }
+        client
     }
 
     fn with_setup<T: Default>(&self, read: impl FnOnce(&Setup) -> T) -> T {

@@ -1,12 +1,13 @@
 //! What a client says about itself when it sets up a stream.
 
+use muster_config::Client;
 use muster_wire::grpc::ConnectionSetup;
 
 /// The setup of a stream.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Setup {
     pub(crate) request: ConnectionSetup,
-    /// The client's address according to the client. Only shown in listings.
+    /// The client's address according to the client. It is shown in listings, and selects gray versions of configurations.
     pub(crate) client_ip: Box<str>,
 }
 
@@ -23,6 +24,19 @@ impl Setup {
 
     pub(crate) fn is_naming(&self) -> bool {
         self.request.is_naming()
+    }
+
+    /// Describes the client for the rules of gray versions. SDKs put `app_` before the names of the labels that their users set.
+    pub(crate) fn config_client(&self) -> Client {
+        let labels = self.request.labels.iter();
+        let own = labels.filter_map(|(name, value)| Some((name.strip_prefix("app_")?.to_owned(), value.to_string())));
+        Client {
+            address: self.client_ip.to_string(),
+            app: self.request.app().to_owned(),
+            agent: self.request.client_version.clone(),
+            tag: String::new(),
+            labels: own.collect(),
+        }
     }
 
     /// Whether the client may use services of `namespace`. Clients name their namespace or leave it out.

@@ -63,6 +63,8 @@ impl From<muster_config::Error> for Failure {
         let detailed = |status, code| Failure::detailed(status, code, error.to_string());
         match error {
             Error::Changed => detailed(StatusCode::CONFLICT, Code::ResourceConflict),
+            Error::NotFound(_) => detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound),
+            Error::TooManyGrays { .. } => detailed(StatusCode::BAD_REQUEST, Code::TooManyGrays),
             Error::Invalid(_) => detailed(StatusCode::BAD_REQUEST, Code::ParameterIllegal),
             Error::Full(_) => detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server),
             Error::Denied(error) => Failure::Naming(error),

@@ -90,6 +90,7 @@ impl HttpHandle {
     /// Answers requests for services and configurations from now on. Only the first call has an effect.
     pub fn open(&self, naming: Naming, configs: Store, auth: Auth) {
         let state = &self.0.state;
+        state.operations.serve_configs(configs.clone());
         let _ = state.configs.set(configs);
         let _ = state.auth.set(auth);
         // The last one, because requests are answered as soon as it is there.

@@ -151,9 +151,14 @@ name!(
 );
 
 name!(
-    /// The id of a configuration inside its group, at most 256 characters of `[0-9A-Za-z_:.-]`. Nacos calls it data id.
-    ConfigId, NameField::Config, 256, |c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | ':' | '.')
+    /// The id of a configuration inside its group, at most 256 letters or digits of any script and `_:.-`. Nacos calls it data id.
+    ConfigId, NameField::Config, 256, is_in_config_name
 );
+
+/// The rule of Nacos up to 2.2.
+fn is_in_config_name(c: char) -> bool {
+    c.is_alphanumeric() || matches!(c, '-' | '_' | ':' | '.')
+}
 
 name!(
     /// An address without the port, exactly as the client sent it: an IPv4 address, an IPv6 address with or without
@@ -191,6 +196,11 @@ impl NamespaceId {
 }
 
 impl GroupName {
+    /// Parses the group of a configuration, which may have letters of any script.
+    pub(crate) fn parse_for_config(text: &str) -> Result<Self, NameError> {
+        checked(text, NameField::Group, 128, is_in_config_name).map(Self)
+    }
+
     /// The default group: `DEFAULT_GROUP`.
     pub fn default_group() -> Self {
         Self(Arc::from("DEFAULT_GROUP"))

@@ -5,6 +5,7 @@ use crate::last_hour::LastHour;
 use crate::latest_edits::LatestEdits;
 use crate::metrics;
 use crate::peer_counts::{PEER_COUNTS_KEPT, PeerCountsCache};
+use muster_config::Store;
 use muster_model::ServiceKey;
 use muster_runtime::Clock;
 use muster_transport::Transport;
@@ -28,6 +29,7 @@ pub struct Operations {
     pub(crate) peer_counts: PeerCountsCache,
     pub(crate) peers: OnceLock<Arc<dyn Transport>>,
     polling: OnceLock<Arc<dyn Polling>>,
+    pub(crate) configs: OnceLock<Store>,
 }
 
 impl Operations {
@@ -42,12 +44,18 @@ impl Operations {
             peer_counts: PeerCountsCache::new(PEER_COUNTS_KEPT),
             peers: OnceLock::new(),
             polling: OnceLock::new(),
+            configs: OnceLock::new(),
         }
     }
 
     /// Lets drains wait for these clients, too. Only the first call has an effect.
     pub fn wait_for(&self, polling: Arc<dyn Polling>) {
         let _ = self.polling.set(polling);
+    }
+
+    /// Lets other members ask who listens to configurations on this node. Only the first call has an effect.
+    pub fn serve_configs(&self, configs: Store) {
+        let _ = self.configs.set(configs);
     }
 
     pub(crate) fn polling(&self) -> Option<&dyn Polling> {

@@ -1,7 +1,7 @@
 //! Answers the questions of other members.
 
 use crate::operations::Operations;
-use crate::{change_progress, failed_checks, recent_changes, subscriber_counts, subscribers};
+use crate::{change_progress, config_listeners, failed_checks, recent_changes, subscriber_counts, subscribers};
 use bytes::Bytes;
 use muster_model::MemberId;
 use muster_naming::Naming;
@@ -19,11 +19,12 @@ pub fn join(
     // Weak, because `operations` owns the transport, which owns the handlers.
     let weak = Arc::downgrade(operations);
     let parts = move || weak.upgrade().zip(naming()).ok_or(HandlerError::NotReady);
-    let routes: [(Route, Respond); 4] = [
+    let routes: [(Route, Respond); 5] = [
         (Route::Subscribers, subscribers::respond),
         (Route::SubscriberCounts, subscriber_counts::respond),
         (Route::RecentChanges, recent_changes::respond),
         (Route::ChangeProgress, change_progress::respond),
+        (Route::ConfigListeners, config_listeners::respond),
     ];
     for (route, respond) in routes {
         let parts = parts.clone();

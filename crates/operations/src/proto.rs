@@ -1,4 +1,4 @@
-// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: e4d3a89b2aa94cb0
+// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: 6779596f3c7f1000
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -224,4 +224,34 @@ pub struct FailedCheck {
     /// The time since the check.
     #[prost(uint64, tag = "2")]
     pub ago_ms: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigListenersQuery {
+    /// Empty for all configurations.
+    #[prost(string, tag = "1")]
+    pub key: ::prost::alloc::string::String,
+    #[prost(string, optional, tag = "2")]
+    pub address: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ConfigListenersAnswer {
+    #[prost(message, repeated, tag = "1")]
+    pub listeners: ::prost::alloc::vec::Vec<ConfigListener>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ConfigListener {
+    #[prost(string, tag = "1")]
+    pub key: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub md5: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub address: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub app: ::prost::alloc::string::String,
+    #[prost(string, tag = "5")]
+    pub agent: ::prost::alloc::string::String,
+    #[prost(string, tag = "6")]
+    pub tag: ::prost::alloc::string::String,
+    #[prost(btree_map = "string, string", tag = "7")]
+    pub labels: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
 }

@@ -5,8 +5,8 @@
 
 use crate::key_values::Transaction;
 use crate::proto::{
-    CommandRecord, CreateServiceRecord, DeregisterRecord, EditRecord, RegisterRecord, SetClusterRecord,
-    SetSwitchRecord, UpdateServiceRecord, command_record::Action as ActionRecord,
+    CommandRecord, ConfigRestore, ConfigWrite, CreateServiceRecord, DeregisterRecord, EditRecord, RegisterRecord,
+    SetClusterRecord, SetSwitchRecord, UpdateServiceRecord, command_record::Action as ActionRecord,
 };
 use crate::record::{DecodeError, EditorRecord, ServiceKeyRecord, label_selector, metadata, pairs, present, selector};
 use bytes::Bytes;
@@ -62,6 +62,8 @@ pub(crate) enum Action {
     SetCluster(ServiceKey, ClusterName, ClusterSettings),
     SetSwitch(String, Option<String>),
     Transact(Transaction),
+    Configure(ConfigWrite),
+    RestoreConfigs(ConfigRestore),
 }
 
 impl Action {
@@ -75,7 +77,7 @@ impl Action {
             | Action::UpdateService { service, .. }
             | Action::DeleteService(service)
             | Action::SetCluster(service, _, _) => Some(service),
-            Action::SetSwitch(..) | Action::Transact(_) => None,
+            Action::SetSwitch(..) | Action::Transact(_) | Action::Configure(_) | Action::RestoreConfigs(_) => None,
         }
     }
 }
@@ -174,6 +176,8 @@ impl From<&Action> for ActionRecord {
                 value: value.clone(),
             }),
             Action::Transact(transaction) => Self::Transact(transaction.into()),
+            Action::Configure(write) => Self::Configure(write.clone()),
+            Action::RestoreConfigs(restore) => Self::RestoreConfigs(restore.clone()),
         }
     }
 }
@@ -214,6 +218,8 @@ impl TryFrom<ActionRecord> for Action {
             }
             ActionRecord::SetSwitch(it) => Self::SetSwitch(it.entry, it.value),
             ActionRecord::Transact(it) => Self::Transact(it.try_into()?),
+            ActionRecord::Configure(it) => Self::Configure(it),
+            ActionRecord::RestoreConfigs(it) => Self::RestoreConfigs(it),
         })
     }
 }

@@ -355,7 +355,7 @@ impl Persistent {
     }
 
     /// Writes an action. Returns the index of its log entry, and whether it has changed anything.
-    async fn answered(&self, mut action: Action, deadline: Instant) -> Result<(u64, bool), WriteError> {
+    pub(crate) async fn answered(&self, mut action: Action, deadline: Instant) -> Result<(u64, bool), WriteError> {
         self.prepare(&mut action, deadline).await?;
         self.commit(action, deadline).await
     }

@@ -9,7 +9,7 @@ pub(crate) use crate::proto::{KeyValueRecord, TransactionRecord};
 use crate::record::{DecodeError, present};
 use crate::state_hash::{self, Sum};
 use bytes::Bytes;
-use rpds::RedBlackTreeMapSync;
+use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 use std::ops::Bound;
 use std::sync::Arc;
 
@@ -17,8 +17,16 @@ use std::sync::Arc;
 pub const KEY_BYTES_MAX: usize = 1_024;
 /// Maximum length of a value in bytes.
 pub const VALUE_BYTES_MAX: usize = 1024 * 1024;
-/// Maximum size of all keys and values in bytes. All members must use the same limit.
+/// Maximum size of all keys and values in bytes. All members must use the same limit. From feature level 3 on, configurations do
+/// not count: they have limits of their own, and leave this room to accounts.
 const TABLE_BYTES_MAX: u64 = 256 * 1024 * 1024;
+
+/// The starts of the keys of main contents, gray versions and earlier versions of configurations.
+pub(crate) const CONFIGS: &str = "config/";
+pub(crate) const GRAYS: &str = "config-gray/";
+pub(crate) const HISTORY: &str = "config-history/";
+/// The memory for a row of the history besides its key and value. All members must use the same number.
+const ROW_BYTES: u64 = 400;
 
 /// A value with its revision.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -26,6 +34,13 @@ pub struct KeyValue {
     pub value: Bytes,
     /// Log index of the transaction that stored the value. It never goes back, also if the key is deleted and put again.
     pub revision: u64,
+}
+
+impl KeyValue {
+    /// What this value at `key` takes from the budget of the history.
+    pub(crate) fn history_bytes(&self, key: &str) -> u64 {
+        bytes_of(key, self) + ROW_BYTES
+    }
 }
 
 /// Writes that happen if all conditions hold.
@@ -82,14 +97,19 @@ pub(crate) enum NotWritten {
 
 /// The table. Clones share all entries that have not changed.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct KeyValues {
+pub struct KeyValues {
     values: RedBlackTreeMapSync<Arc<str>, KeyValue>,
     bytes: u64,
+    /// The part of `bytes` that belongs to configurations.
+    config_bytes: u64,
+    history_bytes: u64,
+    /// Revision and key of each row of the history, oldest first.
+    history: RedBlackTreeSetSync<(u64, Arc<str>)>,
     hash: Sum,
 }
 
 impl KeyValues {
-    pub(crate) fn get(&self, key: &str) -> Option<&KeyValue> {
+    pub fn get(&self, key: &str) -> Option<&KeyValue> {
         self.values.get(key)
     }
 
@@ -101,8 +121,20 @@ impl KeyValues {
         self.hash
     }
 
+    /// The memory for the history of configurations.
+    pub fn history_bytes(&self) -> u64 {
+        self.history_bytes
+    }
+
+    pub(crate) fn oldest_in_history(&self) -> Option<Arc<str>> {
+        self.history.first().map(|(_, key)| Arc::clone(key))
+    }
+
     /// Returns all keys that start with `prefix`, sorted.
-    pub(crate) fn starting_with<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a Arc<str>, &'a KeyValue)> {
+    pub(crate) fn starting_with<'a: 'p, 'p>(
+        &'a self,
+        prefix: &'p str,
+    ) -> impl Iterator<Item = (&'a Arc<str>, &'a KeyValue)> + 'p {
         let range = (Bound::Included(prefix), Bound::Unbounded);
         self.values
             .range::<str, _>(range)
@@ -110,7 +142,12 @@ impl KeyValues {
     }
 
     /// Applies a transaction. Returns the keys that it has changed.
-    pub(crate) fn apply(&mut self, transaction: Transaction, index: u64) -> Result<Vec<Arc<str>>, NotWritten> {
+    pub(crate) fn apply(
+        &mut self,
+        transaction: Transaction,
+        index: u64,
+        counts_configs: bool,
+    ) -> Result<Vec<Arc<str>>, NotWritten> {
         let Transaction { conditions, writes } = transaction;
         let holds = |condition: &Condition| self.get(&condition.key).map(|it| it.revision) == condition.revision;
         if !conditions.iter().all(holds) {
@@ -130,16 +167,34 @@ impl KeyValues {
             }
             changed.push(key);
         }
-        if self.bytes > TABLE_BYTES_MAX && self.bytes > before.bytes {
+        let counted = |table: &Self| table.bytes - if counts_configs { 0 } else { table.config_bytes };
+        if counted(self) > TABLE_BYTES_MAX && counted(self) > counted(&before) {
             *self = before;
             return Err(NotWritten::TableFull);
         }
         Ok(changed)
     }
 
+    /// Puts records without conditions or limits. Returns their keys.
+    pub(crate) fn restore(&mut self, records: Vec<KeyValueRecord>, revision: u64) -> Vec<Arc<str>> {
+        let put = |record: KeyValueRecord| {
+            let (key, KeyValue { value, .. }) = record.into_pair();
+            self.insert(Arc::clone(&key), KeyValue { value, revision });
+            key
+        };
+        records.into_iter().map(put).collect()
+    }
+
     pub(crate) fn insert(&mut self, key: Arc<str>, value: KeyValue) {
         self.remove(&key);
         self.bytes += bytes_of(&key, &value);
+        if is_config(&key) {
+            self.config_bytes += bytes_of(&key, &value);
+        }
+        if key.starts_with(HISTORY) {
+            self.history_bytes += value.history_bytes(&key);
+            self.history.insert_mut((value.revision, Arc::clone(&key)));
+        }
         self.hash += state_hash::of_key_value(&key, &value.value, value.revision);
         self.values.insert_mut(key, value);
     }
@@ -149,9 +204,20 @@ impl KeyValues {
             return false;
         };
         self.bytes -= bytes_of(key, held);
+        if is_config(key) {
+            self.config_bytes -= bytes_of(key, held);
+        }
+        if key.starts_with(HISTORY) {
+            self.history_bytes -= held.history_bytes(key);
+            self.history.remove_mut(&(held.revision, Arc::from(key)));
+        }
         self.hash -= state_hash::of_key_value(key, &held.value, held.revision);
         self.values.remove_mut(key)
     }
+}
+
+fn is_config(key: &str) -> bool {
+    [CONFIGS, GRAYS, HISTORY].iter().any(|start| key.starts_with(start))
 }
 
 fn bytes_of(key: &str, value: &KeyValue) -> u64 {
@@ -215,7 +281,7 @@ mod tests {
     fn put(table: &mut KeyValues, index: u64, key: &str, value: &'static str) {
         let revision = table.get(key).map(|it| it.revision);
         let put = Transaction::put_if(key.to_owned(), revision, Bytes::from_static(value.as_bytes()));
-        assert_eq!(table.apply(put, index), Ok(vec![Arc::from(key)]));
+        assert_eq!(table.apply(put, index, true), Ok(vec![Arc::from(key)]));
     }
 
     #[test]
@@ -225,9 +291,9 @@ mod tests {
         put(&mut table, 2, "a/1", "two");
         let before = table.clone();
         let late = Transaction::put_if("a/1".to_owned(), Some(1), Bytes::from_static(b"late"));
-        assert_eq!(table.apply(late, 3), Err(NotWritten::ConditionFailed));
+        assert_eq!(table.apply(late, 3, true), Err(NotWritten::ConditionFailed));
         let again = Transaction::put_if("a/1".to_owned(), None, Bytes::from_static(b"first"));
-        assert_eq!(table.apply(again, 4), Err(NotWritten::ConditionFailed));
+        assert_eq!(table.apply(again, 4, true), Err(NotWritten::ConditionFailed));
         assert_eq!(table, before);
     }
 
@@ -248,15 +314,28 @@ mod tests {
         let put = |key: u64| Transaction::put_if(format!("{key:08}"), None, value.clone());
         let count = TABLE_BYTES_MAX / (VALUE_BYTES_MAX as u64 + 8);
         for key in 0..count {
-            assert!(table.apply(put(key), key).is_ok());
+            assert!(table.apply(put(key), key, true).is_ok());
         }
-        assert_eq!(table.apply(put(count), count), Err(NotWritten::TableFull));
+        assert_eq!(table.apply(put(count), count, true), Err(NotWritten::TableFull));
         assert_eq!(table.len() as u64, count);
         assert!(
             table
-                .apply(Transaction::delete_if(format!("{:08}", 0), 0), count + 1)
+                .apply(Transaction::delete_if(format!("{:08}", 0), 0), count + 1, true)
                 .is_ok()
         );
-        assert!(table.apply(put(count), count + 2).is_ok());
+        assert!(table.apply(put(count), count + 2, true).is_ok());
+    }
+
+    #[test]
+    fn at_level_3_configurations_leave_the_room_to_accounts() {
+        let mut table = KeyValues::default();
+        let value = Bytes::from(vec![0; VALUE_BYTES_MAX]);
+        for number in 0..257 {
+            let (key, value) = (format!("{}{number}", [CONFIGS, HISTORY][number % 2]), value.clone());
+            table.insert(key.into(), KeyValue { value, revision: 1 });
+        }
+        let user = || Transaction::put_if("auth/user/ann".to_owned(), None, Bytes::from_static(b"x"));
+        assert_eq!(table.apply(user(), 2, true), Err(NotWritten::TableFull));
+        assert!(table.apply(user(), 2, false).is_ok());
     }
 }

@@ -27,6 +27,7 @@ impl Action {
             Action::CreateService(_, settings) | Action::UpdateService { settings, .. } => {
                 second_if(has_selector(settings))
             }
+            Action::Configure(_) | Action::RestoreConfigs(_) => Level::THIRD,
             Action::Transact(transaction) => {
                 let of_level = transaction.writes.iter().filter(|write| write.key == KEY);
                 let raised = of_level.filter_map(|write| parse(write.value.as_ref()?));

@@ -18,6 +18,8 @@
 
 mod checkpoint;
 mod command;
+mod config_writes;
+mod configs;
 mod dirty;
 mod errors;
 mod fate;
@@ -49,10 +51,14 @@ mod window;
 #[cfg(test)]
 mod tests;
 
+pub use configs::{StoredConfig, config_name};
 pub use errors::{Rejection, WriteError};
 pub use handle::{Config, Persistent};
 pub use instances::Instances;
-pub use key_values::{Condition, KEY_BYTES_MAX, KeyValue, Transaction, VALUE_BYTES_MAX, Write};
+pub use key_values::{Condition, KEY_BYTES_MAX, KeyValue, KeyValues, Transaction, VALUE_BYTES_MAX, Write};
+pub use proto::{
+    ConfigChange, ConfigPut, ConfigRecord, ConfigWrite, GrayRecord, config_change::Expect as ConfigExpect,
+};
 pub use saved::{SavedState, Summary};
 pub use saved_diff::Difference;
 pub use service::PersistentService;

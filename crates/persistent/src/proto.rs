@@ -1,9 +1,9 @@
-// Generated from proto/disk/persistent.proto by `cargo xtask proto`. Hash: 46f0f52278a674ae
+// Generated from proto/disk/persistent.proto by `cargo xtask proto`. Hash: 77cc8a88b4d77b05
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub(crate) struct ServiceKeyRecord {
+pub struct ServiceKeyRecord {
     #[prost(string, tag = "1")]
     pub namespace: ::prost::alloc::string::String,
     #[prost(string, tag = "2")]
@@ -12,14 +12,14 @@ pub(crate) struct ServiceKeyRecord {
     pub name: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub(crate) struct InstanceKeyRecord {
+pub struct InstanceKeyRecord {
     #[prost(string, tag = "1")]
     pub host: ::prost::alloc::string::String,
     #[prost(uint32, tag = "2")]
     pub port: u32,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct InstanceRecord {
+pub struct InstanceRecord {
     #[prost(string, tag = "1")]
     pub host: ::prost::alloc::string::String,
     #[prost(uint32, tag = "2")]
@@ -40,7 +40,7 @@ pub(crate) struct InstanceRecord {
 }
 /// Who has changed an instance, and what its client had registered.
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct EditedRecord {
+pub struct EditedRecord {
     #[prost(message, optional, tag = "1")]
     pub by: ::core::option::Option<EditorRecord>,
     #[prost(double, tag = "2")]
@@ -51,14 +51,14 @@ pub(crate) struct EditedRecord {
     pub metadata: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub(crate) struct EditorRecord {
+pub struct EditorRecord {
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
     #[prost(uint64, tag = "2")]
     pub at_ms: u64,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct ClusterRecord {
+pub struct ClusterRecord {
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
     /// The type of health checker: 0 TCP, 1 HTTP, 2 none.
@@ -78,7 +78,7 @@ pub(crate) struct ClusterRecord {
     pub metadata: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct SettingsRecord {
+pub struct SettingsRecord {
     #[prost(float, tag = "1")]
     pub protect_threshold: f32,
     #[prost(btree_map = "string, string", tag = "2")]
@@ -92,20 +92,20 @@ pub(crate) struct SettingsRecord {
 }
 /// A service without its instances.
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct ServiceRecord {
+pub struct ServiceRecord {
     #[prost(bool, tag = "1")]
     pub created: bool,
     #[prost(message, optional, tag = "2")]
     pub settings: ::core::option::Option<SettingsRecord>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct SwitchesRecord {
+pub struct SwitchesRecord {
     #[prost(btree_map = "string, string", tag = "1")]
     pub values: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
 }
 /// Tags 10 to 29 are for naming, 30 to 49 are reserved for users, roles and tokens.
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct CommandRecord {
+pub struct CommandRecord {
     #[prost(fixed64, tag = "1")]
     pub origin: u64,
     #[prost(uint64, tag = "2")]
@@ -116,13 +116,16 @@ pub(crate) struct CommandRecord {
     pub format: u32,
     #[prost(string, optional, tag = "5")]
     pub trace: ::core::option::Option<::prost::alloc::string::String>,
-    #[prost(oneof = "command_record::Action", tags = "10, 11, 12, 13, 14, 15, 16, 17, 18")]
+    #[prost(
+        oneof = "command_record::Action",
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20"
+    )]
     pub action: ::core::option::Option<command_record::Action>,
 }
 /// Nested message and enum types in `CommandRecord`.
 pub mod command_record {
     #[derive(Clone, PartialEq, ::prost::Oneof)]
-    pub(crate) enum Action {
+    pub enum Action {
         #[prost(message, tag = "10")]
         Register(super::RegisterRecord),
         #[prost(message, tag = "11")]
@@ -141,24 +144,28 @@ pub mod command_record {
         SetSwitch(super::SetSwitchRecord),
         #[prost(message, tag = "18")]
         Transact(super::TransactionRecord),
+        #[prost(message, tag = "19")]
+        Configure(super::ConfigWrite),
+        #[prost(message, tag = "20")]
+        RestoreConfigs(super::ConfigRestore),
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct RegisterRecord {
+pub struct RegisterRecord {
     #[prost(message, optional, tag = "1")]
     pub service: ::core::option::Option<ServiceKeyRecord>,
     #[prost(message, optional, tag = "2")]
     pub instance: ::core::option::Option<InstanceRecord>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub(crate) struct DeregisterRecord {
+pub struct DeregisterRecord {
     #[prost(message, optional, tag = "1")]
     pub service: ::core::option::Option<ServiceKeyRecord>,
     #[prost(message, optional, tag = "2")]
     pub key: ::core::option::Option<InstanceKeyRecord>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct EditRecord {
+pub struct EditRecord {
     #[prost(message, optional, tag = "1")]
     pub service: ::core::option::Option<ServiceKeyRecord>,
     #[prost(message, optional, tag = "2")]
@@ -180,14 +187,14 @@ pub(crate) struct EditRecord {
     pub by: ::core::option::Option<EditorRecord>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct CreateServiceRecord {
+pub struct CreateServiceRecord {
     #[prost(message, optional, tag = "1")]
     pub service: ::core::option::Option<ServiceKeyRecord>,
     #[prost(message, optional, tag = "2")]
     pub settings: ::core::option::Option<SettingsRecord>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct UpdateServiceRecord {
+pub struct UpdateServiceRecord {
     #[prost(message, optional, tag = "1")]
     pub service: ::core::option::Option<ServiceKeyRecord>,
     #[prost(float, tag = "2")]
@@ -201,14 +208,14 @@ pub(crate) struct UpdateServiceRecord {
     pub label_selector: ::core::option::Option<::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct SetClusterRecord {
+pub struct SetClusterRecord {
     #[prost(message, optional, tag = "1")]
     pub service: ::core::option::Option<ServiceKeyRecord>,
     #[prost(message, optional, tag = "2")]
     pub cluster: ::core::option::Option<ClusterRecord>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub(crate) struct SetSwitchRecord {
+pub struct SetSwitchRecord {
     #[prost(string, tag = "1")]
     pub entry: ::prost::alloc::string::String,
     #[prost(string, optional, tag = "2")]
@@ -216,7 +223,7 @@ pub(crate) struct SetSwitchRecord {
 }
 /// A key with its value, as stored in snapshots and checkpoints.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub(crate) struct KeyValueRecord {
+pub struct KeyValueRecord {
     #[prost(string, tag = "1")]
     pub key: ::prost::alloc::string::String,
     #[prost(bytes = "bytes", tag = "2")]
@@ -226,28 +233,28 @@ pub(crate) struct KeyValueRecord {
 }
 /// A transaction on the log.
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct TransactionRecord {
+pub struct TransactionRecord {
     #[prost(message, repeated, tag = "1")]
     pub conditions: ::prost::alloc::vec::Vec<ConditionRecord>,
     #[prost(message, repeated, tag = "2")]
     pub writes: ::prost::alloc::vec::Vec<WriteRecord>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub(crate) struct ConditionRecord {
+pub struct ConditionRecord {
     #[prost(string, tag = "1")]
     pub key: ::prost::alloc::string::String,
     #[prost(uint64, optional, tag = "2")]
     pub revision: ::core::option::Option<u64>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub(crate) struct WriteRecord {
+pub struct WriteRecord {
     #[prost(string, tag = "1")]
     pub key: ::prost::alloc::string::String,
     #[prost(bytes = "bytes", optional, tag = "2")]
     pub value: ::core::option::Option<::prost::bytes::Bytes>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub(crate) struct ResponseRecord {
+pub struct ResponseRecord {
     #[prost(uint64, tag = "1")]
     pub index: u64,
     #[prost(uint32, tag = "2")]
@@ -257,12 +264,12 @@ pub(crate) struct ResponseRecord {
     pub explanation: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct BlockRecord {
+pub struct BlockRecord {
     #[prost(message, repeated, tag = "1")]
     pub answers: ::prost::alloc::vec::Vec<AnswerRecord>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub(crate) struct AnswerRecord {
+pub struct AnswerRecord {
     #[prost(uint64, tag = "1")]
     pub ordinal: u64,
     #[prost(fixed64, tag = "2")]
@@ -275,26 +282,26 @@ pub(crate) struct AnswerRecord {
     pub outcome: u32,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub(crate) struct HeadFrame {
+pub struct HeadFrame {
     #[prost(uint64, tag = "1")]
     pub stamp: u64,
     #[prost(uint64, tag = "2")]
     pub answers_ever: u64,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct ServiceFrame {
+pub struct ServiceFrame {
     #[prost(message, optional, tag = "1")]
     pub key: ::core::option::Option<ServiceKeyRecord>,
     #[prost(message, optional, tag = "2")]
     pub service: ::core::option::Option<ServiceRecord>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub(crate) struct EndFrame {
+pub struct EndFrame {
     #[prost(uint64, tag = "1")]
     pub frames: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub(crate) struct SealRecord {
+pub struct SealRecord {
     #[prost(uint32, tag = "1")]
     pub version: u32,
     #[prost(uint64, tag = "2")]
@@ -317,4 +324,138 @@ pub(crate) struct SealRecord {
     pub answers_ever: u64,
     #[prost(uint64, tag = "11")]
     pub key_values: u64,
+}
+/// A version of a configuration, as a value of the key-value table. The fields from 9 on need feature level 3.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigRecord {
+    /// UTF-8.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub content: ::prost::bytes::Bytes,
+    #[prost(string, tag = "2")]
+    pub md5: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub format: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub app: ::prost::alloc::string::String,
+    #[prost(string, tag = "5")]
+    pub description: ::prost::alloc::string::String,
+    #[prost(string, tag = "6")]
+    pub tags: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "7")]
+    pub created_ms: u64,
+    #[prost(uint64, tag = "8")]
+    pub modified_ms: u64,
+    #[prost(string, tag = "9")]
+    pub usage: ::prost::alloc::string::String,
+    #[prost(string, tag = "10")]
+    pub effect: ::prost::alloc::string::String,
+    #[prost(string, tag = "11")]
+    pub schema: ::prost::alloc::string::String,
+    #[prost(string, tag = "12")]
+    pub data_key: ::prost::alloc::string::String,
+    #[prost(string, tag = "13")]
+    pub author: ::prost::alloc::string::String,
+    #[prost(string, tag = "14")]
+    pub source: ::prost::alloc::string::String,
+    #[prost(string, tag = "15")]
+    pub creator: ::prost::alloc::string::String,
+    #[prost(string, tag = "16")]
+    pub creator_source: ::prost::alloc::string::String,
+    /// Counts the writes of the configuration and of its gray versions, from 1.
+    #[prost(uint64, tag = "17")]
+    pub version: u64,
+    /// The number of the version that it has replaced or removed. 0 if there was none.
+    #[prost(uint64, tag = "18")]
+    pub replaces: u64,
+    #[prost(message, optional, tag = "19")]
+    pub gray: ::core::option::Option<GrayRecord>,
+    /// It records a removal, and has no content.
+    #[prost(bool, tag = "20")]
+    pub removed: bool,
+}
+/// Which clients get a gray version. The crate `config` reads the rule.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GrayRecord {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(sint32, tag = "2")]
+    pub priority: i32,
+    #[prost(string, tag = "3")]
+    pub kind: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub expression: ::prost::alloc::string::String,
+}
+/// Changes of configurations that happen together or not at all.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ConfigWrite {
+    #[prost(message, repeated, tag = "1")]
+    pub changes: ::prost::alloc::vec::Vec<ConfigChange>,
+    #[prost(string, tag = "2")]
+    pub author: ::prost::alloc::string::String,
+    /// The address of the author.
+    #[prost(string, tag = "3")]
+    pub source: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "4")]
+    pub at_ms: u64,
+    /// The budget of the history. It is part of the command, so that members with different settings prune alike.
+    #[prost(uint64, tag = "5")]
+    pub history_bytes_max: u64,
+}
+/// Publishes or removes the main content of a configuration, or a gray version.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigChange {
+    /// namespace/group/id
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// Absent for the main content.
+    #[prost(message, optional, tag = "2")]
+    pub gray: ::core::option::Option<GrayRecord>,
+    /// Absent for a removal. The gray versions are removed with the main content.
+    #[prost(message, optional, tag = "3")]
+    pub put: ::core::option::Option<ConfigPut>,
+    #[prost(oneof = "config_change::Expect", tags = "4, 5, 6")]
+    pub expect: ::core::option::Option<config_change::Expect>,
+}
+/// Nested message and enum types in `ConfigChange`.
+pub mod config_change {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Expect {
+        #[prost(bool, tag = "4")]
+        Absent(bool),
+        /// Also holds if there is no such version.
+        #[prost(string, tag = "5")]
+        Md5(::prost::alloc::string::String),
+        #[prost(uint64, tag = "6")]
+        Revision(u64),
+    }
+}
+/// What is published. An absent field keeps its value.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigPut {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub content: ::prost::bytes::Bytes,
+    #[prost(string, tag = "2")]
+    pub md5: ::prost::alloc::string::String,
+    #[prost(string, optional, tag = "3")]
+    pub format: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(string, optional, tag = "4")]
+    pub app: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(string, optional, tag = "5")]
+    pub description: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(string, optional, tag = "6")]
+    pub tags: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(string, optional, tag = "7")]
+    pub usage: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(string, optional, tag = "8")]
+    pub effect: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(string, optional, tag = "9")]
+    pub schema: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(string, optional, tag = "10")]
+    pub data_key: ::core::option::Option<::prost::alloc::string::String>,
+}
+/// Records of configurations from a saved state that level 2 cannot hold.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ConfigRestore {
+    #[prost(message, repeated, tag = "1")]
+    pub records: ::prost::alloc::vec::Vec<KeyValueRecord>,
 }

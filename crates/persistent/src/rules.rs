@@ -1,10 +1,12 @@
 //! Applies commands to the state. The result depends on nothing but the state and the command.
 
 use crate::command::{Action, Command};
-use crate::key_values::{NotWritten, Transaction};
+use crate::key_values::NotWritten;
+use crate::level;
 use crate::outcome::Outcome;
 use crate::state::ReplicatedState;
 use crate::window::Remembered;
+use muster_consensus::Level;
 use muster_model::{
     ChangeCause, ChangeId, ClusterName, ClusterSettings, Instance, InstanceChange, InstanceEdit, InstanceEvent,
     InstanceKey, Kind, Replaced, ServiceKey, ServiceSettings, Stamp,
@@ -124,7 +126,12 @@ impl ReplicatedState {
             Action::DeleteService(service) => self.delete_service(&service, touched),
             Action::SetCluster(service, cluster, settings) => self.set_cluster(&service, cluster, settings, touched),
             Action::SetSwitch(entry, value) => self.set_switch(entry, value, touched),
-            Action::Transact(transaction) => self.transact(index, transaction, touched),
+            Action::Transact(transaction) => {
+                let counts_configs = level::recorded(&self.key_values) < Level::THIRD;
+                written(self.key_values.apply(transaction, index, counts_configs), touched)
+            }
+            Action::Configure(write) => written(self.key_values.configure(&write, index), touched),
+            Action::RestoreConfigs(restore) => written(Ok(self.key_values.restore(restore.records, index)), touched),
         }
     }
 
@@ -263,16 +270,17 @@ impl ReplicatedState {
         };
         Outcome::Changed
     }
+}
 
-    fn transact(&mut self, index: u64, transaction: Transaction, touched: &mut Touched) -> Outcome {
-        match self.key_values.apply(transaction, index) {
-            Ok(keys) if keys.is_empty() => Outcome::Unchanged,
-            Ok(keys) => {
-                touched.keys.extend(keys);
-                Outcome::Changed
-            }
-            Err(NotWritten::ConditionFailed) => Outcome::ConditionFailed,
-            Err(NotWritten::TableFull) => Outcome::TableFull,
+/// The outcome of a write to the key-value table.
+fn written(keys: Result<Vec<Arc<str>>, NotWritten>, touched: &mut Touched) -> Outcome {
+    match keys {
+        Ok(keys) if keys.is_empty() => Outcome::Unchanged,
+        Ok(keys) => {
+            touched.keys.extend(keys);
+            Outcome::Changed
         }
+        Err(NotWritten::ConditionFailed) => Outcome::ConditionFailed,
+        Err(NotWritten::TableFull) => Outcome::TableFull,
     }
 }

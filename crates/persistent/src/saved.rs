@@ -4,7 +4,8 @@
 //! can have any number of members, and each of them writes the commands to its log.
 
 use crate::command::Action;
-use crate::key_values::{KeyValues, Transaction, Write};
+use crate::key_values::{CONFIGS, GRAYS, HISTORY, KeyValue, KeyValueRecord, KeyValues, Transaction, Write};
+use crate::proto::{ConfigRecord, ConfigRestore};
 use crate::state::ReplicatedState;
 use crate::{Persistent, PersistentService, Rejection, WriteError, level, snapshot};
 use flate2::Compression;
@@ -12,6 +13,7 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use futures_util::future::join_all;
 use muster_model::{ServiceKey, Stamp};
+use prost::Message;
 use std::collections::BTreeMap;
 use std::io::{self, BufReader, Read};
 use std::time::Instant;
@@ -125,8 +127,7 @@ impl Persistent {
         let switches = state.switches.iter();
         let switches = switches.map(|(entry, value)| Action::SetSwitch(entry.clone(), Some(value.clone())));
         self.write_all(switches.collect(), deadline).await?;
-        let transactions = transactions(&state.key_values).into_iter().map(Action::Transact);
-        self.write_all(transactions.collect(), deadline).await
+        self.write_all(records(&state.key_values), deadline).await
     }
 
     /// Writes actions that do not depend on each other. It is not an error if a service already exists.
@@ -157,22 +158,42 @@ fn settings_of(key: &ServiceKey, service: &PersistentService) -> Vec<Action> {
     std::iter::once(update).chain(clusters).collect()
 }
 
-fn transactions(values: &KeyValues) -> Vec<Transaction> {
-    let mut transactions = vec![Transaction::default()];
-    let mut bytes = 0;
-    for (key, value) in values.starting_with("") {
+/// Returns the commands that write a table. They need feature level 3 only for records of that level.
+fn records(values: &KeyValues) -> Vec<Action> {
+    let (third, second): (Vec<_>, Vec<_>) = values
+        .starting_with("")
+        .partition(|(key, value)| is_of_level_3(key, value));
+    let transaction = |records: Vec<KeyValueRecord>| {
+        let writes = records.into_iter().map(|record| Write {
+            key: record.key,
+            value: Some(record.value),
+        });
+        Action::Transact(Transaction {
+            conditions: Vec::new(),
+            writes: writes.collect(),
+        })
+    };
+    let restore = |records| Action::RestoreConfigs(ConfigRestore { records });
+    let transactions = batches(second).into_iter().map(transaction);
+    transactions.chain(batches(third).into_iter().map(restore)).collect()
+}
+
+fn is_of_level_3(key: &str, stored: &KeyValue) -> bool {
+    let is_numbered = || ConfigRecord::decode(stored.value.clone()).is_ok_and(|record| record.version > 0);
+    key.starts_with(GRAYS) || key.starts_with(HISTORY) || (key.starts_with(CONFIGS) && is_numbered())
+}
+
+fn batches(records: Vec<(&std::sync::Arc<str>, &KeyValue)>) -> Vec<Vec<KeyValueRecord>> {
+    let (mut batches, mut bytes) = (Vec::<Vec<_>>::new(), TRANSACTION_BYTES);
+    for (key, value) in records {
         if bytes >= TRANSACTION_BYTES {
-            transactions.push(Transaction::default());
+            batches.push(Vec::new());
             bytes = 0;
         }
         bytes += key.len() + value.value.len();
-        if let Some(transaction) = transactions.last_mut() {
-            transaction.writes.push(Write {
-                key: key.to_string(),
-                value: Some(value.value.clone()),
-            });
+        if let Some(batch) = batches.last_mut() {
+            batch.push(KeyValueRecord::new(key, value));
         }
     }
-    transactions.retain(|transaction| !transaction.writes.is_empty());
-    transactions
+    batches
 }

@@ -30,6 +30,8 @@ pub enum Route {
     ChangeProgress = 43,
     /// Why the last health check of an instance has failed on the called node.
     FailedCheck = 44,
+    /// The clients of the called node that listen to configurations.
+    ConfigListeners = 45,
     /// Changes of instances that the called node posts to the webhook, because the caller does not reach its server.
     Webhook = 50,
 }
@@ -48,7 +50,7 @@ pub enum Lane {
 }
 
 impl Route {
-    pub const ALL: [Route; 18] = [
+    pub const ALL: [Route; 19] = [
         Route::RaftAppend,
         Route::RaftVote,
         Route::RaftPreVote,
@@ -66,6 +68,7 @@ impl Route {
         Route::RecentChanges,
         Route::ChangeProgress,
         Route::FailedCheck,
+        Route::ConfigListeners,
         Route::Webhook,
     ];
 
@@ -87,6 +90,7 @@ impl Route {
             | Route::RecentChanges
             | Route::ChangeProgress
             | Route::FailedCheck
+            | Route::ConfigListeners
             | Route::Webhook => Lane::Data,
             Route::RaftSnapshot | Route::EphemeralSnapshot => Lane::Bulk,
         }

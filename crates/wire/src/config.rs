@@ -2,12 +2,7 @@
 
 use crate::Refusal;
 use crate::form::decode;
-use muster_model::{ConfigId, ConfigKey, GroupName, NamespaceId};
-
-/// Parts of Nacos's configuration centre that are refused by name.
-pub const NO_BETA: &str = "configurations for some addresses only (beta) are not supported";
-pub const NO_TAG: &str = "configurations for some clients only (tag) are not supported";
-pub const NO_ENCRYPTION: &str = "encrypted configurations are not supported";
+use muster_model::{ConfigDraft, ConfigKey};
 
 /// Most configurations in one request to listen, as in Nacos. Java sends 3,000.
 pub(crate) const LISTENED_MAX: usize = 10_000;
@@ -50,15 +45,45 @@ impl ListenedConfig {
 /// # Errors
 /// [`Refusal`]: a name is blank or breaks a rule.
 pub fn config_key(namespace: &str, group: &str, id: &str) -> Result<ConfigKey, Refusal> {
-    let namespace = match namespace.trim() {
-        "" => NamespaceId::public(),
-        text => NamespaceId::parse(text)?,
-    };
-    Ok(ConfigKey {
-        namespace,
-        group: GroupName::parse(group.trim())?,
-        id: ConfigId::parse(id.trim())?,
-    })
+    Ok(ConfigKey::parse(namespace, group, id)?)
+}
+
+/// Reads what a publication sends besides the key. `sent` returns a parameter by its name in Nacos.
+///
+/// As in Nacos, the main content keeps its application and tags if they are absent, and loses its other details. A gray version keeps
+/// them all.
+pub fn config_draft(content: String, is_gray: bool, sent: impl Fn(&str) -> Option<String>) -> ConfigDraft {
+    let or_reset = |name| sent(name).or_else(|| (!is_gray).then(String::new));
+    ConfigDraft {
+        content,
+        format: or_reset("type"),
+        app: sent("appName"),
+        description: or_reset("desc"),
+        tags: sent("config_tags").or_else(|| sent("configTags")),
+        usage: or_reset("use"),
+        effect: or_reset("effect"),
+        schema: or_reset("schema"),
+        data_key: Some(sent("encryptedDataKey").unwrap_or_default().trim().to_owned()),
+        author: sent("src_user").or_else(|| sent("srcUser")),
+    }
+}
+
+/// Returns the valid entries of a request to listen. No configuration can have the name of another one, so there is nothing to tell
+/// about it, and it must not keep the client from the rest.
+///
+/// # Errors
+/// The first error, if no entry is valid.
+pub(crate) fn valid_entries(
+    entries: impl Iterator<Item = Result<ListenedConfig, Refusal>>,
+) -> Result<Vec<ListenedConfig>, Refusal> {
+    let (mut valid, mut first_error) = (Vec::new(), None);
+    for entry in entries {
+        match entry {
+            Ok(config) => valid.push(config),
+            Err(error) => first_error = first_error.or(Some(error)),
+        }
+    }
+    first_error.filter(|_| valid.is_empty()).map_or(Ok(valid), Err)
 }
 
 /// Ends a field in `Listening-Configs`.
@@ -70,7 +95,7 @@ const ENTRY: char = '\u{1}';
 /// namespace.
 ///
 /// # Errors
-/// [`Refusal`]: an entry has another form, or there are too many.
+/// [`Refusal`]: no entry is valid, or there are too many.
 pub fn listening_configs(text: &str) -> Result<Vec<ListenedConfig>, Refusal> {
     // Some clients escape the text twice, and Nacos unescapes it twice.
     let text = decode(text.as_bytes());
@@ -79,25 +104,21 @@ pub fn listening_configs(text: &str) -> Result<Vec<ListenedConfig>, Refusal> {
     if entries.clone().count() > LISTENED_MAX {
         return Err(Refusal::Text("invalid protocol, too much listener".to_owned()));
     }
-    entries
-        .map(|entry| {
-            let fields: Vec<&str> = entry.split(FIELD).collect();
-            let (id, group, md5, tenant) = match *fields {
-                [id, group, md5] => (id, group, md5, ""),
-                [id, group, md5, tenant] => (id, group, md5, tenant),
-                _ => return Err(wrong()),
-            };
-            ListenedConfig::new(config_key(tenant, group, id)?, tenant, md5)
-        })
-        .collect()
+    valid_entries(entries.map(|entry| {
+        let fields: Vec<&str> = entry.split(FIELD).collect();
+        let (id, group, md5, tenant) = match *fields {
+            [id, group, md5] => (id, group, md5, ""),
+            [id, group, md5, tenant] => (id, group, md5, tenant),
+            _ => return Err(wrong()),
+        };
+        ListenedConfig::new(config_key(tenant, group, id)?, tenant, md5)
+    }))
 }
 
 /// Encodes the answer to a long poll: the configurations that have changed. Empty if there is none.
 pub fn changed_configs<'c>(changed: impl Iterator<Item = &'c ListenedConfig>) -> String {
     let mut text = String::new();
     for ListenedConfig { key, tenant, .. } in changed {
-        // The only character in these names that has to be escaped.
-        let escaped = |name: &str| name.replace(':', "%3A");
         text += &format!("{}%02{}", escaped(key.id.as_str()), escaped(key.group.as_str()));
         if !tenant.is_empty() {
             text += &format!("%02{tenant}");
@@ -107,9 +128,25 @@ pub fn changed_configs<'c>(changed: impl Iterator<Item = &'c ListenedConfig>) ->
     text
 }
 
+/// Escapes a name as Java's `URLEncoder` does.
+fn escaped(name: &str) -> String {
+    let escape = |byte: u8| match byte.is_ascii_alphanumeric() || b"-_.".contains(&byte) {
+        true => char::from(byte).to_string(),
+        false => format!("%{byte:02X}"),
+    };
+    name.bytes().map(escape).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn names_may_have_any_letters_and_an_invalid_entry_is_left_out() {
+        let text = "a b\u{2}G\u{2}\u{1}\u{914d}.yml\u{2}\u{7ec4}\u{2}\u{1}short\u{1}c\u{2}G\u{2}\u{1}";
+        let configs = listening_configs(text).unwrap();
+        assert_eq!(changed_configs(configs.iter()), "%E9%85%8D.yml%02%E7%BB%84%01c%02G%01");
+    }
 
     #[test]
     fn old_and_new_entries_are_parsed_and_answered_in_their_own_format() {

@@ -35,7 +35,7 @@ pub mod v3;
 
 pub use agent::{Agent, AgentFamily, DATAGRAM_BYTES_MAX};
 pub use checker::{Checker, parse_checker};
-pub use config::{ListenedConfig, NO_BETA, NO_ENCRYPTION, NO_TAG, changed_configs, config_key, listening_configs};
+pub use config::{ListenedConfig, changed_configs, config_draft, config_key, listening_configs};
 pub use form::Form;
 pub use json::DecodeError;
 pub use list::{

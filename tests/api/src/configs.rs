@@ -160,3 +160,26 @@ async fn a_search_returns_pages_and_shows_contents_only_in_v1() {
     );
     assert!(page["pageItems"][0].get("content").is_none());
 }
+
+#[tokio::test]
+async fn a_row_of_the_history_has_the_content_from_before_its_write() {
+    let rig = Rig::open().await;
+    publish(&rig, "A").await;
+    publish(&rig, "B").await;
+    rig.call("DELETE", CONFIG).await.is(200, "true");
+    let key = "dataId=a.yaml&groupName=G";
+    let list = rig
+        .call("GET", &format!("/v3/admin/cs/history/list?{key}"))
+        .await
+        .json();
+    let mut rows = Vec::new();
+    for row in list["data"]["pageItems"].as_array().unwrap() {
+        let path = format!("/v3/console/cs/history?{key}&nid={}", row["id"].as_str().unwrap());
+        let row = rig.call("GET", &path).await.json()["data"].clone();
+        rows.push(format!("{} {}", row["opType"], row["content"]).replace('"', ""));
+        assert_eq!(rig.call("GET", &format!("{path}&namespaceId=dev")).await.status, 404);
+    }
+    assert_eq!(rows, ["D B", "U A", "I A"]);
+    let missing = rig.call("GET", &format!("/v3/client/cs/config?{key}")).await;
+    assert_eq!((missing.status, &missing.json()["code"]), (200, &20_004.into()));
+}

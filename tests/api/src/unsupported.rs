@@ -21,64 +21,28 @@ async fn call_with_header(rig: &Rig, method: &str, path: &str, header: &str) -> 
 }
 
 #[tokio::test]
-async fn a_removal_that_selects_another_operation_is_refused_and_removes_nothing() {
+async fn a_request_that_selects_another_operation_leaves_the_main_content() {
     let rig = with_live_configuration().await;
     for path in CONFIGS {
-        for (selector, named) in [
-            ("beta=true", "beta"),
-            ("beta=TRUE", "beta"),
-            ("tag=&tag=x", "tag"),
-            ("tag=x", "tag"),
-            ("grayName=x", "gray"),
-            ("delType=ids&ids=1,2", "one by one"),
+        for selector in [
+            "betaIps=192.0.2.1",
+            "tag=x",
+            "grayName=x&grayRuleExp=a%3Db",
+            "import=true",
         ] {
-            let in_query = rig.call("DELETE", &format!("{path}&{selector}")).await;
-            for refused in [in_query, rig.form("DELETE", path, selector).await] {
-                assert_eq!(refused.status, 501, "{path}&{selector}: {}", refused.body);
-                assert!(refused.body.contains(named), "{}", refused.body);
-            }
+            let published = rig.form("POST", path, &format!("content=other&{selector}")).await;
+            assert_eq!(published.status, 200, "{path}&{selector}: {}", published.body);
+        }
+        for header in ["betaips: größe", "betaIps:\r\nbetaIps: 192.0.2.1"] {
+            let published = call_with_header(&rig, "POST", &format!("{path}&content=other"), header).await;
+            assert_eq!(published.status, 200, "{path} with {header}");
+        }
+        for selector in ["beta=TRUE", "tag=&tag=x", "grayName=x", "delType=ids&ids=1,2"] {
+            let removed = rig.call("DELETE", &format!("{path}&{selector}")).await;
+            assert_eq!(removed.status, 200, "{path}&{selector}: {}", removed.body);
         }
     }
     rig.call("GET", V1).await.is(200, "live");
-}
-
-#[tokio::test]
-async fn a_publish_that_selects_another_operation_is_refused_and_changes_nothing() {
-    let rig = with_live_configuration().await;
-    for path in CONFIGS {
-        for (selector, named) in [
-            ("betaIps=127.0.0.1", "beta"),
-            ("tag=x", "tag"),
-            ("grayName=x", "gray"),
-            ("encryptedDataKey=x", "encrypted"),
-            ("import=true", "imported"),
-            ("clone=true", "copy"),
-        ] {
-            let refused = rig.form("POST", path, &format!("content=other&{selector}")).await;
-            assert_eq!(refused.status, 501, "{path}&{selector}: {}", refused.body);
-            assert!(refused.body.contains(named), "{}", refused.body);
-        }
-        for header in ["betaIps: 127.0.0.1", "betaips: größe", "betaIps:\r\nbetaIps: 127.0.0.1"] {
-            let refused = call_with_header(&rig, "POST", &format!("{path}&content=other"), header).await;
-            assert_eq!(refused.status, 501, "{path} with {header}");
-        }
-    }
-    rig.call("GET", V1).await.is(200, "live");
-}
-
-#[tokio::test]
-async fn an_unsupported_operation_is_named_although_the_parameters_of_the_default_one_are_missing() {
-    let rig = Rig::open().await;
-    for (method, path) in [
-        ("GET", "/v1/cs/configs?beta=true"),
-        ("GET", "/v1/cs/configs?export=true"),
-        ("GET", "/v1/cs/configs?exportV2=true&ids=1"),
-        ("POST", "/v1/cs/configs?import=true&namespace=dev"),
-        ("POST", "/v1/cs/configs?clone=true&tenant=dev"),
-        ("DELETE", "/v1/cs/configs?delType=ids&ids=1"),
-    ] {
-        assert_eq!(rig.call(method, path).await.status, 501, "{method} {path}");
-    }
 }
 
 #[tokio::test]

@@ -1,11 +1,12 @@
 //! The fuzzy watches of all connections.
 
+use super::Source;
 use super::session::{Command, Session};
 use crate::connection::Connection;
-use muster_model::{Caller, ConnectionId};
-use muster_naming::{Context, Naming};
+use muster_model::{Caller, ConfigKey, ConnectionId, ServiceKey};
+use muster_naming::Context;
 use muster_runtime::{Quota, SourceShare, TaskKind, Tasks};
-use muster_wire::grpc::FuzzyPattern;
+use muster_wire::grpc::{FuzzyKey, FuzzyPattern};
 use parking_lot::Mutex;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -22,12 +23,14 @@ const COMMANDS_MAX: usize = 2 * PATTERNS_MAX;
 const RECEIVED_BYTES_MAX: usize = 128 << 20;
 /// The memory for a name beside its text.
 const NAME_BYTES: usize = 64;
+const MODULES: [&str; 2] = [ServiceKey::MODULE, ConfigKey::MODULE];
 
 /// The fuzzy watches of this node.
 pub(crate) struct FuzzyWatches {
     tasks: Tasks,
     received_bytes: Arc<Quota>,
-    watchers: Mutex<HashMap<ConnectionId, Watcher>>,
+    /// By connection and [`FuzzyKey::MODULE`].
+    watchers: Mutex<HashMap<(ConnectionId, &'static str), Watcher>>,
 }
 
 struct Watcher {
@@ -53,13 +56,13 @@ impl FuzzyWatches {
         }
     }
 
-    /// Begins or renews a watch. `received` are the services that the client already knows.
+    /// Begins or renews a watch. `received` are the keys that the client already knows.
     ///
     /// # Errors
     /// [`WatchError`] if a limit is reached.
-    pub(crate) fn watch(
+    pub(crate) fn watch<S: Source>(
         &self,
-        naming: &Naming,
+        source: &S,
         context: &Context,
         connection: &Arc<Connection>,
         pattern: FuzzyPattern,
@@ -69,24 +72,22 @@ impl FuzzyWatches {
         let bytes = received.iter().map(|name| name.len() + NAME_BYTES).sum();
         let permit = self.received_bytes.take(context.source, bytes);
         let permit = permit.map_err(|_| WatchError::Busy)?;
+        let id = (connection.id, S::Key::MODULE);
         let mut watchers = self.watchers.lock();
-        if watchers
-            .get(&connection.id)
-            .is_some_and(|watcher| watcher.commands.is_closed())
-        {
+        if watchers.get(&id).is_some_and(|watcher| watcher.commands.is_closed()) {
             // The session ended with an earlier stream of the connection.
-            watchers.remove(&connection.id);
+            watchers.remove(&id);
         }
         let total: usize = watchers.values().map(|watcher| watcher.patterns.len()).sum();
-        let watcher = watchers.get(&connection.id);
+        let watcher = watchers.get(&id);
         let is_known = watcher.is_some_and(|watcher| watcher.patterns.contains(pattern.as_str()));
         let of_connection = watcher.map_or(0, |watcher| watcher.patterns.len());
         if !is_known && (of_connection >= PATTERNS_MAX || total >= NODE_PATTERNS_MAX) {
             return Err(WatchError::TooManyPatterns);
         }
-        let watcher = watchers.entry(connection.id).or_insert_with(|| {
+        let watcher = watchers.entry(id).or_insert_with(|| {
             let (commands, receiver) = mpsc::channel(COMMANDS_MAX);
-            let session = Session::new(naming, connection, context, receiver);
+            let session = Session::new(source, connection, context, receiver);
             self.tasks.spawn("fuzzy watch", TaskKind::Contained, session.run());
             Watcher {
                 commands,
@@ -107,9 +108,10 @@ impl FuzzyWatches {
     }
 
     /// Ends a watch, if there is one.
-    pub(crate) fn cancel(&self, connection: ConnectionId, pattern: FuzzyPattern) {
+    pub(crate) fn cancel(&self, connection: ConnectionId, module: &'static str, pattern: FuzzyPattern) {
+        let id = (connection, module);
         let mut watchers = self.watchers.lock();
-        let Some(watcher) = watchers.get_mut(&connection) else {
+        let Some(watcher) = watchers.get_mut(&id) else {
             return;
         };
         if !watcher.patterns.remove(pattern.as_str()) {
@@ -117,13 +119,14 @@ impl FuzzyWatches {
         }
         if watcher.patterns.is_empty() || watcher.commands.try_send(Command::Cancel(pattern)).is_err() {
             // It was the last pattern; or the client sends requests without acknowledging anything, and can begin again.
-            watchers.remove(&connection);
+            watchers.remove(&id);
         }
     }
 
     /// Lets the watches of a connection have the rights of a newer login of the same user.
     pub(crate) fn renew_login(&self, connection: ConnectionId, caller: &Arc<Caller>) {
-        if let Some(watcher) = self.watchers.lock().get(&connection) {
+        let watchers = self.watchers.lock();
+        for watcher in MODULES.iter().filter_map(|module| watchers.get(&(connection, *module))) {
             // There is no room if the client acknowledges nothing. Then its next request to watch brings the login.
             let _ = watcher.commands.try_send(Command::Login(Arc::clone(caller)));
         }
@@ -131,7 +134,10 @@ impl FuzzyWatches {
 
     /// Removes all watches of a connection that has ended.
     pub(crate) fn ended(&self, connection: ConnectionId) {
-        self.watchers.lock().remove(&connection);
+        let mut watchers = self.watchers.lock();
+        for module in MODULES {
+            watchers.remove(&(connection, module));
+        }
     }
 
     #[cfg(test)]

@@ -1,49 +1,60 @@
 //! Handles the requests about configurations: query, publish, remove and listen.
 
-use super::failure::{BAD_REQUEST, CONFLICT, Failure, HandlerResult};
+use super::failure::{BAD_REQUEST, CONFLICT, Failure, HandlerResult, NOT_FOUND};
 use crate::call::Call;
-use muster_config::Error;
-use muster_wire::NO_TAG;
+use muster_config::{Client, Error, Expect, Gray};
 use muster_wire::grpc::{
-    CONFIG_NOT_FOUND, ConfigListenRequest, ConfigPublishRequest, ConfigRequest, RequestError, config_listen_response,
+    CONFIG_NOT_FOUND, ConfigListenRequest, ConfigPublishRequest, ConfigRequest, QueriedConfig, config_listen_response,
     config_query_response, config_written_response,
 };
 
+/// The client of a request. `tag` wins over the one in the header.
+fn client(call: &Call<'_>, tag: Option<&str>) -> Client {
+    let tag = tag.or_else(|| call.headers.get("Vipserver-Tag").map(String::as_str));
+    Client {
+        tag: Client::short(tag.unwrap_or_default()),
+        ..call.connection.config_client()
+    }
+}
+
 /// `ConfigQueryRequest`.
 pub(super) fn query(call: &Call<'_>) -> HandlerResult {
-    let request = ConfigRequest::decode(call.json)?;
-    // No configuration is for some clients only, so there is none with a tag.
-    let found = match request.has_tag {
-        true => None,
-        false => call.configs.query(&call.context, &request.key)?,
-    };
-    let not_found = || Failure::Typed(CONFIG_NOT_FOUND, "config data not exist".to_owned());
-    let entry = found.ok_or_else(not_found)?;
-    Ok(config_query_response(
-        &entry.content,
-        &entry.format,
-        &entry.md5,
-        entry.modified_ms,
-    ))
+    let ConfigRequest { key, tag } = ConfigRequest::decode(call.json)?;
+    let found = call
+        .configs
+        .query_as(&call.context, &key, &client(call, tag.as_deref()))?;
+    // A query with a tag does not fall back to the main content.
+    let found = found.filter(|entry| tag.is_none() || entry.gray.is_some());
+    let entry = found.ok_or_else(|| Failure::Typed(CONFIG_NOT_FOUND, "config data not exist".to_owned()))?;
+    Ok(config_query_response(&QueriedConfig {
+        content: &entry.content,
+        content_type: &entry.format,
+        md5: &entry.md5,
+        encrypted_data_key: &entry.data_key,
+        last_modified: entry.modified_ms,
+        beta: entry.is_beta(),
+    }))
 }
 
 /// `ConfigPublishRequest`.
 pub(super) async fn publish(call: &Call<'_>) -> HandlerResult {
     let request = ConfigPublishRequest::decode(call.json)?;
-    let replaces = request.replaces.as_deref();
-    call.configs
-        .publish(&call.context, &request.key, &request.draft, replaces)
-        .await?;
+    let (store, context, key, draft) = (call.configs, &call.context, &request.key, &request.draft);
+    let expect = request.replaces.map_or(Expect::Any, Expect::Md5);
+    match Gray::beta_or_tag(request.beta.as_deref(), request.tag.as_deref())? {
+        Some(gray) => store.publish_gray(context, key, &gray, draft, expect).await?,
+        None => store.publish(context, key, draft, expect).await?,
+    };
     Ok(config_written_response())
 }
 
 /// `ConfigRemoveRequest`.
 pub(super) async fn remove(call: &Call<'_>) -> HandlerResult {
-    let request = ConfigRequest::decode(call.json)?;
-    if request.has_tag {
-        return Err(RequestError::NotOffered(NO_TAG).into());
+    let ConfigRequest { key, tag } = ConfigRequest::decode(call.json)?;
+    match tag.as_deref().map(Gray::tag).transpose()? {
+        Some(gray) => call.configs.end_gray(&call.context, &key, &gray.name).await.map(drop)?,
+        None => call.configs.remove(&call.context, &key).await?,
     }
-    call.configs.remove(&call.context, &request.key).await?;
     Ok(config_written_response())
 }
 
@@ -54,9 +65,13 @@ pub(super) fn listen(call: &Call<'_>) -> HandlerResult {
         call.config_listeners.forget(call.connection.id, &request.configs);
         return Ok(config_listen_response(std::iter::empty()));
     }
-    let changed = call
-        .config_listeners
-        .listen(call.configs, call.connection, &call.context, &request.configs)?;
+    let changed = call.config_listeners.listen(
+        call.configs,
+        call.connection,
+        &call.context,
+        client(call, None),
+        &request.configs,
+    )?;
     Ok(config_listen_response(changed.into_iter()))
 }
 
@@ -67,7 +82,8 @@ impl From<Error> for Failure {
             Error::Consensus(error) => Failure::Naming(error.into()),
             Error::Internal(text) => Failure::Naming(muster_naming::Error::Internal(text)),
             Error::Changed => Failure::Typed(CONFLICT, error.to_string()),
-            Error::Invalid(_) => Failure::Typed(BAD_REQUEST, error.to_string()),
+            Error::NotFound(text) => Failure::Typed(NOT_FOUND, text),
+            Error::Invalid(_) | Error::TooManyGrays { .. } => Failure::Typed(BAD_REQUEST, error.to_string()),
             Error::Full(text) => Failure::full(&text),
         }
     }

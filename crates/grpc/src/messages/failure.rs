@@ -11,13 +11,11 @@ use muster_wire::naming_errors::{BAD_BEAT_TIMES, kind_mismatch, metadata_too_lon
 pub(super) const BAD_REQUEST: i32 = 400;
 /// Java clients of 3.x log in again after this code.
 const DENIED: i32 = 403;
-const NOT_FOUND: i32 = 404;
+pub(super) const NOT_FOUND: i32 = 404;
 pub(super) const CONFLICT: i32 = 409;
 const FAULT: i32 = 500;
 /// Nacos's code for a request that cannot be read.
 const BAD_GATEWAY: i32 = 502;
-/// Nacos's code for what it does not offer.
-const NOT_IMPLEMENTED: i32 = 501;
 const OVER_THRESHOLD: i32 = 503;
 /// Nacos's code for a connection without a naming client.
 const CLIENT_DISCONNECTED: i32 = -401;
@@ -96,7 +94,6 @@ impl Failure {
                 error(coded_error_response(BAD_REQUEST, &wrong.to_string()))
             }
             Failure::Request(wrong @ RequestError::Refused(_)) => typed(BAD_REQUEST, &wrong.to_string()),
-            Failure::Request(RequestError::NotOffered(why)) => typed(NOT_IMPLEMENTED, why),
             // An `ErrorResponse`, as in Nacos. If several clients share a connection (Python 2.0.0), the stream of this one may
             // be set up a moment later.
             Failure::NotNaming => error(coded_error_response(

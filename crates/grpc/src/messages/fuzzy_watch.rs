@@ -1,40 +1,46 @@
-//! `NamingFuzzyWatchRequest`: watches the names of services by pattern.
+//! `NamingFuzzyWatchRequest` and `ConfigFuzzyWatchRequest`: watch the names of services and configurations by pattern.
 
 use super::failure::{Failure, HandlerResult, require_naming};
 use crate::call::Call;
-use crate::fuzzy_watch::{MATCHES_MAX, WatchError, matching};
-use muster_wire::grpc::{FuzzyAct, FuzzyWatchRequest, fuzzy_watch_response};
+use crate::fuzzy_watch::{MATCHES_MAX, Source, WatchError};
+use muster_wire::grpc::{FuzzyAct, FuzzyKey, FuzzyWatchRequest, fuzzy_watch_response};
 
 /// `FUZZY_WATCH_PATTERN_OVER_LIMIT`: Java clients stop requesting this pattern.
 const TOO_MANY_PATTERNS: i32 = 50_310;
-/// `FUZZY_WATCH_PATTERN_MATCH_COUNT_OVER_LIMIT`: the watch exists, but covers only some of the matching services.
+/// `FUZZY_WATCH_PATTERN_MATCH_COUNT_OVER_LIMIT`: the watch exists, but covers only some of the matching keys.
 const TOO_MANY_MATCHES: i32 = 50_311;
 
-/// Begins, renews or ends a watch. The names of the services follow on the stream.
-pub(super) async fn watch(call: &Call<'_>) -> HandlerResult {
+pub(super) async fn services(call: &Call<'_>) -> HandlerResult {
+    watch(call, call.naming, require_naming).await
+}
+
+pub(super) async fn configs(call: &Call<'_>) -> HandlerResult {
+    watch(call, call.configs, |_| Ok(())).await
+}
+
+/// Begins, renews or ends a watch. The keys follow on the stream, which `require_stream` checks.
+async fn watch<S: Source<Error: Into<Failure>>>(
+    call: &Call<'_>,
+    source: &S,
+    require_stream: fn(&Call<'_>) -> Result<(), Failure>,
+) -> HandlerResult {
     let request = FuzzyWatchRequest::decode(call.json)?;
     let pattern = request.pattern;
     match request.act {
-        FuzzyAct::Cancel => call.fuzzy_watches.cancel(call.connection.id, pattern),
+        FuzzyAct::Cancel => call.fuzzy_watches.cancel(call.connection.id, S::Key::MODULE, pattern),
         FuzzyAct::Watch { received, initializing } => {
             let exceeds = || {
-                let found = matching(call.naming, &call.context, &pattern);
-                found.map(|mut services| services.nth(MATCHES_MAX).is_some())
+                let found = source.matching(&call.context, &pattern).map_err(Into::<Failure>::into);
+                found.map(|keys| keys.len() > MATCHES_MAX)
             };
             let has_too_many = call.turns.run(call.context.source, exceeds).await;
             let has_too_many = has_too_many.map_err(|error| Failure::full(&error.to_string()))??;
-            // Checked after the wait, because the stream for naming may have ended in the meantime.
-            require_naming(call)?;
-            call.fuzzy_watches.watch(
-                call.naming,
-                &call.context,
-                call.connection,
-                pattern,
-                received,
-                initializing,
-            )?;
+            // Checked after the wait, because the stream may have ended in the meantime.
+            require_stream(call)?;
+            call.fuzzy_watches
+                .watch(source, &call.context, call.connection, pattern, received, initializing)?;
             if has_too_many {
-                let text = format!("more than {MATCHES_MAX} services match; only the first {MATCHES_MAX} are watched");
+                let text = format!("more than {MATCHES_MAX} names match; only the first {MATCHES_MAX} are watched");
                 return Err(Failure::Typed(TOO_MANY_MATCHES, text));
             }
         }

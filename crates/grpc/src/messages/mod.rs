@@ -72,7 +72,7 @@ pub(crate) static REQUEST_TYPES: [RequestType; 15] = [
         Handler::Async(wire::SERVICE_LIST_RESPONSE, |call| Box::pin(query::services(call)))),
     request("SubscribeServiceRequest", READ, Handler::Sync(wire::SUBSCRIBE_SERVICE_RESPONSE, query::subscribe)),
     request("NamingFuzzyWatchRequest", READ,
-        Handler::Async(wire::NAMING_FUZZY_WATCH_RESPONSE, |call| Box::pin(fuzzy_watch::watch(call)))),
+        Handler::Async(wire::NAMING_FUZZY_WATCH_RESPONSE, |call| Box::pin(fuzzy_watch::services(call)))),
     request("ConfigQueryRequest", READ, Handler::Sync(wire::CONFIG_QUERY_RESPONSE, config::query)),
     request("ConfigPublishRequest", WRITE,
         Handler::Async(wire::CONFIG_PUBLISH_RESPONSE, |call| Box::pin(config::publish(call)))),
@@ -80,8 +80,9 @@ pub(crate) static REQUEST_TYPES: [RequestType; 15] = [
         Handler::Async(wire::CONFIG_REMOVE_RESPONSE, |call| Box::pin(config::remove(call)))),
     request("ConfigBatchListenRequest", READ,
         Handler::Sync(wire::CONFIG_CHANGE_BATCH_LISTEN_RESPONSE, config::listen)),
-    // Their fixed responses contain no data, so they need no permission.
-    request("ConfigFuzzyWatchRequest", Access::Public, Handler::Unsupported),
+    request("ConfigFuzzyWatchRequest", READ,
+        Handler::Async(wire::CONFIG_FUZZY_WATCH_RESPONSE, |call| Box::pin(fuzzy_watch::configs(call)))),
+    // Its fixed response contains no data, so it needs no permission.
     request("LockOperationRequest", Access::Public, Handler::Unsupported),
 ];
 

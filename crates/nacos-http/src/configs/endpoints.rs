@@ -1,49 +1,30 @@
-//! The table of the endpoints of the configuration store.
+//! The table of the endpoints of the configuration centre.
 
-use super::parameters::{DRAFT, SEARCH, V1, V2, V3};
-use super::v1::{LISTENING, WAIT_MAX};
-use super::{v1, v2_v3};
+use super::listeners::{ADDRESS, LISTENING, WAIT_MAX};
+use super::parameters::{self as names, DESCRIPTION, DRAFT, IDS, NAMESPACE, SEARCH, TENANT};
+use super::transfer::POLICY;
+use super::version::Version::{V1, V2, V3};
+use super::{contents, gray, history, listeners, search, selectors, transfer};
 use crate::v2::parameters::{PAGE, PAGE_SIZE_100};
+use muster_config::BETA;
+use muster_config_files::ZipFormat;
 use muster_http::api::{Api, Login};
-use muster_http::endpoint::Answer::{Json, Result, Text};
-use muster_http::endpoint::Handler::{NotOffered, Sync};
-use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Endpoint, READ, WRITE, future};
-use muster_http::schema::{count, object, page, see, text, truth};
-use muster_http::unsupported::Unsupported;
-use muster_wire::{NO_BETA, NO_ENCRYPTION, NO_TAG};
-use serde_json::json;
+use muster_http::endpoint::Answer::{Binary, Json, RestResult, Result, Text};
+use muster_http::endpoint::Handler::{Async, NotOffered, Sync};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, BodyKind, Endpoint, READ, WRITE, future};
+use muster_http::schema::{count, list, map, object, one_of, or_null, page, see, text, truth};
+use muster_wire::Parameter;
+use serde_json::{Value, json};
+use std::time::Duration;
 
-const HISTORY: &str = "only the newest state of a configuration is kept";
-const LISTENERS: &str = "who listens to a configuration is not shown";
 const QUOTAS: &str = "the limits are settings of the nodes";
-const METADATA: &str = "publish the configuration again to change its description or tags";
-const BATCH: &str = "remove configurations one by one";
-const EXPORT: &str = "configurations are not exported or imported as files";
-const CLONE: &str = "to copy a configuration, publish it under the new name";
-const GRAY: &str = "configurations for some clients only (gray releases) are not supported";
 
-const OTHER_READS: &[Unsupported] = &[
-    Unsupported::flag("beta", NO_BETA),
-    Unsupported::flag("export", EXPORT),
-    Unsupported::flag("exportV2", EXPORT),
-];
-// Nacos reads some of the following only in v1, or only as a header. All versions refuse all of them, because no sender of one wants to
-// change the main content.
-const OTHER_PUBLISHES: &[Unsupported] = &[
-    Unsupported::header("betaIps", NO_BETA),
-    Unsupported::parameter("betaIps", NO_BETA),
-    Unsupported::parameter("tag", NO_TAG),
-    Unsupported::parameter("grayName", GRAY),
-    Unsupported::parameter("encryptedDataKey", NO_ENCRYPTION),
-    Unsupported::flag("import", EXPORT),
-    Unsupported::flag("clone", CLONE),
-];
-const OTHER_REMOVALS: &[Unsupported] = &[
-    Unsupported::flag("beta", NO_BETA),
-    Unsupported::parameter("tag", NO_TAG),
-    Unsupported::parameter("grayName", GRAY),
-    Unsupported::parameter("delType", BATCH),
-];
+/// The longest content with three characters for each byte, and its details. It also limits an uploaded zip file.
+const BODY_BYTES_MAX: usize = 7 << 20;
+/// The time for many writes.
+const TRANSFER_WAIT: Duration = Duration::from_secs(60);
+
+const PAGED: &[Parameter] = &[PAGE, PAGE_SIZE_100];
 
 pub(crate) fn apis() -> Vec<Api> {
     let api = |endpoints, dialect, tag| {
@@ -58,28 +39,88 @@ pub(crate) fn apis() -> Vec<Api> {
     ]
 }
 
+/// Makes a handler from an `async fn(&Call, argument)`.
+macro_rules! with {
+    ($function:path, $argument:expr) => {
+        Async(|call| Box::pin($function(call, $argument)))
+    };
+}
+
+fn config_row() -> Value {
+    object(["id", "dataId", "md5", "type", "appName"].map(|name| (name, text())))
+}
+
+fn history_row() -> Value {
+    let texts = [
+        "id",
+        "dataId",
+        "srcIp",
+        "srcUser",
+        "publishType",
+        "grayName",
+        "extInfo",
+        "content?",
+        "md5?",
+    ];
+    let mut members = texts.map(|name| (name, text())).to_vec();
+    members.push(("opType", one_of(&["I", "U", "D"])));
+    object(members)
+}
+
+fn v1_listeners() -> Value {
+    object([("collectStatus", count()), ("lisentersGroupkeyStatus", map(text()))])
+}
+
+fn v3_listeners() -> Value {
+    object([
+        ("queryType", one_of(&["config", "ip"])),
+        ("listenersStatus", map(text())),
+    ])
+}
+
+fn counts() -> Value {
+    let names = || list(object([("dataId", text()), ("group", text())]));
+    object([
+        ("succCount", count()),
+        ("skipCount?", count()),
+        ("skipData?", names()),
+        ("failData?", names()),
+        ("unrecognizedCount?", count()),
+        ("unrecognizedData?", list(object([("itemName", text())]))),
+    ])
+}
+
 static OF_V1: &[Endpoint] = &[
-    Endpoint::get("/v1/cs/configs", READ, future!(v1::get))
+    Endpoint::get("/v1/cs/configs", READ, future!(selectors::v1_get))
         .named(
             "config_get",
-            "Returns a configuration, or with search=accurate or search=blur a page of them as JSON",
+            "Returns a configuration. The parameters search, show=all, beta=true, export=true and exportV2=true select other answers",
         )
-        .takes(&[V1])
+        .takes(&[names::V1])
         .answers(Text(text))
-        .fails_with(&[404])
-        .refuses(OTHER_READS),
-    Endpoint::post("/v1/cs/configs", WRITE, future!(v1::publish))
-        .named("config_publish", "Publishes a configuration")
-        .takes(&[V1, DRAFT])
+        .fails_with(&[404]),
+    Endpoint::post("/v1/cs/configs", WRITE, with!(selectors::post, V1))
+        .named(
+            "config_publish",
+            "Publishes a configuration, with the header betaIps or a tag for some clients. import=true and clone=true publish several",
+        )
+        .takes(&[names::V1, DRAFT])
+        .reads(BodyKind::FormOrFile)
+        .body_up_to(BODY_BYTES_MAX)
         .answers(Json(truth))
-        .fails_with(&[409])
-        .refuses(OTHER_PUBLISHES),
-    Endpoint::delete("/v1/cs/configs", WRITE, future!(v1::remove))
-        .named("config_remove", "Removes a configuration")
-        .takes(&[V1])
-        .answers(Json(truth))
-        .refuses(OTHER_REMOVALS),
-    Endpoint::post("/v1/cs/configs/listener", READ, future!(v1::listen))
+        .fails_with(&[409]),
+    Endpoint::delete("/v1/cs/configs", WRITE, with!(selectors::delete, V1))
+        .named(
+            "config_remove",
+            "Removes a configuration, with beta=true or a tag only that version, and with delType=ids several",
+        )
+        .takes(&[names::V1])
+        .answers(Json(truth)),
+    Endpoint::get("/v1/cs/configs/catalog", READ, Sync(contents::v1_catalog))
+        .named("config_catalog", "Shows the details of a configuration")
+        .takes(&[names::V1])
+        .answers(RestResult(|| or_null(config_row()))),
+    Endpoint::post("/v1/cs/configs/listener", READ, future!(listeners::listen))
         .named(
             "config_listen",
             "Waits until a configuration differs from the client's copy, as long as the header Long-Pulling-Timeout says",
@@ -87,90 +128,246 @@ static OF_V1: &[Endpoint] = &[
         .takes(&[&[LISTENING]])
         .answers(Text(text))
         .within(WAIT_MAX),
-    Endpoint::get("/v1/cs/configs/listener", READ, NotOffered(LISTENERS))
-        .named("config_disabled", "Lists who listens to a configuration"),
-    Endpoint::get("/v1/cs/history", READ, NotOffered(HISTORY)).named("config_disabled", "Lists earlier states"),
+    Endpoint::get("/v1/cs/configs/listener", READ, with!(listeners::of_config, V1))
+        .named("config_listeners", "Lists who listens to a configuration")
+        .takes(&[names::V1])
+        .answers(Json(v1_listeners)),
+    Endpoint::get("/v1/cs/listener", READ, with!(listeners::of_address, V1))
+        .named("config_listened", "Lists what a client listens to")
+        .takes(&[&[ADDRESS, TENANT]])
+        .answers(Json(v1_listeners)),
+    Endpoint::get("/v1/cs/history", READ, Sync(selectors::v1_history))
+        .named("config_history", "Lists the history with search=accurate, or shows the row nid")
+        .takes(&[names::V1, &[Parameter::text("search", "accurate for the list"), NID_OR_LIST], PAGED])
+        .answers(Json(|| json!({ "anyOf": [page(history_row()), history_row()] }))),
+    Endpoint::get("/v1/cs/history/previous", READ, Sync(|call| history::previous(call, V1)))
+        .named("config_history_previous", "Shows the newest row of the history")
+        .takes(&[names::V1, &[history::ID]])
+        .answers(Json(history_row)),
+    Endpoint::get("/v1/cs/history/configs", READ, with!(search::of_namespace, V1))
+        .named("config_names", "Lists the configurations of a namespace")
+        .takes(&[&[TENANT]])
+        .answers(Json(|| list(config_row()))),
 ];
 
+const NID_OR_LIST: Parameter = Parameter::text("nid", "id of a row of the history");
+
 static OF_V2: &[Endpoint] = &[
-    Endpoint::get("/v2/cs/config", READ, Sync(v2_v3::v2_get))
+    Endpoint::get("/v2/cs/config", READ, Sync(contents::v2_get))
         .named("v2_config_get", "Returns a configuration")
-        .takes(&[V2])
+        .takes(&[names::V2])
         .answers(Result(text))
         .fails_with(&[404]),
-    Endpoint::post("/v2/cs/config", WRITE, future!(v2_v3::v2_publish))
+    Endpoint::post("/v2/cs/config", WRITE, with!(selectors::post, V2))
         .named("v2_config_publish", "Publishes a configuration")
-        .takes(&[V2, DRAFT])
+        .takes(&[names::V2, DRAFT])
+        .body_up_to(BODY_BYTES_MAX)
         .answers(Result(truth))
-        .fails_with(&[409])
-        .refuses(OTHER_PUBLISHES),
-    Endpoint::delete("/v2/cs/config", WRITE, future!(v2_v3::v2_remove))
+        .fails_with(&[409]),
+    Endpoint::delete("/v2/cs/config", WRITE, with!(selectors::delete, V2))
         .named("v2_config_remove", "Removes a configuration")
-        .takes(&[V2])
-        .answers(Result(truth))
-        .refuses(OTHER_REMOVALS),
-    Endpoint::get("/v2/cs/history/list", READ, NotOffered(HISTORY)).named("config_disabled", "Lists earlier states"),
+        .takes(&[names::V2])
+        .answers(Result(truth)),
+    Endpoint::get("/v2/cs/config/searchDetail", READ, with!(search::page, V2))
+        .named("v2_config_search", "Lists configurations with their contents")
+        .takes(&[SEARCH, PAGED])
+        .answers(Json(|| page(config_row())))
+        .limits("groupName", || json!({})),
+    Endpoint::get("/v2/cs/history/list", READ, Sync(|call| history::list(call, V2)))
+        .named("v2_config_history_list", "Lists the history")
+        .takes(&[names::V2, PAGED])
+        .answers(Result(|| page(history_row()))),
+    Endpoint::get("/v2/cs/history", READ, Sync(|call| history::one(call, V2)))
+        .named("v2_config_history", "Shows a row of the history")
+        .takes(&[names::V2, &[history::NID]])
+        .answers(Result(history_row))
+        .fails_with(&[404]),
+    Endpoint::get("/v2/cs/history/detail", READ, Sync(|call| history::detail(call, V2)))
+        .named(
+            "v2_config_history_detail",
+            "Shows the contents before and after a write",
+        )
+        .takes(&[names::V2, &[history::NID]])
+        .answers(Result(history_row))
+        .fails_with(&[404]),
+    Endpoint::get(
+        "/v2/cs/history/previous",
+        READ,
+        Sync(|call| history::previous(call, V2)),
+    )
+    .named("v2_config_history_previous", "Shows the newest row of the history")
+    .takes(&[names::V2, &[history::ID]])
+    .answers(Result(history_row))
+    .fails_with(&[404]),
+    Endpoint::get("/v2/cs/history/configs", READ, with!(search::of_namespace, V2))
+        .named("v2_config_names", "Lists the configurations of a namespace")
+        .takes(&[&[NAMESPACE]])
+        .answers(Result(|| list(config_row()))),
 ];
 
 static OF_V3: &[Endpoint] = &[
-    Endpoint::get("/v3/client/cs/config", READ, Sync(v2_v3::client_get))
-        .named("v3_client_config", "Returns a configuration")
-        .takes(&[V3])
+    Endpoint::get("/v3/client/cs/config", READ, Sync(contents::v3_client_get))
+        .named(
+            "v3_client_config",
+            "Returns a configuration, or the code 20004 if there is none",
+        )
+        .takes(&[names::V3])
         .answers(Result(|| {
             object([
                 ("resultCode", count()),
                 ("errorCode", count()),
                 ("content", text()),
+                ("encryptedDataKey", or_null(text())),
                 ("contentType", text()),
                 ("md5", text()),
                 ("lastModified", count()),
+                ("tag", or_null(text())),
                 ("beta", truth()),
                 ("success", truth()),
             ])
-        }))
-        .fails_with(&[404]),
-    Endpoint::get("/v3/admin/cs/config", READ, Sync(v2_v3::admin_get))
+        })),
+    Endpoint::get("/v3/admin/cs/config", READ, Sync(contents::v3_detail))
+        .also_at(&["/v3/console/cs/config"])
         .named("v3_config_get", "Shows a configuration")
-        .takes(&[V3])
+        .takes(&[names::V3])
         .answers(Result(|| see("ConfigDetail")))
         .fails_with(&[404]),
-    Endpoint::post("/v3/admin/cs/config", WRITE, future!(v2_v3::v3_publish))
+    Endpoint::post("/v3/admin/cs/config", WRITE, with!(selectors::post, V3))
+        .also_at(&["/v3/console/cs/config"])
         .named("v3_config_publish", "Publishes a configuration")
-        .takes(&[V3, DRAFT])
+        .takes(&[names::V3, DRAFT])
+        .body_up_to(BODY_BYTES_MAX)
         .answers(Result(truth))
-        .fails_with(&[409])
-        .refuses(OTHER_PUBLISHES),
-    Endpoint::delete("/v3/admin/cs/config", WRITE, future!(v2_v3::v3_remove))
+        .fails_with(&[409]),
+    Endpoint::delete("/v3/admin/cs/config", WRITE, with!(selectors::delete, V3))
+        .also_at(&["/v3/console/cs/config"])
         .named("v3_config_remove", "Removes a configuration")
-        .takes(&[V3])
-        .answers(Result(truth))
-        .refuses(OTHER_REMOVALS),
-    Endpoint::get("/v3/admin/cs/config/list", READ, future!(v2_v3::admin_list))
+        .takes(&[names::V3])
+        .answers(Result(truth)),
+    Endpoint::get("/v3/admin/cs/config/list", READ, with!(search::page, V3))
+        .also_at(&["/v3/console/cs/config/list", "/v3/console/cs/config/searchDetail"])
         .named("v3_config_list", "Lists configurations")
-        .takes(&[SEARCH, &[PAGE, PAGE_SIZE_100]])
+        .takes(&[SEARCH, PAGED])
         .answers(Result(|| page(see("ConfigRow"))))
         .limits("groupName", || json!({})),
-    Endpoint::put("/v3/admin/cs/config/metadata", WRITE, NotOffered(METADATA))
-        .named("config_disabled", "Changes description and tags"),
-    Endpoint::delete("/v3/admin/cs/config/batch", WRITE, NotOffered(BATCH))
-        .named("config_disabled", "Removes several configurations"),
-    Endpoint::get("/v3/admin/cs/config/beta", READ, NotOffered(NO_BETA))
-        .named("config_disabled", "Shows a beta configuration"),
-    Endpoint::delete("/v3/admin/cs/config/beta", WRITE, NotOffered(NO_BETA))
-        .named("config_disabled", "Ends a beta configuration"),
-    Endpoint::post("/v3/admin/cs/config/import", WRITE, NotOffered(EXPORT))
-        .named("config_disabled", "Imports configurations"),
-    Endpoint::get("/v3/admin/cs/config/export", READ, NotOffered(EXPORT))
-        .named("config_disabled", "Exports configurations"),
-    Endpoint::post("/v3/admin/cs/config/clone", WRITE, NotOffered(EXPORT))
-        .named("config_disabled", "Copies configurations"),
-    Endpoint::get("/v3/admin/cs/config/listener", READ, NotOffered(LISTENERS))
-        .named("config_disabled", "Lists who listens to a configuration"),
-    Endpoint::get("/v3/admin/cs/listener", READ, NotOffered(LISTENERS))
-        .named("config_disabled", "Lists what a client listens to"),
-    Endpoint::get("/v3/admin/cs/history/list", READ, NotOffered(HISTORY))
-        .named("config_disabled", "Lists earlier states"),
-    Endpoint::get("/v3/admin/cs/history", READ, NotOffered(HISTORY)).named("config_disabled", "Shows an earlier state"),
+    Endpoint::put("/v3/admin/cs/config/metadata", WRITE, future!(contents::describe))
+        .named("v3_config_metadata", "Changes description and tags")
+        .takes(&[
+            names::V3,
+            &[DESCRIPTION, Parameter::text("configTags", "tags, separated by commas")],
+        ])
+        .answers(Result(truth))
+        .fails_with(&[404, 409]),
+    Endpoint::delete("/v3/admin/cs/config/batch", WRITE, with!(contents::remove_several, V3))
+        .also_at(&["/v3/console/cs/config/batchDelete"])
+        .named("v3_config_remove_several", "Removes several configurations")
+        .takes(&[&[IDS.required()]])
+        .answers(Result(truth))
+        .within(TRANSFER_WAIT),
+    Endpoint::get(
+        "/v3/admin/cs/config/beta",
+        READ,
+        Sync(|call| gray::show(call, V3, BETA)),
+    )
+    .also_at(&["/v3/console/cs/config/beta"])
+    .named("v3_config_beta", "Shows a beta release")
+    .takes(&[names::V3])
+    .answers(Result(|| see("ConfigDetail")))
+    .fails_with(&[404]),
+    Endpoint::delete(
+        "/v3/admin/cs/config/beta",
+        WRITE,
+        Async(|call| Box::pin(gray::end(call, V3, BETA))),
+    )
+    .also_at(&["/v3/console/cs/config/beta"])
+    .named("v3_config_beta_end", "Ends a beta release")
+    .takes(&[names::V3])
+    .answers(Result(truth)),
+    Endpoint::post("/v3/admin/cs/config/gray", WRITE, future!(gray::publish_named))
+        .named(
+            "v3_config_gray_publish",
+            "Publishes a version for the clients that match a rule",
+        )
+        .takes(&[names::V3, DRAFT, gray::RULE])
+        .body_up_to(BODY_BYTES_MAX)
+        .answers(Result(truth))
+        .fails_with(&[409]),
+    Endpoint::get("/v3/admin/cs/config/gray", READ, Sync(gray::show_named))
+        .named("v3_config_gray", "Shows a gray version")
+        .takes(&[names::V3, &[gray::NAME]])
+        .answers(Result(|| see("ConfigDetail")))
+        .fails_with(&[404]),
+    Endpoint::delete("/v3/admin/cs/config/gray", WRITE, future!(gray::end_named))
+        .named("v3_config_gray_end", "Ends a gray version")
+        .takes(&[names::V3, &[gray::NAME]])
+        .answers(Result(truth)),
+    Endpoint::post("/v3/admin/cs/config/import", WRITE, with!(transfer::import, V3))
+        .also_at(&["/v3/console/cs/config/import"])
+        .named("v3_config_import", "Imports the zip file in the multipart field file")
+        .takes(&[&[NAMESPACE, POLICY]])
+        .reads(BodyKind::FormOrFile)
+        .body_up_to(BODY_BYTES_MAX)
+        .answers(Result(counts))
+        .fails_with(&[409])
+        .within(TRANSFER_WAIT),
+    Endpoint::get(
+        "/v3/admin/cs/config/export",
+        READ,
+        with!(transfer::export, ZipFormat::New),
+    )
+    .also_at(&["/v3/console/cs/config/export2"])
+    .named("v3_config_export", "Exports configurations as a zip file")
+    .takes(&[SEARCH, &[IDS]])
+    .answers(Binary)
+    .limits("groupName", || json!({}))
+    .within(TRANSFER_WAIT),
+    Endpoint::post("/v3/admin/cs/config/clone", WRITE, with!(transfer::clone, V3))
+        .also_at(&["/v3/console/cs/config/clone"])
+        .named(
+            "v3_config_clone",
+            "Copies the configurations of a JSON list with configId, targetDataId and targetGroupName",
+        )
+        .takes(&[&[NAMESPACE, POLICY]])
+        .reads(BodyKind::Bytes)
+        .answers(Result(counts))
+        .fails_with(&[409])
+        .within(TRANSFER_WAIT),
+    Endpoint::get("/v3/admin/cs/config/listener", READ, with!(listeners::of_config, V3))
+        .also_at(&["/v3/console/cs/config/listener"])
+        .named("v3_config_listeners", "Lists who listens to a configuration")
+        .takes(&[names::V3])
+        .answers(Result(v3_listeners)),
+    Endpoint::get("/v3/admin/cs/listener", READ, with!(listeners::of_address, V3))
+        .also_at(&["/v3/console/cs/config/listener/ip"])
+        .named("v3_config_listened", "Lists what a client listens to")
+        .takes(&[&[ADDRESS, NAMESPACE]])
+        .answers(Result(v3_listeners)),
+    Endpoint::get("/v3/admin/cs/history/list", READ, Sync(|call| history::list(call, V3)))
+        .also_at(&["/v3/console/cs/history/list"])
+        .named("v3_config_history_list", "Lists the history")
+        .takes(&[names::V3, PAGED])
+        .answers(Result(|| page(history_row()))),
+    Endpoint::get("/v3/admin/cs/history", READ, Sync(|call| history::one(call, V3)))
+        .also_at(&["/v3/console/cs/history"])
+        .named("v3_config_history", "Shows a row of the history")
+        .takes(&[names::V3, &[history::NID]])
+        .answers(Result(history_row))
+        .fails_with(&[404]),
+    Endpoint::get(
+        "/v3/admin/cs/history/previous",
+        READ,
+        Sync(|call| history::previous(call, V3)),
+    )
+    .also_at(&["/v3/console/cs/history/previous"])
+    .named("v3_config_history_previous", "Shows the newest row of the history")
+    .takes(&[names::V3, &[history::ID]])
+    .answers(Result(history_row))
+    .fails_with(&[404]),
+    Endpoint::get("/v3/admin/cs/history/configs", READ, with!(search::of_namespace, V3))
+        .also_at(&["/v3/console/cs/history/configs"])
+        .named("v3_config_names", "Lists the configurations of a namespace")
+        .takes(&[&[NAMESPACE]])
+        .answers(Result(|| list(see("ConfigRow")))),
     Endpoint::get("/v3/admin/cs/capacity", ADMIN_READ, NotOffered(QUOTAS)).named("config_disabled", "Shows a quota"),
     Endpoint::post("/v3/admin/cs/capacity", ADMIN_WRITE, NotOffered(QUOTAS)).named("config_disabled", "Sets a quota"),
 ];

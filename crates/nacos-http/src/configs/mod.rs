@@ -1,8 +1,16 @@
-//! The configuration store over HTTP: `/v1/cs`, `/v2/cs`, `/v3/client/cs` and `/v3/admin/cs`.
+//! The configuration centre over HTTP: `/v1/cs`, `/v2/cs`, `/v3/client/cs`, `/v3/admin/cs` and `/v3/console/cs`.
+//!
+//! The versions share their handlers. [`version::Version`] knows how their parameters and answers differ.
 
+mod contents;
 mod endpoints;
+mod gray;
+mod history;
+mod listeners;
 mod parameters;
-mod v1;
-mod v2_v3;
+mod search;
+mod selectors;
+mod transfer;
+mod version;
 
 pub(crate) use endpoints::apis;

@@ -1,20 +1,17 @@
 //! The parameters that describe a configuration. Their names differ between the versions of the API.
 
-use muster_config::Search;
+use muster_config::{Client, Expect, Search};
 use muster_http::call::Call;
-use muster_model::{ConfigDraft, ConfigKey, NamespaceId};
-use muster_wire::{Form, Parameter, Refusal, config_key};
+use muster_model::{ConfigDraft, NamespaceId};
+use muster_wire::{Form, Parameter, Refusal, config_draft};
 
 const DATA_ID: Parameter = Parameter::text("dataId", "id of the configuration in its group").required();
-const NAMESPACE: Parameter = Parameter::text("namespaceId", "namespace of the configuration").or("public");
+pub(super) const NAMESPACE: Parameter = Parameter::text("namespaceId", "namespace of the configuration").or("public");
+pub(super) const TENANT: Parameter = Parameter::text("tenant", "namespace of the configuration").or("public");
 const GROUP: Parameter = Parameter::text("group", "group of the configuration").required();
 
 /// The parameters that name a configuration: namespace, group and id.
-pub(super) const V1: &[Parameter] = &[
-    Parameter::text("tenant", "namespace of the configuration").or("public"),
-    GROUP,
-    DATA_ID,
-];
+pub(super) const V1: &[Parameter] = &[TENANT, GROUP, DATA_ID];
 pub(super) const V2: &[Parameter] = &[NAMESPACE, GROUP, DATA_ID];
 pub(super) const V3: &[Parameter] = &[
     NAMESPACE,
@@ -22,46 +19,78 @@ pub(super) const V3: &[Parameter] = &[
     DATA_ID,
 ];
 
-/// Reads the names of a configuration, from [`V1`], [`V2`] or [`V3`].
-pub(super) fn key(names: &[Parameter], form: &Form<'_>) -> Result<ConfigKey, Refusal> {
-    config_key(names[0].value(form)?, names[1].value(form)?, names[2].value(form)?)
+/// Returns the first value of a parameter that is not blank. So a blank one does not hide a later one.
+pub(super) fn given<'f>(form: &'f Form<'_>, name: &str) -> Option<&'f str> {
+    let found = form.iter().filter(|(held, _)| *held == name);
+    found.map(|(_, value)| value.trim()).find(|value| !value.is_empty())
+}
+
+/// Reads a namespace from the first of these parameters that is sent.
+pub(super) fn named_namespace(form: &Form<'_>, names: &[&str]) -> Result<Option<NamespaceId>, Refusal> {
+    let id = names.iter().find_map(|name| form.optional(name));
+    Ok(id.map(NamespaceId::parse).transpose()?)
+}
+
+/// The names of the namespace in all versions.
+pub(super) const NAMESPACE_NAMES: &[&str] = &["namespaceId", "tenant"];
+
+pub(super) fn namespace(form: &Form<'_>) -> Result<NamespaceId, Refusal> {
+    Ok(named_namespace(form, NAMESPACE_NAMES)?.unwrap_or_else(NamespaceId::public))
 }
 
 const CONTENT: Parameter = Parameter::text("content", "the text to publish").required();
-const FORMAT: Parameter = Parameter::text(
-    "type",
-    "text, json, yaml, properties, xml, html or toml; others count as text",
-);
-const APP: Parameter = Parameter::text("appName", "application that it belongs to; unchanged if absent");
-const DESCRIPTION: Parameter = Parameter::text("desc", "a description");
-const TAGS: Parameter = Parameter::text(
-    "config_tags",
-    "words to search for, separated by commas; unchanged if absent",
-);
-/// v2 and v3 also have this name.
-const V2_V3_TAGS: &str = "configTags";
+pub(super) const DESCRIPTION: Parameter = Parameter::text("desc", "a description");
 
 /// What is published besides the names.
-pub(super) const DRAFT: &[Parameter] = &[CONTENT, FORMAT, APP, DESCRIPTION, TAGS];
+pub(super) const DRAFT: &[Parameter] = &[
+    CONTENT,
+    Parameter::text(
+        "type",
+        "text, json, yaml, properties, xml, html or toml; others count as text",
+    ),
+    Parameter::text("appName", "application that it belongs to; unchanged if absent"),
+    DESCRIPTION,
+    Parameter::text(
+        "config_tags",
+        "words to search for, separated by commas; unchanged if absent",
+    ),
+    Parameter::text("src_user", "the author in the history, if the caller has not logged in"),
+    Parameter::text(
+        "encryptedDataKey",
+        "the key with which the client has encrypted the content",
+    ),
+];
 
-/// Reads [`DRAFT`].
-pub(super) fn draft(call: &Call<'_>) -> Result<ConfigDraft, Refusal> {
-    let text = |parameter: &Parameter| Ok::<_, Refusal>(parameter.read(&call.form)?.map(str::to_owned));
-    Ok(ConfigDraft {
-        content: CONTENT.value(&call.form)?.to_owned(),
-        format: text(&FORMAT)?,
-        app: text(&APP)?,
-        description: text(&DESCRIPTION)?,
-        tags: text(&TAGS)?.or_else(|| call.form.optional(V2_V3_TAGS).map(str::to_owned)),
-    })
+/// Reads [`DRAFT`], and Nacos's further details.
+pub(super) fn draft(form: &Form<'_>, is_gray: bool) -> Result<ConfigDraft, Refusal> {
+    let sent = |name: &str| form.verbatim(name).filter(|text| !text.trim().is_empty());
+    let content = CONTENT.value(form)?.to_owned();
+    Ok(config_draft(content, is_gray, |name| sent(name).map(str::to_owned)))
 }
 
-/// The MD5 of the content that a publish may replace. `None` for any.
-pub(super) fn replaces<'c>(call: &'c Call<'_>) -> Option<&'c str> {
-    call.header("casMd5").map(str::trim).filter(|md5| !md5.is_empty())
+/// What a publication may replace.
+pub(super) fn expect(call: &Call<'_>) -> Expect {
+    let header = call.header("casMd5").map(str::trim).filter(|md5| !md5.is_empty());
+    let md5 = header.or_else(|| call.form.optional("casMd5"));
+    md5.map_or(Expect::Any, |md5| Expect::Md5(Client::short(md5)))
 }
 
-/// Filters of searches, in which `*` stands for any text.
+/// The client of a request, for the rules of gray versions. As in Nacos, a proxy can name the address.
+pub(super) fn client(call: &Call<'_>) -> Client {
+    let header = |name| call.header(name).filter(|value| !value.trim().is_empty());
+    let forwarded = header("X-Forwarded-For").and_then(|addresses| addresses.split(',').next());
+    let address = forwarded.or_else(|| header("X-Real-IP"));
+    let tag = given(&call.form, "tag").or_else(|| header("Vipserver-Tag"));
+    Client {
+        address: address.map_or_else(|| call.peer.ip().to_canonical().to_string(), Client::short),
+        app: Client::short(header("Client-AppName").unwrap_or_default()),
+        agent: Client::short(call.agent_text()),
+        tag: Client::short(tag.unwrap_or_default()),
+        labels: Vec::new(),
+    }
+}
+
+/// Filters of searches.
 pub(super) const SEARCH: &[Parameter] = &[
     Parameter::text("dataId", "pattern for the id, in which * stands for any text"),
     Parameter::text("groupName", "pattern for the group"),
@@ -70,25 +99,37 @@ pub(super) const SEARCH: &[Parameter] = &[
     Parameter::text("configTags", "tags, separated by commas; one is enough"),
     Parameter::text("type", "formats, separated by commas"),
     Parameter::text("configDetail", "pattern for the content"),
+    Parameter::text("search", "with accurate, * stands for itself"),
 ];
 
 /// Reads [`SEARCH`], also by the names of v1.
 pub(super) fn search(form: &Form<'_>) -> Result<Search, Refusal> {
-    let text = |names: [&str; 2]| {
-        let found = names.into_iter().find_map(|name| form.optional(name));
+    let text = |names: &[&str]| {
+        let found = names.iter().find_map(|name| form.optional(name));
         found.unwrap_or_default().to_owned()
     };
-    let namespace = match &*text(["namespaceId", "tenant"]) {
-        "" => NamespaceId::public(),
-        id => NamespaceId::parse(id)?,
-    };
     Ok(Search {
-        namespace,
-        group: text(["groupName", "group"]),
-        id: text(["dataId", "dataId"]),
-        content: text(["configDetail", "config_detail"]),
-        app: text(["appName", "appName"]),
-        tags: text([V2_V3_TAGS, "config_tags"]),
-        formats: text(["type", "types"]),
+        namespace: namespace(form)?,
+        group: text(&["groupName", "group"]),
+        id: text(&["dataId"]),
+        content: text(&["configDetail", "config_detail"]),
+        app: text(&["appName"]),
+        tags: text(&["configTags", "config_tags"]),
+        formats: text(&["type", "types"]),
+        wildcards: !text(&["search"]).eq_ignore_ascii_case("accurate"),
     })
+}
+
+pub(super) const IDS: Parameter = Parameter::text("ids", "ids of configurations, separated by commas");
+
+/// Reads [`IDS`], which can be repeated.
+pub(super) fn ids(form: &Form<'_>) -> Result<Vec<u64>, Refusal> {
+    let ids = form.all("ids").flat_map(|ids| ids.split(',')).map(str::trim);
+    ids.filter(|id| !id.is_empty()).map(|id| number("ids", id)).collect()
+}
+
+/// Parses an id.
+pub(super) fn number(name: &str, text: &str) -> Result<u64, Refusal> {
+    let number = text.trim().parse();
+    number.map_err(|_| Refusal::Text(format!("the parameter '{name}' must be a number from 0")))
 }

@@ -206,7 +206,17 @@ pub(crate) fn configurations() -> Vec<(&'static str, Value)> {
         ("createTime", count()),
         ("modifyTime", count()),
     ];
-    let more = vec![("content", text()), ("desc", text()), ("configTags", text())];
+    let more = [
+        "content",
+        "desc",
+        "configTags",
+        "encryptedDataKey",
+        "createUser",
+        "createIp",
+        "grayName?",
+        "grayRule?",
+    ];
+    let more = more.map(|name| (name, text())).to_vec();
     vec![
         ("ConfigRow", object(&row)),
         ("ConfigDetail", object([row, more].concat())),

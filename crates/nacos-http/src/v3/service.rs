@@ -23,6 +23,11 @@ pub(crate) struct PageRequest {
 impl PageRequest {
     /// Number and size have to be positive, as in Nacos.
     pub(crate) fn read(call: &Call<'_>) -> Result<Self, Refusal> {
+        Ok(Self::as_asked(call)?.of_at_most(call.page_rows(usize::MAX)))
+    }
+
+    /// The same without the limit on rows. The caller has to limit the answer.
+    pub(crate) fn as_asked(call: &Call<'_>) -> Result<Self, Refusal> {
         let form = &call.form;
         let positive = |value: Option<i32>, name: &str| {
             let value = value.unwrap_or(1);
@@ -34,7 +39,7 @@ impl PageRequest {
         };
         Ok(Self {
             number: positive(PAGE.int(form)?, "pageNo")?,
-            size: call.page_rows(positive(PAGE_SIZE_100.int(form)?, "pageSize")?),
+            size: positive(PAGE_SIZE_100.int(form)?, "pageSize")?,
         })
     }
 

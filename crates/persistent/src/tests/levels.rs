@@ -177,3 +177,39 @@ fn a_transaction_above_the_limits_is_rejected_and_stops_nobody() {
     let answers = apply(&store, 1, &[Action::Transact(too_long)]);
     assert!(matches!(answers[0], Response::Unknown(_)));
 }
+
+#[tokio::test]
+async fn a_plain_configuration_keeps_level_2_and_gets_a_history_after_the_upgrade() {
+    let (_dir, persistent, group) = upgrading(&[3, 2, 2]);
+    let publish = async |content: &'static str, data_key: Option<&str>| {
+        let put = crate::ConfigPut {
+            content: content.into(),
+            md5: content.to_owned(),
+            data_key: data_key.map(str::to_owned),
+            ..Default::default()
+        };
+        let change = crate::ConfigChange {
+            name: "n/g/a".to_owned(),
+            put: Some(put),
+            ..Default::default()
+        };
+        let write = crate::ConfigWrite {
+            changes: vec![change],
+            history_bytes_max: 1 << 20,
+            ..Default::default()
+        };
+        persistent.configure(write, in_seconds(5)).await
+    };
+    assert_eq!(publish("one", None).await, Ok(true));
+    assert!(publish("secret", Some("key")).await.is_err());
+    group.set_members(members(&[3, 3, 3]));
+    assert_eq!(
+        (publish("two", None).await, publish("two", None).await),
+        (Ok(true), Ok(false))
+    );
+    assert_eq!(persistent.store().level(), Level::SECOND);
+    persistent.finish_upgrade(in_seconds(5)).await.unwrap();
+    assert_eq!(publish("three", None).await, Ok(true));
+    let history = persistent.table().config_history("n/g/a");
+    assert_eq!((history.len(), &*history[0].record.md5), (1, "two"));
+}

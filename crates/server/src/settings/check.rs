@@ -270,10 +270,10 @@ impl Settings {
             "must be from 1 to 1000000",
         );
         wrong.refuse_if(
-            // A value of the replicated table has at most 1 MiB, with the description and the other details.
-            self.config_store.content_bytes_max > 1_000_000,
+            // A longer content may not fit into a request, where one byte can take three or more.
+            self.config_store.content_bytes_max > 2 << 20,
             "config_store.content_bytes_max",
-            "must be at most 1000000",
+            "must be at most 2097152",
         );
         wrong.refuse_if(
             self.collector.bytes_max < 1 << 20,

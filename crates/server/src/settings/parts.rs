@@ -378,6 +378,7 @@ impl Settings {
             bytes_max: self.config_store.bytes_max,
             namespace_entries_max: self.config_store.namespace_entries_max,
             namespace_bytes_max: self.config_store.namespace_bytes_max,
+            history_bytes_max: self.config_store.history_bytes_max,
             listened_max: self.config_store.listened_max,
         }
     }

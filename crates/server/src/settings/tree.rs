@@ -323,7 +323,7 @@ section! {
 section! {
     /// The configuration store. Set the same limits on all nodes, because the node that receives a request checks them.
     ConfigStoreSettings {
-        /// The longest content of a configuration, in bytes. At most 1,000,000.
+        /// The longest content of a configuration, in bytes. At most 2,097,152.
         content_bytes_max: usize = muster_config::Limits::default().content_bytes_max,
         /// The most configurations in the cluster.
         entries_max: usize = muster_config::Limits::default().entries_max,
@@ -333,6 +333,9 @@ section! {
         namespace_entries_max: usize = muster_config::Limits::default().namespace_entries_max,
         /// The largest size of the configurations in one namespace.
         namespace_bytes_max: usize = muster_config::Limits::default().namespace_bytes_max,
+        /// The memory for earlier versions of configurations. The oldest ones are dropped first. One configuration keeps at most 100
+        /// versions and an eighth of this size.
+        history_bytes_max: usize = muster_config::Limits::default().history_bytes_max,
         /// The most configurations that clients of this node listen to, counted for each client.
         listened_max: usize = muster_config::Limits::default().listened_max,
     }

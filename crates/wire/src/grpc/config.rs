@@ -3,7 +3,7 @@
 use super::naming_request::RequestError;
 use super::response::{Codes, NoMembers, Response, json, members};
 use crate::Refusal;
-use crate::config::{LISTENED_MAX, ListenedConfig, NO_BETA, NO_ENCRYPTION, NO_TAG, config_key};
+use crate::config::{LISTENED_MAX, ListenedConfig, config_draft, config_key, valid_entries};
 use crate::json::{Scalar, TextPairs, decode_object, deserialize_list};
 use bytes::Bytes;
 use muster_model::{ConfigDraft, ConfigKey};
@@ -41,8 +41,8 @@ impl Named<'_> {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConfigRequest {
     pub key: ConfigKey,
-    /// Whether it asks for the configuration of some clients only.
-    pub has_tag: bool,
+    /// Selects the version for the clients with this tag.
+    pub tag: Option<String>,
 }
 
 impl ConfigRequest {
@@ -61,7 +61,7 @@ impl ConfigRequest {
         let json: Json<'_> = decode_object(body)?;
         Ok(Self {
             key: json.named.key()?,
-            has_tag: json.tag.nonblank().is_some(),
+            tag: json.tag.nonblank().map(|tag| tag.into_owned()),
         })
     }
 }
@@ -73,13 +73,16 @@ pub struct ConfigPublishRequest {
     pub draft: ConfigDraft,
     /// The MD5 of the content that may be replaced. `None` for any.
     pub replaces: Option<String>,
+    /// The addresses of a beta release, separated by commas.
+    pub beta: Option<String>,
+    pub tag: Option<String>,
 }
 
 impl ConfigPublishRequest {
     /// Decodes the JSON of the request.
     ///
     /// # Errors
-    /// [`RequestError`], including [`RequestError::NotOffered`].
+    /// [`RequestError`].
     pub fn decode(body: &[u8]) -> Result<Self, RequestError> {
         #[derive(Deserialize, Default)]
         #[serde(rename_all = "camelCase", default, bound(deserialize = "'de: 'a"))]
@@ -95,26 +98,14 @@ impl ConfigPublishRequest {
             let found = json.addition_map.0.iter().find(|(held, _)| held == name);
             found.map(|(_, value)| value.clone())
         };
-        let refused = [
-            ("betaIps", NO_BETA),
-            ("tag", NO_TAG),
-            ("encryptedDataKey", NO_ENCRYPTION),
-        ];
-        for (name, why) in refused {
-            // Clients without encryption send an empty key.
-            if sent(name).is_some_and(|value| !value.trim().is_empty()) {
-                return Err(RequestError::NotOffered(why));
-            }
-        }
+        // Some clients send empty values by default.
+        let [beta, tag] = ["betaIps", "tag"].map(|name| sent(name).filter(|value| !value.trim().is_empty()));
+        let content = json.content.text().unwrap_or_default().into_owned();
         Ok(Self {
             key: json.named.key()?,
-            draft: ConfigDraft {
-                content: json.content.text().unwrap_or_default().into_owned(),
-                format: sent("type"),
-                app: sent("appName"),
-                description: sent("desc"),
-                tags: sent("config_tags"),
-            },
+            draft: config_draft(content, beta.is_some() || tag.is_some(), sent),
+            beta,
+            tag,
             replaces: json.cas_md5.nonblank().map(|md5| md5.into_owned()),
         })
     }
@@ -148,7 +139,7 @@ impl ConfigListenRequest {
         });
         Ok(Self {
             listen: json.listen.flag()?.unwrap_or(true),
-            configs: configs.collect::<Result<_, Refusal>>()?,
+            configs: valid_entries(configs)?,
         })
     }
 }
@@ -172,34 +163,29 @@ impl<'de: 'a, 'a> Deserialize<'de> for Contexts<'a> {
 }
 
 /// The members of a `ConfigQueryResponse`. Without `tag`, because Go and Python expect a flag there and Rust a string.
-#[derive(Serialize, Default)]
+#[derive(Serialize, Default, Debug)]
 #[serde(rename_all = "camelCase")]
-struct Config<'a> {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    content: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    content_type: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    md5: Option<&'a str>,
-    last_modified: u64,
-    beta: bool,
+pub struct QueriedConfig<'a> {
+    #[serde(skip_serializing_if = "str::is_empty")]
+    pub content: &'a str,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    pub content_type: &'a str,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    pub md5: &'a str,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    pub encrypted_data_key: &'a str,
+    pub last_modified: u64,
+    pub beta: bool,
 }
 
 /// Encodes a `ConfigQueryResponse` with a configuration.
-pub fn config_query_response(content: &str, format: &str, md5: &str, modified_ms: u64) -> Bytes {
-    let config = Config {
-        content: Some(content),
-        content_type: Some(format),
-        md5: Some(md5),
-        last_modified: modified_ms,
-        beta: false,
-    };
+pub fn config_query_response(config: &QueriedConfig<'_>) -> Bytes {
     Response::of(Codes::OK, None, config)
 }
 
 /// Encodes a failed `ConfigQueryResponse`. With [`CONFIG_NOT_FOUND`] it says that there is no such configuration.
 pub(super) fn failed_config_query(code: i32, message: &str) -> Bytes {
-    Response::of(Codes::failed(code), Some(message), Config::default())
+    Response::of(Codes::failed(code), Some(message), QueriedConfig::default())
 }
 
 /// Encodes a `ConfigPublishResponse` or `ConfigRemoveResponse`.
@@ -270,21 +256,21 @@ mod tests {
             app: Some("shop".to_owned()),
             description: Some("d".to_owned()),
             tags: Some("x,y".to_owned()),
+            usage: Some(String::new()),
+            effect: Some(String::new()),
+            schema: Some(String::new()),
+            data_key: Some(String::new()),
+            author: None,
         };
         assert_eq!(request.draft, draft);
     }
 
     #[test]
-    fn publications_for_some_clients_and_encrypted_ones_are_refused_by_name() {
-        for (name, why) in [
-            ("betaIps", NO_BETA),
-            ("tag", NO_TAG),
-            ("encryptedDataKey", NO_ENCRYPTION),
-        ] {
-            let json = format!(r#"{{"dataId":"a","group":"G","content":"x","additionMap":{{"{name}":"1"}}}}"#);
-            let refused = ConfigPublishRequest::decode(json.as_bytes());
-            assert_eq!(refused, Err(RequestError::NotOffered(why)));
-        }
+    fn an_invalid_entry_does_not_harm_the_others_of_a_batch() {
+        let json = r#"{"configListenContexts":[{"dataId":"a b","group":"G"},{"dataId":"\u914d","group":"G"},{}]}"#;
+        let configs = ConfigListenRequest::decode(json.as_bytes()).unwrap().configs;
+        let names: Vec<_> = configs.iter().map(|config| named(&config.key)).collect();
+        assert_eq!(names, ["public/G/\u{914d}"]);
     }
 
     #[test]
@@ -323,7 +309,13 @@ mod tests {
     #[test]
     fn answers_to_queries_have_the_members_that_clients_require() {
         assert_eq!(
-            text(&config_query_response("a: 1", "yaml", "m", 7)),
+            text(&config_query_response(&QueriedConfig {
+                content: "a: 1",
+                content_type: "yaml",
+                md5: "m",
+                last_modified: 7,
+                ..QueriedConfig::default()
+            })),
             r#"{"resultCode":200,"errorCode":0,"content":"a: 1","contentType":"yaml","md5":"m","lastModified":7,"beta":false,"success":true}"#
         );
         assert_eq!(

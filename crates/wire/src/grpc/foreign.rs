@@ -1,16 +1,13 @@
 //! Responses to requests for parts of Nacos that this server does not have. Clients send them over the same port. No
 //! response claims that something was done, and all of them keep the client running.
 
-use super::response::{Codes, NoMembers, Response};
+use super::response::{Codes, Response};
 use bytes::Bytes;
 use serde::Serialize;
 
 /// Nacos's code for a feature that is not supported.
 const NOT_IMPLEMENTED: i32 = 501;
-/// `FUZZY_WATCH_PATTERN_OVER_LIMIT`. Java clients tell the watcher, and do not repeat the request for a minute.
-const NO_MORE_PATTERNS: i32 = 50_310;
 
-const NO_PATTERNS: &str = "this server cannot watch configurations by pattern";
 const NO_LOCKS: &str = "this server keeps no locks";
 
 /// Returns type and JSON of the response to a request for another part of Nacos. `None` if the request is unknown.
@@ -19,10 +16,6 @@ const NO_LOCKS: &str = "this server keeps no locks";
 /// checks the connection.
 pub fn foreign_response(request: &str) -> Option<(&'static str, Bytes)> {
     Some(match request {
-        "ConfigFuzzyWatchRequest" => (
-            "ConfigFuzzyWatchResponse",
-            Response::of(Codes::failed(NO_MORE_PATTERNS), Some(NO_PATTERNS), NoMembers {}),
-        ),
         "LockOperationRequest" => ("LockOperationResponse", no_lock()),
         _ => return None,
     })
@@ -47,20 +40,11 @@ mod tests {
 
     #[test]
     fn unsupported_requests_are_answered_with_their_own_response_type() {
-        for (request, response, body) in [
-            (
-                "ConfigFuzzyWatchRequest",
-                "ConfigFuzzyWatchResponse",
-                r#"{"resultCode":500,"errorCode":50310,"message":"this server cannot watch configurations by pattern","success":false}"#,
-            ),
-            (
-                "LockOperationRequest",
-                "LockOperationResponse",
-                r#"{"resultCode":500,"errorCode":501,"message":"this server keeps no locks","result":false,"success":false}"#,
-            ),
-        ] {
-            assert_eq!(answered(request), (response, body.to_owned()));
-        }
+        let body = r#"{"resultCode":500,"errorCode":501,"message":"this server keeps no locks","result":false,"success":false}"#;
+        assert_eq!(
+            answered("LockOperationRequest"),
+            ("LockOperationResponse", body.to_owned())
+        );
     }
 
     #[test]

@@ -1,18 +1,18 @@
-//! Fuzzy watches: a client is told which services match a pattern.
+//! Fuzzy watches: a client is told which services or configurations match a pattern.
 
 use super::naming_request::{RequestError, unsupported};
 use super::response::{Codes, NoMembers, Response, json, members};
 use crate::Refusal;
 use crate::json::{Scalar, decode_object};
 use bytes::Bytes;
-use muster_model::{GroupName, NamespaceId, ServiceKey};
+use muster_model::{ConfigKey, GroupName, NamespaceId, ServiceKey};
 use serde::de::{Deserialize, Deserializer, Error, SeqAccess, Visitor};
 use std::collections::HashSet;
 use std::fmt;
+use std::hash::Hash;
 
 pub const NAMING_FUZZY_WATCH_RESPONSE: &str = "NamingFuzzyWatchResponse";
-pub const NAMING_FUZZY_WATCH_SYNC_REQUEST: &str = "NamingFuzzyWatchSyncRequest";
-pub const NAMING_FUZZY_WATCH_CHANGE_NOTIFY_REQUEST: &str = "NamingFuzzyWatchChangeNotifyRequest";
+pub const CONFIG_FUZZY_WATCH_RESPONSE: &str = "ConfigFuzzyWatchResponse";
 
 /// Namespace, group and name have at most 704 characters together.
 const PATTERN_BYTES_MAX: usize = 1_024;
@@ -90,14 +90,13 @@ impl FuzzyPattern {
         GroupName::parse(&self.group).ok()
     }
 
-    pub fn matches(&self, service: &ServiceKey) -> bool {
-        *service.namespace() == self.namespace
-            && part_matches(&self.group, service.group().as_str())
-            && part_matches(&self.name, service.name().as_str())
+    pub fn matches(&self, key: &impl FuzzyKey) -> bool {
+        let (namespace, group, name) = key.parts();
+        *namespace == self.namespace && part_matches(&self.group, group) && part_matches(&self.name, name)
     }
 }
 
-/// `NamingFuzzyWatchRequest`.
+/// `NamingFuzzyWatchRequest` and `ConfigFuzzyWatchRequest`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FuzzyWatchRequest {
     pub pattern: FuzzyPattern,
@@ -175,30 +174,119 @@ impl<'de> Deserialize<'de> for Received {
     }
 }
 
-/// The key of a service as these messages write it.
-pub fn fuzzy_key(service: &ServiceKey) -> String {
-    format!("{}@@{}@@{}", service.namespace(), service.group(), service.name())
+/// The key of something that clients watch, and how the messages about it differ from those about other things.
+pub trait FuzzyKey: Clone + Eq + Hash + Send + Sync + 'static {
+    /// The part of the client that gets the messages.
+    const MODULE: &'static str;
+    const SYNC_REQUEST: &'static str;
+    const CHANGE_REQUEST: &'static str;
+    /// Keys in one message, as in Nacos.
+    const BATCH: usize;
+
+    /// Namespace, group and name.
+    fn parts(&self) -> (&NamespaceId, &str, &str);
+    /// The key as these messages write it.
+    fn fuzzy_key(&self) -> String;
+    /// Encodes one key of a batch.
+    fn context(context: &FuzzyContext) -> impl serde::Serialize;
+    /// Encodes the members of a [`FuzzyKey::CHANGE_REQUEST`], as [`fuzzy_sync_members`] does.
+    fn change_members(&self, exists: bool) -> Bytes;
 }
 
-/// The `NamingFuzzyWatchResponse`, both to a watch and to its cancellation.
+const RESOURCE_CHANGED: &str = "FUZZY_WATCH_RESOURCE_CHANGED";
+
+#[derive(serde::Serialize)]
+#[serde(rename_all = "camelCase")]
+struct ServiceContext<'a> {
+    service_key: &'a str,
+    changed_type: &'static str,
+}
+
+impl<'a> ServiceContext<'a> {
+    fn new(service_key: &'a str, exists: bool) -> Self {
+        let changed_type = if exists { "ADD_SERVICE" } else { "DELETE_SERVICE" };
+        Self {
+            service_key,
+            changed_type,
+        }
+    }
+}
+
+impl FuzzyKey for ServiceKey {
+    const MODULE: &'static str = "naming";
+    const SYNC_REQUEST: &'static str = "NamingFuzzyWatchSyncRequest";
+    const CHANGE_REQUEST: &'static str = "NamingFuzzyWatchChangeNotifyRequest";
+    const BATCH: usize = 10;
+
+    fn parts(&self) -> (&NamespaceId, &str, &str) {
+        (self.namespace(), self.group().as_str(), self.name().as_str())
+    }
+
+    fn fuzzy_key(&self) -> String {
+        format!("{}@@{}@@{}", self.namespace(), self.group(), self.name())
+    }
+
+    fn context(context: &FuzzyContext) -> impl serde::Serialize {
+        ServiceContext::new(&context.key, context.exists)
+    }
+
+    fn change_members(&self, exists: bool) -> Bytes {
+        #[derive(serde::Serialize)]
+        #[serde(rename_all = "camelCase")]
+        struct Json<'a> {
+            sync_type: &'static str,
+            #[serde(flatten)]
+            context: ServiceContext<'a>,
+            module: &'static str,
+        }
+        members(json(&Json {
+            sync_type: RESOURCE_CHANGED,
+            context: ServiceContext::new(&self.fuzzy_key(), exists),
+            module: Self::MODULE,
+        }))
+    }
+}
+
+impl FuzzyKey for ConfigKey {
+    const MODULE: &'static str = "config";
+    const SYNC_REQUEST: &'static str = "ConfigFuzzyWatchSyncRequest";
+    const CHANGE_REQUEST: &'static str = "ConfigFuzzyWatchChangeNotifyRequest";
+    const BATCH: usize = 20;
+
+    fn parts(&self) -> (&NamespaceId, &str, &str) {
+        (&self.namespace, self.group.as_str(), self.id.as_str())
+    }
+
+    fn fuzzy_key(&self) -> String {
+        format!("{}+{}+{}", self.id, self.group, self.namespace)
+    }
+
+    fn context(context: &FuzzyContext) -> impl serde::Serialize {
+        let change = if context.exists { "ADD_CONFIG" } else { "DELETE_CONFIG" };
+        serde_json::json!({ "groupKey": context.key, "changedType": change })
+    }
+
+    fn change_members(&self, exists: bool) -> Bytes {
+        members(json(&serde_json::json!({
+            "syncType": RESOURCE_CHANGED,
+            "groupKey": self.fuzzy_key(),
+            // Nacos's name for a new key in this message.
+            "changeType": if exists { "CONFIG_CHANGED" } else { "DELETE_CONFIG" },
+            "module": Self::MODULE,
+        })))
+    }
+}
+
+/// The response both to a watch and to its cancellation.
 pub fn fuzzy_watch_response() -> Bytes {
     Response::of(Codes::OK, None, NoMembers {})
 }
 
-/// How a service changed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize)]
-#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-pub enum FuzzyChange {
-    AddService,
-    DeleteService,
-}
-
-/// One service in a batch.
-#[derive(Clone, PartialEq, Eq, Debug, serde::Serialize)]
-#[serde(rename_all = "camelCase")]
+/// One key in a batch.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FuzzyContext {
-    pub service_key: String,
-    pub changed_type: FuzzyChange,
+    pub key: String,
+    pub exists: bool,
 }
 
 /// Why a batch is sent.
@@ -213,9 +301,9 @@ pub enum FuzzySync {
     Finish,
 }
 
-/// Encodes the members of a `NamingFuzzyWatchSyncRequest` after `headers` and `requestId`, without the braces. `batch`
+/// Encodes the members of a [`FuzzyKey::SYNC_REQUEST`] after `headers` and `requestId`, without the braces. `batch`
 /// is the number of this batch, from 1, and the number of all batches. Both are 0 if `contexts` is empty.
-pub fn fuzzy_sync_members(
+pub fn fuzzy_sync_members<K: FuzzyKey>(
     pattern: &FuzzyPattern,
     sync: FuzzySync,
     contexts: &[FuzzyContext],
@@ -223,10 +311,10 @@ pub fn fuzzy_sync_members(
 ) -> Bytes {
     #[derive(serde::Serialize)]
     #[serde(rename_all = "camelCase")]
-    struct Json<'a> {
+    struct Json<'a, C> {
         sync_type: FuzzySync,
         group_key_pattern: &'a str,
-        contexts: &'a [FuzzyContext],
+        contexts: Vec<C>,
         total_batch: usize,
         current_batch: usize,
         module: &'static str,
@@ -234,28 +322,10 @@ pub fn fuzzy_sync_members(
     members(json(&Json {
         sync_type: sync,
         group_key_pattern: pattern.as_str(),
-        contexts,
+        contexts: contexts.iter().map(K::context).collect(),
         total_batch: batch.1,
         current_batch: batch.0,
-        module: "naming",
-    }))
-}
-
-/// Encodes the members of a `NamingFuzzyWatchChangeNotifyRequest`, as [`fuzzy_sync_members`] does.
-pub fn fuzzy_change_members(service: &ServiceKey, change: FuzzyChange) -> Bytes {
-    #[derive(serde::Serialize)]
-    #[serde(rename_all = "camelCase")]
-    struct Json {
-        sync_type: &'static str,
-        service_key: String,
-        changed_type: FuzzyChange,
-        module: &'static str,
-    }
-    members(json(&Json {
-        sync_type: "FUZZY_WATCH_RESOURCE_CHANGED",
-        service_key: fuzzy_key(service),
-        changed_type: change,
-        module: "naming",
+        module: K::MODULE,
     }))
 }
 
@@ -371,22 +441,29 @@ mod tests {
         let text = |members: Bytes| String::from_utf8(members.to_vec()).unwrap();
         let pattern = pattern("public>>g>>*");
         let contexts = [FuzzyContext {
-            service_key: fuzzy_key(&service("public", "g", "s")),
-            changed_type: FuzzyChange::AddService,
+            key: service("public", "g", "s").fuzzy_key(),
+            exists: true,
         }];
         assert_eq!(
-            text(fuzzy_sync_members(&pattern, FuzzySync::Init, &contexts, (1, 1))),
+            text(fuzzy_sync_members::<ServiceKey>(
+                &pattern,
+                FuzzySync::Init,
+                &contexts,
+                (1, 1)
+            )),
             r#""syncType":"FUZZY_WATCH_INIT_NOTIFY","groupKeyPattern":"public>>g>>*","contexts":[{"serviceKey":"public@@g@@s","changedType":"ADD_SERVICE"}],"totalBatch":1,"currentBatch":1,"module":"naming""#
         );
         assert_eq!(
-            text(fuzzy_sync_members(&pattern, FuzzySync::Finish, &[], (0, 0))),
+            text(fuzzy_sync_members::<ServiceKey>(
+                &pattern,
+                FuzzySync::Finish,
+                &[],
+                (0, 0)
+            )),
             r#""syncType":"FINISH_FUZZY_WATCH_INIT_NOTIFY","groupKeyPattern":"public>>g>>*","contexts":[],"totalBatch":0,"currentBatch":0,"module":"naming""#
         );
         assert_eq!(
-            text(fuzzy_change_members(
-                &service("public", "g", "s"),
-                FuzzyChange::DeleteService
-            )),
+            text(service("public", "g", "s").change_members(false)),
             r#""syncType":"FUZZY_WATCH_RESOURCE_CHANGED","serviceKey":"public@@g@@s","changedType":"DELETE_SERVICE","module":"naming""#
         );
     }

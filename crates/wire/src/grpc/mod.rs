@@ -36,7 +36,7 @@ pub use any::Any;
 pub use config::{
     CONFIG_CHANGE_BATCH_LISTEN_RESPONSE, CONFIG_CHANGE_NOTIFY_REQUEST, CONFIG_NOT_FOUND, CONFIG_PUBLISH_RESPONSE,
     CONFIG_QUERY_RESPONSE, CONFIG_REMOVE_RESPONSE, ConfigListenRequest, ConfigPublishRequest, ConfigRequest,
-    config_change_members, config_listen_response, config_query_response, config_written_response,
+    QueriedConfig, config_change_members, config_listen_response, config_query_response, config_written_response,
 };
 pub use control::{
     CLIENT_DETECTION_MEMBERS, CLIENT_DETECTION_REQUEST, CONNECT_RESET_REQUEST, HEALTH_CHECK_RESPONSE,
@@ -46,9 +46,8 @@ pub use control::{
 pub use delta::{DELTAS_LABEL, NOTIFY_DELTA_REQUEST, delta_payload, instance_hash};
 pub use foreign::foreign_response;
 pub use fuzzy_watch::{
-    FuzzyAct, FuzzyChange, FuzzyContext, FuzzyPattern, FuzzySync, FuzzyWatchRequest,
-    NAMING_FUZZY_WATCH_CHANGE_NOTIFY_REQUEST, NAMING_FUZZY_WATCH_RESPONSE, NAMING_FUZZY_WATCH_SYNC_REQUEST,
-    fuzzy_change_members, fuzzy_key, fuzzy_sync_members, fuzzy_watch_response,
+    CONFIG_FUZZY_WATCH_RESPONSE, FuzzyAct, FuzzyContext, FuzzyKey, FuzzyPattern, FuzzySync, FuzzyWatchRequest,
+    NAMING_FUZZY_WATCH_RESPONSE, fuzzy_sync_members, fuzzy_watch_response,
 };
 pub use instance::BATCH_INSTANCES_MAX;
 pub use naming_request::{

@@ -20,9 +20,6 @@ pub enum RequestError {
     /// A value is absent or wrong. Answered by a response of the expected type with code 400.
     #[error("Param check invalid:{0}")]
     Refused(Refusal),
-    /// It asks for a part of Nacos that muster does not have. Answered by a response of the expected type with code 501.
-    #[error("{0}")]
-    NotOffered(&'static str),
 }
 
 impl From<Refusal> for RequestError {

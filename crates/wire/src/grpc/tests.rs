@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 fn responses(message: &str, code: i32) -> Vec<Bytes> {
-    let foreign = ["ConfigFuzzyWatchRequest", "LockOperationRequest"];
+    let foreign = ["LockOperationRequest"];
     let mut all = vec![
         error_response(code, message),
         coded_error_response(code, message),
@@ -19,7 +19,11 @@ fn responses(message: &str, code: i32) -> Vec<Bytes> {
         batch_instance_response(),
         service_list_response(7, &[message]),
         fuzzy_watch_response(),
-        config_query_response(message, "text", message, 7),
+        config_query_response(&QueriedConfig {
+            content: message,
+            md5: message,
+            ..QueriedConfig::default()
+        }),
         failed_response(CONFIG_QUERY_RESPONSE, code, message),
         config_written_response(),
         config_listen_response([].iter()),
@@ -33,12 +37,12 @@ fn requests(text: &str) -> Vec<Bytes> {
     let service = ServiceKey::parse("public", "DEFAULT_GROUP", "s").expect("a name");
     let pattern = FuzzyPattern::parse("public>>g>>*").expect("a pattern");
     let contexts = [FuzzyContext {
-        service_key: text.to_owned(),
-        changed_type: FuzzyChange::AddService,
+        key: text.to_owned(),
+        exists: true,
     }];
     let asked = [
-        fuzzy_sync_members(&pattern, FuzzySync::Diff, &contexts, (1, 1)),
-        fuzzy_change_members(&service, FuzzyChange::DeleteService),
+        fuzzy_sync_members::<ServiceKey>(&pattern, FuzzySync::Diff, &contexts, (1, 1)),
+        service.change_members(false),
         connect_reset_members(None, text),
         CLIENT_DETECTION_MEMBERS.into(),
     ];

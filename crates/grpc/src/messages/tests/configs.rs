@@ -10,6 +10,10 @@ fn listen(listen: bool, md5: &str) -> String {
     json!({ "listen": listen, "configListenContexts": contexts }).to_string()
 }
 
+async fn answer(rig: &Rig, connection: &Arc<Connection>, name: &str, json: &str) -> serde_json::Value {
+    serde_json::from_str(&rig.ask(connection, name, json).await.1).unwrap()
+}
+
 #[tokio::test]
 async fn a_configuration_is_published_queried_and_removed() {
     let rig = Rig::start();
@@ -78,7 +82,7 @@ async fn after_a_new_login_a_listener_is_told_what_changes() {
     let request = ConfigListenRequest::decode(listen(true, "").as_bytes()).unwrap();
     let differing = rig
         .config_listeners
-        .listen(&rig.configs, &one, &context, &request.configs);
+        .listen(&rig.configs, &one, &context, one.config_client(), &request.configs);
     assert_eq!(differing.unwrap().len(), 0);
     logins.0.send_replace(2);
     rig.config_listeners.renew_login(one.id, &Logins::at(2));
@@ -87,19 +91,78 @@ async fn after_a_new_login_a_listener_is_told_what_changes() {
 }
 
 #[tokio::test]
-async fn unsupported_features_are_refused_by_name() {
+async fn a_client_gets_and_listens_to_the_gray_version_that_it_matches() {
     let rig = Rig::start();
-    let (one, _asked) = rig.connect(1);
-    for name in ["betaIps", "tag", "encryptedDataKey"] {
-        let body = json!({ "dataId": "a", "group": "G", "content": "x", "additionMap": { name: "1" } });
-        let refused = rig
-            .json(&one, "ConfigPublishRequest", "ConfigPublishResponse", &body.to_string())
-            .await;
-        assert_eq!(refused["errorCode"], 501, "{refused}");
-        assert!(
-            refused["message"].as_str().unwrap().contains("not supported"),
-            "{refused}"
-        );
+    let (one, mut asked) = rig.connect(1);
+    let publish = async |content: &str, more: serde_json::Value| {
+        let body = json!({ "dataId": "a", "group": "G", "content": content, "additionMap": more });
+        let answer = answer(&rig, &one, "ConfigPublishRequest", &body.to_string()).await;
+        assert_eq!(answer["success"], true, "{answer}");
+    };
+    let with_tag = |tag: &str| json!({ "dataId": "a", "group": "G", "tag": tag }).to_string();
+    let query = async |tag: &str| answer(&rig, &one, "ConfigQueryRequest", &with_tag(tag)).await;
+    publish("main", json!({ "encryptedDataKey": "key" })).await;
+    publish("blue", json!({ "tag": "blue" })).await;
+    publish("other", json!({ "betaIps": "192.0.2.1" })).await;
+    let main = query("").await;
+    assert_eq!(
+        (&main["content"], &main["encryptedDataKey"]),
+        (&json!("main"), &json!("key"))
+    );
+    assert_eq!(query("blue").await["content"], "blue");
+    assert_eq!(query("red").await["errorCode"], 300);
+    rig.ask(&one, "ConfigRemoveRequest", &with_tag("blue")).await;
+    assert_eq!(query("blue").await["errorCode"], 300);
+
+    let differs = async |found: &serde_json::Value| {
+        let request = listen(true, found["md5"].as_str().unwrap());
+        answer(&rig, &one, "ConfigBatchListenRequest", &request).await["changedConfigs"] != json!([])
+    };
+    assert!(!differs(&main).await);
+    publish("beta", json!({ "betaIps": one.peer.ip().to_string() })).await;
+    assert_eq!(asked.recv().await.unwrap().0, "ConfigChangeNotifyRequest");
+    let beta = query("").await;
+    assert_eq!((&beta["content"], &beta["beta"]), (&json!("beta"), &json!(true)));
+    assert!(differs(&main).await && !differs(&beta).await);
+}
+
+#[tokio::test]
+async fn a_fuzzy_watch_reports_which_configurations_exist() {
+    let rig = Rig::start();
+    let (one, mut asked) = rig.connect(1);
+    rig.ask(&one, "ConfigPublishRequest", PUBLISH).await;
+    let watch = json!({ "groupKeyPattern": "public>>G>>a*", "watchType": "WATCH", "initializing": true });
+    let answer = rig
+        .json(
+            &one,
+            "ConfigFuzzyWatchRequest",
+            "ConfigFuzzyWatchResponse",
+            &watch.to_string(),
+        )
+        .await;
+    assert_eq!(answer["success"], true);
+    let mut next = async |expected: &str| {
+        let (name, members) = asked.recv().await.unwrap();
+        assert_eq!(name, expected);
+        object(&members)
+    };
+    let contexts = json!([{ "groupKey": "a+G+public", "changedType": "ADD_CONFIG" }]);
+    assert_eq!(next("ConfigFuzzyWatchSyncRequest").await["contexts"], contexts);
+    let finish = next("ConfigFuzzyWatchSyncRequest").await;
+    assert_eq!(finish["syncType"], "FINISH_FUZZY_WATCH_INIT_NOTIFY");
+    // Another content and a name that does not match are no news.
+    for (old, new) in [("one", "two"), (r#""a""#, r#""b""#), (r#""a""#, r#""ab""#)] {
+        rig.ask(&one, "ConfigPublishRequest", &PUBLISH.replace(old, new)).await;
     }
-    assert!(rig.bed.persistent.values("config/").is_empty());
+    let added = next("ConfigFuzzyWatchChangeNotifyRequest").await;
+    assert_eq!(
+        [&added["groupKey"], &added["changeType"]],
+        ["ab+G+public", "CONFIG_CHANGED"]
+    );
+    rig.ask(&one, "ConfigRemoveRequest", NAMED).await;
+    let removed = next("ConfigFuzzyWatchChangeNotifyRequest").await;
+    assert_eq!(
+        [&removed["groupKey"], &removed["changeType"]],
+        ["a+G+public", "DELETE_CONFIG"]
+    );
 }

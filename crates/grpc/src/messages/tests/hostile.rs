@@ -79,13 +79,11 @@ async fn every_error_is_recognized_by_every_client() {
 async fn requests_of_unsupported_functions_have_fixed_responses_and_unknown_requests_have_none() {
     let rig = Rig::start();
     let (one, _asked) = rig.connect(1);
-    for (name, response) in [
-        ("ConfigFuzzyWatchRequest", "ConfigFuzzyWatchResponse"),
-        ("LockOperationRequest", "LockOperationResponse"),
-    ] {
-        // The content does not matter: none of it is read.
-        assert_eq!(rig.ask(&one, name, "not json").await.0, response);
-    }
+    // The content does not matter: none of it is read.
+    assert_eq!(
+        rig.ask(&one, "LockOperationRequest", "not json").await.0,
+        "LockOperationResponse"
+    );
     for name in ["QueryMcpServerRequest", "DistroDataRequest", "instancerequest", ""] {
         assert!(rig.handle(&one, name, "").await.is_none(), "{name}");
     }

@@ -175,6 +175,7 @@ fn every_request_type_needs_the_permission_that_nacos_requires() {
         ("ConfigPublishRequest", write),
         ("ConfigRemoveRequest", write),
         ("ConfigBatchListenRequest", read),
+        ("ConfigFuzzyWatchRequest", read),
         ("LockOperationRequest", Access::Public),
     ] {
         assert_eq!(RequestType::of(name).access, access, "{name}");

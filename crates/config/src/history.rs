@@ -1,0 +1,137 @@
+//! The earlier versions of a configuration, and the way back to one of them.
+
+use crate::store::{reading, resource};
+use crate::writes::Change;
+use crate::{Entry, Error, Expect, Published, Store};
+use muster_model::{ConfigKey, NamespaceId, Resource};
+use muster_naming::Context;
+use muster_persistent::{KeyValues, StoredConfig};
+use std::collections::BTreeMap;
+
+/// What a write has done.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Operation {
+    Created,
+    Updated,
+    Removed,
+}
+
+/// One write in the history of a configuration.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Version {
+    pub operation: Operation,
+    /// What the write has stored. That of a removal has no content.
+    pub entry: Entry,
+    /// What it has replaced or removed. `None` if there was nothing, or if that version is pruned.
+    pub before: Option<Entry>,
+    /// Whether clients get it now.
+    pub is_current: bool,
+}
+
+/// Returns all versions of a configuration, newest first.
+fn versions(table: &KeyValues, name: &str) -> Vec<Version> {
+    let earlier = table.config_history(name).into_iter().map(|stored| (stored, false));
+    let current = table.gray_configs(name).into_iter().chain(table.config(name));
+    // After a snapshot was restored, the history can contain the current version, too.
+    let by_number: BTreeMap<u64, (StoredConfig, bool)> = earlier
+        .chain(current.map(|stored| (stored, true)))
+        .map(|version| (version.0.record.version, version))
+        .collect();
+    let version = |(stored, is_current): &(StoredConfig, bool)| {
+        let record = &stored.record;
+        // A record of feature level 2 does not say what it has replaced.
+        let is_first = record.replaces == 0 && record.created_ms == record.modified_ms;
+        let before = by_number.get(&record.replaces);
+        Version {
+            operation: match (record.removed, is_first) {
+                (true, _) => Operation::Removed,
+                (false, true) => Operation::Created,
+                (false, false) => Operation::Updated,
+            },
+            entry: Entry::new(name, stored.clone()),
+            before: before.map(|(before, _)| Entry::new(name, before.clone())),
+            is_current: *is_current,
+        }
+    };
+    by_number.values().rev().map(version).collect()
+}
+
+impl Store {
+    /// Whether writes keep a history. They do from feature level 3 on.
+    pub fn keeps_history(&self) -> bool {
+        self.persistent().keeps_config_history()
+    }
+
+    /// Returns the versions of a configuration, newest first. It may be removed.
+    ///
+    /// # Errors
+    /// [`Error::Denied`].
+    pub fn history(&self, context: &Context, key: &ConfigKey) -> Result<Vec<Version>, Error> {
+        self.check_read(context, resource(key))?;
+        Ok(versions(&self.persistent().table(), &key.to_string()))
+    }
+
+    /// Returns the version with this number.
+    ///
+    /// # Errors
+    /// [`Error::Denied`], [`Error::NotFound`].
+    pub fn version(&self, context: &Context, key: &ConfigKey, number: u64) -> Result<Version, Error> {
+        self.check_read(context, resource(key))?;
+        self.find_version(key, number)
+    }
+
+    fn find_version(&self, key: &ConfigKey, number: u64) -> Result<Version, Error> {
+        let mut all = versions(&self.persistent().table(), &key.to_string()).into_iter();
+        all.find(|version| version.entry.version == number)
+            .ok_or_else(|| Error::NotFound(format!("configuration {key} has no version {number}")))
+    }
+
+    /// Returns the removed configurations of a namespace that can be restored, each with its removal.
+    ///
+    /// # Errors
+    /// [`Error::Denied`] if the caller may read nothing in the namespace.
+    pub fn removed(&self, context: &Context, namespace: &NamespaceId) -> Result<Vec<(ConfigKey, Version)>, Error> {
+        self.check_read(context, Resource::Namespace(namespace))?;
+        let (table, context) = (self.persistent().table(), reading(context));
+        let visible = self.naming().visible(&context);
+        let removal = |name: &str| {
+            let key = ConfigKey::from_name(name)
+                .filter(|key| table.config(name).is_none() && visible.shows(resource(key)))?;
+            let last = versions(&table, name)
+                .into_iter()
+                .find(|version| version.entry.gray.is_none())?;
+            last.before.is_some().then_some((key, last))
+        };
+        let names = table.config_names_in_history(&format!("{namespace}/"));
+        Ok(names.into_iter().filter_map(removal).collect())
+    }
+
+    /// Publishes a version again as the main content, with all its details. The number of a removal stands for what it has removed.
+    ///
+    /// # Errors
+    /// [`Error`], including [`Error::NotFound`].
+    pub async fn rollback(
+        &self,
+        context: &Context,
+        key: &ConfigKey,
+        number: u64,
+        expect: Expect,
+    ) -> Result<Published, Error> {
+        self.check_write(context, key)?;
+        self.persistent().read_barrier(context.deadline).await?;
+        let version = self.find_version(key, number)?;
+        let entry = match version.operation {
+            Operation::Removed => version.before,
+            Operation::Created | Operation::Updated => Some(version.entry),
+        };
+        let pruned = || {
+            Error::NotFound(format!(
+                "the history of {key} has lost what version {number} has removed"
+            ))
+        };
+        let draft = entry.ok_or_else(pruned)?.draft();
+        self.check_draft(context, key, &draft)?;
+        let change = Change::new("roll back configuration", key, Some(&draft), expect);
+        self.write_published(context, &draft, vec![change]).await
+    }
+}

@@ -1,0 +1,139 @@
+//! Publishes many configurations, for imports and clones. Everything is checked before anything is written.
+
+use crate::store::{reading, resource};
+use crate::writes::Change;
+use crate::{Entry, Error, Expect, Store};
+use muster_model::{ConfigDraft, ConfigKey};
+use muster_naming::Context;
+use muster_runtime::long_work;
+use std::collections::HashMap;
+
+/// What happens to a configuration that exists with another content or other details.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Policy {
+    /// Nothing at all is written.
+    Abort,
+    Skip,
+    Overwrite,
+}
+
+/// What an import does with one item.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Effect {
+    Create,
+    Update,
+    /// The configuration exists as the item has it.
+    Unchanged,
+    /// The policy is [`Policy::Skip`], or a later item has the same key.
+    Skip,
+    /// The policy is [`Policy::Abort`].
+    Conflict,
+    /// The rule that the item breaks.
+    Invalid(String),
+}
+
+/// One item of a [`Plan`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Step {
+    pub key: ConfigKey,
+    pub effect: Effect,
+    /// The stored configuration, if there is one and the caller may read it.
+    pub before: Option<Entry>,
+}
+
+/// What an import does, in the order of its items.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Plan {
+    pub steps: Vec<Step>,
+}
+
+impl Plan {
+    /// Whether an item keeps the import from writing anything.
+    pub fn is_refused(&self) -> bool {
+        let refuses = |step: &Step| matches!(step.effect, Effect::Conflict | Effect::Invalid(_));
+        self.steps.iter().any(refuses)
+    }
+}
+
+impl Store {
+    /// Returns what [`Store::import`] would do now. Writes nothing.
+    ///
+    /// # Errors
+    /// [`Error::Denied`] unless the caller may write all items, [`Error::Full`], [`Error::Consensus`].
+    pub async fn plan(
+        &self,
+        context: &Context,
+        items: &[(ConfigKey, ConfigDraft)],
+        policy: Policy,
+    ) -> Result<Plan, Error> {
+        Ok(self.prepare(context, items, policy).await?.0)
+    }
+
+    /// Publishes the items unless their plan [is refused](Plan::is_refused), and returns the plan. A large import needs several
+    /// commands, so a part of it may be written after an error. It can be repeated.
+    ///
+    /// # Errors
+    /// Those of [`Store::plan`], and [`Error::Changed`] if somebody creates one of the configurations meanwhile.
+    pub async fn import(
+        &self,
+        context: &Context,
+        items: &[(ConfigKey, ConfigDraft)],
+        policy: Policy,
+    ) -> Result<Plan, Error> {
+        let (plan, changes) = self.prepare(context, items, policy).await?;
+        if !plan.is_refused() {
+            let author = items.first().and_then(|(_, draft)| draft.author.as_deref());
+            self.write_batches(context, author, changes).await?;
+        }
+        Ok(plan)
+    }
+
+    async fn prepare<'i>(
+        &self,
+        context: &Context,
+        items: &'i [(ConfigKey, ConfigDraft)],
+        policy: Policy,
+    ) -> Result<(Plan, Vec<Change<'i>>), Error> {
+        items.iter().try_for_each(|(key, _)| self.check_write(context, key))?;
+        self.persistent().read_barrier(context.deadline).await?;
+        long_work(|| self.compare(context, items, policy))
+    }
+
+    fn compare<'i>(
+        &self,
+        context: &Context,
+        items: &'i [(ConfigKey, ConfigDraft)],
+        policy: Policy,
+    ) -> Result<(Plan, Vec<Change<'i>>), Error> {
+        let (table, as_reader) = (self.persistent().table(), reading(context));
+        let visible = self.naming().visible(&as_reader);
+        let last: HashMap<_, _> = items.iter().enumerate().map(|(index, (key, _))| (key, index)).collect();
+        let expect = match policy {
+            Policy::Overwrite => Expect::Any,
+            Policy::Abort | Policy::Skip => Expect::Absent,
+        };
+        let (mut steps, mut changes) = (Vec::new(), Vec::new());
+        for (index, (key, draft)) in items.iter().enumerate() {
+            let change = Change::new("import configuration", key, Some(draft), expect.clone());
+            let held = table.config(&change.stored.name);
+            let effect = match (self.check_draft(context, key, draft), policy) {
+                _ if last[key] != index => Effect::Skip,
+                (Err(error), _) => Effect::Invalid(error.to_string()),
+                _ if held.is_none() => Effect::Create,
+                _ if table.changed_record(&change.stored).is_none() => Effect::Unchanged,
+                (_, Policy::Abort) => Effect::Conflict,
+                (_, Policy::Skip) => Effect::Skip,
+                (_, Policy::Overwrite) => Effect::Update,
+            };
+            let before = held.filter(|_| visible.shows(resource(key)));
+            let before = before.map(|held| Entry::new(&change.stored.name, held));
+            if matches!(effect, Effect::Create | Effect::Update) {
+                changes.push(change);
+            }
+            let key = key.clone();
+            steps.push(Step { key, effect, before });
+        }
+        self.check_room(&changes)?;
+        Ok((Plan { steps }, changes))
+    }
+}

@@ -1,0 +1,94 @@
+//! What clients can watch: services and configurations.
+
+use muster_config::{KeyEvents, Store};
+use muster_model::{ConfigKey, ServiceKey};
+use muster_naming::{Context, Error, Lagged, Naming, ServiceEventStream, ServiceFilter};
+use muster_runtime::long_work;
+use muster_wire::grpc::{FuzzyKey, FuzzyPattern};
+
+/// A key, and whether it exists now.
+pub(crate) type Event<K> = Result<(K, bool), Lagged>;
+
+/// A set of keys that changes.
+pub(crate) trait Source: Clone + Send + Sync + 'static {
+    type Key: FuzzyKey;
+    type Events: Send + Sync;
+    type Error;
+
+    /// Knows the rights of callers.
+    fn naming(&self) -> &Naming;
+
+    fn events(&self) -> Self::Events;
+
+    /// Waits for the next event. `None` when the node stops.
+    fn next(events: &mut Self::Events) -> impl Future<Output = Option<Event<Self::Key>>> + Send;
+
+    fn shows(&self, context: &Context, key: &Self::Key) -> bool;
+
+    /// Returns the keys that match and that the caller may read, in the order of listings. May search the whole namespace.
+    ///
+    /// # Errors
+    /// The caller may read nothing in the namespace.
+    fn matching(&self, context: &Context, pattern: &FuzzyPattern) -> Result<Vec<Self::Key>, Self::Error>;
+}
+
+impl Source for Naming {
+    type Key = ServiceKey;
+    type Events = ServiceEventStream;
+    type Error = Error;
+
+    fn naming(&self) -> &Naming {
+        self
+    }
+
+    fn events(&self) -> ServiceEventStream {
+        self.watch_services()
+    }
+
+    async fn next(events: &mut ServiceEventStream) -> Option<Event<ServiceKey>> {
+        Some(events.next().await?.map(|event| (event.service, event.exists)))
+    }
+
+    fn shows(&self, context: &Context, service: &ServiceKey) -> bool {
+        self.visible(context).contains(service)
+    }
+
+    fn matching(&self, context: &Context, pattern: &FuzzyPattern) -> Result<Vec<ServiceKey>, Error> {
+        let filter = ServiceFilter {
+            namespace: pattern.namespace().clone(),
+            group: pattern.group(),
+        };
+        let services = long_work(|| self.services(context, &filter, 0, usize::MAX))?.services;
+        Ok(services
+            .into_iter()
+            .filter(|service| pattern.matches(service))
+            .collect())
+    }
+}
+
+impl Source for Store {
+    type Key = ConfigKey;
+    type Events = KeyEvents;
+    type Error = muster_config::Error;
+
+    fn naming(&self) -> &Naming {
+        Store::naming(self)
+    }
+
+    fn events(&self) -> KeyEvents {
+        self.watch_keys()
+    }
+
+    async fn next(events: &mut KeyEvents) -> Option<Event<ConfigKey>> {
+        events.next().await
+    }
+
+    fn shows(&self, context: &Context, key: &ConfigKey) -> bool {
+        Store::shows(self, context, key)
+    }
+
+    fn matching(&self, context: &Context, pattern: &FuzzyPattern) -> Result<Vec<ConfigKey>, Self::Error> {
+        let keys = long_work(|| self.keys(context, pattern.namespace()))?;
+        Ok(keys.into_iter().filter(|key| pattern.matches(key)).collect())
+    }
+}

@@ -1,0 +1,158 @@
+//! Reads, publishes and removes the main content of a configuration.
+
+use super::parameters::{NAMESPACE_NAMES, client, draft, expect, given, ids, named_namespace};
+use super::version::Version::{self, V1, V2, V3};
+use super::version::not_found;
+use crate::result;
+use hyper::StatusCode;
+use hyper::header::{HeaderName, HeaderValue};
+use muster_config::{Entry, Expect, Rule};
+use muster_http::call::Call;
+use muster_http::code::Code;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{ConfigDraft, ConfigKey};
+use muster_wire::Refusal;
+use serde_json::json;
+
+const MISSING: &str = "config data not exist";
+
+/// Returns the version that the client of a request gets. A request with a `tag` does not fall back to the main content.
+fn version_of_client(call: &Call<'_>, version: Version) -> Result<Entry, Failure> {
+    let found = call
+        .configs()?
+        .query_as(&call.context, &version.key(call)?, &client(call))?;
+    let found = found.filter(|entry| entry.gray.is_some() || given(&call.form, "tag").is_none());
+    found.ok_or_else(|| not_found(MISSING))
+}
+
+fn main_content(call: &Call<'_>, version: Version) -> Result<(ConfigKey, Entry), Failure> {
+    let key = version.key(call)?;
+    let found = call.configs()?.query(&call.context, &key)?;
+    Ok((key, found.ok_or_else(|| not_found(MISSING))?))
+}
+
+fn tag(entry: &Entry) -> Option<&str> {
+    match &entry.gray.as_ref()?.rule {
+        Rule::Tag(tag) => Some(tag),
+        _ => None,
+    }
+}
+
+/// Adds the headers that describe a version.
+fn described(reply: Reply, entry: &Entry) -> Reply {
+    let headers = [
+        ("content-md5", Some(&*entry.md5)),
+        ("config-type", Some(&*entry.format)),
+        (
+            "encrypted-data-key",
+            Some(&*entry.data_key).filter(|key| !key.is_empty()),
+        ),
+        ("isbeta", entry.is_beta().then_some("true")),
+        ("vipserver-tag", tag(entry)),
+        // Its name in 3.x.
+        ("tag", tag(entry)),
+    ];
+    let sent = headers
+        .into_iter()
+        .filter_map(|(name, value)| Some((HeaderName::from_static(name), HeaderValue::from_str(value?).ok()?)));
+    sent.fold(reply.not_cached(), |reply, (name, value)| {
+        reply.with_header(name, value)
+    })
+}
+
+pub(super) fn v1_get(call: &Call<'_>) -> Result<Reply, Failure> {
+    let entry = version_of_client(call, V1)?;
+    Ok(described(Reply::plain(entry.content.as_str().to_owned()), &entry))
+}
+
+pub(super) fn v2_get(call: &Call<'_>) -> Result<Reply, Failure> {
+    let entry = version_of_client(call, V2)?;
+    Ok(described(result::success(&entry.content.as_str()), &entry))
+}
+
+/// Returns a configuration as clients without a full SDK read it. A missing one is no failure of HTTP.
+pub(super) fn v3_client_get(call: &Call<'_>) -> Result<Reply, Failure> {
+    let Some(entry) = call.configs()?.query_as(&call.context, &V3.key(call)?, &client(call))? else {
+        let code = Code::ResourceNotFound;
+        return Ok(Reply::json(
+            &json!({ "code": code as u32, "message": code.text(), "data": null }),
+        ));
+    };
+    Ok(result::success(&json!({
+        "resultCode": 200,
+        "errorCode": 0,
+        "content": entry.content.as_str(),
+        "encryptedDataKey": Some(&entry.data_key).filter(|key| !key.is_empty()),
+        "contentType": entry.format,
+        "md5": entry.md5,
+        "lastModified": entry.modified_ms,
+        "tag": tag(&entry),
+        "beta": entry.is_beta(),
+        "success": true,
+    })))
+}
+
+/// Returns a configuration as operators read it.
+pub(super) fn v3_detail(call: &Call<'_>) -> Result<Reply, Failure> {
+    let (key, entry) = main_content(call, V3)?;
+    Ok(result::success(&V3.detail(&key, &entry)))
+}
+
+pub(super) fn v1_detail(call: &Call<'_>) -> Result<Reply, Failure> {
+    let key = V1.key(call)?;
+    let found = call.configs()?.query(&call.context, &key)?;
+    // Nacos answers nothing if there is none.
+    Ok(found.map_or_else(
+        || Reply::empty(StatusCode::OK),
+        |entry| Reply::json(&V1.detail(&key, &entry)),
+    ))
+}
+
+pub(super) fn v1_catalog(call: &Call<'_>) -> Result<Reply, Failure> {
+    let key = V1.key(call)?;
+    let found = call.configs()?.query(&call.context, &key)?;
+    Ok(V1.wrapped(&found.map(|entry| V1.catalog(&key, &entry))))
+}
+
+pub(super) async fn publish(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
+    let (key, draft) = (version.key(call)?, draft(&call.form, false)?);
+    call.configs()?
+        .publish(&call.context, &key, &draft, expect(call))
+        .await?;
+    Ok(version.answer(&true))
+}
+
+/// Replaces the description and the tags, as far as they are sent.
+pub(super) async fn describe(call: &Call<'_>) -> Result<Reply, Failure> {
+    call.naming.read_barrier(&call.context).await?;
+    let (key, entry) = main_content(call, V3)?;
+    let draft = ConfigDraft {
+        content: entry.content.as_str().to_owned(),
+        description: call.form.verbatim("desc").map(str::to_owned),
+        tags: call.form.verbatim("configTags").map(str::to_owned),
+        ..ConfigDraft::default()
+    };
+    let expect = Expect::Revision(entry.revision);
+    call.configs()?.publish(&call.context, &key, &draft, expect).await?;
+    Ok(result::success(&true))
+}
+
+pub(super) async fn remove(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
+    call.configs()?.remove(&call.context, &version.key(call)?).await?;
+    Ok(version.answer(&true))
+}
+
+/// Removes configurations by their ids. If the request names a namespace, those of others stay.
+pub(super) async fn remove_several(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
+    let (store, ids) = (call.configs()?, ids(&call.form)?);
+    if ids.is_empty() {
+        return Err(Refusal::Missing("ids").into());
+    }
+    let namespace = named_namespace(&call.form, NAMESPACE_NAMES)?;
+    call.naming.read_barrier(&call.context).await?;
+    let find = || store.keys_of(&call.context, namespace.as_ref(), &ids);
+    let keys = call.state.listings.in_turn(call.peer.ip(), find).await?;
+    store.remove_all(&call.context, &keys).await?;
+    Ok(version.wrapped(&true))
+}

@@ -1,0 +1,111 @@
+//! The long polls of 1.x clients, and the lists of who listens to what.
+
+use super::parameters::{NAMESPACE_NAMES, client, named_namespace};
+use super::version::Version;
+use crate::state::State;
+use hyper::StatusCode;
+use muster_http::call::Call;
+use muster_http::code::Code;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{ConfigKey, NamespaceId};
+use muster_operations::config_listeners::{self, Delivery, Listening};
+use muster_wire::{Parameter, changed_configs, listening_configs};
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Answered this much earlier than the client gives up, as in Nacos.
+const ANSWER_AHEAD: Duration = Duration::from_millis(500);
+/// Longest time that a request waits. Clients ask for 30 s.
+pub(super) const WAIT_MAX: Duration = Duration::from_secs(60);
+
+pub(super) const LISTENING: Parameter = Parameter::text(
+    "Listening-Configs",
+    "for each configuration: id, group, MD5 of the client's copy and namespace. U+0002 separates them, and U+0001 ends each entry",
+)
+.required();
+pub(super) const ADDRESS: Parameter = Parameter::text("ip", "address of the clients").required();
+
+/// Returns the configurations that differ from the client's copies. If there is none, waits for one as long as the client
+/// wants.
+pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
+    let configs = listening_configs(LISTENING.value(&call.form)?)?;
+    let (store, client) = (call.configs()?, Arc::new(client(call)));
+    let listener = store.listener();
+    let mut changed = listener.listen_to(&call.context, &client, &configs, |config| (&config.key, &config.md5))?;
+    if changed.is_empty()
+        && let Some(wait) = wait(call)
+    {
+        let _place = call
+            .api_state::<State>()
+            .config_polls
+            .take(call.peer.ip(), 1)
+            .map_err(|_| {
+                let text = "this node has reached its limit of waiting requests, for all or for your address";
+                Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text)
+            })?;
+        let keys = tokio::select! {
+            keys = listener.changed() => keys,
+            () = tokio::time::sleep(wait) => Default::default(),
+            () = call.state.stopping.begun() => Default::default(),
+        };
+        let tells = |key: &ConfigKey| keys.contains(key) && store.may_still_read(&call.context, key);
+        changed.extend(configs.iter().filter(|config| tells(&config.key)));
+    }
+    if !changed.is_empty() {
+        listener.leave();
+    }
+    Ok(Reply::plain(changed_configs(changed.into_iter())).not_cached())
+}
+
+/// How long the client wants to wait. `None` if it wants an answer at once.
+fn wait(call: &Call<'_>) -> Option<Duration> {
+    if call.header("Long-Pulling-Timeout-No-Hangup") == Some("true") {
+        return None;
+    }
+    let wanted = call.header("Long-Pulling-Timeout")?.trim().parse().ok()?;
+    let wait = Duration::from_millis(wanted).min(WAIT_MAX).saturating_sub(ANSWER_AHEAD);
+    (!wait.is_zero()).then_some(wait)
+}
+
+/// Lists the addresses that listen to a configuration, on all members.
+pub(super) async fn of_config(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
+    let (key, store) = (version.key(call)?, call.configs()?);
+    let _turn = call.state.listings.turn_to_ask(call.peer.ip()).await?;
+    let found = config_listeners::of_config(&call.operations, &call.naming, store, &call.context, &key).await?;
+    Ok(answer(version, "config", &found, |one| one.client.address.clone()))
+}
+
+/// Lists the configurations that the clients with an address listen to, on all members.
+pub(super) async fn of_address(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
+    let (address, store) = (ADDRESS.value(&call.form)?, call.configs()?);
+    let namespace = match named_namespace(&call.form, NAMESPACE_NAMES)? {
+        None if !call.form.is_true("all") => Some(NamespaceId::public()),
+        named => named,
+    };
+    let _turn = call.state.listings.turn_to_ask(call.peer.ip()).await?;
+    let mut found = config_listeners::of_address(&call.operations, &call.naming, store, &call.context, address).await;
+    let is_wanted = |one: &Listening| namespace.as_ref().is_none_or(|wanted| *wanted == one.key.namespace);
+    found.clients.retain(is_wanted);
+    let name = |Listening { key, .. }: &Listening| match version {
+        Version::V1 if key.namespace == NamespaceId::public() => format!("{}+{}", key.id, key.group),
+        _ => format!("{}+{}+{}", key.id, key.group, key.namespace),
+    };
+    Ok(answer(version, "ip", &found, name))
+}
+
+fn answer(version: Version, query: &str, found: &Delivery, name: impl Fn(&Listening) -> String) -> Reply {
+    // In reverse, so that an outdated copy wins if several clients have the same name.
+    let copies: BTreeMap<_, _> = found.clients.iter().rev().map(|one| (name(one), &one.md5)).collect();
+    let reply = version.answer(&match version {
+        // Nacos's spelling.
+        Version::V1 => json!({ "collectStatus": 200, "lisentersGroupkeyStatus": copies }),
+        _ => json!({ "queryType": query, "listenersStatus": copies }),
+    });
+    match found.unreachable.is_empty() {
+        true => reply,
+        false => reply.with_warning("the listeners of some members are missing"),
+    }
+}

@@ -1,0 +1,174 @@
+//! Which clients have which version of a configuration. Each member knows only its own listeners.
+
+use crate::ask_members::ask_members;
+use crate::operations::Operations;
+use crate::proto::{ConfigListener, ConfigListenersAnswer, ConfigListenersQuery};
+use bytes::Bytes;
+use muster_config::{Client, Error, Store};
+use muster_model::{ConfigKey, MemberId};
+use muster_naming::{Context, Naming};
+use muster_runtime::long_work;
+use muster_transport::Route;
+use prost::Message;
+use std::collections::BTreeMap;
+
+/// Most listeners that a member reports. With more, the answer would not fit into a message.
+const LISTENERS_MAX: usize = 60_000;
+
+/// A client that listens to a configuration.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Listening {
+    pub member: MemberId,
+    pub key: ConfigKey,
+    pub client: Client,
+    /// MD5 of its copy. Empty if it has none.
+    pub md5: String,
+    /// Whether it has the version that it should get. That proves the delivery, not that its application has accepted it.
+    pub is_current: bool,
+    /// The name of the gray version that it should get.
+    pub gray: Option<String>,
+}
+
+/// The listeners on all members.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Delivery {
+    /// Those that are not current come first.
+    pub clients: Vec<Listening>,
+    /// The members whose listeners are missing, with the reason.
+    pub unreachable: BTreeMap<MemberId, String>,
+}
+
+impl Delivery {
+    /// The number of clients that have the version that they should get.
+    pub fn current(&self) -> usize {
+        self.clients.iter().filter(|client| client.is_current).count()
+    }
+
+    /// Whether all clients are known to have it.
+    pub fn is_complete(&self) -> bool {
+        self.unreachable.is_empty() && self.current() == self.clients.len()
+    }
+}
+
+/// Returns the clients that listen to a configuration. Their copies are compared with its newest state.
+///
+/// # Errors
+/// [`Error::Denied`], [`Error::Consensus`].
+pub async fn of_config(
+    operations: &Operations,
+    naming: &Naming,
+    configs: &Store,
+    context: &Context,
+    key: &ConfigKey,
+) -> Result<Delivery, Error> {
+    configs.current(context, key)?;
+    naming.read_barrier(context).await?;
+    let query = ConfigListenersQuery {
+        key: key.to_string(),
+        address: None,
+    };
+    Ok(collect(operations, naming, configs, context, &query).await)
+}
+
+/// Returns what the clients with an address listen to, as far as the caller may read it.
+pub async fn of_address(
+    operations: &Operations,
+    naming: &Naming,
+    configs: &Store,
+    context: &Context,
+    address: &str,
+) -> Delivery {
+    let query = ConfigListenersQuery {
+        key: String::new(),
+        address: Some(Client::short(address)),
+    };
+    collect(operations, naming, configs, context, &query).await
+}
+
+async fn collect(
+    operations: &Operations,
+    naming: &Naming,
+    configs: &Store,
+    context: &Context,
+    query: &ConfigListenersQuery,
+) -> Delivery {
+    let question = Bytes::from(query.encode_to_vec());
+    let read = |answer: Bytes| ConfigListenersAnswer::decode(answer).ok();
+    let mut told = ask_members(operations, naming, Route::ConfigListeners, |_| question.clone(), read).await;
+    long_work(|| {
+        told.insert(naming.membership().view().local, local(configs, query));
+        compare(configs, context, told)
+    })
+}
+
+fn compare(
+    configs: &Store,
+    context: &Context,
+    told: BTreeMap<MemberId, Result<ConfigListenersAnswer, String>>,
+) -> Delivery {
+    let (mut delivery, mut versions) = (Delivery::default(), BTreeMap::new());
+    for (member, answer) in told {
+        let answer = answer.unwrap_or_else(|error| {
+            delivery.unreachable.insert(member, error);
+            ConfigListenersAnswer::default()
+        });
+        for listener in answer.listeners {
+            let readable = |name: &String| {
+                let key = ConfigKey::from_name(name).filter(|key| configs.shows(context, key))?;
+                configs.current(context, &key).ok().map(|current| (key, current))
+            };
+            let Some((key, current)) = versions.entry(listener.key).or_insert_with_key(readable) else {
+                continue;
+            };
+            let client = Client {
+                address: listener.address,
+                app: listener.app,
+                agent: listener.agent,
+                tag: listener.tag,
+                labels: listener.labels.into_iter().collect(),
+            };
+            delivery.clients.push(Listening {
+                member,
+                key: key.clone(),
+                is_current: current.md5_of(&client) == listener.md5,
+                gray: current
+                    .of(&client)
+                    .and_then(|entry| Some(entry.gray.as_ref()?.name.clone())),
+                md5: listener.md5,
+                client,
+            });
+        }
+    }
+    let order = |one: &Listening| (one.is_current, one.client.app.clone(), one.client.address.clone());
+    delivery.clients.sort_by_cached_key(order);
+    delivery
+}
+
+/// What this node knows.
+fn local(configs: &Store, query: &ConfigListenersQuery) -> Result<ConfigListenersAnswer, String> {
+    let found = configs.listening(ConfigKey::from_name(&query.key).as_ref(), query.address.as_deref());
+    if found.len() > LISTENERS_MAX {
+        return Err(format!("it has more than {LISTENERS_MAX} of these listeners"));
+    }
+    let listeners = found.into_iter().map(|listening| {
+        let client = Client::clone(&listening.client);
+        ConfigListener {
+            key: listening.key.to_string(),
+            md5: listening.md5,
+            address: client.address,
+            app: client.app,
+            agent: client.agent,
+            tag: client.tag,
+            labels: client.labels.into_iter().collect(),
+        }
+    });
+    let listeners = listeners.collect();
+    Ok(ConfigListenersAnswer { listeners })
+}
+
+/// Answers another member that asks what this node knows.
+pub(crate) fn respond(operations: &Operations, _: &Naming, body: Bytes) -> Result<Bytes, String> {
+    let query = ConfigListenersQuery::decode(body).map_err(|error| error.to_string())?;
+    let configs = operations.configs.get().ok_or("it is starting")?;
+    Ok(long_work(|| local(configs, &query))?.encode_to_vec().into())
+}

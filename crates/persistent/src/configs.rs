@@ -1,0 +1,309 @@
+//! Configurations in the key-value table, and the rules by which a write keeps their history (docs/adr/022-configurations.md).
+//!
+//! ```text
+//! config/NAME                  the main content          NAME is namespace/group/id
+//! config-gray/NAME/GRAY        a gray version
+//! config-history/NAME/NUMBER   a version that was replaced or removed, or the record of a removal
+//! ```
+//! A write moves the value that it replaces into the history. So no content is stored twice.
+
+use crate::key_values::{CONFIGS, GRAYS, HISTORY, KeyValue, KeyValues, NotWritten};
+use crate::proto::{ConfigChange, ConfigPut, ConfigRecord, ConfigWrite, config_change::Expect};
+use prost::Message;
+use std::sync::Arc;
+
+/// Most rows in the history of one configuration. All members must use the same limit.
+const ROWS_MAX: usize = 100;
+/// One configuration gets at most this part of the budget, so that a program that writes often does not displace all others.
+const SHARES: u64 = 8;
+
+/// A version of a configuration.
+#[derive(Clone, PartialEq, Debug)]
+pub struct StoredConfig {
+    /// Its content shares the bytes of the table.
+    pub record: ConfigRecord,
+    /// The revision of its key.
+    pub revision: u64,
+}
+
+impl StoredConfig {
+    fn decode(stored: &KeyValue) -> Option<Self> {
+        let mut record = ConfigRecord::decode(stored.value.clone()).ok()?;
+        // Records of level 2 have no number.
+        record.version = record.version.max(1);
+        let revision = stored.revision;
+        Some(Self { record, revision })
+    }
+}
+
+impl ConfigChange {
+    /// The key of the table that it writes.
+    pub fn key(&self) -> String {
+        match &self.gray {
+            Some(gray) => format!("{GRAYS}{}/{}", self.name, gray.name),
+            None => format!("{CONFIGS}{}", self.name),
+        }
+    }
+}
+
+impl ConfigPut {
+    /// Returns `base` with the fields that this sets.
+    fn over(&self, base: ConfigRecord) -> ConfigRecord {
+        let or = |new: &Option<String>, held: String| new.clone().unwrap_or(held);
+        // The key belongs to the content that it has encrypted.
+        let held_key = if base.md5 == self.md5 {
+            base.data_key
+        } else {
+            String::new()
+        };
+        ConfigRecord {
+            content: self.content.clone(),
+            md5: self.md5.clone(),
+            format: Some(or(&self.format, base.format))
+                .filter(|format| !format.is_empty())
+                .unwrap_or_else(|| "text".to_owned()),
+            app: or(&self.app, base.app),
+            description: or(&self.description, base.description),
+            tags: or(&self.tags, base.tags),
+            usage: or(&self.usage, base.usage),
+            effect: or(&self.effect, base.effect),
+            schema: or(&self.schema, base.schema),
+            data_key: or(&self.data_key, held_key),
+            ..base
+        }
+    }
+}
+
+/// The name of the configuration that a key of the table belongs to. `None` for the history and for records of other crates.
+pub fn config_name(key: &str) -> Option<&str> {
+    let of_gray = || Some(key.strip_prefix(GRAYS)?.rsplit_once('/')?.0);
+    key.strip_prefix(CONFIGS).or_else(of_gray)
+}
+
+fn history_key(name: &str, version: u64) -> String {
+    format!("{HISTORY}{name}/{version:012}")
+}
+
+impl KeyValues {
+    /// Returns the main content of a configuration.
+    pub fn config(&self, name: &str) -> Option<StoredConfig> {
+        StoredConfig::decode(self.get(&format!("{CONFIGS}{name}"))?)
+    }
+
+    /// Returns the gray versions of a configuration, sorted by name.
+    pub fn gray_configs(&self, name: &str) -> Vec<StoredConfig> {
+        self.decode_all(&format!("{GRAYS}{name}/"))
+    }
+
+    /// Returns the history of a configuration, oldest first.
+    pub fn config_history(&self, name: &str) -> Vec<StoredConfig> {
+        self.decode_all(&format!("{HISTORY}{name}/"))
+    }
+
+    fn decode_all(&self, prefix: &str) -> Vec<StoredConfig> {
+        let found = self.starting_with(prefix);
+        found.filter_map(|(_, stored)| StoredConfig::decode(stored)).collect()
+    }
+
+    /// Returns the sorted names of the configurations that start with `start` and have a main content.
+    pub fn config_names(&self, start: &str) -> Vec<&str> {
+        let prefix = format!("{CONFIGS}{start}");
+        let found = self.starting_with(&prefix);
+        found.map(|(key, _)| &key[CONFIGS.len()..]).collect()
+    }
+
+    /// Returns the names of the configurations that start with `start` and have a history.
+    pub fn config_names_in_history(&self, start: &str) -> Vec<&str> {
+        let prefix = format!("{HISTORY}{start}");
+        let rows = self.starting_with(&prefix);
+        let mut names: Vec<_> = rows
+            .filter_map(|(key, _)| Some(key[HISTORY.len()..].rsplit_once('/')?.0))
+            .collect();
+        names.dedup();
+        names
+    }
+
+    /// Returns key and value of all main contents and gray versions.
+    pub fn current_configs(&self) -> impl Iterator<Item = (&Arc<str>, &KeyValue)> {
+        self.starting_with(CONFIGS).chain(self.starting_with(GRAYS))
+    }
+
+    fn held(&self, change: &ConfigChange) -> Option<StoredConfig> {
+        StoredConfig::decode(self.get(&change.key())?)
+    }
+
+    /// Whether the version that `change` writes is as it expects.
+    pub fn allows(&self, change: &ConfigChange) -> bool {
+        match &change.expect {
+            None => true,
+            Some(Expect::Absent(_)) => self.held(change).is_none(),
+            Some(Expect::Md5(md5)) => self.held(change).is_none_or(|held| held.record.md5 == *md5),
+            Some(Expect::Revision(revision)) => self.held(change).is_some_and(|held| held.revision == *revision),
+        }
+    }
+
+    /// Returns the record that `change` stores, without its number, time and author. `None` if it removes, or changes nothing.
+    pub fn changed_record(&self, change: &ConfigChange) -> Option<ConfigRecord> {
+        let put = change.put.as_ref()?;
+        let Some(StoredConfig { record: held, .. }) = self.held(change) else {
+            // A new gray version starts with the details of the main content.
+            let main = change.gray.as_ref().and_then(|_| self.config(&change.name));
+            return Some(ConfigRecord {
+                gray: change.gray.clone(),
+                replaces: 0,
+                ..put.over(main.map(|main| main.record).unwrap_or_default())
+            });
+        };
+        let record = ConfigRecord {
+            gray: change.gray.clone(),
+            ..put.over(held.clone())
+        };
+        (record != held).then_some(ConfigRecord {
+            replaces: held.version,
+            ..record
+        })
+    }
+
+    /// Applies all changes of a write, or none. Returns the keys that it has changed.
+    pub(crate) fn configure(&mut self, write: &ConfigWrite, index: u64) -> Result<Vec<Arc<str>>, NotWritten> {
+        if !write.changes.iter().all(|change| self.allows(change)) {
+            return Err(NotWritten::ConditionFailed);
+        }
+        let mut writer = Writer {
+            table: self,
+            write,
+            index,
+            changed: Vec::new(),
+        };
+        write.changes.iter().for_each(|change| writer.apply(change));
+        if !writer.changed.is_empty() {
+            writer.prune_all();
+        }
+        Ok(writer.changed)
+    }
+}
+
+impl ConfigWrite {
+    /// Adds time and author to a record.
+    pub(crate) fn signed(&self, mut record: ConfigRecord) -> ConfigRecord {
+        if record.replaces == 0 {
+            record.created_ms = self.at_ms;
+            record.creator.clone_from(&self.author);
+            record.creator_source.clone_from(&self.source);
+        }
+        ConfigRecord {
+            modified_ms: self.at_ms,
+            author: self.author.clone(),
+            source: self.source.clone(),
+            ..record
+        }
+    }
+}
+
+/// Applies one [`ConfigWrite`].
+struct Writer<'a> {
+    table: &'a mut KeyValues,
+    write: &'a ConfigWrite,
+    index: u64,
+    changed: Vec<Arc<str>>,
+}
+
+impl Writer<'_> {
+    fn apply(&mut self, change: &ConfigChange) {
+        let (name, changed_before) = (&change.name, self.changed.len());
+        if let Some(record) = self.table.changed_record(change) {
+            let record = self.numbered(name, record);
+            self.archive(name, &change.key());
+            self.put(change.key(), record.encode_to_vec().into());
+        } else if change.put.is_none() {
+            if change.gray.is_none() {
+                let prefix = format!("{GRAYS}{name}/");
+                let grays: Vec<_> = self.table.starting_with(&prefix).map(|(key, _)| key.clone()).collect();
+                grays.iter().for_each(|key| self.remove_version(name, key));
+            }
+            self.remove_version(name, &change.key());
+        }
+        if self.changed.len() > changed_before {
+            self.prune(name);
+        }
+    }
+
+    fn remove_version(&mut self, name: &str, key: &str) {
+        let Some(StoredConfig { record: held, .. }) = self.archive(name, key) else {
+            return;
+        };
+        let removal = ConfigRecord {
+            removed: true,
+            replaces: held.version,
+            created_ms: held.created_ms,
+            format: held.format,
+            app: held.app,
+            gray: held.gray,
+            ..ConfigRecord::default()
+        };
+        let removal = self.numbered(name, removal);
+        self.remove(key.into());
+        self.put(history_key(name, removal.version), removal.encode_to_vec().into());
+    }
+
+    /// Signs a record, and gives it the next number of its configuration.
+    fn numbered(&self, name: &str, record: ConfigRecord) -> ConfigRecord {
+        let prefix = format!("{HISTORY}{name}/");
+        let archived = self.table.starting_with(&prefix).last();
+        let archived = archived.and_then(|(_, stored)| StoredConfig::decode(stored));
+        let current = self.table.gray_configs(name).into_iter().chain(self.table.config(name));
+        let last = current.chain(archived).map(|stored| stored.record.version).max();
+        self.write.signed(ConfigRecord {
+            version: last.unwrap_or(0).saturating_add(1),
+            ..record
+        })
+    }
+
+    /// Adds the value of `key` to the history, and returns it.
+    fn archive(&mut self, name: &str, key: &str) -> Option<StoredConfig> {
+        let stored = self.table.get(key)?.clone();
+        let held = StoredConfig::decode(&stored)?;
+        self.put(history_key(name, held.record.version), stored.value);
+        Some(held)
+    }
+
+    /// Drops the oldest rows of a configuration that has more than its share. Those of this write stay.
+    fn prune(&mut self, name: &str) {
+        let prefix = format!("{HISTORY}{name}/");
+        let rows = self.table.starting_with(&prefix);
+        let mut rows: Vec<_> = rows
+            .map(|(key, row)| (row.revision, key, row.history_bytes(key)))
+            .collect();
+        rows.sort_unstable();
+        let (mut count, mut bytes) = (rows.len(), rows.iter().map(|(.., bytes)| bytes).sum::<u64>());
+        let mut dropped = Vec::new();
+        for (revision, key, size) in rows {
+            if revision == self.index || (count <= ROWS_MAX && bytes <= self.write.history_bytes_max / SHARES) {
+                break;
+            }
+            (count, bytes) = (count - 1, bytes - size);
+            dropped.push(key.clone());
+        }
+        dropped.into_iter().for_each(|key| self.remove(key));
+    }
+
+    /// Drops the oldest rows of all configurations until the rest fits into the budget.
+    fn prune_all(&mut self) {
+        while self.table.history_bytes() > self.write.history_bytes_max
+            && let Some(key) = self.table.oldest_in_history()
+        {
+            self.remove(key);
+        }
+    }
+
+    fn put(&mut self, key: String, value: bytes::Bytes) {
+        let (key, revision) = (Arc::<str>::from(key), self.index);
+        self.table.insert(Arc::clone(&key), KeyValue { value, revision });
+        self.changed.push(key);
+    }
+
+    fn remove(&mut self, key: Arc<str>) {
+        self.table.remove(&key);
+        self.changed.push(key);
+    }
+}
