@@ -183,3 +183,61 @@ async fn a_row_of_the_history_has_the_content_from_before_its_write() {
     let missing = rig.call("GET", &format!("/v3/client/cs/config?{key}")).await;
     assert_eq!((missing.status, &missing.json()["code"]), (200, &20_004.into()));
 }
+
+#[tokio::test]
+async fn a_clone_has_the_counts_of_nacos_and_ids_of_other_namespaces_give_nothing() {
+    let rig = Rig::enforced().await;
+    let admin = rig.admin_token().await;
+    let mut ids = Vec::new();
+    for (namespace, id) in [("dev", "a"), ("dev", "b"), ("dev", "c"), ("prod", "secret")] {
+        let path = format!("/v1/cs/configs?tenant={namespace}&group=G&dataId={id}");
+        rig.call_by(admin, "POST", &path, "content=x").await.is(200, "true");
+        let found = rig.call_by(admin, "GET", &format!("{path}&show=all"), "").await.json();
+        ids.push(found["id"].as_str().unwrap().to_owned());
+    }
+    let token = rig.token_of("ann", &[("dev:*:*", "rw")]).await;
+    let clone = async |policy: &str, copies: &[(usize, &str)]| {
+        let copy = |(index, id): &(usize, &str)| serde_json::json!({ "cfgId": ids[*index], "dataId": id });
+        let body = copies.iter().map(copy).collect::<serde_json::Value>().to_string();
+        let path = format!("/v1/cs/configs?clone=true&tenant=dev&policy={policy}");
+        let answer = rig.call_by(&token, "POST", &path, &body).await.json();
+        ["succCount", "skipCount"].map(|name| answer["data"][name].as_u64().unwrap_or(0))
+    };
+    assert_eq!(clone("ABORT", &[(0, "new"), (1, ""), (2, "later")]).await, [1, 1]);
+    assert_eq!(clone("SKIP", &[(0, "new"), (1, ""), (2, "later")]).await, [1, 2]);
+    assert_eq!(clone("OVERWRITE", &[(0, "new"), (1, ""), (2, "later")]).await, [3, 0]);
+    assert_eq!(clone("SKIP", &[(3, "stolen")]).await, [0, 0]);
+    let remove = format!("/v3/admin/cs/config/batch?ids={},{}", ids[0], ids[3]);
+    assert_eq!(rig.call_by(&token, "DELETE", &remove, "").await.status, 200);
+    for (key, status) in [("tenant=dev&dataId=a", 404), ("tenant=prod&dataId=secret", 200)] {
+        let path = format!("/v1/cs/configs?group=G&{key}");
+        assert_eq!(rig.call_by(admin, "GET", &path, "").await.status, status, "{key}");
+    }
+}
+
+#[tokio::test]
+async fn a_page_has_the_size_that_was_asked_for_and_an_accurate_search_has_no_wildcards() {
+    let rig = Rig::open().await;
+    for number in 0..101 {
+        let path = format!("/v1/cs/configs?dataId=app-{number}&group=G&content=x");
+        rig.call("POST", &path).await.is(200, "true");
+    }
+    for (search, rows) in [("blur", 101), ("accurate", 0)] {
+        let path = format!("/v1/cs/configs?search={search}&dataId=app*&pageSize=1000");
+        let page = rig.call("GET", &path).await.json();
+        assert_eq!(page["pageItems"].as_array().unwrap().len(), rows);
+    }
+    for names in ["dataId=..&group=G", "dataId=a&group=.."] {
+        let refused = rig.call("POST", &format!("/v1/cs/configs?content=x&{names}")).await;
+        assert_eq!(refused.status, 400);
+    }
+}
+
+#[tokio::test]
+async fn a_client_between_two_long_polls_is_listed_with_its_old_copy() {
+    let rig = Rig::open().await;
+    publish(&rig, "one").await;
+    poll(&rig, "old", "").await.is(200, "a.yaml%02G%01");
+    let listeners = rig.call("GET", "/v1/cs/configs/listener?dataId=a.yaml&group=G").await;
+    assert_eq!(listeners.json()["lisentersGroupkeyStatus"]["127.0.0.1"], "old");
+}

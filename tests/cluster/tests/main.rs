@@ -3,6 +3,7 @@
 mod access;
 mod bootstrap;
 mod calls;
+mod configurations;
 mod connections;
 mod convergence;
 mod crowds;

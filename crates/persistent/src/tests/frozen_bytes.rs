@@ -200,3 +200,13 @@ fn after_a_restore_the_clock_is_not_behind_the_state() {
     second.restore(&mut frozen(&first).as_slice(), at(1)).unwrap();
     assert!(second.hybrid().tick() > ahead);
 }
+
+/// The state hash covers the bytes of the record, so they must not change either.
+#[test]
+fn a_level_3_command_for_a_configuration_stores_the_same_bytes_in_every_program() {
+    let command = b"\x09\x01\0\0\0\0\0\0\0\x10\x01\x20\x03\x9a\x01\x16\x0a\x0f\x0a\x05n/g/a\x1a\x06\x0a\x01x\x12\x01m\x12\x01u\x20\x05";
+    let (store, _) = store();
+    super::fixture::apply_commands(&store, 1, vec![Bytes::from_static(command)]);
+    let record = b"\x0a\x01x\x12\x01m\x1a\x04text\x38\x05\x40\x05\x6a\x01u\x7a\x01u\x88\x01\x01";
+    assert_eq!(store.key_values().get("config/n/g/a").unwrap().value, record[..]);
+}
