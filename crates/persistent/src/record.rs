@@ -17,7 +17,7 @@ use std::sync::Arc;
 /// The bytes are not a valid message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub(crate) struct DecodeError(pub(crate) String);
+pub struct DecodeError(pub(crate) String);
 
 impl DecodeError {
     pub(crate) fn of(what: &str, why: impl Display) -> Self {

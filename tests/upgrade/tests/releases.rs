@@ -148,7 +148,7 @@ async fn the_backups_of_every_release_are_restored_with_all_their_content() -> a
             let cluster = program.cluster(1, &[]).await?;
             let admin = Api::first_admin(&cluster).await?;
             program.ask(&admin, &[&["snapshot", "restore"], &file[..]].concat())?;
-            let content = content::saved(fixtures::content(&release)?);
+            let content = fixtures::content(&release)?;
             check_content(Api::of(&cluster, 1), &content)
                 .await
                 .context(file[0].to_owned())?;
