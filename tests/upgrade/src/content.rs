@@ -125,14 +125,18 @@ pub(crate) async fn read(api: &Api, has_records: bool) -> anyhow::Result<Content
         for request in PARTS.map(|part| request.replace("{}", part)) {
             let mut answer = api.ok(&request).await?;
             remove(&mut answer, &TRANSIENT);
-            if request.contains("/cs/") {
-                // In the releases, it is the index of the last write.
-                remove(&mut answer, &["id"]);
-            }
             content.insert(request, answer);
         }
     }
-    Ok(content)
+    Ok(without_config_ids(content))
+}
+
+/// In the releases, the id of a configuration is the index of its last write. So it is not kept.
+pub(crate) fn without_config_ids(mut content: Content) -> Content {
+    for (_, answer) in content.iter_mut().filter(|(request, _)| request.contains("/cs/")) {
+        remove(answer, &["id"]);
+    }
+    content
 }
 
 /// Returns what an export has of `content`: services and namespaces, without selectors and without who has edited an instance.

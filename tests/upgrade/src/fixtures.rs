@@ -111,7 +111,6 @@ pub fn unpack(release: &Path, folder: &Path) -> anyhow::Result<()> {
 /// Fails if it is not recorded.
 pub fn content(release: &Path) -> anyhow::Result<Content> {
     let file = release.join(CONTENT);
-    Ok(serde_json::from_slice(
-        &fs::read(&file).with_context(|| file.display().to_string())?,
-    )?)
+    let stored = fs::read(&file).with_context(|| file.display().to_string())?;
+    Ok(crate::content::without_config_ids(serde_json::from_slice(&stored)?))
 }
