@@ -38,38 +38,18 @@ export HOME=$work
 coproc identity_provider { exec node "$cache/issuer.mjs"; }
 read -r ISSUER <&"${identity_provider[0]}"
 export ISSUER
-# Each node uses its port, and those 1000 and 1001 above it. The last port is for Spring's authorization server.
-port=$(python3 - << 'END'
-import socket
-
-def free(port):
-    with socket.socket() as listener:
-        try:
-            listener.bind(("127.0.0.1", port))
-        except OSError:
-            return False
-    return True
-
-while True:
-    with socket.socket() as given:
-        given.bind(("127.0.0.1", 0))
-        base = given.getsockname()[1]
-    ports = [base + node + more for node in (0, 10, 20) for more in (0, 1000, 1001)] + [base + 30]
-    if max(ports) < 65536 and all(map(free, ports)):
-        print(base)
-        break
-END
-)
+# Each node uses its port, and those 1000 and 1001 above it. Port + 30 is for Spring's authorization server.
+port=$(python3 ../compat/free_ports.py 0 10 20 1000 1010 1020 1001 1011 1021 30 40 1040 1041)
 export SPRING_ISSUER=http://127.0.0.1:$((port + 30))
 issuers="{url=\"$ISSUER\",roles=[\"client_id=orders -> reader\"]}"
 if [ -n "$spring" ]; then
   issuers+=",{url=\"$SPRING_ISSUER\",audiences=[\"orders\"],roles=[\"sub=orders -> reader\"]}"
 fi
 "$muster" dev --base-port "$port" --data-dir "$work/data" --log warn --set access.mode=enforced \
-  --set "access.issuer=http://127.0.0.1:$port" \
+  --set access.password_grant=true --set "access.issuer=http://127.0.0.1:$port" \
   --set "access.issuers=[$issuers]" > "$work/dev.log" 2>&1 &
-cluster=$!
-trap 'kill -INT $cluster; wait $cluster || true; rm -rf "$work"' EXIT
+nodes=($!)
+trap 'kill -INT "${nodes[@]}"; wait "${nodes[@]}" || true; rm -rf "$work"' EXIT
 curl --silent --output /dev/null --retry 60 --retry-delay 1 --retry-all-errors --fail "http://127.0.0.1:$port/health/ready"
 
 export MUSTER_SERVER=127.0.0.1:$port
@@ -83,6 +63,11 @@ page=http://127.0.0.1:9/callback
 "$muster" client create portal --redirect-uri $page --rotate-refresh true --output json > "$work/portal.json"
 "$muster" client create service --role dev --output json > "$work/service.json"
 "$muster" client create page --public --redirect-uri $page
+# Libraries differ in how they encode these characters for HTTP Basic.
+export CHOSEN_SECRET='a+b c%41/=:'
+moved=(client create moved --secret-file - --role dev --redirect-uri "$page" --grant-type={client_credentials,authorization_code,refresh_token,password})
+"$muster" "${moved[@]}" <<< "$CHOSEN_SECRET"
+"$muster" client create app --public --grant-type={password,refresh_token}
 node -e '
   const { privateKey } = require("node:crypto").generateKeyPairSync("ec", { namedCurve: "P-256" });
   const { d, ...key } = privateKey.export({ format: "jwk" });
@@ -94,13 +79,23 @@ node -e '
 
 export SERVER=http://127.0.0.1:$port OTHER_SERVER=http://127.0.0.1:$((port + 20)) SECRETS=$work
 "$cache/venv/bin/python" client.py
+"$cache/venv/bin/python" defaults.py
 node "$cache/client.mjs"
+node "$cache/defaults.mjs"
 node "$cache/external.mjs"
 if [ -n "$spring" ]; then
   "$muster" client create caller --role dev --audience muster --audience shop --output json > "$work/caller.json"
+  plain=127.0.0.1:$((port + 40))
+  export PLAIN_SERVER=http://$plain
+  env -u MUSTER_SERVER "$muster" server --listen "$plain" --data-dir "$work/plain" --set access.plain_jwt_type=true > "$work/plain.log" 2>&1 &
+  nodes+=($!)
+  curl --silent --output /dev/null --retry 60 --retry-delay 1 --retry-all-errors --fail "$PLAIN_SERVER/health/ready"
+  echo an-admin-password | "$muster" user first-admin --server "$plain"
+  echo an-admin-password | "$muster" login nacos --server "$plain"
+  "$muster" "${moved[@]}" --server "$plain" <<< "$CHOSEN_SECRET"
   secret() { node -p 'JSON.parse(require("node:fs").readFileSync(process.argv[1])).client_secret' "$work/$1.json"; }
   SERVICE_SECRET=$(secret service) CALLER_SECRET=$(secret caller) \
-    java -Xmx256m -cp "$cache/spring/classes:$cache/spring/lib/*" muster.Spring
+    java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$cache/spring/classes:$cache/spring/lib/*" muster.Spring
 fi
 if grep --quiet --recursive --include='*.log' --regexp=an-admin-password --regexp=a-user-password --regexp=muster_code "$work"; then
   echo "a log contains a password or a code" >&2

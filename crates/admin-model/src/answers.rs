@@ -480,13 +480,40 @@ pub struct OAuthClient {
     pub jwks: String,
 }
 
+/// An OAuth2 client, with the settings that servers have from version 0.2.0.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct OAuthClientDetails {
+    /// The settings that all versions have.
+    #[serde(flatten)]
+    pub client: OAuthClient,
+    /// Names that other servers are told beside its roles. They allow nothing in the cluster.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub authorities: Vec<String>,
+    /// Whether it may ask for any scope of other servers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub any_scope: bool,
+}
+
+impl OAuthClientDetails {
+    /// Creates it from its fields.
+    pub fn new(client: OAuthClient, authorities: Vec<String>, any_scope: bool) -> Self {
+        Self {
+            client,
+            authorities,
+            any_scope,
+        }
+    }
+}
+
 /// A new secret of an OAuth2 client.
 #[derive(Clone, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct OAuthSecret {
     /// The id of the client.
     pub client_id: String,
-    /// The secret. The server does not tell it again. There is none for a public client and for one with keys.
+    /// The secret. The server does not tell it again. There is none for a public client, for one with keys, and if it was chosen.
     pub client_secret: Option<String>,
 }
 

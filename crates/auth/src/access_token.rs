@@ -1,6 +1,6 @@
 //! Signs and verifies the access tokens of OAuth2: JSON Web Tokens with an ECDSA signature, in the form of RFC 9068.
 //!
-//! The first part of a token is one fixed text for each key. A token cannot choose how it is verified.
+//! The first part of a token is a fixed text for each key and [`JwtType`]. A token cannot choose how it is verified.
 
 use crate::clients::TOKEN_SECONDS;
 use crate::jwt;
@@ -15,12 +15,25 @@ use ring::signature::{
     ECDSA_P256_SHA256_FIXED, ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair, UnparsedPublicKey,
 };
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 use std::time::Duration;
 
 /// How long a new key is published before it signs. Other servers read the keys again after five minutes: Spring Security's
 /// default, and the `max-age` of the response with the keys.
 const PUBLISHED_BEFORE_USE: Duration = Duration::from_secs(600);
+
+/// Tokens with a shorter life, in seconds, are valid until the end of the second in which they expire. Times are whole seconds, so
+/// they could otherwise expire before the client has them.
+const SHORT_LIFE: u64 = 10;
+
+/// The type that the header of a token names. Servers that check tokens accept only one of them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum JwtType {
+    /// `at+jwt`, which RFC 9068 demands.
+    #[default]
+    AccessToken,
+    /// `JWT`, which Spring Security demands by default.
+    Plain,
+}
 
 /// The claims of an access token.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -51,6 +64,11 @@ pub struct AccessClaims {
 }
 
 impl AccessClaims {
+    /// Until when this cluster accepts it, in seconds since the epoch.
+    pub(crate) fn ends(&self) -> u64 {
+        self.exp + u64::from(self.exp < self.iat + SHORT_LIFE)
+    }
+
     /// The user who has logged in. `None` if the token was issued for the client itself.
     pub fn user(&self) -> Option<&str> {
         self.password_set_ms.map(|_| self.sub.as_str())
@@ -84,9 +102,9 @@ fn key_pair(secret: &[u8]) -> Option<EcdsaKeyPair> {
 }
 
 /// Returns a token. `None` if the key cannot be read.
-pub(crate) fn sign(key: &SigningKeyRecord, claims: &AccessClaims) -> Option<String> {
+pub(crate) fn sign(key: &SigningKeyRecord, kind: JwtType, claims: &AccessClaims) -> Option<String> {
     let pair = key_pair(&key.secret)?;
-    let header = PublicKey::of(key)?.header();
+    let header = PublicKey::of(key)?.header(kind);
     Some(jwt::encode(&header, claims, |signed| {
         pair.sign(&SystemRandom::new(), signed)
             .expect("the system has a source of random numbers")
@@ -97,24 +115,23 @@ pub(crate) fn sign(key: &SigningKeyRecord, claims: &AccessClaims) -> Option<Stri
 pub(crate) fn verify(keys: &SigningKeys, token: &str, now_ms: u64) -> Option<AccessClaims> {
     let token = jwt::Parts::split(token)?;
     let key = keys.all(now_ms).find(|key| {
-        let public = PublicKey::of(key);
-        public.is_some_and(|public| public.header() == token.header)
+        let kinds = [JwtType::AccessToken, JwtType::Plain];
+        PublicKey::of(key).is_some_and(|public| kinds.iter().any(|kind| public.header(*kind) == token.header))
     })?;
     let key = UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, key.public_key);
     let verified = key.verify(token.signed.as_bytes(), &token.signature);
     verified.ok().and_then(|()| token.claims())
 }
 
-/// Returns the public keys as a JSON Web Key Set (RFC 7517), with which other servers verify tokens.
-pub(crate) fn key_set(keys: &SigningKeys, now_ms: u64) -> Value {
-    let keys = keys.all(now_ms).filter_map(|key| Some(PublicKey::of(&key)?.jwk()));
-    json!({ "keys": keys.collect::<Vec<_>>() })
+/// Returns the keys with which other servers verify tokens.
+pub(crate) fn public_keys(keys: &SigningKeys, now_ms: u64) -> Vec<PublicKey> {
+    keys.all(now_ms).filter_map(|key| PublicKey::of(&key)).collect()
 }
 
 /// A point on the curve P-256, in base64.
-struct PublicKey {
-    x: String,
-    y: String,
+pub struct PublicKey {
+    pub x: String,
+    pub y: String,
 }
 
 impl PublicKey {
@@ -129,18 +146,18 @@ impl PublicKey {
     }
 
     /// The thumbprint of RFC 7638. It differs from the ids of keys that another cluster had at the same address.
-    fn id(&self) -> String {
+    pub fn id(&self) -> String {
         let members = format!(r#"{{"crv":"P-256","kty":"EC","x":"{}","y":"{}"}}"#, self.x, self.y);
         URL_SAFE_NO_PAD.encode(digest::digest(&digest::SHA256, members.as_bytes()))
     }
 
-    fn header(&self) -> String {
-        let header = format!(r#"{{"typ":"at+jwt","alg":"ES256","kid":"{}"}}"#, self.id());
+    fn header(&self, kind: JwtType) -> String {
+        let kind = match kind {
+            JwtType::AccessToken => "at+jwt",
+            JwtType::Plain => "JWT",
+        };
+        let header = format!(r#"{{"typ":"{kind}","alg":"ES256","kid":"{}"}}"#, self.id());
         URL_SAFE_NO_PAD.encode(header)
-    }
-
-    fn jwk(&self) -> Value {
-        json!({ "kty": "EC", "crv": "P-256", "x": self.x, "y": self.y, "kid": self.id(), "use": "sig", "alg": "ES256" })
     }
 }
 

@@ -15,6 +15,8 @@ use std::slice;
 
 /// How long an assertion is valid after it was signed, in seconds, even if it claims a longer life. Some libraries claim an hour.
 const LIFE: u64 = 60;
+/// How soon an assertion must expire if it does not say when it was signed, in seconds. Nimbus 9 gives it five minutes, MSAL ten.
+const UNDATED_LIFE_MAX: u64 = 600;
 /// How far the clock of a client may be ahead, in seconds.
 const CLOCK_SKEW: u64 = 60;
 /// The most assertions that are remembered. Beyond that all are forgotten, so that one client cannot keep out the others.
@@ -43,20 +45,23 @@ pub(crate) struct Assertion<'t> {
 
 impl<'t> Assertion<'t> {
     /// Returns `None` if it is also for others than these audiences, if it is too old, or if something is missing.
-    pub(crate) fn parse(text: &'t str, audiences: &[&str], now: u64) -> Option<Self> {
+    pub(crate) fn parse(text: &'t str, audiences: &[String], now: u64) -> Option<Self> {
         let token = Parts::split(text)?;
         let (header, claims): (Header, Value) = (token.parse_header()?, token.claims()?);
         let client = claims["iss"].as_str()?;
         let ends = seconds(&claims["exp"])?;
-        let signed = claims.get("iat").map_or(Some(ends.saturating_sub(LIFE)), seconds)?;
+        let (signed, life) = match claims.get("iat") {
+            Some(signed) => (seconds(signed)?, LIFE),
+            None => (ends.saturating_sub(UNDATED_LIFE_MAX), UNDATED_LIFE_MAX),
+        };
         let begins = claims.get("nbf").map_or(Some(signed), seconds)?.max(signed);
-        let ends = ends.min(signed.saturating_add(LIFE));
+        let ends = ends.min(signed.saturating_add(life));
         // Another server could use an assertion that is also for it.
         let named = match &claims["aud"] {
             Value::Array(all) => all.as_slice(),
             one => slice::from_ref(one),
         };
-        let is_ours = |name: &Value| name.as_str().is_some_and(|name| audiences.contains(&name));
+        let is_ours = |name: &Value| audiences.iter().any(|ours| name == ours);
         let is_for_us = !named.is_empty() && named.iter().all(is_ours);
         let is_valid = begins <= now + CLOCK_SKEW && now <= ends;
         let is_complete = claims["sub"] == client && header.crit.is_none();

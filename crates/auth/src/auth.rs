@@ -12,7 +12,8 @@ use crate::records::{UserRecord, concerns_rights};
 use crate::signing_keys::SigningKeys;
 use crate::token::Claims;
 use crate::{
-    AuditEntry, AuditEvent, LoginError, Outcome, TokenFault, TokenSecret, access_token, jwt, logouts, metrics, sealed,
+    AuditEntry, AuditEvent, JwtType, LoginError, Outcome, TokenFault, TokenSecret, access_token, jwt, logouts, metrics,
+    sealed,
 };
 use muster_model::{Caller, Login, Networks, Permissions, Principal};
 use muster_persistent::{KeysChanged, Persistent};
@@ -57,6 +58,8 @@ pub struct Config {
     pub issuer: Option<String>,
     /// Whether OAuth2 clients with the grant type `password` can exchange the password of a user for tokens.
     pub password_grant: bool,
+    /// The type that the signed tokens of OAuth2 clients name.
+    pub jwt_type: JwtType,
     /// Other servers whose tokens are accepted.
     pub issuers: Vec<IssuerConfig>,
     /// The addresses that many clients share. A client there is not locked out because others have failed to log in.
@@ -76,6 +79,7 @@ impl Default for Config {
             token_secrets: Vec::new(),
             issuer: None,
             password_grant: false,
+            jwt_type: JwtType::default(),
             issuers: Vec::new(),
             gateways: Networks::default(),
             audit_file: None,
@@ -143,6 +147,8 @@ pub(crate) struct Inner {
     permissions: Mutex<(u64, PermissionsByRoles)>,
     /// Passwords that were right, by an HMAC of user and password, with the time when the password was set.
     pub(crate) passwords: papaya::HashMap<[u8; 32], u64>,
+    /// Chosen secrets of OAuth2 clients that were right, by an HMAC of hash and secret: once, and once for each address.
+    pub(crate) secrets: papaya::HashSet<([u8; 32], Option<IpAddr>)>,
     pub(crate) password_key: hmac::Key,
 }
 
@@ -176,6 +182,7 @@ impl Auth {
             tokens: papaya::HashMap::new(),
             permissions: Mutex::default(),
             passwords: papaya::HashMap::new(),
+            secrets: papaya::HashSet::new(),
             password_key: hmac::Key::new(hmac::HMAC_SHA256, &random::<32>()),
         };
         let auth = Self { inner: Arc::new(inner) };

@@ -131,7 +131,7 @@ impl AuthorizationRecord {
         };
         if !self.access.as_ref().is_some_and(is_reused) {
             // Other instances of the client still use the old one, and were told that it is valid until it expires.
-            self.replaced = self.access.take().filter(|token| token.expires > now);
+            self.replaced = self.access.take().filter(|token| token.expires >= now);
             self.access = lives.access.map(|life| self.new_token(life, now));
         }
         if self.refresh.as_ref().is_none_or(|token| token.expires <= now) {
@@ -288,7 +288,7 @@ impl Accounts {
                 return Ok(Err(OAuthError::InvalidGrant));
             }
             let narrowed = scope.unwrap_or(&record.scope).to_owned();
-            if !has_all(&record.scope, &narrowed) || !has_all(&client.scopes.join(" "), &narrowed) {
+            if !has_all(&record.scope, &narrowed) || !client.has_scope(&narrowed) {
                 return Ok(Err(OAuthError::InvalidScope));
             }
             record.replaced = None;

@@ -4,25 +4,26 @@ use crate::AccountError;
 use crate::accounts::{Accounts, ROLES_PER_USER_MAX, check_name, check_room, full};
 use crate::assertion::is_key_set;
 use crate::expiring::Expiring;
-use crate::grant_types::{AUTHORIZATION_CODE, CLIENT_CREDENTIALS, GRANT_TYPES, PASSWORD, REFRESH_TOKEN};
+use crate::grant_types::{AUTHORIZATION_CODE, CLIENT_CREDENTIALS, GRANT_TYPES, REFRESH_TOKEN};
 use crate::records::{CLIENTS, ClientRecord, REVOKED_TOKENS, RevokedTokenRecord, client_key};
 use crate::redirects;
 use crate::table::{self, Draft};
+use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
 const CLIENTS_MAX: usize = 10_000;
 const ID_BYTES_MAX: usize = 200;
 /// Maximum size of the scopes of a client in its tokens, in bytes. Its audiences have the same limit.
-const WORDS_BYTES_MAX: usize = 1_000;
+pub(crate) const WORDS_BYTES_MAX: usize = 1_000;
 /// The bytes that a word takes in a JSON list besides its text: two quotes and a comma.
 const WORD_BYTES_MORE: usize = 3;
 /// A new secret is valid together with the one before, so that a service can change over without a pause.
 const SECRETS_MAX: usize = 2;
 /// How long the tokens of a client can be valid, in seconds.
-pub(crate) const TOKEN_SECONDS: RangeInclusive<u64> = 10..=86_400;
+pub(crate) const TOKEN_SECONDS: RangeInclusive<u64> = 1..=86_400;
 /// How long a refresh token of a client can be valid, in seconds.
-const REFRESH_SECONDS: RangeInclusive<u64> = 60..=31_536_000;
+const REFRESH_SECONDS: RangeInclusive<u64> = 1..=31_536_000;
 const REDIRECT_URIS_MAX: usize = 10;
 const REVOKED_PER_CLIENT_MAX: usize = 1_000;
 /// Revoked tokens are kept until they would have expired.
@@ -66,6 +67,24 @@ pub struct OAuthClient {
     pub rotates_refresh: bool,
     /// Its public keys, as a JSON Web Key Set. Empty: it has none.
     pub keys: String,
+    /// Names that other servers are told beside its roles. They allow nothing here.
+    pub authorities: Vec<String>,
+    /// It may ask for any scope that means nothing to this cluster.
+    pub any_scope: bool,
+}
+
+/// A secret that an OAuth2 client has already. It never appears in logs.
+#[derive(Clone, PartialEq, Eq)]
+pub enum ChosenSecret {
+    Plain(String),
+    /// A hash that another server has stored: bcrypt or argon2id.
+    Hash(String),
+}
+
+impl fmt::Debug for ChosenSecret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("ChosenSecret(…)")
+    }
 }
 
 /// Changes of an OAuth2 client. What is `None` stays as it is; a new client gets the defaults.
@@ -85,6 +104,10 @@ pub struct OAuthClientEdit {
     pub rotates_refresh: Option<bool>,
     /// A new client with keys has no secret.
     pub keys: Option<String>,
+    pub authorities: Option<Vec<String>>,
+    pub any_scope: Option<bool>,
+    /// Replaces all secrets. The tokens of the client stay valid.
+    pub secret: Option<ChosenSecret>,
 }
 
 impl OAuthClientEdit {
@@ -92,11 +115,22 @@ impl OAuthClientEdit {
         self.keys.as_ref().is_some_and(|keys| !keys.is_empty())
     }
 
-    fn check(&self) -> Result<(), AccountError> {
-        let roles = self.roles.as_deref().unwrap_or_default();
-        roles.iter().try_for_each(|role| check_name("role", role))?;
-        if roles.len() > ROLES_PER_USER_MAX {
-            return Err(full("roles of a client", ROLES_PER_USER_MAX));
+    /// Whether it stores something that programs below feature level 3 would drop, or would check without a limit.
+    pub(crate) fn needs_third_level(&self) -> bool {
+        let has_authorities = self.authorities.as_ref().is_some_and(|names| !names.is_empty());
+        has_authorities || self.any_scope == Some(true) || self.secret.is_some()
+    }
+
+    pub(crate) fn check(&self) -> Result<(), AccountError> {
+        for (names, one, all) in [
+            (&self.roles, "role", "roles of a client"),
+            (&self.authorities, "role or authority", "authorities of a client"),
+        ] {
+            let names = names.as_deref().unwrap_or_default();
+            names.iter().try_for_each(|name| check_name(one, name))?;
+            if names.len() > ROLES_PER_USER_MAX {
+                return Err(full(all, ROLES_PER_USER_MAX));
+            }
         }
         for words in [&self.scopes, &self.audiences].into_iter().flatten() {
             if words.is_empty() || !words.iter().all(|word| is_word(word)) {
@@ -136,9 +170,13 @@ impl OAuthClientEdit {
         }
     }
 
-    fn apply(&self, client: &mut ClientRecord) {
+    fn apply(&self, secret_hash: Option<&str>, client: &mut ClientRecord) {
+        if let Some(hash) = secret_hash {
+            client.secrets = vec![hash.to_owned()];
+        }
         let parts = [
             (&self.roles, &mut client.roles),
+            (&self.authorities, &mut client.authorities),
             (&self.scopes, &mut client.scopes),
             (&self.audiences, &mut client.audiences),
             (&self.grant_types, &mut client.grant_types),
@@ -151,6 +189,7 @@ impl OAuthClientEdit {
         }
         client.token_seconds = self.token_seconds.unwrap_or(client.token_seconds);
         client.refresh_seconds = self.refresh_seconds.unwrap_or(client.refresh_seconds);
+        client.any_scope = self.any_scope.unwrap_or(client.any_scope);
         client.is_opaque = self.is_opaque.unwrap_or(client.is_opaque);
         client.rotates_refresh = self.rotates_refresh.unwrap_or(client.rotates_refresh);
         if let Some(keys) = &self.keys {
@@ -171,7 +210,7 @@ impl ClientRecord {
 
     /// Fails if the settings do not fit together.
     fn check(&self) -> Result<(), AccountError> {
-        let needs_proof = !self.keys.is_empty() || [CLIENT_CREDENTIALS, PASSWORD].iter().any(|name| self.allows(name));
+        let needs_proof = !self.keys.is_empty() || !self.secrets.is_empty() || self.allows(CLIENT_CREDENTIALS);
         if self.is_public && needs_proof {
             return Err(AccountError::PublicClient);
         }
@@ -183,7 +222,7 @@ impl ClientRecord {
 }
 
 /// Whether the text can be a scope (RFC 6749, 3.3).
-fn is_word(text: &str) -> bool {
+pub(crate) fn is_word(text: &str) -> bool {
     !text.is_empty()
         && text
             .bytes()
@@ -191,7 +230,7 @@ fn is_word(text: &str) -> bool {
 }
 
 /// An id contains only characters that need no encoding in URLs, forms and headers.
-fn check_id(id: &str) -> Result<(), AccountError> {
+pub(crate) fn check_id(id: &str) -> Result<(), AccountError> {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._~-".contains(&byte);
     let fits = (1..=ID_BYTES_MAX).contains(&id.len()) && id.bytes().all(is_plain);
     if fits { Ok(()) } else { Err(AccountError::BadClientId) }
@@ -233,11 +272,13 @@ impl Accounts {
             refresh_ttl: Duration::from_secs(record.refresh_seconds),
             rotates_refresh: record.rotates_refresh,
             keys: record.keys,
+            authorities: record.authorities,
+            any_scope: record.any_scope,
         });
         clients.collect()
     }
 
-    /// Registers a client.
+    /// Registers a client whose id and settings are checked.
     pub(crate) async fn create_client(
         &self,
         id: &str,
@@ -247,8 +288,6 @@ impl Accounts {
         now_ms: u64,
         deadline: Instant,
     ) -> Result<(), AccountError> {
-        check_id(id)?;
-        edit.check()?;
         table::change(&self.persistent, deadline, |draft| {
             if draft.read::<ClientRecord>(&client_key(id)).is_some() {
                 return Err(AccountError::ClientExists(id.to_owned()));
@@ -260,7 +299,6 @@ impl Accounts {
                 false => &[CLIENT_CREDENTIALS],
             };
             let mut client = ClientRecord {
-                secrets: secret_hash.into_iter().map(str::to_owned).collect(),
                 is_public,
                 grant_types: grant_types.iter().map(|name| (*name).to_owned()).collect(),
                 refresh_seconds: REFRESH_SECONDS_DEFAULT,
@@ -271,7 +309,7 @@ impl Accounts {
                 epoch: now_ms,
                 ..ClientRecord::default()
             };
-            edit.apply(&mut client);
+            edit.apply(secret_hash, &mut client);
             client.check()?;
             draft.put(client_key(id), &client);
             Ok(())
@@ -283,12 +321,12 @@ impl Accounts {
         &self,
         id: &str,
         edit: &OAuthClientEdit,
+        secret_hash: Option<&str>,
         deadline: Instant,
     ) -> Result<(), AccountError> {
-        edit.check()?;
         table::change(&self.persistent, deadline, |draft| {
             let mut client = read_client(draft, id)?;
-            edit.apply(&mut client);
+            edit.apply(secret_hash, &mut client);
             client.check()?;
             draft.put(client_key(id), &client);
             Ok(())

@@ -55,7 +55,7 @@ pub enum OAuthError {
     #[error("unknown client or wrong secret")]
     InvalidClient,
     #[error(
-        "a client assertion needs the id of the client in `iss` and `sub`, and the URL of access.issuer in `aud`. It is valid for a minute, and only once"
+        "a client assertion needs the id of the client in `iss` and `sub`, and the URL of access.issuer in `aud`. It is valid once, for a minute after `iat`; without `iat`, `exp` must be within ten minutes"
     )]
     InvalidAssertion,
     #[error("the client may not get this scope")]
@@ -91,9 +91,9 @@ pub enum AccountError {
     Denied,
     #[error("the name of a {0} must have 1 to {max} bytes and no control characters", max = crate::NAME_BYTES_MAX)]
     BadName(&'static str),
-    #[error("a password must have 1 to {max} bytes", max = crate::PASSWORD_BYTES_MAX)]
+    #[error("a password or secret must have 1 to {max} bytes", max = crate::PASSWORD_BYTES_MAX)]
     BadPassword,
-    #[error("the hash of the password is neither bcrypt with a cost of at most {max} nor argon2id", max = crate::records::BCRYPT_COST_MAX)]
+    #[error("the hash of the password or secret is neither bcrypt with a cost of at most {max} nor argon2id", max = crate::records::BCRYPT_COST_MAX)]
     BadHash,
     #[error("user '{0}' already exists")]
     UserExists(String),
@@ -122,7 +122,7 @@ pub enum AccountError {
     BadRedirectUri(String),
     #[error("a client with the grant type authorization_code needs a redirect URI")]
     NoRedirectUri,
-    #[error("a public client has no secret and no keys, so it cannot use client_credentials or password")]
+    #[error("a public client has no secret and no keys, so it cannot use client_credentials")]
     PublicClient,
     /// Nobody should send a private key.
     #[error("the keys of a client must be a JSON Web Key Set of at most 4 KiB, with public keys only")]

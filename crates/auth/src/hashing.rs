@@ -1,5 +1,6 @@
 //! Runs the hashing of passwords on few threads of low priority, so that many logins do not slow down other requests.
 
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -14,7 +15,7 @@ const WAITING_MAX: usize = 10_000;
 pub(crate) struct Busy;
 
 pub(crate) struct Hashing {
-    threads: Semaphore,
+    threads: Arc<Semaphore>,
     places: Semaphore,
 }
 
@@ -22,7 +23,7 @@ impl Hashing {
     pub(crate) fn new() -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self {
-            threads: Semaphore::new(cores.div_ceil(CORES_PER_THREAD)),
+            threads: Arc::new(Semaphore::new(cores.div_ceil(CORES_PER_THREAD))),
             places: Semaphore::new(WAITING_MAX),
         }
     }
@@ -35,8 +36,13 @@ impl Hashing {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Busy> {
         let _place = self.places.try_acquire().map_err(|_| Busy)?;
-        let waited = timeout(wait, self.threads.acquire()).await;
-        let _thread = waited.map_err(|_| Busy)?.map_err(|_| Busy)?;
+        let waited = timeout(wait, Arc::clone(&self.threads).acquire_owned()).await;
+        let thread = waited.map_err(|_| Busy)?.map_err(|_| Busy)?;
+        // The work goes on if the request is cancelled, so it keeps the permit.
+        let work = move || {
+            let _thread = thread;
+            work()
+        };
         match known() {
             Some(answer) => Ok(answer),
             None => muster_runtime::background(work).await.map_err(|error| {

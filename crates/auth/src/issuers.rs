@@ -34,7 +34,7 @@ const CLOCK_SKEW: u64 = 60;
 /// OpenID Connect allows 255 bytes. The names of service accounts in Kubernetes have up to 340.
 const SUBJECT_BYTES_MAX: usize = 400;
 /// The types of access tokens. Others, such as that of logout tokens, are for other purposes.
-const TYPES: [&str; 3] = ["JWT", "at+jwt", "application/at+jwt"];
+const TYPES: [&str; 4] = ["JWT", "application/jwt", "at+jwt", "application/at+jwt"];
 
 /// An external issuer, and what its tokens are worth here.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -69,23 +69,36 @@ impl RoleRule {
     }
 
     fn applies(&self, claims: &Value) -> bool {
-        let nested = || self.claim.split('.').try_fold(claims, |within, name| within.get(name));
-        match claims.get(&self.claim).or_else(nested) {
+        match claims.get(&self.claim) {
             // A list of words in one text. Other texts can be chosen by users, such as their full names.
             Some(Value::String(text)) if ["scope", "scp"].contains(&self.claim.as_str()) => {
                 text.split(' ').any(|word| word == self.value)
             }
-            Some(found) => contains(found, &self.value),
-            None => false,
+            _ => has_at(claims, &self.claim, &self.value),
         }
     }
 }
 
-/// Whether a claim is this text, or a list with it.
+/// Whether the claim at `path` contains a value. A dot separates two names, or is part of one, as in `kubernetes.io.namespace`.
+fn has_at(within: &Value, path: &str, wanted: &str) -> bool {
+    if let Value::Array(all) = within {
+        return all.iter().any(|one| has_at(one, path, wanted));
+    }
+    let has_below = |(dot, _): (usize, &str)| {
+        let inner = within.get(&path[..dot]);
+        inner.is_some_and(|inner| has_at(inner, &path[dot + 1..], wanted))
+    };
+    within.get(path).is_some_and(|claim| contains(claim, wanted)) || path.match_indices('.').any(has_below)
+}
+
+/// Whether a claim is this text, boolean or number, or a list with it.
 fn contains(claim: &Value, wanted: &str) -> bool {
     match claim {
-        Value::Array(values) => values.iter().any(|value| value.as_str() == Some(wanted)),
-        single => single.as_str() == Some(wanted),
+        Value::Array(values) => values.iter().any(|value| contains(value, wanted)),
+        Value::String(text) => text == wanted,
+        Value::Bool(flag) => wanted.parse() == Ok(*flag),
+        Value::Number(number) => number.to_string() == wanted,
+        Value::Null | Value::Object(_) => false,
     }
 }
 
@@ -154,11 +167,15 @@ impl Issuer {
         if !jwk::ALGORITHMS.contains(&header.alg.as_str()) {
             return Err(TokenFault::Algorithm);
         }
-        let is_for = |audience: &String| contains(&claims["aud"], audience);
+        // The access tokens of Amazon Cognito name only the client that they were issued to.
+        let named = claims.get("aud").unwrap_or(&claims["client_id"]);
+        let is_for = |audience: &String| contains(named, audience);
         if !self.config.audiences.iter().any(is_for) {
             return Err(TokenFault::Audience);
         }
-        let subject = claims["sub"].as_str().unwrap_or_default();
+        // Duende IdentityServer and others leave it out if a client gets a token for itself.
+        let subject = ["sub", "client_id", "azp"].iter().find_map(|name| claims.get(name));
+        let subject = subject.and_then(Value::as_str).unwrap_or_default();
         let is_name = (1..=SUBJECT_BYTES_MAX).contains(&subject.len()) && !subject.contains(char::is_control);
         let begins = claims.get("nbf").map_or(Some(0), seconds);
         let (true, Some(begins), Some(expires)) = (is_name, begins, seconds(&claims["exp"])) else {
@@ -332,6 +349,10 @@ mod tests {
             "name": "platform shop",
             "realm_access": { "roles": ["admin"] },
             "https://example.com/roles": ["dev"],
+            "kubernetes.io": { "namespace": "shop", "serviceaccount": { "name": "orders" } },
+            "resource_access": { "shop.api": { "roles": ["buyer"] } },
+            "teams": [{ "id": 7 }, { "id": 8 }],
+            "email_verified": true,
         });
         let applies = |rule: &str| RoleRule::parse(rule).unwrap().applies(&claims);
         for rule in [
@@ -340,6 +361,11 @@ mod tests {
             "scope=orders->r",
             "realm_access.roles=admin -> r",
             "https://example.com/roles = dev -> r",
+            "kubernetes.io.namespace=shop -> r",
+            "kubernetes.io.serviceaccount.name=orders -> r",
+            "resource_access.shop.api.roles=buyer -> r",
+            "teams.id=8 -> r",
+            "email_verified=true -> r",
         ] {
             assert!(applies(rule), "{rule}");
         }
@@ -350,6 +376,11 @@ mod tests {
             "realm_access=admin -> r",
             "roles=admin -> r",
             "groups.shop=shop -> r",
+            "kubernetes.io.namespace=orders -> r",
+            "kubernetes.namespace=shop -> r",
+            "teams.id=9 -> r",
+            "email_verified=false -> r",
+            "missing=null -> r",
         ] {
             assert!(!applies(rule), "{rule}");
         }

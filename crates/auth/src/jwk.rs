@@ -12,8 +12,8 @@ use serde::Deserialize;
 use serde_json::Value;
 
 /// The algorithms that a token can be signed with.
-pub(crate) const ALGORITHMS: [&str; 9] = [
-    "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA",
+pub(crate) const ALGORITHMS: [&str; 10] = [
+    "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA", "Ed25519",
 ];
 /// The most keys of an issuer that are used. Issuers have up to ten.
 const KEYS_MAX: usize = 30;
@@ -125,7 +125,11 @@ impl IssuerKey {
     /// Whether this can be the key that a token names. A token without an id can have any key.
     pub(crate) fn fits(&self, id: Option<&str>, algorithm: &str) -> bool {
         let is_named = id.is_none_or(|id| self.id.as_deref() == Some(id));
-        let is_allowed = self.algorithm.as_deref().is_none_or(|only| only == algorithm);
+        let algorithm = usual_name(algorithm);
+        let is_allowed = self
+            .algorithm
+            .as_deref()
+            .is_none_or(|only| usual_name(only) == algorithm);
         let is_possible = match &self.kind {
             Kind::Rsa(_) => rsa(algorithm).is_some(),
             Kind::Curve(only, _) => *only == algorithm,
@@ -142,6 +146,11 @@ impl IssuerKey {
     }
 }
 
+/// RFC 9864 gives EdDSA a second name.
+fn usual_name(algorithm: &str) -> &str {
+    if algorithm == "Ed25519" { "EdDSA" } else { algorithm }
+}
+
 fn rsa(algorithm: &str) -> Option<&'static RsaParameters> {
     Some(match algorithm {
         "RS256" => &signature::RSA_PKCS1_2048_8192_SHA256,
@@ -154,8 +163,10 @@ fn rsa(algorithm: &str) -> Option<&'static RsaParameters> {
     })
 }
 
+/// Decodes base64. Some issuers write it with padding, or with the standard alphabet.
 fn bytes(text: Option<String>) -> Option<Vec<u8>> {
-    URL_SAFE_NO_PAD.decode(text?).ok()
+    let text = text?.trim_end_matches('=').replace('+', "-").replace('/', "_");
+    URL_SAFE_NO_PAD.decode(text).ok()
 }
 
 /// Decodes a number. `ring` refuses zeros at its start, which some issuers write.
@@ -205,6 +216,17 @@ mod tests {
         ] {
             assert!(!key.fits(Some(id), algorithm), "{id} {algorithm}");
         }
+    }
+
+    #[test]
+    fn a_key_can_be_in_standard_base64_and_eddsa_has_two_names() {
+        let standard = format!("{}==", N.replace('-', "+").replace('_', "/"));
+        let keys = keys(json!([
+            { "kty": "RSA", "n": standard, "e": "AQAB" },
+            { "kty": "OKP", "crv": "Ed25519", "alg": "EdDSA", "x": "AAAA" },
+        ]));
+        assert!(keys[0].has_signed("RS256", b"signed", &URL_SAFE_NO_PAD.decode(RS256).unwrap()));
+        assert!(keys[1].fits(None, "Ed25519") && keys[1].fits(None, "EdDSA") && !keys[0].fits(None, "Ed25519"));
     }
 
     #[test]

@@ -6,8 +6,8 @@ use ring::hmac;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// The longest token that is looked at. Names of users, and what clients may put into their tokens, are much shorter.
-pub(crate) const TOKEN_BYTES_MAX: usize = 8_192;
+/// The longest token that is looked at. One of Entra ID with 200 groups, the most that it lists, has 11 KB.
+pub(crate) const TOKEN_BYTES_MAX: usize = 32 * 1_024;
 
 /// The parts of a token whose signature is not verified yet.
 pub(crate) struct Parts<'t> {

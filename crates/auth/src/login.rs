@@ -264,7 +264,7 @@ impl Auth {
     }
 
     /// The memory holds no password, but an HMAC with a key that exists only in this process.
-    fn proof(&self, user: &str, password: &str) -> [u8; 32] {
+    pub(crate) fn proof(&self, user: &str, password: &str) -> [u8; 32] {
         let mut context = hmac::Context::with_key(&self.inner.password_key);
         context.update(&user.len().to_le_bytes());
         context.update(user.as_bytes());

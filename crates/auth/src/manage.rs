@@ -1,4 +1,4 @@
-//! Changes users, clients, roles and permissions on behalf of a caller, and records who did it.
+//! Changes users, roles and permissions on behalf of a caller, and records who did it.
 //!
 //! Only administrators may do this, in every mode: otherwise anybody could prepare an account for the time when access control is
 //! enforced.
@@ -6,8 +6,7 @@
 use crate::accounts::{Grant, ImportedUser, User};
 use crate::auth::Auth;
 use crate::authorizations::Authorization;
-use crate::clients::{OAuthClient, OAuthClientEdit};
-use crate::{AccountError, AuditEvent, Outcome, password, table};
+use crate::{AccountError, AuditEvent, Outcome, table};
 use muster_model::Caller;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -23,7 +22,7 @@ pub struct Request {
 }
 
 impl Request {
-    fn by_admin(&self) -> Result<(), AccountError> {
+    pub(crate) fn by_admin(&self) -> Result<(), AccountError> {
         if self.caller.permissions.is_admin() {
             Ok(())
         } else {
@@ -239,89 +238,6 @@ impl Auth {
             self.recorded(request, "remove permission", describe(grant), Ok(()))?;
         }
         Ok(())
-    }
-
-    /// Returns all OAuth2 clients, sorted by id.
-    ///
-    /// # Errors
-    /// [`AccountError::Denied`].
-    pub fn clients(&self, request: &Request) -> Result<Vec<OAuthClient>, AccountError> {
-        self.check_admin(request, "list clients")?;
-        Ok(self.inner.accounts.clients())
-    }
-
-    /// Registers an OAuth2 client. Returns its secret, of which only a hash is stored. A public client and one with keys have none.
-    ///
-    /// # Errors
-    /// [`AccountError`].
-    pub async fn create_client(
-        &self,
-        request: &Request,
-        id: &str,
-        is_public: bool,
-        edit: &OAuthClientEdit,
-    ) -> Result<Option<String>, AccountError> {
-        let created = async {
-            request.by_admin()?;
-            let (now_ms, (secret, hash)) = (self.inner.clock.trusted_ms(), password::generate());
-            // First, so that every member that knows a client also has a key for its tokens.
-            self.inner.oauth_keys.ensure(now_ms, request.deadline).await?;
-            let has_secret = !is_public && !edit.has_keys();
-            let (accounts, hash) = (&self.inner.accounts, has_secret.then_some(hash.as_str()));
-            accounts
-                .create_client(id, is_public, edit, hash, now_ms, request.deadline)
-                .await?;
-            Ok(has_secret.then_some(secret))
-        };
-        self.recorded(request, "create client", id.to_owned(), created.await)
-    }
-
-    /// Changes an OAuth2 client. Tokens with a scope that the client no longer has become invalid.
-    ///
-    /// # Errors
-    /// [`AccountError`].
-    pub async fn edit_client(&self, request: &Request, id: &str, edit: &OAuthClientEdit) -> Result<(), AccountError> {
-        let edited = async {
-            request.by_admin()?;
-            self.inner.accounts.edit_client(id, edit, request.deadline).await
-        };
-        self.recorded(request, "change client", id.to_owned(), edited.await)
-    }
-
-    /// Returns a new secret for an OAuth2 client. The one before stays valid, unless the new one `ends_others`: then all tokens of the
-    /// client end, too.
-    ///
-    /// # Errors
-    /// [`AccountError`].
-    pub async fn create_client_secret(
-        &self,
-        request: &Request,
-        id: &str,
-        ends_others: bool,
-    ) -> Result<String, AccountError> {
-        let created = async {
-            request.by_admin()?;
-            let (now_ms, (secret, hash)) = (self.inner.clock.trusted_ms(), password::generate());
-            let accounts = &self.inner.accounts;
-            accounts
-                .add_client_secret(id, &hash, ends_others, now_ms, request.deadline)
-                .await?;
-            Ok(secret)
-        };
-        let action = if ends_others { "replace secret" } else { "add secret" };
-        self.recorded(request, action, id.to_owned(), created.await)
-    }
-
-    /// Deletes an OAuth2 client. All its tokens end. Does nothing if it does not exist.
-    ///
-    /// # Errors
-    /// [`AccountError`].
-    pub async fn delete_client(&self, request: &Request, id: &str) -> Result<(), AccountError> {
-        let deleted = async {
-            request.by_admin()?;
-            self.inner.accounts.delete_client(id, request.deadline).await
-        };
-        self.recorded(request, "delete client", id.to_owned(), deleted.await)
     }
 
     /// Returns the authorizations that have valid tokens and for which `is_wanted` is true: the newest first, `limit` at most.

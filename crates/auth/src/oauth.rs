@@ -1,21 +1,18 @@
-//! OAuth2: authenticates clients, and issues, describes and revokes their tokens. `user_tokens` does the rest for tokens of users.
+//! OAuth2: issues, describes and revokes the tokens of clients. `user_tokens` does the rest for tokens of users.
 //!
 //! An access token is signed and stored nowhere, unless its client wants it to be. Only its revocation is replicated.
 
-use crate::access_token::{self, AccessClaims};
-use crate::assertion::Assertion;
+use crate::access_token::{self, AccessClaims, PublicKey};
 use crate::auth::{Auth, Unknown};
 use crate::authorizations::Lives;
-use crate::clients::AUDIENCE;
+use crate::clients::{AUDIENCE, WORDS_BYTES_MAX, is_word};
 use crate::grant_types::{CLIENT_CREDENTIALS, GRANT_TYPES, PASSWORD};
-use crate::login::count;
-use crate::password::{self, hex, random};
+use crate::password::{hex, random};
 use crate::records::{AuthorizationRecord, ClientRecord, SigningKeyRecord, StoredTokenRecord};
-use crate::{AuditEvent, OAuthError, Outcome, jwk, sealed};
+use crate::{AuditEvent, OAuthError, Outcome, sealed};
 use muster_model::{Bearer, Caller, Permissions, Principal, TokenScope};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use std::cmp::Ordering;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -89,15 +86,21 @@ pub(crate) fn sorted<'w>(words: impl Iterator<Item = &'w str>) -> Result<String,
 impl ClientRecord {
     /// Returns the scope of a token for which the client has asked for this one.
     pub(crate) fn scope(&self, asked: Option<&str>) -> Result<String, OAuthError> {
-        let held = || self.scopes.iter().map(String::as_str);
         let Some(asked) = asked else {
-            return sorted(held());
+            return sorted(self.scopes.iter().map(String::as_str));
         };
-        let is_held = |word: &str| word.is_empty() || held().any(|held| held == word);
-        if !asked.split(' ').all(is_held) {
-            return Err(OAuthError::InvalidScope);
-        }
-        sorted(asked.split(' '))
+        let scope = sorted(asked.split(' '))?;
+        let is_allowed = scope.len() <= WORDS_BYTES_MAX && self.has_scope(&scope);
+        is_allowed.then_some(scope).ok_or(OAuthError::InvalidScope)
+    }
+
+    /// Whether its tokens can have each word of `scope`.
+    pub(crate) fn has_scope(&self, scope: &str) -> bool {
+        let is_of_others = |word: &str| is_word(word) && TokenScope::parse(word) == TokenScope::default();
+        let is_held = |word: &str| self.scopes.iter().any(|held| held == word);
+        scope
+            .split(' ')
+            .all(|word| is_held(word) || self.any_scope && is_of_others(word))
     }
 
     /// Returns the audiences of a token for which the client has asked for these.
@@ -121,107 +124,6 @@ impl Auth {
     /// The URL of this cluster for OAuth2 clients, if one is set.
     pub fn issuer(&self) -> Option<&str> {
         self.inner.config.issuer.as_deref()
-    }
-
-    /// The algorithms with which clients can sign assertions. None, unless the settings name the URL of this cluster: the URL that a
-    /// client has used comes from its request, so another server could use its assertions here.
-    pub fn assertion_algorithms(&self) -> &'static [&'static str] {
-        match self.issuer() {
-            Some(_) => &jwk::ALGORITHMS,
-            None => &[],
-        }
-    }
-
-    /// Checks what a client has signed instead of sending a secret (RFC 7523). `id` is the client that it claims to be, if it says so.
-    ///
-    /// # Errors
-    /// [`OAuthError::InvalidAssertion`] or [`OAuthError::TooManyAttempts`].
-    pub async fn authenticate_by_assertion(
-        &self,
-        id: Option<&str>,
-        assertion: &str,
-        source: IpAddr,
-        deadline: Instant,
-    ) -> Result<AuthenticatedClient, OAuthError> {
-        let (attempts, now_ms) = (&self.inner.attempts, self.inner.clock.trusted_ms());
-        let now = now_ms / 1_000;
-        let issuer = self.issuer().ok_or(OAuthError::InvalidAssertion)?;
-        let audiences = [issuer, &format!("{issuer}/oauth/token")];
-        let assertion = Assertion::parse(assertion, &audiences, now)
-            .filter(|assertion| id.is_none_or(|id| id == assertion.client))
-            .ok_or(OAuthError::InvalidAssertion)?;
-        // Before the signature is verified, because that takes much longer than comparing a secret.
-        refuse_if_limited(attempts.wait_to_verify(&assertion.client, source, now_ms))?;
-        let check = || {
-            let record = self.inner.accounts.client(&assertion.client)?;
-            let is_right = assertion.is_signed_with(&record.keys) && self.inner.assertions.remember(&assertion, now);
-            if !is_right {
-                attempts.wrong_signature(&assertion.client, source, now_ms);
-            }
-            let id = assertion.client.clone();
-            is_right.then_some(AuthenticatedClient { id, source, record })
-        };
-        self.authenticate(&assertion.client, check, OAuthError::InvalidAssertion, source, deadline)
-            .await
-    }
-
-    /// Checks the secret of a client. A public client has none. Answers from memory, unless the secret is wrong or new.
-    ///
-    /// # Errors
-    /// [`OAuthError::InvalidClient`] or [`OAuthError::TooManyAttempts`].
-    pub async fn authenticate_client(
-        &self,
-        id: &str,
-        secret: Option<&str>,
-        source: IpAddr,
-        deadline: Instant,
-    ) -> Result<AuthenticatedClient, OAuthError> {
-        let check = || self.client_with(id, secret, source);
-        self.authenticate(id, check, OAuthError::InvalidClient, source, deadline)
-            .await
-    }
-
-    /// Returns the client that `check` finds, or the refusal.
-    async fn authenticate(
-        &self,
-        id: &str,
-        check: impl Fn() -> Option<AuthenticatedClient>,
-        refusal: OAuthError,
-        source: IpAddr,
-        deadline: Instant,
-    ) -> Result<AuthenticatedClient, OAuthError> {
-        if let Some(client) = check() {
-            count("right");
-            return Ok(client);
-        }
-        let (inner, name) = (&self.inner, Principal::Client(id.into()).to_string());
-        refuse_if_limited(inner.attempts.wait(&name, source, inner.clock.trusted_ms()))?;
-        // The client may have been registered on another member just now.
-        self.catch_up(deadline).await;
-        check().ok_or_else(|| {
-            count("wrong");
-            inner.attempts.failed(&name, source, inner.clock.trusted_ms());
-            // The id of an unknown client is not recorded: it may be a secret in the wrong field.
-            let known = inner.accounts.client(id).map(|_| Principal::Client(id.into()));
-            self.record(AuditEvent {
-                principal: known.unwrap_or_default(),
-                source: Some(source),
-                action: "log in".to_owned(),
-                resource: refusal.to_string(),
-                outcome: Outcome::Refused,
-            });
-            refusal
-        })
-    }
-
-    fn client_with(&self, id: &str, secret: Option<&str>, source: IpAddr) -> Option<AuthenticatedClient> {
-        let record = self.inner.accounts.client(id)?;
-        let is_right = match secret {
-            Some(secret) => record.secrets.iter().any(|hash| password::verify(secret, Some(hash))),
-            None => record.is_public,
-        };
-        let id = id.to_owned();
-        is_right.then_some(AuthenticatedClient { id, source, record })
     }
 
     /// Issues a token for a client itself. Writes nothing to the replicated state, unless the tokens of the client are stored.
@@ -303,7 +205,7 @@ impl Auth {
         };
         // The key was created before the first client.
         let key = self.inner.oauth_keys.signer(now_ms);
-        let token = key.and_then(|key| access_token::sign(&key, &claims));
+        let token = key.and_then(|key| access_token::sign(&key, self.inner.config.jwt_type, &claims));
         Ok(AccessToken {
             token: token.ok_or(OAuthError::NoKey)?,
             ttl: Duration::from_secs(ttl),
@@ -366,18 +268,29 @@ impl Auth {
             self.catch_up(deadline).await;
             claims = self.claims_if_held(token);
         }
-        let is_alive = |claims: &AccessClaims| claims.exp * 1_000 >= self.inner.clock.trusted_ms();
+        let is_alive = |claims: &AccessClaims| claims.ends() * 1_000 >= self.inner.clock.trusted_ms();
         claims.ok().filter(is_alive)
     }
 
-    /// Returns the roles of the user that a token was issued for, or else of the client.
-    pub fn roles_of_token(&self, claims: &AccessClaims) -> Vec<String> {
+    /// Returns the roles of the user that a token was issued for, or else the roles and authorities of the client.
+    pub fn authorities_of_token(&self, claims: &AccessClaims) -> Vec<String> {
         let accounts = &self.inner.accounts;
-        let roles = match claims.user() {
-            Some(user) => accounts.user(user).map(|record| record.roles),
-            None => accounts.client(&claims.client_id).map(|record| record.roles),
+        let of_client = |client: ClientRecord| {
+            let mut names = client.roles;
+            names.retain(|role| !client.authorities.contains(role));
+            [names, client.authorities].concat()
         };
-        roles.unwrap_or_default()
+        let names = match claims.user() {
+            Some(user) => accounts.user(user).map(|record| record.roles),
+            None => accounts.client(&claims.client_id).map(of_client),
+        };
+        names.unwrap_or_default()
+    }
+
+    /// Whether neither the client nor its request has named the servers that a token is for. The token then names only this cluster.
+    pub fn has_default_audience(&self, claims: &AccessClaims) -> bool {
+        let client = || self.inner.accounts.client(&claims.client_id);
+        claims.aud == [AUDIENCE] && client().is_some_and(|client| client.audiences == claims.aud)
     }
 
     /// Ends a token of the client on all members, with all tokens that come from the same login of a user. Does nothing if the token is
@@ -402,8 +315,9 @@ impl Auth {
             }
         } else {
             match self.claims(token) {
-                Ok(claims) if claims.exp >= now => {
-                    (claims.client_id, claims.authorization.unwrap_or(claims.jti), claims.exp)
+                Ok(claims) if claims.ends() >= now => {
+                    let ends = claims.ends();
+                    (claims.client_id, claims.authorization.unwrap_or(claims.jti), ends)
                 }
                 _ => return Ok(()),
             }
@@ -436,9 +350,9 @@ impl Auth {
         Ok(revoked?)
     }
 
-    /// Returns the public keys as a JSON Web Key Set, with which other servers verify tokens.
-    pub fn key_set(&self) -> Value {
-        access_token::key_set(&self.inner.oauth_keys, self.inner.clock.trusted_ms())
+    /// Returns the keys with which other servers verify tokens.
+    pub fn public_keys(&self) -> Vec<PublicKey> {
+        access_token::public_keys(&self.inner.oauth_keys, self.inner.clock.trusted_ms())
     }
 
     /// Returns the bearer of a token, and when the token expires, in seconds since the epoch.
@@ -450,7 +364,7 @@ impl Auth {
         let bearer = bearer(&claims);
         let permissions = self.rights_of(&bearer)?;
         let principal = Principal::Bearer(Arc::new(bearer));
-        Ok((Arc::new(Caller { principal, permissions }), claims.exp))
+        Ok((Arc::new(Caller { principal, permissions }), claims.ends()))
     }
 
     /// Returns the permissions of a token: those of its user, or else of its client, as far as the scope allows them.
@@ -460,9 +374,7 @@ impl Auth {
         if bearer.epoch < client.epoch || is_revoked {
             return Err(Unknown::Refused);
         }
-        let mut words = bearer.scope.split(' ');
-        let has_scopes = words.all(|word| client.scopes.iter().any(|held| held == word));
-        if bearer.epoch > client.epoch || !has_scopes {
+        if bearer.epoch > client.epoch || !client.has_scope(&bearer.scope) {
             return Err(Unknown::Newer);
         }
         let roles = match &bearer.subject {
@@ -479,12 +391,6 @@ impl Auth {
         let scope = TokenScope::parse(&bearer.scope);
         Ok(Arc::new(self.permissions_of(&roles).within(scope)))
     }
-}
-
-fn refuse_if_limited(wait: Option<Duration>) -> Result<(), OAuthError> {
-    let Some(retry_after) = wait else { return Ok(()) };
-    count("limited");
-    Err(OAuthError::TooManyAttempts { retry_after })
 }
 
 /// What all access tokens of an authorization say.

@@ -1,4 +1,4 @@
-// Generated from proto/disk/auth.proto by `cargo xtask proto`. Hash: 9b3eef438c05f777
+// Generated from proto/disk/auth.proto by `cargo xtask proto`. Hash: 14bd3efa97e1f963
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -75,6 +75,12 @@ pub(crate) struct ClientRecord {
     /// Its public keys, as a JSON Web Key Set. Empty: it has none.
     #[prost(string, tag = "13")]
     pub keys: ::prost::alloc::string::String,
+    /// Names that other servers are told beside its roles. They allow nothing here. From feature level 3.
+    #[prost(string, repeated, tag = "14")]
+    pub authorities: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// It may ask for any scope of other servers. From feature level 3.
+    #[prost(bool, tag = "15")]
+    pub any_scope: bool,
 }
 /// What a user allows a client, or a client has for itself, with the tokens that are stored for it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -25,13 +25,13 @@ const CHALLENGE_BYTES: usize = 32;
 pub struct AuthorizationRequest<'a> {
     /// The id of the client.
     pub client: &'a str,
-    /// Where the user goes afterwards. Ask [`Auth::may_redirect`] before anything is sent there.
+    /// Where the user goes afterwards. Ask [`Auth::redirect_uri`] before anything is sent there.
     pub redirect_uri: &'a str,
     /// Scopes, separated by spaces. `None`: all scopes of the client.
     pub scope: Option<&'a str>,
     /// The servers that accept the tokens. Empty: all audiences of the client.
     pub audiences: &'a [&'a str],
-    /// The SHA-256 of a secret that only the client has, in base64 (RFC 7636).
+    /// The SHA-256 of a secret that only the client has, in base64 (RFC 7636). Can be empty unless the client is public.
     pub challenge: &'a str,
 }
 
@@ -39,7 +39,7 @@ pub struct AuthorizationRequest<'a> {
 #[derive(Clone, Copy)]
 pub struct CodeExchange<'a> {
     pub code: &'a str,
-    /// The secret behind [`AuthorizationRequest::challenge`].
+    /// The secret behind [`AuthorizationRequest::challenge`]. Empty if that was empty.
     pub verifier: &'a str,
     /// If it is sent, it must be the one of the request.
     pub redirect_uri: Option<&'a str>,
@@ -64,13 +64,16 @@ struct Code {
 }
 
 impl Auth {
-    /// Whether users may be sent to this address with an answer for the client.
-    pub fn may_redirect(&self, client: &str, uri: &str) -> bool {
+    /// Returns the address that users are sent to with an answer for the client. `None` if the client has not registered the one
+    /// that it asks for. A client that has only one need not ask (RFC 6749, 3.1.2.3).
+    pub fn redirect_uri(&self, client: &str, asked: Option<&str>) -> Option<String> {
         let client = self.inner.accounts.client(client);
-        client.is_some_and(|client| {
-            let registered = &client.redirect_uris;
-            client.allows(AUTHORIZATION_CODE) && registered.iter().any(|known| redirects::matches(known, uri))
-        })
+        let registered = client.filter(|client| client.allows(AUTHORIZATION_CODE))?.redirect_uris;
+        match (asked, registered.as_slice()) {
+            (Some(uri), all) if all.iter().any(|known| redirects::matches(known, uri)) => Some(uri.to_owned()),
+            (None, [only]) => Some(only.clone()),
+            _ => None,
+        }
     }
 
     /// Returns the scope that the user is asked for.
@@ -88,7 +91,9 @@ impl Auth {
             .client(request.client)
             .ok_or(OAuthError::InvalidClient)?;
         let hash = URL_SAFE_NO_PAD.decode(request.challenge);
-        if !hash.is_ok_and(|hash| hash.len() == CHALLENGE_BYTES) {
+        // RFC 9700 demands it only of public clients. The others prove with their secret that the code is theirs.
+        let is_left_out = request.challenge.is_empty() && !client.is_public;
+        if !is_left_out && !hash.is_ok_and(|hash| hash.len() == CHALLENGE_BYTES) {
             return Err(OAuthError::BadChallenge);
         }
         let (scope, audiences) = (client.scope(request.scope)?, client.audiences(request.audiences)?);
@@ -160,10 +165,14 @@ impl Auth {
         client.check_grant(AUTHORIZATION_CODE)?;
         let now_ms = self.inner.clock.trusted_ms();
         let code: Code = self.open(&sealed::CODE, sent.code).ok_or(OAuthError::InvalidGrant)?;
-        let hash = digest::digest(&digest::SHA256, sent.verifier.as_bytes());
+        // A verifier does not fit a code without a challenge. Otherwise somebody could remove the challenge from a request.
+        let challenge = match sent.verifier {
+            "" => String::new(),
+            verifier => URL_SAFE_NO_PAD.encode(digest::digest(&digest::SHA256, verifier.as_bytes())),
+        };
         let is_for_client = code.client == client.id
             && code.epoch == client.record.epoch
-            && code.challenge == URL_SAFE_NO_PAD.encode(hash)
+            && code.challenge == challenge
             && sent.redirect_uri.is_none_or(|uri| uri == code.redirect_uri);
         if !is_for_client || code.expires < now_ms / 1_000 {
             return Err(OAuthError::InvalidGrant);

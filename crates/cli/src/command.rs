@@ -435,6 +435,9 @@ pub enum ClientCommand {
         /// End all other secrets and all tokens of the client at once, because somebody else may have them
         #[arg(long)]
         end_others: bool,
+        /// Take the new secret from this file, or from standard input with -
+        #[arg(long, value_name = "FILE")]
+        secret_file: Option<PathBuf>,
     },
     /// List the clients
     List,
@@ -457,7 +460,7 @@ pub struct ClientSettingsArgs {
     /// A server that tokens are for. Can be repeated [default of new clients: muster, which is this cluster]
     #[arg(long = "audience")]
     pub audiences: Vec<String>,
-    /// How long access tokens are valid: 10 to 86400 [default of new clients: 3600]
+    /// How long access tokens are valid: 1 to 86400 [default of new clients: 3600]
     #[arg(long, value_name = "SECONDS")]
     pub token_seconds: Option<u32>,
     /// An address that users go back to after they have logged in. Can be repeated
@@ -470,7 +473,7 @@ pub struct ClientSettingsArgs {
     /// Whether access tokens are stored in the cluster, and are not JSON Web Tokens [default of new clients: false]
     #[arg(long, value_name = "true|false", value_parser = truth())]
     pub opaque: Option<bool>,
-    /// How long refresh tokens are valid: 60 to 31536000 [default of new clients: 2592000, which is 30 days]
+    /// How long refresh tokens are valid: 1 to 31536000 [default of new clients: 2592000, which is 30 days]
     #[arg(long, value_name = "SECONDS")]
     pub refresh_seconds: Option<u32>,
     /// Whether each refresh token can be used only once. Those of public clients always are [default of new clients: false]
@@ -480,14 +483,23 @@ pub struct ClientSettingsArgs {
     /// key instead
     #[arg(long, value_name = "FILE")]
     pub keys: Option<PathBuf>,
+    /// A file with a secret that the client has already, or - for standard input. It replaces all other secrets
+    #[arg(long, value_name = "FILE")]
+    pub secret_file: Option<PathBuf>,
+    /// A name that other servers are told beside the roles, and that allows nothing here. Can be repeated
+    #[arg(long = "authority", value_name = "NAME")]
+    pub authorities: Vec<String>,
+    /// Whether the client may ask for any scope of other servers [default of new clients: false]
+    #[arg(long, value_name = "true|false")]
+    pub any_scope: Option<bool>,
 }
 
 #[derive(Clone, Debug, Subcommand)]
 pub enum AccessCommand {
     /// List the requests that `access.mode = "observe"` allows and `"enforced"` will refuse
     Report,
-    /// Import users, roles and permissions of Nacos: SQL dumps, or CSV files with a header. Lists each row as taken, skipped or failed.
-    /// Users that exist already keep their passwords
+    /// Import users, roles and permissions of Nacos, and the OAuth2 clients of Spring's table `oauth_client_details`: SQL dumps, or CSV
+    /// files with a header. Lists each row as taken, skipped or failed. Users that exist already keep their passwords
     Import {
         /// The dumps or CSV files, or - for standard input
         #[arg(required = true)]

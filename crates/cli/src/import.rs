@@ -3,6 +3,7 @@
 //! A wrong row does not stop the others, and an import can be repeated. Each table has a step that reads its rows, compares them with the
 //! cluster, and writes them unless it is a dry run.
 
+mod clients;
 mod permissions;
 mod report;
 mod users;
@@ -18,7 +19,7 @@ use std::path::PathBuf;
 /// A dump of a whole database also has all configurations with their history.
 const FILE_BYTES_MAX: usize = 1 << 30;
 
-const TABLES: &[Table] = &[users::USERS, users::ROLES, permissions::TABLE];
+const TABLES: &[Table] = &[users::USERS, users::ROLES, permissions::TABLE, clients::TABLE];
 
 pub(crate) async fn run(paths: &[PathBuf], dry_run: bool, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     let files: Vec<_> = paths
@@ -89,6 +90,7 @@ struct Import<'a> {
 
 impl<'a> Import<'a> {
     async fn write(&mut self) -> anyhow::Result<()> {
+        clients::import(self).await?;
         let roles = users::import(self).await?;
         // Last, because only a role that somebody has can get permissions.
         permissions::import(self, &roles).await

@@ -3,40 +3,78 @@
 //! The page asks for the password each time, so there is no session that another page could use. The answer goes to the client through
 //! the browser, but only to an address that the client has registered.
 
+use crate::audiences::audiences;
 use crate::failure::{code, failed};
 use crate::issuer::url;
-use crate::page::{error_page, login_page};
-use crate::parameters::*;
+use crate::page::{DENY, error_page, login_page};
 use form_urlencoded::Serializer;
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use muster_auth::{AuthorizationRequest, LoginError, OAuthError};
-use muster_http::call::Call;
+use muster_http::extract::{Authorized, Params};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+/// What a client asks a user for.
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct Asked {
+    /// Id of the client.
+    client_id: String,
+    /// Where the user goes afterwards: an address that the client has registered. Can be absent if it has only one.
+    redirect_uri: Option<String>,
+    /// Must be `code`.
+    response_type: Option<String>,
+    /// What the token is limited to, separated by spaces; all scopes of the client if absent.
+    scope: Option<String>,
+    /// Any text, which is sent back to the client.
+    #[schemars(length(min = 1))]
+    state: Option<String>,
+    /// The SHA-256 of a secret that only the client has, in base64 (RFC 7636). A public client must send it.
+    code_challenge: Option<String>,
+    /// Must be `S256`, if there is a challenge.
+    code_challenge_method: Option<String>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct Decision {
+    /// Name of the user.
+    #[serde(default)]
+    username: String,
+    /// Password of the user.
+    #[serde(default)]
+    password: String,
+    /// `deny`, or anything else to allow it.
+    #[serde(default)]
+    decision: String,
+}
 
 /// Answers a request that the browser of a user brings: with the login page, or with an error.
-pub(crate) fn ask(call: &Call<'_>) -> Result<Reply, Failure> {
-    let audiences = audiences(&call.form);
-    let request = request(call, &audiences)?;
+pub(crate) async fn ask(call: Authorized, Params(asked): Params<Asked>) -> Result<Reply, Failure> {
+    let (login, audiences) = (Login::begin(&call, &asked)?, audiences(&call.form));
+    let request = login.request(&audiences);
     match call.auth()?.asked_scope(request) {
         Ok(scope) => Ok(login_page(&call.form, request, &scope, StatusCode::OK, "")),
-        Err(error) => refuse(call, request.redirect_uri, error),
+        Err(error) => login.refuse(error),
     }
 }
 
 /// Takes the decision of the user from the login page.
-pub(crate) async fn decide(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (form, audiences) = (&call.form, audiences(&call.form));
-    let request = request(call, &audiences)?;
-    if DECISION.read(form)? == Some(DENY) {
-        return send_back(call, request.redirect_uri, &[("error", "access_denied")]);
+pub(crate) async fn decide(
+    call: Authorized,
+    Params(asked): Params<Asked>,
+    Params(sent): Params<Decision>,
+) -> Result<Reply, Failure> {
+    let (login, audiences) = (Login::begin(&call, &asked)?, audiences(&call.form));
+    if sent.decision == DENY {
+        return login.send_back(&[("error", "access_denied")]);
     }
-    let user = form.verbatim(USERNAME.name).unwrap_or_default();
-    let password = form.verbatim(USER_PASSWORD.name).unwrap_or_default();
-    let (auth, source, deadline) = (call.auth()?, call.peer.ip(), call.context.deadline);
-    match auth.approve(request, user, password, source, deadline).await {
-        Ok(code) => send_back(call, request.redirect_uri, &[("code", &code)]),
+    let (auth, request) = (call.auth()?, login.request(&audiences));
+    let (source, deadline) = (call.peer.ip(), call.context.deadline);
+    let approved = auth.approve(request, &sent.username, &sent.password, source, deadline);
+    match approved.await {
+        Ok(code) => login.send_back(&[("code", &code)]),
         Err(OAuthError::Login(error)) => {
             let status = match error {
                 LoginError::TooManyAttempts { .. } => StatusCode::TOO_MANY_REQUESTS,
@@ -44,61 +82,73 @@ pub(crate) async fn decide(call: &Call<'_>) -> Result<Reply, Failure> {
                 _ => StatusCode::FORBIDDEN,
             };
             let scope = auth.asked_scope(request).map_err(failed)?;
-            Ok(login_page(form, request, &scope, status, &error.to_string()))
+            Ok(login_page(&call.form, request, &scope, status, &error.to_string()))
         }
-        Err(error) => refuse(call, request.redirect_uri, error),
+        Err(error) => login.refuse(error),
     }
 }
 
-/// Reads what the client asks for. An error is already the answer.
-fn request<'c>(call: &'c Call<'_>, audiences: &'c [&'c str]) -> Result<AuthorizationRequest<'c>, Failure> {
-    let form = &call.form;
-    let (client, redirect_uri) = (ASKING_CLIENT.value(form)?, RETURN_TO.value(form)?);
-    if !call.auth()?.may_redirect(client, redirect_uri) {
-        return Err(Failure::Reply(Box::new(error_page(client, redirect_uri))));
-    }
-    let problem = match (RESPONSE_TYPE.read(form)?, CODE_CHALLENGE_METHOD.read(form)?) {
-        (Some("code"), Some("S256")) => None,
-        (Some("code"), _) => Some(("invalid_request", "code_challenge_method must be S256")),
-        (Some(_), _) => Some(("unsupported_response_type", "response_type must be code")),
-        (None, _) => Some(("invalid_request", "response_type is missing")),
-    };
-    if let Some((code, text)) = problem {
-        let answer = send_back(call, redirect_uri, &[("error", code), ("error_description", text)])?;
-        return Err(Failure::Reply(Box::new(answer)));
-    }
-    Ok(AuthorizationRequest {
-        client,
-        redirect_uri,
-        scope: SCOPE.read(form)?,
-        audiences,
-        challenge: CODE_CHALLENGE.read(form)?.unwrap_or_default(),
-    })
+/// A request whose answer goes to an address that the client has registered.
+struct Login<'a> {
+    call: &'a Authorized,
+    asked: &'a Asked,
+    redirect_uri: String,
 }
 
-/// Sends the error to the client, if it can do something about it.
-fn refuse(call: &Call<'_>, redirect_uri: &str, error: OAuthError) -> Result<Reply, Failure> {
-    match code(&error) {
-        Some(code) => {
-            let text = error.to_string();
-            send_back(call, redirect_uri, &[("error", code), ("error_description", &text)])
+impl<'a> Login<'a> {
+    /// Checks what the client asks for. An error is already the answer.
+    fn begin(call: &'a Authorized, asked: &'a Asked) -> Result<Self, Failure> {
+        let (client, named) = (&asked.client_id, asked.redirect_uri.as_deref());
+        let Some(redirect_uri) = call.auth()?.redirect_uri(client, named) else {
+            return Err(Failure::Reply(Box::new(error_page(client, named))));
+        };
+        let login = Self {
+            call,
+            asked,
+            redirect_uri,
+        };
+        let is_plain = asked.code_challenge.is_some() && asked.code_challenge_method.as_deref() != Some("S256");
+        let (code, text) = match asked.response_type.as_deref() {
+            Some("code") if is_plain => ("invalid_request", "code_challenge_method must be S256"),
+            Some("code") => return Ok(login),
+            Some(_) => ("unsupported_response_type", "response_type must be code"),
+            None => ("invalid_request", "response_type is missing"),
+        };
+        let answer = login.send_back(&[("error", code), ("error_description", text)])?;
+        Err(Failure::Reply(Box::new(answer)))
+    }
+
+    fn request<'r>(&'r self, audiences: &'r [&'r str]) -> AuthorizationRequest<'r> {
+        AuthorizationRequest {
+            client: &self.asked.client_id,
+            redirect_uri: &self.redirect_uri,
+            scope: self.asked.scope.as_deref(),
+            audiences,
+            challenge: self.asked.code_challenge.as_deref().unwrap_or_default(),
         }
-        None => Err(failed(error)),
     }
-}
 
-/// Sends the browser to the client with this answer.
-fn send_back(call: &Call<'_>, redirect_uri: &str, answer: &[(&str, &str)]) -> Result<Reply, Failure> {
-    let mut query = Serializer::new(String::new());
-    query.extend_pairs(answer);
-    if let Some(state) = call.form.verbatim(STATE.name) {
-        query.append_pair(STATE.name, state);
+    /// Sends the error to the client, if it can do something about it.
+    fn refuse(&self, error: OAuthError) -> Result<Reply, Failure> {
+        match code(&error) {
+            Some(code) => self.send_back(&[("error", code), ("error_description", &error.to_string())]),
+            None => Err(failed(error)),
+        }
     }
-    // RFC 9207: the client sees that the answer comes from the server that it has asked.
-    query.append_pair("iss", &url(call)?);
-    let separator = if redirect_uri.contains('?') { '&' } else { '?' };
-    let target = format!("{redirect_uri}{separator}{}", query.finish());
-    let location = HeaderValue::try_from(target).expect("a registered address and an encoded query are plain text");
-    let reply = Reply::empty(StatusCode::SEE_OTHER).not_cached();
-    Ok(reply.with_header(header::LOCATION, location))
+
+    /// Sends the browser to the client with this answer.
+    fn send_back(&self, answer: &[(&str, &str)]) -> Result<Reply, Failure> {
+        let mut query = Serializer::new(String::new());
+        query.extend_pairs(answer);
+        if let Some(state) = &self.asked.state {
+            query.append_pair("state", state);
+        }
+        // RFC 9207: the client sees that the answer comes from the server that it has asked.
+        query.append_pair("iss", &url(self.call)?);
+        let separator = if self.redirect_uri.contains('?') { '&' } else { '?' };
+        let target = format!("{}{separator}{}", self.redirect_uri, query.finish());
+        let location = HeaderValue::try_from(target).expect("a registered address and an encoded query are plain text");
+        let reply = Reply::empty(StatusCode::SEE_OTHER).not_cached();
+        Ok(reply.with_header(header::LOCATION, location))
+    }
 }

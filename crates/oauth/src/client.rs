@@ -1,75 +1,136 @@
-//! Authenticates the client that sends a request.
+//! Extractors that authenticate the client of a request.
 
-use crate::failure::{failed, refused};
-use crate::parameters::*;
+use crate::failure::{failed, malformed, refused};
+use axum::extract::FromRequestParts;
 use hyper::StatusCode;
+use hyper::http::request::Parts;
 use muster_auth::AuthenticatedClient;
-use muster_http::call::Call;
+use muster_http::describe::{Describe, Description};
+use muster_http::extract::{Authorized, Params};
 use muster_http::failure::Failure;
 use muster_http::sender::basic;
 use muster_wire::Form;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-/// RFC 6749, 3.2 allows them once. `resource` can be repeated (RFC 8707).
-const ONCE: [&str; 14] = [
-    USERNAME.name,
-    USER_PASSWORD.name,
-    GRANT_TYPE.name,
-    SCOPE.name,
-    CODE.name,
-    CODE_VERIFIER.name,
-    REDIRECT_URI.name,
-    REFRESH.name,
-    CLIENT_ID.name,
-    CLIENT_SECRET.name,
-    ASSERTION.name,
-    ASSERTION_TYPE.name,
-    TOKEN.name,
-    TOKEN_TYPE_HINT.name,
+/// They can have only one value (RFC 6749, 3.2). Some scripts send it twice: in the query and in the form.
+const SINGLE: [&str; 14] = [
+    "client_assertion",
+    "client_assertion_type",
+    "client_id",
+    "client_secret",
+    "code",
+    "code_verifier",
+    "grant_type",
+    "password",
+    "redirect_uri",
+    "refresh_token",
+    "scope",
+    "token",
+    "token_type_hint",
+    "username",
 ];
 
 /// The only kind of assertion of RFC 7521 that clients use.
 const JWT_BEARER: &str = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer";
 
-/// Checks the id and the secret of the client, which it sends by HTTP Basic or in the form, or what it has signed.
-pub(crate) async fn authenticate(call: &Call<'_>) -> Result<AuthenticatedClient, Failure> {
-    let client = authenticate_or_public(call).await?;
-    if client.is_public() {
-        return Err(unknown("a public client may not do this"));
-    }
-    Ok(client)
+#[derive(Deserialize, JsonSchema)]
+struct Credentials {
+    /// Id of the client, unless it uses HTTP Basic.
+    client_id: Option<String>,
+    /// Secret of the client, unless it uses HTTP Basic.
+    client_secret: Option<String>,
+    /// What a client with keys has signed instead of sending a secret (RFC 7523).
+    client_assertion: Option<String>,
+    /// Must be `urn:ietf:params:oauth:client-assertion-type:jwt-bearer`, if there is an assertion.
+    client_assertion_type: Option<String>,
 }
 
-/// As [`authenticate`]. A public client only sends its id.
-pub(crate) async fn authenticate_or_public(call: &Call<'_>) -> Result<AuthenticatedClient, Failure> {
-    let malformed = |text: &str| refused(StatusCode::BAD_REQUEST, "invalid_request", text);
-    if let Some(name) = ONCE.iter().find(|name| call.form.all(name).count() > 1) {
-        return Err(malformed(&format!("{name} is sent more than once")));
-    }
-    let (id, secret) = (CLIENT_ID.read(&call.form)?, CLIENT_SECRET.read(&call.form)?);
-    let (auth, source, deadline) = (call.auth()?, call.peer.ip(), call.context.deadline);
-    if let Some(assertion) = ASSERTION.read(&call.form)? {
-        if secret.is_some() || basic(&call.headers).is_some() {
-            return Err(malformed("the client authenticates in two ways"));
+/// A client that has proved who it is, or a public one, which only sends its id.
+pub(crate) struct Client(pub(crate) AuthenticatedClient);
+
+/// A client that has proved who it is.
+pub(crate) struct Confidential;
+
+impl FromRequestParts<Authorized> for Client {
+    type Rejection = Failure;
+
+    async fn from_request_parts(parts: &mut Parts, call: &Authorized) -> Result<Self, Failure> {
+        let Params(sent) = Params::<Credentials>::from_request_parts(parts, call).await?;
+        let form = &call.form;
+        let differs = |name: &&&str| form.all(name).any(|value| Some(value) != form.verbatim(name));
+        if let Some(name) = SINGLE.iter().find(differs) {
+            return Err(malformed(&format!("{name} is sent with different values")));
         }
-        if ASSERTION_TYPE.read(&call.form)? != Some(JWT_BEARER) {
-            return Err(malformed("client_assertion_type is missing or unknown"));
-        }
-        let authenticated = auth.authenticate_by_assertion(id, assertion, source, deadline);
-        return authenticated.await.map_err(failed);
+        let client = match &sent.client_assertion {
+            Some(assertion) => by_assertion(call, &sent, assertion).await?,
+            None => by_secret(call, &sent).await?,
+        };
+        Ok(Self(client))
     }
-    let (id, secret) = match (basic(&call.headers), id, secret) {
-        (Some(_), _, Some(_)) => return Err(malformed("the secret is sent in two ways")),
-        (Some((user, password)), id, None) => {
-            let user = Form::decode(&user).into_owned();
+}
+
+impl FromRequestParts<Authorized> for Confidential {
+    type Rejection = Failure;
+
+    async fn from_request_parts(parts: &mut Parts, call: &Authorized) -> Result<Self, Failure> {
+        match Client::from_request_parts(parts, call).await? {
+            Client(client) if client.is_public() => Err(unknown("a public client may not do this")),
+            Client(_) => Ok(Self),
+        }
+    }
+}
+
+impl Describe for Client {
+    fn describe(description: &mut Description) {
+        Params::<Credentials>::describe(description);
+    }
+}
+
+impl Describe for Confidential {
+    fn describe(description: &mut Description) {
+        Client::describe(description);
+    }
+}
+
+async fn by_assertion(call: &Authorized, sent: &Credentials, assertion: &str) -> Result<AuthenticatedClient, Failure> {
+    if sent.client_secret.is_some() || basic(&call.headers).is_some() {
+        return Err(malformed("the client authenticates in two ways"));
+    }
+    if sent.client_assertion_type.as_deref() != Some(JWT_BEARER) {
+        return Err(malformed("client_assertion_type is missing or unknown"));
+    }
+    let (auth, id) = (call.auth()?, sent.client_id.as_deref());
+    let authenticated = auth.authenticate_by_assertion(id, assertion, call.peer.ip(), call.context.deadline);
+    authenticated.await.map_err(failed)
+}
+
+async fn by_secret(call: &Authorized, sent: &Credentials) -> Result<AuthenticatedClient, Failure> {
+    let (id, secret) = (sent.client_id.as_deref(), sent.client_secret.as_deref());
+    let basic = basic(&call.headers);
+    let decoded = basic
+        .as_ref()
+        .map(|(user, password)| (Form::decode(user), password, Form::decode(password)));
+    let (id, readings) = match &decoded {
+        Some((user, password, decoded)) => {
             if id.is_some_and(|id| id != user) {
                 return Err(unknown("client_id differs from the client that is authenticated"));
             }
-            (user, Some(Form::decode(&password).into_owned()))
+            // RFC 6749, 2.3.1 says that the secret is encoded as in a form. Spring's clients, curl and many others do not encode it.
+            let mut readings = vec![password.as_str(), &**decoded];
+            readings.dedup();
+            if secret.is_some_and(|secret| !readings.contains(&secret)) {
+                return Err(malformed("the request contains two different secrets"));
+            }
+            (&**user, readings)
         }
-        (None, Some(id), secret) => (id.to_owned(), secret.map(str::to_owned)),
-        (None, None, _) => return Err(unknown("send the id and the secret of the client")),
+        None => {
+            let id = id.ok_or_else(|| unknown("send the id and the secret of the client"))?;
+            (id, Vec::from_iter(secret))
+        }
     };
-    let authenticated = auth.authenticate_client(&id, secret.as_deref(), source, deadline);
+    let (auth, source, deadline) = (call.auth()?, call.peer.ip(), call.context.deadline);
+    let authenticated = auth.authenticate_by_secret(id, &readings, source, deadline);
     authenticated.await.map_err(failed)
 }
 

@@ -8,7 +8,15 @@ use muster_http::dialect::{Dialect, FailureBody};
 use muster_http::failure::Failure;
 use muster_http::nacos_error::{self, PANICKED};
 use muster_http::reply::Reply;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ErrorBody<'a> {
+    /// A code of RFC 6749, 7009 or 8707.
+    error: &'a str,
+    error_description: &'a str,
+}
 
 const BODY: FailureBody = FailureBody {
     name: "OAuth",
@@ -30,7 +38,11 @@ fn error(status: StatusCode, code: &str, description: &str) -> Reply {
     // RFC 6749, 5.2 allows no others.
     let is_allowed = |letter: &char| matches!(letter, ' '..='~') && !['"', '\\'].contains(letter);
     let description: String = description.chars().filter(is_allowed).collect();
-    let reply = Reply::json_with(status, &json!({ "error": code, "error_description": description })).not_cached();
+    let body = ErrorBody {
+        error: code,
+        error_description: &description,
+    };
+    let reply = Reply::json_with(status, &body).not_cached();
     match status {
         StatusCode::UNAUTHORIZED => reply.with_header(
             header::WWW_AUTHENTICATE,
@@ -45,10 +57,16 @@ pub(crate) fn refused(status: StatusCode, code: &str, description: &str) -> Fail
     Failure::Reply(Box::new(error(status, code, description)))
 }
 
+pub(crate) fn malformed(description: &str) -> Failure {
+    refused(StatusCode::BAD_REQUEST, "invalid_request", description)
+}
+
 /// The answer to a request that needs an access token (RFC 6750, section 3).
 pub(crate) fn no_token() -> Failure {
-    let body =
-        json!({ "error": "invalid_token", "error_description": "the token is missing, invalid, revoked or expired" });
+    let body = ErrorBody {
+        error: "invalid_token",
+        error_description: "the token is missing, invalid, revoked or expired",
+    };
     let reply = Reply::json_with(StatusCode::UNAUTHORIZED, &body).not_cached();
     let challenge = HeaderValue::from_static("Bearer realm=\"muster\", error=\"invalid_token\"");
     Failure::Reply(Box::new(reply.with_header(header::WWW_AUTHENTICATE, challenge)))

@@ -1,16 +1,16 @@
 //! What this server tells about itself: its URL, its endpoints and its public keys.
 
-use hyper::header::{self, HeaderValue};
 use muster_http::call::Call;
+use muster_http::extract::{Authorized, Json};
 use muster_http::failure::Failure;
-use muster_http::reply::Reply;
 use muster_wire::Refusal;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 /// The longest name of a host with its port. Tokens contain it.
 const HOST_BYTES_MAX: usize = 260;
-/// How long other servers may keep the keys and the metadata. A new key signs only after a longer time.
-const KEPT: HeaderValue = HeaderValue::from_static("public, max-age=300");
+/// What this server signs with.
+const ALGORITHM: &str = "ES256";
 
 /// The URL of this server: the one of the settings, or the one that the client has used.
 pub(crate) fn url(call: &Call<'_>) -> Result<String, Failure> {
@@ -23,48 +23,97 @@ pub(crate) fn url(call: &Call<'_>) -> Result<String, Failure> {
     }
 }
 
+type Names = Vec<&'static str>;
+
 /// The metadata of RFC 8414.
-pub(crate) fn metadata(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (url, algorithms) = (url(call)?, call.auth()?.assertion_algorithms());
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct AuthorizationServer {
+    issuer: String,
+    authorization_endpoint: String,
+    token_endpoint: String,
+    introspection_endpoint: String,
+    revocation_endpoint: String,
+    userinfo_endpoint: String,
+    jwks_uri: String,
+    grant_types_supported: Names,
+    response_types_supported: Names,
+    code_challenge_methods_supported: Names,
+    authorization_response_iss_parameter_supported: bool,
+    scopes_supported: Names,
+    /// Libraries for OpenID Connect need it.
+    subject_types_supported: Names,
+    /// Libraries for OpenID Connect need it, although this server issues no id tokens.
+    id_token_signing_alg_values_supported: Names,
+    token_endpoint_auth_methods_supported: Names,
+    introspection_endpoint_auth_methods_supported: Names,
+    revocation_endpoint_auth_methods_supported: Names,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    token_endpoint_auth_signing_alg_values_supported: Names,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    introspection_endpoint_auth_signing_alg_values_supported: Names,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    revocation_endpoint_auth_signing_alg_values_supported: Names,
+}
+
+pub(crate) async fn metadata(call: Authorized) -> Result<Json<AuthorizationServer>, Failure> {
+    let (url, algorithms) = (url(&call)?, call.auth()?.assertion_algorithms());
     let mut ways_to_authenticate = vec!["client_secret_basic", "client_secret_post"];
     if !algorithms.is_empty() {
         ways_to_authenticate.push("private_key_jwt");
     }
     // A public client sends only its id.
     let or_none = [&ways_to_authenticate[..], &["none"]].concat();
-    let mut metadata = json!({
-        "issuer": url,
-        "authorization_endpoint": format!("{url}/oauth/authorize"),
-        "token_endpoint": format!("{url}/oauth/token"),
-        "introspection_endpoint": format!("{url}/oauth/introspect"),
-        "revocation_endpoint": format!("{url}/oauth/revoke"),
-        "userinfo_endpoint": format!("{url}/oauth/userinfo"),
-        "jwks_uri": format!("{url}/oauth/jwks"),
-        "grant_types_supported": call.auth()?.grant_types(),
-        "response_types_supported": ["code"],
-        "code_challenge_methods_supported": ["S256"],
-        "authorization_response_iss_parameter_supported": true,
-        "scopes_supported": ["read", "write", "admin", "trust"],
-        "token_endpoint_auth_methods_supported": or_none,
-        "introspection_endpoint_auth_methods_supported": ways_to_authenticate,
-        "revocation_endpoint_auth_methods_supported": or_none,
+    Ok(Json(AuthorizationServer {
+        authorization_endpoint: format!("{url}/oauth/authorize"),
+        token_endpoint: format!("{url}/oauth/token"),
+        introspection_endpoint: format!("{url}/oauth/introspect"),
+        revocation_endpoint: format!("{url}/oauth/revoke"),
+        userinfo_endpoint: format!("{url}/oauth/userinfo"),
+        jwks_uri: format!("{url}/oauth/jwks"),
+        issuer: url,
+        grant_types_supported: call.auth()?.grant_types(),
+        response_types_supported: vec!["code"],
+        code_challenge_methods_supported: vec!["S256"],
+        authorization_response_iss_parameter_supported: true,
+        scopes_supported: vec!["read", "write", "admin", "trust"],
+        subject_types_supported: vec!["public"],
+        id_token_signing_alg_values_supported: vec![ALGORITHM],
+        token_endpoint_auth_methods_supported: or_none.clone(),
+        introspection_endpoint_auth_methods_supported: ways_to_authenticate,
+        revocation_endpoint_auth_methods_supported: or_none,
+        token_endpoint_auth_signing_alg_values_supported: algorithms.to_vec(),
+        introspection_endpoint_auth_signing_alg_values_supported: algorithms.to_vec(),
+        revocation_endpoint_auth_signing_alg_values_supported: algorithms.to_vec(),
+    }))
+}
+
+/// A JSON Web Key Set (RFC 7517).
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct KeySet {
+    keys: Vec<PublicKey>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct PublicKey {
+    kty: &'static str,
+    crv: &'static str,
+    alg: &'static str,
+    #[serde(rename = "use")]
+    usage: &'static str,
+    kid: String,
+    x: String,
+    y: String,
+}
+
+pub(crate) async fn keys(call: Authorized) -> Result<Json<KeySet>, Failure> {
+    let keys = call.auth()?.public_keys().into_iter().map(|key| PublicKey {
+        kty: "EC",
+        crv: "P-256",
+        alg: ALGORITHM,
+        usage: "sig",
+        kid: key.id(),
+        x: key.x,
+        y: key.y,
     });
-    // The RFC allows no empty lists.
-    if !algorithms.is_empty() {
-        for endpoint in ["token", "introspection", "revocation"] {
-            metadata[format!("{endpoint}_endpoint_auth_signing_alg_values_supported")] = json!(algorithms);
-        }
-    }
-    Ok(shared(&metadata))
-}
-
-pub(crate) fn keys(call: &Call<'_>) -> Result<Reply, Failure> {
-    Ok(shared(&call.auth()?.key_set()))
-}
-
-/// An answer that everybody may read, also pages of other servers.
-fn shared(body: &Value) -> Reply {
-    Reply::json(body)
-        .with_header(header::CACHE_CONTROL, KEPT)
-        .with_header(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"))
+    Ok(Json(KeySet { keys: keys.collect() }))
 }

@@ -1,12 +1,25 @@
 //! The page on which a user logs in for a client.
 
-use crate::parameters::*;
 use bytes::Bytes;
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use muster_auth::AuthorizationRequest;
 use muster_http::reply::Reply;
 use muster_wire::Form;
+
+/// The decision of a user who does not allow what the client asks for.
+pub(crate) const DENY: &str = "deny";
+/// What a client asks a user for. The page sends these parameters back unchanged.
+const KEPT: [&str; 8] = [
+    "client_id",
+    "redirect_uri",
+    "response_type",
+    "scope",
+    "resource",
+    "state",
+    "code_challenge",
+    "code_challenge_method",
+];
 
 const STYLE: &str = "body{font:16px/1.5 system-ui,sans-serif;max-width:26em;margin:3em auto;padding:0 1em;color-scheme:light dark}\
     label,input{display:block;width:100%;box-sizing:border-box}input{font:inherit;padding:.4em;margin:0 0 1em}\
@@ -20,10 +33,10 @@ pub(crate) fn login_page(
     status: StatusCode,
     problem: &str,
 ) -> Reply {
-    let kept = OF_A_LOGIN.iter().flat_map(|parameter| {
-        let values = form.all(parameter.name);
-        values.map(|value| {
-            let (name, value) = (parameter.name, escaped(value));
+    let kept = KEPT.iter().flat_map(|name| {
+        let values = form.all(name);
+        values.map(move |value| {
+            let value = escaped(value);
             format!("<input type=\"hidden\" name=\"{name}\" value=\"{value}\">")
         })
     });
@@ -54,7 +67,8 @@ pub(crate) fn login_page(
 }
 
 /// Tells the user that the link is wrong, because the client has not registered this redirect URI.
-pub(crate) fn error_page(client: &str, redirect_uri: &str) -> Reply {
+pub(crate) fn error_page(client: &str, redirect_uri: Option<&str>) -> Reply {
+    let redirect_uri = redirect_uri.unwrap_or("an address that the link does not name");
     let (client, redirect_uri) = (escaped(client), escaped(redirect_uri));
     page(
         StatusCode::BAD_REQUEST,

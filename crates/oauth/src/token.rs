@@ -1,74 +1,101 @@
 //! Issues tokens to clients, for each grant type.
 
-use crate::client::authenticate_or_public;
-use crate::failure::{failed, refused};
+use crate::audiences::audiences;
+use crate::client::Client;
+use crate::failure::{failed, malformed, refused};
 use crate::issuer::url;
-use crate::parameters::{
-    CODE, CODE_VERIFIER, GRANT_TYPE, REDIRECT_URI, REFRESH, SCOPE, USER_PASSWORD, USERNAME, audiences,
-};
 use hyper::StatusCode;
 use muster_auth::{AUTHORIZATION_CODE, CLIENT_CREDENTIALS, CodeExchange, PASSWORD, REFRESH_TOKEN, TokenRequest};
-use muster_http::call::Call;
+use muster_http::extract::{Authorized, Json, Params};
 use muster_http::failure::Failure;
-use muster_http::reply::Reply;
-use muster_wire::Refusal;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
-pub(crate) async fn issue(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (form, auth) = (&call.form, call.auth()?);
-    let grant_type = GRANT_TYPE.value(form)?;
-    let deadline = match grant_type {
-        PASSWORD => call.context.deadline,
-        // Only the check of a password may have to wait for others.
-        _ => call.context.received + call.state.config.write_timeout,
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct Grant {
+    /// `client_credentials`, `authorization_code`, `refresh_token`, or `password` if it is allowed.
+    grant_type: String,
+    /// What the token is limited to, separated by spaces; all scopes of the client if absent.
+    scope: Option<String>,
+    /// The code that the user has brought.
+    code: Option<String>,
+    /// The secret whose SHA-256 was sent as `code_challenge`.
+    code_verifier: Option<String>,
+    /// The address that the code was sent to.
+    redirect_uri: Option<String>,
+    /// The refresh token of the user.
+    refresh_token: Option<String>,
+    /// Name of the user.
+    username: Option<String>,
+    /// Password of the user.
+    password: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct IssuedToken {
+    access_token: String,
+    #[schemars(extend("const" = "Bearer"))]
+    token_type: &'static str,
+    /// How long it is still valid, in seconds.
+    expires_in: u64,
+    /// Separated by spaces.
+    scope: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    refresh_token: Option<String>,
+}
+
+pub(crate) async fn issue(
+    call: Authorized,
+    Client(client): Client,
+    Params(grant): Params<Grant>,
+) -> Result<Json<IssuedToken>, Failure> {
+    let auth = call.auth()?;
+    // The time of the endpoint is for secrets and passwords, which may have to wait for others.
+    let deadline = call.state.clock.now() + call.state.config.write_timeout;
+    let deadline = deadline.min(call.context.deadline);
+    let (issuer, audiences, offered) = (&url(&call)?, audiences(&call.form), auth.grant_types());
+    let request = TokenRequest {
+        issuer,
+        scope: grant.scope.as_deref(),
+        audiences: &audiences,
     };
-    let client = authenticate_or_public(call).await?;
-    let (issuer, offered) = (&url(call)?, auth.grant_types());
-    let audiences = audiences(form);
-    let request = || {
-        Ok::<_, Refusal>(TokenRequest {
-            issuer,
-            scope: SCOPE.read(form)?,
-            audiences: &audiences,
-        })
-    };
-    let issued = match grant_type {
-        CLIENT_CREDENTIALS => auth.issue_token(&client, request()?, deadline).await.map_err(failed)?,
+    let issued = match grant.grant_type.as_str() {
+        CLIENT_CREDENTIALS => auth.issue_token(&client, request, deadline).await,
         AUTHORIZATION_CODE => {
             let sent = CodeExchange {
-                code: CODE.value(form)?,
-                verifier: CODE_VERIFIER.value(form)?,
-                redirect_uri: REDIRECT_URI.read(form)?,
+                code: needed("code", grant.code.as_deref())?,
+                verifier: grant.code_verifier.as_deref().unwrap_or_default(),
+                redirect_uri: grant.redirect_uri.as_deref(),
                 issuer,
             };
-            auth.exchange_code(&client, sent, deadline).await.map_err(failed)?
+            auth.exchange_code(&client, sent, deadline).await
         }
         REFRESH_TOKEN => {
-            let (token, scope) = (REFRESH.value(form)?, SCOPE.read(form)?);
-            auth.refresh_token(&client, token, scope, deadline)
-                .await
-                .map_err(failed)?
+            let token = needed("refresh_token", grant.refresh_token.as_deref())?;
+            auth.refresh_token(&client, token, request.scope, deadline).await
         }
         PASSWORD if offered.contains(&PASSWORD) => {
-            let (user, password) = (USERNAME.value(form)?, USER_PASSWORD.value(form)?);
-            let (request, source) = (request()?, call.peer.ip());
-            auth.exchange_password(&client, request, user, password, source, deadline)
+            let user = needed("username", grant.username.as_deref())?;
+            let password = needed("password", grant.password.as_deref())?;
+            auth.exchange_password(&client, request, user, password, call.peer.ip(), call.context.deadline)
                 .await
-                .map_err(failed)?
         }
         _ => {
             let text = format!("the grant types are: {}", offered.join(", "));
             return Err(refused(StatusCode::BAD_REQUEST, "unsupported_grant_type", &text));
         }
     };
-    let mut body = json!({
-        "access_token": issued.token,
-        "token_type": "Bearer",
-        "expires_in": issued.ttl.as_secs(),
-        "scope": issued.scope,
-    });
-    if let Some(refresh_token) = issued.refresh_token {
-        body["refresh_token"] = refresh_token.into();
-    }
-    Ok(Reply::json(&body).not_cached())
+    let issued = issued.map_err(failed)?;
+    Ok(Json(IssuedToken {
+        access_token: issued.token,
+        token_type: "Bearer",
+        expires_in: issued.ttl.as_secs(),
+        scope: issued.scope,
+        refresh_token: issued.refresh_token,
+    }))
+}
+
+/// Returns a parameter that the grant type needs.
+fn needed<'v>(name: &str, value: Option<&'v str>) -> Result<&'v str, Failure> {
+    value.ok_or_else(|| malformed(&format!("{name} is missing")))
 }

@@ -1,98 +1,162 @@
 //! Describes and revokes tokens.
 
-use crate::client::{authenticate, authenticate_or_public};
+use crate::client::{Client, Confidential};
 use crate::failure::{failed, no_token, refused};
-use crate::parameters::TOKEN;
+use bytes::Bytes;
 use hyper::StatusCode;
-use muster_auth::AccessClaims;
-use muster_http::call::Call;
+use muster_http::extract::{Authorized, Json, Params};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_http::sender::bearer;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct Token {
+    /// An access token, or a refresh token that is to be revoked.
+    token: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(untagged)]
+pub(crate) enum Introspection {
+    Active(Box<ActiveToken>),
+    Inactive {
+        #[schemars(extend("const" = false))]
+        active: bool,
+    },
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ActiveToken {
+    active: bool,
+    token_type: &'static str,
+    iss: String,
+    sub: String,
+    client_id: String,
+    aud: Vec<String>,
+    /// Separated by spaces.
+    scope: String,
+    /// The user who has logged in.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    username: Option<String>,
+    /// When it was issued, in seconds since the epoch.
+    iat: u64,
+    /// When it expires, in seconds since the epoch.
+    exp: u64,
+    /// Its id.
+    jti: String,
+}
 
 /// Answers as RFC 7662 says.
-pub(crate) async fn introspect(call: &Call<'_>) -> Result<Reply, Failure> {
-    let token = TOKEN.value(&call.form)?;
-    authenticate(call).await?;
-    let body = match call.auth()?.active_token(token, call.context.deadline).await {
-        Some(claims) => with_user(
-            &claims,
-            "username",
-            json!({
-                "active": true,
-                "token_type": "Bearer",
-                "iss": claims.iss,
-                "sub": claims.sub,
-                "client_id": claims.client_id,
-                "aud": claims.aud,
-                "scope": claims.scope,
-                "iat": claims.iat,
-                "exp": claims.exp,
-                "jti": claims.jti,
-            }),
-        ),
-        None => json!({ "active": false }),
+pub(crate) async fn introspect(
+    call: Authorized,
+    _: Confidential,
+    Params(Token { token }): Params<Token>,
+) -> Result<Json<Introspection>, Failure> {
+    let Some(claims) = call.auth()?.active_token(&token, call.context.deadline).await else {
+        return Ok(Json(Introspection::Inactive { active: false }));
     };
-    Ok(Reply::json(&body).not_cached())
+    Ok(Json(Introspection::Active(Box::new(ActiveToken {
+        active: true,
+        token_type: "Bearer",
+        username: claims.user().map(str::to_owned),
+        iss: claims.iss,
+        sub: claims.sub,
+        client_id: claims.client_id,
+        aud: claims.aud,
+        scope: claims.scope,
+        iat: claims.iat,
+        exp: claims.exp,
+        jti: claims.jti,
+    }))))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CheckedToken {
+    active: bool,
+    client_id: String,
+    /// The user who has logged in.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    user_name: Option<String>,
+    /// The roles of the user, or else the roles and authorities of the client.
+    authorities: Vec<String>,
+    /// The servers that it is for. Absent if the client has no other audience than `muster`; every server then accepts it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    aud: Option<Vec<String>>,
+    scope: Vec<String>,
+    /// When it expires, in seconds since the epoch.
+    exp: u64,
+    /// Its id.
+    jti: String,
 }
 
 /// Answers as `CheckTokenEndpoint` of Spring Security OAuth: the scope is a list, and a token that is not valid is an error.
-pub(crate) async fn check(call: &Call<'_>) -> Result<Reply, Failure> {
-    let token = TOKEN.value(&call.form)?;
-    authenticate(call).await?;
+pub(crate) async fn check(
+    call: Authorized,
+    _: Confidential,
+    Params(Token { token }): Params<Token>,
+) -> Result<Json<CheckedToken>, Failure> {
     let auth = call.auth()?;
-    let Some(claims) = auth.active_token(token, call.context.deadline).await else {
+    let Some(claims) = auth.active_token(&token, call.context.deadline).await else {
         let text = "Token was not recognised";
         return Err(refused(StatusCode::BAD_REQUEST, "invalid_token", text));
     };
-    let body = json!({
-        "active": true,
-        "client_id": claims.client_id,
-        "authorities": auth.roles_of_token(&claims),
-        "aud": claims.aud,
-        "scope": claims.scope.split(' ').collect::<Vec<_>>(),
-        "exp": claims.exp,
-        "jti": claims.jti,
-    });
-    Ok(Reply::json(&with_user(&claims, "user_name", body)).not_cached())
+    Ok(Json(CheckedToken {
+        active: true,
+        user_name: claims.user().map(str::to_owned),
+        authorities: auth.authorities_of_token(&claims),
+        aud: (!auth.has_default_audience(&claims)).then_some(claims.aud),
+        client_id: claims.client_id,
+        scope: claims.scope.split(' ').map(str::to_owned).collect(),
+        exp: claims.exp,
+        jti: claims.jti,
+    }))
 }
 
-/// Adds the name of the user, if there is one.
-fn with_user(claims: &AccessClaims, member: &str, mut body: Value) -> Value {
-    if let Some(user) = claims.user() {
-        body[member] = user.into();
-    }
-    body
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct OwnToken {
+    /// The access token, unless it is in the header `Authorization`.
+    access_token: Option<String>,
 }
 
-/// Tells a client or another server whose access token it has. Spring looks for `name` and `authorities`.
-pub(crate) async fn user_info(call: &Call<'_>) -> Result<Reply, Failure> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct TokenHolder {
+    /// The user who has logged in, or else the client.
+    sub: String,
+    /// The same, where Spring looks for it.
+    name: String,
+    client_id: String,
+    /// Separated by spaces.
+    scope: String,
+    /// The roles of the user, or else the roles and authorities of the client.
+    authorities: Vec<String>,
+}
+
+/// Tells a client or another server whose access token it has.
+pub(crate) async fn user_info(call: Authorized, Params(sent): Params<OwnToken>) -> Result<Json<TokenHolder>, Failure> {
     let auth = call.auth()?;
-    let claims = match bearer(&call.headers) {
-        Some(token) => auth.active_token(token, call.context.deadline).await,
-        None => None,
-    };
-    let Some(claims) = claims else {
-        return Err(no_token());
-    };
-    let body = json!({
-        "sub": claims.sub,
-        "name": claims.sub,
-        "client_id": claims.client_id,
-        "scope": claims.scope,
-        "authorities": auth.roles_of_token(&claims),
-    });
-    Ok(Reply::json(&body).not_cached())
+    let token = bearer(&call.headers).or(sent.access_token.as_deref());
+    let claims = auth.active_token(token.ok_or_else(no_token)?, call.context.deadline);
+    let claims = claims.await.ok_or_else(no_token)?;
+    Ok(Json(TokenHolder {
+        authorities: auth.authorities_of_token(&claims),
+        name: claims.sub.clone(),
+        sub: claims.sub,
+        client_id: claims.client_id,
+        scope: claims.scope,
+    }))
 }
 
 /// Answers as RFC 7009 says: it is no error if the token is unknown.
-pub(crate) async fn revoke(call: &Call<'_>) -> Result<Reply, Failure> {
-    let token = TOKEN.value(&call.form)?;
-    let client = authenticate_or_public(call).await?;
-    let revoked = call
-        .auth()?
-        .revoke_token(&client, token, call.peer.ip(), call.context.deadline);
+pub(crate) async fn revoke(
+    call: Authorized,
+    Client(client): Client,
+    Params(Token { token }): Params<Token>,
+) -> Result<Reply, Failure> {
+    let (auth, source, deadline) = (call.auth()?, call.peer.ip(), call.context.deadline);
+    let revoked = auth.revoke_token(&client, &token, source, deadline);
     revoked.await.map_err(failed)?;
-    Ok(Reply::empty(StatusCode::OK).not_cached())
+    // The body is empty, but simple-oauth2 refuses every answer of another type.
+    Ok(Reply::of_type("application/json", Bytes::new()))
 }

@@ -206,7 +206,12 @@ impl Client {
         self.send_secrets(Method::POST, path, secrets).await
     }
 
-    async fn send_secrets(&self, method: Method, path: &str, secrets: &[(&str, &str)]) -> Result<Answer, Error> {
+    pub(crate) async fn send_secrets(
+        &self,
+        method: Method,
+        path: &str,
+        secrets: &[(&str, &str)],
+    ) -> Result<Answer, Error> {
         let call = Call {
             method,
             path,

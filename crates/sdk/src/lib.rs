@@ -99,7 +99,7 @@ pub use client::Client;
 pub use config::Config;
 pub use connect::Tls;
 pub use naming::{Listed, ServiceRecord};
-pub use oauth_clients::OAuthClientSettings;
+pub use oauth_clients::{ChosenSecret, OAuthClientExtras, OAuthClientSettings};
 pub use servers::AGENT;
 pub use watch::Watch;
 

@@ -1,11 +1,12 @@
 //! Requests that manage OAuth2 clients.
 
-use crate::answers::{OAuthClient, OAuthSecret};
+use crate::answers::{OAuthClient, OAuthClientDetails, OAuthSecret};
 use crate::client::Client;
 use crate::error::Error;
-use crate::servers::Repeat;
+use crate::servers::{Answer, Repeat};
 use hyper::Method;
 use muster_admin_model::envelopes::OAuthClients;
+use std::fmt;
 
 const CLIENTS: &str = "/v3/admin/muster/access/clients";
 const SECRET: &str = "/v3/admin/muster/access/client-secret";
@@ -58,12 +59,78 @@ impl OAuthClientSettings {
     }
 }
 
+/// A secret that an OAuth2 client has already. The server stores a slow hash of it. `Debug` does not show it.
+#[derive(Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ChosenSecret {
+    /// The secret itself.
+    Plain(String),
+    /// A hash that another server has stored: bcrypt or argon2id.
+    Hash(String),
+}
+
+impl ChosenSecret {
+    fn parameter(&self) -> (&'static str, String) {
+        match self {
+            Self::Plain(secret) => ("client_secret", secret.clone()),
+            Self::Hash(hash) => ("client_secret_hash", hash.clone()),
+        }
+    }
+}
+
+impl fmt::Debug for ChosenSecret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("ChosenSecret(…)")
+    }
+}
+
+/// The settings of an OAuth2 client that servers have from version 0.2.0. What is `None` stays as it is.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct OAuthClientExtras {
+    /// Its only secret, in place of one that the server creates.
+    pub secret: Option<ChosenSecret>,
+    /// Names that other servers are told beside its roles. They allow nothing in the cluster.
+    pub authorities: Option<Vec<String>>,
+    /// Whether it may ask for any scope of other servers.
+    pub any_scope: Option<bool>,
+}
+
+impl OAuthClientExtras {
+    fn parameters(&self) -> Vec<(&'static str, String)> {
+        let extras = [
+            self.secret.as_ref().map(ChosenSecret::parameter),
+            self.authorities.as_ref().map(|names| ("authorities", names.join(","))),
+            self.any_scope.map(|flag| ("any_scope", flag.to_string())),
+        ];
+        extras.into_iter().flatten().collect()
+    }
+}
+
+/// Reads the answer to a request that can contain a secret. An older server ignores that, and creates one.
+fn new_secret(answer: &Answer, is_chosen: bool) -> Result<OAuthSecret, Error> {
+    let created: OAuthSecret = answer.json()?;
+    if is_chosen && created.client_secret.is_some() {
+        return Err(answer.bad("it is too old for chosen secrets, and has given the client another one"));
+    }
+    Ok(created)
+}
+
 impl Client {
     /// Returns all OAuth2 clients.
     ///
     /// # Errors
     /// [`Error`].
     pub async fn oauth_clients(&self) -> Result<Vec<OAuthClient>, Error> {
+        let details = self.oauth_client_details().await?;
+        Ok(details.into_iter().map(|details| details.client).collect())
+    }
+
+    /// Returns all OAuth2 clients with all their settings.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn oauth_client_details(&self) -> Result<Vec<OAuthClientDetails>, Error> {
         Ok(self.get(CLIENTS, &[]).await?.json::<OAuthClients>()?.clients)
     }
 
@@ -77,9 +144,25 @@ impl Client {
         public: bool,
         settings: &OAuthClientSettings,
     ) -> Result<OAuthSecret, Error> {
-        let parameters = [settings.parameters(id), vec![("public", public.to_string())]].concat();
-        let created = self.call(Method::POST, CLIENTS, &parameters, Repeat::IfNotDone);
-        created.await?.json()
+        let extras = OAuthClientExtras::default();
+        self.create_oauth_client_with(id, public, settings, &extras).await
+    }
+
+    /// Does the same with further settings. Returns no secret if one is chosen.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn create_oauth_client_with(
+        &self,
+        id: &str,
+        public: bool,
+        settings: &OAuthClientSettings,
+        extras: &OAuthClientExtras,
+    ) -> Result<OAuthSecret, Error> {
+        let public = vec![("public", public.to_string())];
+        let parameters = [settings.parameters(id), extras.parameters(), public].concat();
+        let created = self.send_form(Method::POST, CLIENTS, &parameters).await?;
+        new_secret(&created, extras.secret.is_some())
     }
 
     /// Changes the settings of an OAuth2 client.
@@ -92,6 +175,23 @@ impl Client {
         updated.await.map(drop)
     }
 
+    /// Does the same with further settings. A chosen secret replaces all others, and the tokens of the client stay valid.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn update_oauth_client_with(
+        &self,
+        id: &str,
+        settings: &OAuthClientSettings,
+        extras: &OAuthClientExtras,
+    ) -> Result<(), Error> {
+        if *extras == OAuthClientExtras::default() {
+            return self.update_oauth_client(id, settings).await;
+        }
+        let parameters = [settings.parameters(id), extras.parameters()].concat();
+        self.send_form(Method::PUT, CLIENTS, &parameters).await.map(drop)
+    }
+
     /// Creates a new secret for an OAuth2 client. The one before stays valid, unless the new one `ends_others`: then all tokens of the
     /// client end, too.
     ///
@@ -101,6 +201,25 @@ impl Client {
         let parameters = [("client_id", id.to_owned()), ("ends_others", ends_others.to_string())];
         let created = self.call(Method::POST, SECRET, &parameters, Repeat::IfNotDone);
         created.await?.json()
+    }
+
+    /// Does the same with a chosen secret.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn add_oauth_secret(&self, id: &str, secret: &ChosenSecret, ends_others: bool) -> Result<(), Error> {
+        let parameters = [
+            ("client_id", id.to_owned()),
+            ("ends_others", ends_others.to_string()),
+            secret.parameter(),
+        ];
+        new_secret(&self.send_form(Method::POST, SECRET, &parameters).await?, true).map(drop)
+    }
+
+    /// Sends all parameters in the body, because proxies log the query.
+    async fn send_form(&self, method: Method, path: &str, parameters: &[(&str, String)]) -> Result<Answer, Error> {
+        let form: Vec<_> = parameters.iter().map(|(name, value)| (*name, value.as_str())).collect();
+        self.send_secrets(method, path, &form).await
     }
 
     /// Deletes an OAuth2 client. All its tokens end. Does nothing if it does not exist.

@@ -20,6 +20,7 @@ mod instances;
 mod lists;
 mod namespaces;
 mod oauth;
+mod oauth_spring;
 mod oauth_users;
 mod openapi;
 mod operators;

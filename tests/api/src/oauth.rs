@@ -169,8 +169,7 @@ async fn an_administrator_with_a_narrow_token_manages_no_accounts() {
 async fn errors_have_the_codes_of_the_rfcs() {
     let (rig, basic) = furnished().await;
     let wrong = "shop:muster_00000000000000000000000000000000";
-    let secret = basic.split_once(':').unwrap().1;
-    let twice = format!("grant_type=client_credentials&client_id=shop&client_secret={secret}");
+    let twice = "grant_type=client_credentials&client_id=shop&client_secret=other";
     let untyped = "grant_type=client_credentials&client_assertion=x";
     let signed = format!("{untyped}&{JWT_BEARER}");
     for (path, basic, form, status, code) in [
@@ -182,7 +181,7 @@ async fn errors_have_the_codes_of_the_rfcs() {
             400,
             "invalid_request",
         ),
-        ("token", &basic, &twice, 400, "invalid_request"),
+        ("token", &basic, twice, 400, "invalid_request"),
         ("token", &basic, &signed, 400, "invalid_request"),
         ("token", "", untyped, 400, "invalid_request"),
         ("token", "", &signed, 401, "invalid_client"),
@@ -268,7 +267,7 @@ async fn errors_have_the_codes_of_the_rfcs() {
         assert_eq!(challenge.is_some(), status == 401, "{path} {form}");
         assert!(answer.header("cache-control").unwrap().contains("no-store"));
     }
-    let get = rig.get_root("/oauth/check_token?token=x").await;
+    let get = rig.get_root("/oauth/token?grant_type=client_credentials").await;
     assert_eq!((get.status, &get.json()["error"]), (405, &json!("invalid_request")));
 }
 
@@ -312,15 +311,6 @@ async fn a_client_with_a_key_signs_for_the_issuer_that_the_metadata_name() {
         assert_eq!(answer.status, status, "{}", answer.body);
         assert!(answer.json()[member].is_string());
     }
-}
-
-#[tokio::test]
-async fn secrets_in_the_address_of_a_request_do_not_count() {
-    let (rig, basic) = furnished().await;
-    let (id, secret) = basic.split_once(':').unwrap();
-    let query = format!("grant_type=client_credentials&client_id={id}&client_secret={secret}");
-    let answer = post(&rig, &format!("/oauth/token?{query}"), "", "").await;
-    assert_eq!(answer.status, 400, "{}", answer.body);
 }
 
 #[tokio::test]

@@ -1,11 +1,19 @@
 package muster;
 
+import com.nimbusds.jose.JWSAlgorithm;
+import com.nimbusds.jose.jwk.ECKey;
+import com.nimbusds.oauth2.sdk.ClientCredentialsGrant;
+import com.nimbusds.oauth2.sdk.TokenRequest;
+import com.nimbusds.oauth2.sdk.auth.PrivateKeyJWT;
+import com.nimbusds.oauth2.sdk.id.ClientID;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.Principal;
 import java.util.Base64;
 import java.util.Objects;
@@ -18,6 +26,11 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.annotation.Order;
 import org.springframework.security.config.annotation.web.builders.HttpSecurity;
+import org.springframework.security.oauth2.client.endpoint.OAuth2ClientCredentialsGrantRequest;
+import org.springframework.security.oauth2.client.endpoint.RestClientClientCredentialsTokenResponseClient;
+import org.springframework.security.oauth2.client.registration.ClientRegistration;
+import org.springframework.security.oauth2.client.registration.ClientRegistrations;
+import org.springframework.security.oauth2.core.AuthorizationGrantType;
 import org.springframework.security.oauth2.jwt.JwtClaimValidator;
 import org.springframework.security.oauth2.jwt.JwtDecoder;
 import org.springframework.security.oauth2.jwt.JwtValidators;
@@ -28,7 +41,8 @@ import org.springframework.web.bind.annotation.RestController;
 
 /**
  * Spring's authorization server, whose tokens the nodes accept, and a server with Spring Security, which accepts tokens of muster.
- * {@code run.sh} sets SERVER and OTHER_SERVER (two nodes), SPRING_ISSUER, SERVICE_SECRET and CALLER_SECRET.
+ * {@code run.sh} sets SERVER and OTHER_SERVER (two nodes), PLAIN_SERVER (a node with {@code access.plain_jwt_type}), SPRING_ISSUER,
+ * SECRETS (a folder), SERVICE_SECRET, CALLER_SECRET and CHOSEN_SECRET.
  */
 public final class Spring {
     private static final String SERVER = System.getenv("SERVER");
@@ -64,7 +78,31 @@ public final class Spring {
         post(SERVER + "/oauth/revoke", caller, "token=" + own);
         answers(401, "GET", guarded + "/asked", own);
         System.out.println("Spring Security: ok");
+
+        answers(200, "GET", SERVER + "/nacos/v1/ns/instance/list?serviceName=orders", discoveredToken(SERVER));
+        String plain = System.getenv("PLAIN_SERVER");
+        running = (ServletWebServerApplicationContext) SpringApplication.run(WithDefaults.class, "--server.port=0",
+                "--logging.level.root=error", "--spring.main.banner-mode=off",
+                "--spring.security.oauth2.resourceserver.jwt.issuer-uri=" + plain);
+        String withDefaults = "http://127.0.0.1:" + running.getWebServer().getPort() + "/who";
+        answers(200, "GET", withDefaults, discoveredToken(plain));
+        answers(401, "GET", withDefaults, discoveredToken(SERVER));
+        System.out.println("Spring Security with issuer-uri, as a client and as a resource server: ok");
+
+        URI endpoint = URI.create(SERVER + "/oauth/token");
+        ECKey key = ECKey.parse(Files.readString(Path.of(System.getenv("SECRETS"), "signer.json")));
+        PrivateKeyJWT signed = new PrivateKeyJWT(new ClientID("signer"), endpoint, JWSAlgorithm.ES256, key.toPrivateKey(), null, null);
+        new TokenRequest(endpoint, signed, new ClientCredentialsGrant(), null).toHTTPRequest().send().ensureStatusCode(200);
+        System.out.println("Nimbus: private_key_jwt ok");
         System.exit(0);
+    }
+
+    /** Gets a token as Spring Boot does for a client that only has an {@code issuer-uri}. */
+    private static String discoveredToken(String issuer) {
+        ClientRegistration client = ClientRegistrations.fromIssuerLocation(issuer).clientId("moved")
+                .clientSecret(System.getenv("CHOSEN_SECRET")).authorizationGrantType(AuthorizationGrantType.CLIENT_CREDENTIALS).build();
+        OAuth2ClientCredentialsGrantRequest request = new OAuth2ClientCredentialsGrantRequest(client);
+        return new RestClientClientCredentialsTokenResponseClient().getTokenResponse(request).getAccessToken().getTokenValue();
     }
 
     private static String token(String endpoint, String login, String more) throws IOException, InterruptedException {
@@ -97,7 +135,18 @@ public final class Spring {
     @EnableAutoConfiguration
     static class Issuer {}
 
-    /** Checks tokens as docs/access-control.md describes it: with the public keys, and by asking muster. */
+    /** A resource server that only has an {@code issuer-uri}. */
+    @Configuration(proxyBeanMethods = false)
+    @EnableAutoConfiguration
+    @RestController
+    static class WithDefaults {
+        @GetMapping("/who")
+        String caller(Principal caller) {
+            return caller.getName();
+        }
+    }
+
+    /** Checks tokens by the rules of RFC 9068 with the public keys, and by asking muster. */
     @Configuration(proxyBeanMethods = false)
     @EnableAutoConfiguration
     @RestController

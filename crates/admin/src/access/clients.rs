@@ -1,12 +1,12 @@
 //! Handles requests about OAuth2 clients.
 
-use muster_admin_model::answers::{self, OAuthSecret};
+use muster_admin_model::answers::{self, OAuthClientDetails, OAuthSecret};
 use muster_admin_model::envelopes::{DONE, Done, OAuthClients};
-use muster_auth::{OAuthClient, OAuthClientEdit};
+use muster_auth::{ChosenSecret, OAuthClient, OAuthClientEdit};
 use muster_http::accounts::request;
 use muster_http::extract::{Authorized, Json, Params};
 use muster_http::failure::Failure;
-use muster_wire::Form;
+use muster_wire::{Form, Refusal};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -39,6 +39,33 @@ pub(super) struct Settings {
     /// its public keys, as a JSON Web Key Set; a new client with keys has no secret
     #[schemars(extend("contentMediaType" = "application/json"))]
     jwks: Option<String>,
+    /// names that other servers are told beside its roles, separated by commas; they allow nothing here
+    authorities: Option<String>,
+    /// whether it may ask for any scope of other servers
+    any_scope: Option<bool>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct Secret {
+    /// a secret that the client has already; send it in the form
+    client_secret: Option<String>,
+    /// in place of it, its hash from another server: bcrypt or argon2id
+    client_secret_hash: Option<String>,
+}
+
+impl Secret {
+    fn chosen(self, form: &Form<'_>) -> Result<Option<ChosenSecret>, Refusal> {
+        let is_sent = |name| form.verbatim(name).is_some();
+        match (self.client_secret, self.client_secret_hash) {
+            (Some(secret), None) => Ok(Some(ChosenSecret::Plain(secret))),
+            (None, Some(hash)) => Ok(Some(ChosenSecret::Hash(hash))),
+            // A blank one is a mistake, such as a variable that is not set.
+            (None, None) if !is_sent("client_secret") && !is_sent("client_secret_hash") => Ok(None),
+            _ => Err(Refusal::Text(
+                "send either client_secret or client_secret_hash, and not blank".to_owned(),
+            )),
+        }
+    }
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -61,8 +88,8 @@ pub(super) async fn list(call: Authorized) -> Result<Json<OAuthClients>, Failure
     Ok(Json(OAuthClients { clients }))
 }
 
-fn row(client: OAuthClient) -> answers::OAuthClient {
-    answers::OAuthClient {
+fn row(client: OAuthClient) -> OAuthClientDetails {
+    let shown = answers::OAuthClient {
         client_id: client.id,
         roles: client.roles,
         scope: client.scopes.join(" "),
@@ -75,10 +102,11 @@ fn row(client: OAuthClient) -> answers::OAuthClient {
         refresh_seconds: client.refresh_ttl.as_secs(),
         rotates_refresh: client.rotates_refresh,
         jwks: client.keys,
-    }
+    };
+    OAuthClientDetails::new(shown, client.authorities, client.any_scope)
 }
 
-fn edit(settings: Settings, form: &Form<'_>) -> OAuthClientEdit {
+fn edit(settings: Settings, secret: Option<ChosenSecret>, form: &Form<'_>) -> OAuthClientEdit {
     let split = |text: &str, by: char| -> Vec<String> {
         let parts = text.split(by).map(str::trim).filter(|part| !part.is_empty());
         parts.map(str::to_owned).collect()
@@ -86,7 +114,7 @@ fn edit(settings: Settings, form: &Form<'_>) -> OAuthClientEdit {
     let words = |text: Option<String>| text.map(|text| split(&text, ' '));
     // A negative number is refused, as 0 is.
     let seconds = |given: Option<i32>| given.map(|seconds| u64::try_from(seconds).unwrap_or(0));
-    // An empty value takes all roles or keys away.
+    // An empty value takes all roles, authorities or keys away.
     let or_empty = |text: Option<String>, name| text.or_else(|| form.verbatim(name).map(|_| String::new()));
     OAuthClientEdit {
         roles: or_empty(settings.roles, "roles").map(|roles| split(&roles, ',')),
@@ -99,6 +127,9 @@ fn edit(settings: Settings, form: &Form<'_>) -> OAuthClientEdit {
         refresh_seconds: seconds(settings.refresh_seconds),
         rotates_refresh: settings.rotates_refresh,
         keys: or_empty(settings.jwks, "jwks").map(|keys| keys.trim().to_owned()),
+        authorities: or_empty(settings.authorities, "authorities").map(|names| split(&names, ',')),
+        any_scope: settings.any_scope,
+        secret,
     }
 }
 
@@ -106,9 +137,13 @@ pub(super) async fn create(
     call: Authorized,
     Params(Id { client_id }): Params<Id>,
     Params(settings): Params<Settings>,
+    Params(secret): Params<Secret>,
     Params(new): Params<NewClient>,
 ) -> Result<Json<OAuthSecret>, Failure> {
-    let (sender, edit) = (request(&call).await?, edit(settings, &call.form));
+    let (sender, edit) = (
+        request(&call).await?,
+        edit(settings, secret.chosen(&call.form)?, &call.form),
+    );
     let client_secret = call
         .auth()?
         .create_client(&sender, &client_id, new.public, &edit)
@@ -123,8 +158,12 @@ pub(super) async fn change(
     call: Authorized,
     Params(Id { client_id }): Params<Id>,
     Params(settings): Params<Settings>,
+    Params(secret): Params<Secret>,
 ) -> Result<Json<Done>, Failure> {
-    let (sender, edit) = (request(&call).await?, edit(settings, &call.form));
+    let (sender, edit) = (
+        request(&call).await?,
+        edit(settings, secret.chosen(&call.form)?, &call.form),
+    );
     call.auth()?.edit_client(&sender, &client_id, &edit).await?;
     Ok(Json(DONE))
 }
@@ -132,14 +171,18 @@ pub(super) async fn change(
 pub(super) async fn create_secret(
     call: Authorized,
     Params(Id { client_id }): Params<Id>,
+    Params(secret): Params<Secret>,
     Params(new): Params<NewSecret>,
 ) -> Result<Json<OAuthSecret>, Failure> {
-    let sender = request(&call).await?;
-    let created = call
-        .auth()?
-        .create_client_secret(&sender, &client_id, new.ends_others)
-        .await;
-    let client_secret = Some(created?);
+    let (auth, sender) = (call.auth()?, request(&call).await?);
+    let client_secret = match secret.chosen(&call.form)? {
+        Some(chosen) => {
+            auth.add_client_secret(&sender, &client_id, &chosen, new.ends_others)
+                .await?;
+            None
+        }
+        None => Some(auth.create_client_secret(&sender, &client_id, new.ends_others).await?),
+    };
     Ok(Json(OAuthSecret {
         client_id,
         client_secret,

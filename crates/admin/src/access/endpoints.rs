@@ -1,6 +1,7 @@
 //! The table of the endpoints of access control.
 
 use super::{accounts, clients};
+use muster_http::accounts::HASHING;
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Endpoint, handler};
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
@@ -42,6 +43,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         "admin_client_create",
         "Registers an OAuth2 client, and returns its secret",
     )
+    .within(HASHING)
     .fails_with(&[403]),
     Endpoint::put(
         "/v3/admin/muster/access/clients",
@@ -49,6 +51,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         handler!(clients::change),
     )
     .named("admin_client_update", "Changes what is sent of an OAuth2 client")
+    .within(HASHING)
     .fails_with(&[403]),
     Endpoint::delete(
         "/v3/admin/muster/access/clients",
@@ -63,5 +66,6 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         handler!(clients::create_secret),
     )
     .named("admin_client_secret", "Creates a new secret for an OAuth2 client")
+    .within(HASHING)
     .fails_with(&[403]),
 ];

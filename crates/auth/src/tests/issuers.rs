@@ -195,3 +195,28 @@ async fn the_audit_says_why_a_token_of_an_external_issuer_was_refused() {
         "the token of https://login.example is refused: it is for other servers, which its claim `aud` names"
     );
 }
+
+#[tokio::test]
+async fn a_token_can_list_200_groups_and_can_name_its_client_in_place_of_subject_and_audience() {
+    let issuer = Issuer::new();
+    let member = Member::with_admin(issuer.config()).await;
+    let groups: Vec<_> = (0..200).map(|number| format!("{number:036}")).collect();
+    let long = issuer.token(json!({}), json!({ "groups": groups }));
+    assert!(long.len() > 10_000 && member.identify(&long).await.is_ok());
+
+    let of_client = |claims: Value| {
+        let header = URL_SAFE_NO_PAD.encode(r#"{"alg":"ES256"}"#);
+        jwt::encode(&header, &claims, |signed| {
+            issuer.key.sign(&SystemRandom::new(), signed).unwrap()
+        })
+    };
+    let token = of_client(json!({ "iss": URL, "client_id": "muster", "exp": NOW + 60 }));
+    let caller = member.identify(&token).await.unwrap();
+    assert_eq!(caller.principal.to_string(), "external:https://login.example#muster");
+    for for_others in [
+        json!({ "iss": URL, "client_id": "shop", "exp": NOW + 60 }),
+        json!({ "iss": URL, "client_id": "muster", "aud": "shop", "exp": NOW + 60 }),
+    ] {
+        assert_eq!(fault(&member, &of_client(for_others)).await, TokenFault::Audience);
+    }
+}

@@ -1,6 +1,7 @@
 //! OAuth2 clients and their tokens.
 
 mod assertions;
+mod spring;
 mod users;
 
 use super::*;
@@ -173,10 +174,9 @@ async fn a_token_has_the_form_of_rfc_9068_and_is_verified_with_the_published_key
     let token = member.access_token(&secret).await;
     let parts: Vec<_> = token.split('.').collect();
     let (header, claims) = (decoded(parts[0]), decoded(parts[1]));
-    let keys = member.auth.key_set();
-    let key = &keys["keys"][0];
+    let key = &member.auth.public_keys()[0];
     assert_eq!((&header["typ"], &header["alg"]), (&"at+jwt".into(), &"ES256".into()));
-    assert_eq!(header["kid"], key["kid"]);
+    assert_eq!(header["kid"], key.id());
     assert_eq!(claims["iss"], "http://registry.example");
     assert_eq!((&claims["sub"], &claims["client_id"]), (&"shop".into(), &"shop".into()));
     assert_eq!(claims["aud"], serde_json::json!(["muster"]));
@@ -184,14 +184,13 @@ async fn a_token_has_the_form_of_rfc_9068_and_is_verified_with_the_published_key
     assert_eq!(claims["exp"].as_u64().unwrap() - claims["iat"].as_u64().unwrap(), 3_600);
     assert_eq!(claims["jti"].as_str().unwrap().len(), 32);
 
-    let coordinate = |name: &str| URL_SAFE_NO_PAD.decode(key[name].as_str().unwrap()).unwrap();
-    let point = [vec![4], coordinate("x"), coordinate("y")].concat();
+    let coordinate = |text: &str| URL_SAFE_NO_PAD.decode(text).unwrap();
+    let point = [vec![4], coordinate(&key.x), coordinate(&key.y)].concat();
     let signature = URL_SAFE_NO_PAD.decode(parts[2]).unwrap();
     let signed = format!("{}.{}", parts[0], parts[1]);
     UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, point)
         .verify(signed.as_bytes(), &signature)
         .unwrap();
-    assert!(key.get("d").is_none(), "the private part is not published");
 }
 
 #[tokio::test]
@@ -202,8 +201,7 @@ async fn forged_tokens_of_clients_are_refused() {
     let [header, claims, signature] = token.split('.').collect::<Vec<_>>()[..] else {
         panic!("{token}");
     };
-    let keys = member.auth.key_set();
-    let public = keys["keys"][0]["x"].as_str().unwrap();
+    let public = &member.auth.public_keys()[0].x;
     let hmac = |header: &str, key: &str| {
         let signed = format!("{header}.{claims}");
         let key = ring::hmac::Key::new(ring::hmac::HMAC_SHA256, key.as_bytes());
@@ -361,7 +359,7 @@ async fn tokens_of_clients_stay_valid_while_the_key_changes() {
     let key_of = |token: &str| decoded(token.split('.').next().unwrap())["kid"].clone();
     let first = member.access_token(&secret).await;
     member.auth.rotate_key(&member.admin(), false).await.unwrap();
-    assert_eq!(member.auth.key_set()["keys"].as_array().unwrap().len(), 2);
+    assert_eq!(member.auth.public_keys().len(), 2);
     // Other servers read the keys every five minutes.
     member.clock.set_skew_ms(6 * MINUTE_MS);
     assert_eq!(key_of(&member.access_token(&secret).await), key_of(&first));
@@ -372,7 +370,7 @@ async fn tokens_of_clients_stay_valid_while_the_key_changes() {
         assert!(member.identify(token).await.is_ok());
     }
     member.clock.set_skew_ms(30 * HOUR_MS);
-    let keys = || member.auth.key_set()["keys"].as_array().unwrap().len();
+    let keys = || member.auth.public_keys().len();
     assert_eq!(keys(), 1, "the expired key is not published any more");
     member.auth.rotate_key(&member.admin(), false).await.unwrap();
     assert_eq!(keys(), 2);
@@ -430,7 +428,7 @@ async fn bad_clients_are_refused_by_name_and_only_administrators_change_them() {
             Err(AccountError::BadScope)
         );
     }
-    for seconds in [0, 9, 86_401] {
+    for seconds in [0, 86_401] {
         let edit = OAuthClientEdit {
             token_seconds: Some(seconds),
             ..OAuthClientEdit::default()
@@ -438,7 +436,7 @@ async fn bad_clients_are_refused_by_name_and_only_administrators_change_them() {
         let refused = auth.edit_client(&admin, "shop", &edit).await;
         assert_eq!(
             refused,
-            Err(AccountError::BadTokenSeconds { min: 10, max: 86_400 }),
+            Err(AccountError::BadTokenSeconds { min: 1, max: 86_400 }),
             "{seconds}"
         );
     }

@@ -38,6 +38,7 @@ pub(super) struct Report<'a> {
     pub(super) roles_added: usize,
     pub(super) permissions_added: usize,
     pub(super) permissions_refused: Vec<String>,
+    pub(super) clients_created: usize,
     /// About whole files and tables.
     pub(super) notes: Vec<String>,
     rows: Vec<Entry<'a>>,
@@ -101,8 +102,12 @@ impl<'a> Report<'a> {
         } else {
             ""
         };
+        let clients = match self.clients_created {
+            0 => String::new(),
+            count => format!("registered {count} OAuth2 clients, "),
+        };
         format!(
-            "{start}created {} users and added {} permissions and {} roles of users; skipped {} rows",
+            "{start}{clients}created {} users and added {} permissions and {} roles of users; skipped {} rows",
             self.users_created,
             self.permissions_added,
             self.roles_added,

@@ -162,7 +162,7 @@ pub fn example(endpoint: &Endpoint, parameter: &Parameter) -> Option<Value> {
         "grant_types" => "authorization_code refresh_token",
         "token" => "eyJhbGciOiJFUzI1NiJ9.e30.AA",
         "audience" => "muster",
-        "resource" if endpoint.only_body => "muster",
+        "resource" if endpoint.path.starts_with("/oauth/") => "muster",
         "resource" => "public:*:*",
         "action" => "rw",
         "users" => {

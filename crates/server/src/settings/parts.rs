@@ -176,6 +176,10 @@ impl Settings {
             token_secrets,
             issuer: given.issuer.clone(),
             password_grant: given.password_grant,
+            jwt_type: match given.plain_jwt_type {
+                true => muster_auth::JwtType::Plain,
+                false => muster_auth::JwtType::AccessToken,
+            },
             issuers: given.issuers.iter().map(IssuerSettings::config).collect(),
             gateways: self.source_share().exempt,
             audit_file: given.audit_file.clone(),

@@ -384,9 +384,9 @@ fn a_service_gets_tokens_with_the_secret_that_its_registration_prints() {
         ("client create orders", 1, "client 'orders' already exists"),
         ("permission add dev public:*:* r", 0, "added the permission"),
         (
-            "client update orders --token-seconds 5",
+            "client update orders --token-seconds 0",
             1,
-            "tokens must be valid for 10 to 86400 s",
+            "tokens must be valid for 1 to 86400 s",
         ),
         ("client update orders --token-seconds 60", 0, "changed client orders"),
         ("client update orders", 1, "nothing to change"),
@@ -441,6 +441,53 @@ fn a_service_gets_tokens_with_the_secret_that_its_registration_prints() {
         let line = log.iter().find(|line| line.to_string().contains(&secret));
         assert_eq!(line, None);
     }
+}
+
+#[test]
+fn clients_keep_their_secrets_and_those_in_a_query_reach_neither_log_nor_audit() {
+    let node = Process::start(&["--set", "log.filter=debug"].map(str::to_owned));
+    let admin = Operator::of(&node);
+    let table = admin.home.path().join("clients.csv");
+    let rows = "client_id,client_secret,authorized_grant_types\nbilling,{noop}hush-1,client_credentials\n";
+    fs::write(&table, rows).unwrap();
+    let import = format!("access import {}", table.display());
+    for (command, input, expected) in [
+        ("user first-admin", "top", "created"),
+        ("login nacos", "top", "logged in"),
+        (
+            &format!("{import} --dry-run"),
+            "",
+            "would have registered 1 OAuth2 clients",
+        ),
+        (&import, "", "registered 1 OAuth2 clients"),
+        (&import, "", "exists already"),
+        (
+            "client create orders --secret-file -",
+            "hush-2",
+            "registered client orders",
+        ),
+        ("client secret orders --secret-file -", "hush-3", "has a new secret"),
+    ] {
+        let (ended, said) = admin.runs_with(command, input);
+        assert!(
+            ended == Some(0) && said.contains(expected) && !said.contains("hush"),
+            "{command}: {said}"
+        );
+    }
+    for (id, number, status) in [
+        ("billing", 1, 200),
+        ("orders", 2, 200),
+        ("orders", 3, 200),
+        ("orders", 4, 401),
+    ] {
+        let path = format!("/oauth/token?grant_type=client_credentials&client_id={id}&client_secret=hush-{number}");
+        let answer = node.ask("POST", &path, "");
+        assert!(answer.starts_with(&format!("HTTP/1.1 {status}")), "{answer}");
+    }
+    let (_, events) = admin.runs("access events");
+    assert!(events.contains("wrong secret") && !events.contains("hush"), "{events}");
+    let log = node.stop_and_read_log();
+    assert_eq!(log.iter().find(|line| line.to_string().contains("hush")), None);
 }
 
 #[test]
