@@ -68,6 +68,14 @@ pub enum Error {
         /// What is wrong.
         reason: String,
     },
+    /// The content of a configuration does not fit the type that the program expects.
+    #[error("the configuration {id}: {reason}")]
+    BadConfig {
+        /// The id of the configuration.
+        id: String,
+        /// The error of the parser.
+        reason: String,
+    },
     /// The UDP socket for pushes failed.
     #[error("UDP socket for pushes: {0}")]
     Socket(#[from] std::io::Error),

@@ -31,6 +31,7 @@
 //! - [`Naming`] is the client of the registry. [`NamingBuilder`] has its settings: login, TLS, lists on disk.
 //! - [`Registration`] keeps instances registered, and deregisters them at the end.
 //! - [`Endpoints`] is the list of a service, which the registry keeps up to date.
+//! - [`Configs`] reads, publishes and watches configurations.
 //! - [`ServiceClient`] calls a service. [`calls`] has everything about balancing, retries and circuit breakers.
 //! - [`service_client`] turns a trait into a typed client of a service.
 //! - [`Client`] uses the HTTP API, and also sends the commands of operators, such as `muster service`.
@@ -87,7 +88,7 @@ pub use muster_sdk_macros::service_client;
 #[cfg(feature = "traces")]
 pub use traces::{Traces, TracesBuilder};
 
-pub use discovery::{Drained, Instance, Naming, NamingBuilder, Registration, Service};
+pub use discovery::{ConfigWatch, Configs, Drained, Instance, Naming, NamingBuilder, Registration, Service};
 pub use muster_admin_model::{Confirmations, answers};
 pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};

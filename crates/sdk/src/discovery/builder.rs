@@ -15,6 +15,7 @@ use crate::error::Error;
 use crate::servers::Address;
 use muster_calls::Settings;
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,6 +44,7 @@ pub struct NamingBuilder {
     endpoint: Option<String>,
     namespace: String,
     app: String,
+    labels: BTreeMap<String, String>,
     zone: Option<String>,
     credentials: Option<Credentials>,
     authority: Option<PathBuf>,
@@ -74,6 +76,7 @@ impl Naming {
             endpoint: None,
             namespace: PUBLIC.to_owned(),
             app: "unknown".to_owned(),
+            labels: BTreeMap::new(),
             zone: None,
             credentials: None,
             authority: None,
@@ -115,6 +118,12 @@ impl NamingBuilder {
     /// Sets the name of this program, which the registry shows to operators.
     pub fn app(mut self, app: impl Into<String>) -> Self {
         self.app = app.into();
+        self
+    }
+
+    /// Adds a label of this program. Gray releases of configurations can choose their clients by labels.
+    pub fn label(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
+        self.labels.insert(name.into(), value.into());
         self
     }
 
@@ -171,9 +180,9 @@ impl NamingBuilder {
         self
     }
 
-    /// Stores the newest lists in a folder. If no server can be reached when the program starts, it uses them.
+    /// Stores the newest lists and configurations in a folder. If no server can be reached when the program starts, it uses them.
     ///
-    /// The folder has a file for each service, at most 1,000. While it also contains a file `failover`, clients use the stored
+    /// The folder has a file for each of them, at most 1,000 of each kind. While it also contains a file `failover`, clients use the stored
     /// lists even if servers answer. So an operator can correct them in an emergency.
     pub fn cache_dir(mut self, folder: impl Into<PathBuf>) -> Self {
         self.cache_dir = Some(folder.into());
@@ -233,6 +242,7 @@ impl NamingBuilder {
             client: Client {
                 namespace: self.namespace,
                 app: self.app,
+                labels: self.labels,
             },
             zone: self.zone,
             calls: self.calls,
@@ -246,7 +256,8 @@ impl NamingBuilder {
             addresses: watch::Sender::new(addresses),
             publications: Mutex::new(Publications::default()),
             subscriptions: Mutex::new(Subscriptions::new(self.keeps_last)),
-            followed_settings: Mutex::default(),
+            configs: Mutex::default(),
+            link: watch::Sender::new(None),
             wake: Notify::new(),
             connection: Mutex::new(Connected {
                 server: None,

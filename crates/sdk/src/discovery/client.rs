@@ -1,5 +1,6 @@
 //! [`Naming`] is the discovery client that programs use.
 
+use super::followed_settings::{FollowedSettings, configuration_of};
 use super::instance::Instance;
 use super::registration::Registration;
 use super::service::Service;
@@ -135,7 +136,13 @@ impl Naming {
         settings.zone = settings.zone.or_else(|| self.handle.zone.clone());
         let client = ServiceClient::new(service.name(), self.endpoints(&service), settings.clone());
         if self.handle.follows_settings {
-            self.handle.followed_settings.lock().add(&service, &client, settings);
+            let name = configuration_of(&service);
+            let followed = FollowedSettings {
+                service,
+                client: client.downgrade(),
+                own: settings,
+            };
+            self.handle.configs.lock().add(&name, Box::new(followed));
             self.handle.wake.notify_one();
         }
         client

@@ -1,8 +1,10 @@
-//! A configuration in the registry, which the client reads and follows.
+//! The requests about one configuration.
 
+use super::service::Service;
 use super::session::{Caller, Failure};
 use super::shared::Shared;
 use crate::servers::Address;
+use md5::{Digest, Md5};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
@@ -18,56 +20,80 @@ struct Compared {
 #[derive(Deserialize)]
 struct Found {
     content: String,
-    md5: String,
 }
 
-/// A configuration, and the connection over which it is read.
+/// A configuration, and the connection over which it is read and written.
 pub(super) struct Configuration<'a> {
     pub(super) shared: &'a Shared,
     pub(super) caller: &'a Caller,
     pub(super) server: &'a Address,
-    pub(super) group: &'a str,
-    pub(super) id: &'a str,
+    /// Group and id.
+    pub(super) name: &'a Service,
 }
 
 impl Configuration<'_> {
-    /// Returns the content, or `None` if the configuration does not exist. From then on, the server tells when that changes.
+    /// Returns the content, or `None` if the configuration does not exist. Updates the copy on disk.
     pub(super) async fn read(&self) -> Result<Option<String>, Failure> {
-        if !self.differs_from("").await? {
-            return Ok(None);
+        let content = match self.ask::<Found>("ConfigQueryRequest", self.named()).await {
+            Ok(found) => Some(found.content),
+            Err(Failure::Refused { code: 404, .. }) => None,
+            Err(failure) => return Err(failure),
+        };
+        if let Some(disk) = &self.shared.disk
+            && let Err(error) = disk.store_config(self.name, content.as_deref()).await
+        {
+            tracing::warn!(configuration = %self.name, %error, "cannot store the configuration");
         }
-        let body = json!({
-            "headers": {},
-            "module": "config",
-            "dataId": self.id,
-            "group": self.group,
-            "tenant": self.tenant(),
-        });
-        let found: Found = self.ask("ConfigQueryRequest", &body).await?;
-        match self.differs_from(&found.md5).await? {
-            true => Err(Failure::Busy("the configuration has just changed".to_owned())),
-            false => Ok(Some(found.content)),
-        }
+        Ok(content)
     }
 
-    /// Compares the content with that of a copy. The server tells when the content changes from that of the copy.
-    async fn differs_from(&self, md5: &str) -> Result<bool, Failure> {
-        let copy = json!({"dataId": self.id, "group": self.group, "tenant": self.tenant(), "md5": md5});
-        let body = json!({"headers": {}, "module": "config", "listen": true, "configListenContexts": [copy]});
-        let compared: Compared = self.ask("ConfigBatchListenRequest", &body).await?;
+    /// Begins or ends listening. Returns whether the content differs from a copy with this MD5.
+    pub(super) async fn listen(&self, listens: bool, md5: &str) -> Result<bool, Failure> {
+        let mut copy = self.named();
+        copy["md5"] = md5.into();
+        let body = json!({"listen": listens, "configListenContexts": [copy]});
+        let compared: Compared = self.ask("ConfigBatchListenRequest", body).await?;
         Ok(!compared.changed_configs.is_empty())
     }
 
-    /// The namespace as Nacos 2 writes it for configurations.
-    fn tenant(&self) -> &str {
-        match self.shared.client.namespace.as_str() {
-            "public" => "",
-            other => other,
+    /// Publishes a content. Returns false if the present one is not `expected`.
+    pub(super) async fn publish(&self, content: &str, expected: Option<&str>) -> Result<bool, Failure> {
+        let mut body = self.named();
+        body["content"] = content.into();
+        body["casMd5"] = expected.map(md5_of).into();
+        body["additionMap"] = match self.name.name().rsplit_once('.').map(|(_, extension)| extension) {
+            Some("yml") => json!({"type": "yaml"}),
+            Some(format @ ("yaml" | "json" | "properties" | "xml" | "toml" | "html")) => json!({"type": format}),
+            _ => json!({}),
+        };
+        match self.ask::<IgnoredAny>("ConfigPublishRequest", body).await {
+            Err(Failure::Refused { code: 409, .. }) if expected.is_some() => Ok(false),
+            // Nacos has no code of its own for this.
+            Err(Failure::Busy(message) | Failure::Refused { message, .. }) if message.contains("Cas publish fail") => {
+                Ok(false)
+            }
+            answer => answer.map(|_| true),
         }
     }
 
-    async fn ask<T: DeserializeOwned>(&self, kind: &str, body: &Value) -> Result<T, Failure> {
-        let answer = self.shared.call(self.caller, self.server, kind, body).await?;
+    pub(super) async fn remove(&self) -> Result<(), Failure> {
+        self.ask::<IgnoredAny>("ConfigRemoveRequest", self.named()).await.map(drop)
+    }
+
+    fn named(&self) -> Value {
+        // Nacos 2 has an empty name for the namespace `public` of configurations.
+        let tenant = Some(&*self.shared.client.namespace).filter(|it| *it != "public");
+        json!({"dataId": self.name.name(), "group": self.name.group(), "tenant": tenant.unwrap_or_default()})
+    }
+
+    async fn ask<T: DeserializeOwned>(&self, kind: &str, mut body: Value) -> Result<T, Failure> {
+        body["headers"] = json!({});
+        body["module"] = "config".into();
+        let answer = self.shared.call(self.caller, self.server, kind, &body).await?;
         serde_json::from_slice(&answer).map_err(|error| Failure::Busy(format!("unexpected answer: {error}")))
     }
+}
+
+pub(super) fn md5_of(content: &str) -> String {
+    Md5::digest(content).iter().map(|byte| format!("{byte:02x}")).collect()
 }

@@ -5,12 +5,14 @@
 
 use super::transport::{Connection, Requests};
 use crate::connect::Connector;
+use crate::error::Error;
 use crate::servers::{AGENT, Address};
 use bytes::Bytes;
 use futures_util::stream;
 use hyper::http::uri::PathAndQuery;
-use muster_wire::grpc::{Ack, DELTAS_LABEL, ERROR_RESPONSE, Payload, payload};
+use muster_wire::grpc::{Ack, CONFIG_NOT_FOUND, CONFIG_QUERY_RESPONSE, DELTAS_LABEL, ERROR_RESPONSE, Payload, payload};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -55,6 +57,15 @@ impl Failure {
             _ => Self::Refused { code, message },
         }
     }
+
+    pub(super) fn refusal(server: String, code: i32, message: String) -> Error {
+        Error::Refused {
+            server,
+            // Codes of Nacos that are no HTTP status are below 65,536 or negative.
+            status: code.unsigned_abs().try_into().unwrap_or(500),
+            message,
+        }
+    }
 }
 
 /// Sends requests over the connection of a session.
@@ -91,9 +102,12 @@ impl Caller {
         if codes.is_success() && kind != ERROR_RESPONSE {
             return Ok(body);
         }
-        let code = match codes.error_code {
-            0 => codes.result_code,
-            code => code,
+        let code = match (codes.error_code, kind == CONFIG_QUERY_RESPONSE) {
+            (0, _) => codes.result_code,
+            // This answer has codes of its own. With 400, Nacos says that the configuration is being written.
+            (CONFIG_NOT_FOUND, true) => 404,
+            (400, true) if codes.message.contains("being modified") => 503,
+            (code, _) => code,
         };
         Err(Failure::of(code, codes.message))
     }
@@ -136,6 +150,8 @@ fn parts(payload: Payload) -> (String, Bytes) {
 pub(super) struct Client {
     pub(super) namespace: String,
     pub(super) app: String,
+    /// For the rules of gray releases.
+    pub(super) labels: BTreeMap<String, String>,
 }
 
 /// A connection that the server has registered. Dropped, it closes, and everything that was registered over it ends.
@@ -168,13 +184,16 @@ impl Session {
         let (answers, to_send) = mpsc::channel(MESSAGES_MAX);
         let (received, messages) = mpsc::channel(MESSAGES_MAX);
         // Without an ability table, no server waits for or sends a `SetupAckRequest`.
-        let setup = json!({
+        let mut setup = json!({
             "headers": {},
             "clientVersion": AGENT,
             "tenant": client.namespace,
             "labels": {"source": "sdk", "module": "naming", "AppName": client.app, (DELTAS_LABEL.0): DELTAS_LABEL.1},
             "module": "internal",
         });
+        for (name, value) in &client.labels {
+            setup["labels"][format!("app_{name}")] = json!(value);
+        }
         answers
             .try_send(caller.payload("ConnectionSetupRequest", &setup))
             .expect("the channel has room for the first message");

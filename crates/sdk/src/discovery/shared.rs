@@ -1,12 +1,12 @@
 //! What the task of a client shares with its callers.
 
 use super::disk::Disk;
-use super::followed_settings::FollowedSettings;
 use super::instance::Instance;
 use super::login::{Login, http_client};
 use super::publications::{Outcome, Publications};
 use super::session::{Caller, Client, Failure};
 use super::subscriptions::Subscriptions;
+use super::watched_configs::WatchedConfigs;
 use crate::client::Client as HttpClient;
 use crate::connect::{Connector, Tls};
 use crate::error::Error;
@@ -44,7 +44,9 @@ pub(super) struct Shared {
     pub(super) disk: Option<Disk>,
     pub(super) publications: Mutex<Publications>,
     pub(super) subscriptions: Mutex<Subscriptions>,
-    pub(super) followed_settings: Mutex<FollowedSettings>,
+    pub(super) configs: Mutex<WatchedConfigs>,
+    /// For requests that callers send themselves. `None` while there is no connection.
+    pub(super) link: watch::Sender<Option<(Caller, Address)>>,
     /// Wakes the task, because there is something to do.
     pub(super) wake: Notify,
     pub(super) connection: Mutex<Connected>,
@@ -68,15 +70,10 @@ impl Shared {
         let connection = self.connection.lock();
         match outcome {
             Ok(Ok(Ok(()))) => Ok(()),
-            Ok(Ok(Err(Failure::Refused { code, message }))) => Err(Error::Refused {
-                server: connection
-                    .server
-                    .as_ref()
-                    .map_or_else(String::new, |server| server.text.clone()),
-                // Codes of Nacos that are no HTTP status are below 65,536 or negative.
-                status: code.unsigned_abs().try_into().unwrap_or(500),
-                message,
-            }),
+            Ok(Ok(Err(Failure::Refused { code, message }))) => {
+                let server = connection.server.as_ref().map(|server| server.text.clone());
+                Err(Failure::refusal(server.unwrap_or_default(), code, message))
+            }
             _ => Err(Error::Unreachable {
                 tried: vec![connection.trouble.clone()],
             }),

@@ -7,12 +7,10 @@
 //! ```
 //!
 //! Publications and subscriptions know what the server of this connection has already been told. Whatever is missing is sent:
-//! after a change, after a failure, and after a reconnect. There is no other way to send something. The settings for calls that
-//! operators change are read in the same way.
+//! after a change, after a failure, and after a reconnect. Watched configurations are read in the same way.
 
 use super::configuration::Configuration;
 use super::delta::Delta;
-use super::followed_settings::configuration_id;
 use super::instance::endpoints;
 use super::publications::Publish;
 use super::server_list::ServerList;
@@ -20,6 +18,7 @@ use super::service::Service;
 use super::session::{Failure, Session};
 use super::shared::{Handle, Shared};
 use super::subscriptions::{Received, Subscribe};
+use super::watched_configs::{Compared, Listen};
 use crate::servers::Address;
 use crate::service_info::ServiceInfo;
 use futures_util::StreamExt;
@@ -58,8 +57,7 @@ enum End {
 enum CompletedCall {
     Publish(Publish, Result<(), Failure>),
     Subscribe(Subscribe, Result<Received, Failure>),
-    /// The settings for calls to a service, if the registry has some.
-    Settings(Service, Result<Option<String>, Failure>),
+    Listen(Listen, Result<Compared, Failure>),
     Check(Result<(), Failure>),
 }
 
@@ -150,6 +148,7 @@ impl Worker {
                     );
                     self.servers.failed(&session.server, Instant::now());
                     self.shared.connection.lock().server = None;
+                    self.shared.link.send_replace(None);
                     self.slow_down().await;
                     let Some(next) = self.connect().await else { return };
                     Some(next)
@@ -242,7 +241,8 @@ impl Worker {
         self.check_at = self.began + CHECK_AFTER;
         self.shared.publications.lock().begin();
         self.shared.subscriptions.lock().begin();
-        self.shared.followed_settings.lock().begin();
+        self.shared.configs.lock().begin();
+        self.shared.link.send_replace(Some((session.caller.clone(), session.server.clone())));
         let mut connection = self.shared.connection.lock();
         connection.server = Some(session.server.clone());
         connection.local_ip.clone_from(&session.caller.local_ip);
@@ -297,18 +297,20 @@ impl Worker {
                 }));
                 continue;
             }
-            let followed = self.shared.followed_settings.lock().next(now);
-            let Some(service) = followed else { break };
+            let listen = self.shared.configs.lock().next(now);
+            let Some(request) = listen else { break };
             self.calls.push(Box::pin(async move {
                 let configuration = Configuration {
                     shared: &shared,
                     caller: &caller,
                     server: &server,
-                    group: service.group(),
-                    id: &configuration_id(&service),
+                    name: &request.name,
                 };
-                let content = configuration.read().await;
-                CompletedCall::Settings(service, content)
+                let compared = match configuration.listen(request.listens, &request.md5).await {
+                    Ok(true) if request.listens => configuration.read().await.map(Compared::Changed),
+                    answer => answer.map(|_| Compared::Equal),
+                };
+                CompletedCall::Listen(request, compared)
             }));
         }
         if self.calls.is_empty() {
@@ -322,10 +324,10 @@ impl Worker {
         let failure = match &answer {
             CompletedCall::Publish(_, answer) | CompletedCall::Check(answer) => answer.as_ref().err(),
             CompletedCall::Subscribe(_, answer) => answer.as_ref().err(),
-            CompletedCall::Settings(_, answer) => answer.as_ref().err(),
+            CompletedCall::Listen(_, answer) => answer.as_ref().err(),
         };
         let failure = failure.cloned();
-        let is_optional = matches!(answer, CompletedCall::Settings(..));
+        let is_optional = matches!(answer, CompletedCall::Listen(..));
         match answer {
             CompletedCall::Publish(request, answer) => {
                 if let Err(failure) = &answer {
@@ -339,11 +341,11 @@ impl Worker {
                 }
                 self.shared.subscriptions.lock().settle(request, answer, now);
             }
-            CompletedCall::Settings(service, answer) => {
+            CompletedCall::Listen(request, answer) => {
                 if let Err(failure) = &answer {
-                    tracing::warn!(%service, ?failure, "cannot read the settings for calls");
+                    tracing::warn!(configuration = %request.name, ?failure, "cannot read the configuration");
                 }
-                self.shared.followed_settings.lock().settle(service, answer, now);
+                self.shared.configs.lock().settle(request, answer, now);
             }
             CompletedCall::Check(_) => self.is_checking = false,
         }
@@ -406,7 +408,7 @@ impl Worker {
             }
             "ConfigChangeNotifyRequest" => {
                 if let (Some(group), Some(id)) = (message.group, message.data_id) {
-                    self.shared.followed_settings.lock().changed(&group, &id);
+                    self.shared.configs.lock().changed(Service::new(id).in_group(group));
                 }
             }
             "ClientDetectionRequest" => {}
@@ -424,7 +426,7 @@ impl Worker {
             return Some(End::Unused);
         }
         self.shared.subscriptions.lock().prune(now);
-        self.shared.followed_settings.lock().prune();
+        self.shared.configs.lock().prune();
         if self.former.as_ref().is_some_and(|(_, until)| *until <= now) {
             self.former = None;
         }
