@@ -2,7 +2,7 @@
 
 use crate::failure::{DIALECT, ErrorBody};
 use crate::state::AdminState;
-use crate::{access, changes, cluster, edits, events, instance, node, services, snapshot, subscribers};
+use crate::{access, changes, cluster, configs, edits, events, instance, node, services, snapshot, subscribers};
 use muster_admin_model::answers::Readiness;
 use muster_http::api::{Api, Login};
 use muster_http::describe::schema_of;
@@ -44,6 +44,7 @@ pub fn apis(share: &SourceShare) -> Vec<Api> {
     vec![
         admin.documented("muster"),
         access.documented("muster"),
+        Api::new(configs::ENDPOINTS, DIALECT, Login::Bearer).documented("muster"),
         document.documented("muster"),
         actuator.documented("muster"),
         node.documented("node"),

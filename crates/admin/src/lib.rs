@@ -3,6 +3,7 @@
 mod access;
 mod changes;
 mod cluster;
+mod configs;
 mod edits;
 mod endpoints;
 mod events;

@@ -1,5 +1,6 @@
 //! The command line: all commands with their options. The doc comments are the help texts.
 
+use crate::config::ConfigCommand;
 use crate::connection::Connection;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
@@ -36,6 +37,13 @@ pub enum Command {
         #[command(flatten)]
         connection: Connection,
     },
+    /// Read, change, roll back, import and export configurations
+    Config {
+        #[command(flatten)]
+        connection: Connection,
+        #[command(subcommand)]
+        command: Box<ConfigCommand>,
+    },
     /// Show the cluster, and change its members, leader and switches
     Cluster {
         #[command(flatten)]
@@ -43,7 +51,7 @@ pub enum Command {
         #[command(subcommand)]
         command: ClusterCommand,
     },
-    /// Print namespaces, settings of services and persistent instances as JSON, one on each line
+    /// Print namespaces, settings of services, persistent instances and configurations as JSON, one on each line
     Export {
         #[command(flatten)]
         connection: Connection,
@@ -119,6 +127,7 @@ impl Command {
             Command::Service { connection, .. }
             | Command::Instance { connection, .. }
             | Command::Changes { connection, .. }
+            | Command::Config { connection, .. }
             | Command::Cluster { connection, .. }
             | Command::Export { connection }
             | Command::Import { connection, .. }

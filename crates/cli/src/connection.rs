@@ -70,10 +70,10 @@ pub struct Connection {
     /// The prefix of all paths on the servers
     #[arg(long = "server-prefix", default_value = "/nacos", global = true)]
     pub prefix: String,
-    /// The namespace of the services
+    /// The namespace of the services or configurations
     #[arg(long, env = "MUSTER_NAMESPACE", default_value = "public", value_parser = namespace, global = true)]
     pub namespace: NamespaceId,
-    /// The group of services whose name does not contain one
+    /// The group of services and configurations whose name does not contain one
     #[arg(long, env = "MUSTER_GROUP", value_parser = group, global = true)]
     pub group: Option<GroupName>,
     /// The output format

@@ -9,6 +9,7 @@ mod changes;
 mod clock_face;
 mod cluster;
 mod command;
+mod config;
 mod connection;
 mod drain;
 mod edit;
@@ -32,6 +33,7 @@ pub use command::{
     AccessCommand, ClientCommand, ClientSettingsArgs, ClusterCommand, Command, EditCommand, InstanceCommand,
     PermissionArgs, PermissionCommand, RoleCommand, ServiceCommand, Targets, UserCommand,
 };
+pub use config::ConfigCommand;
 pub use connection::{Connection, Format, move_options};
 
 use output::Output;
@@ -70,6 +72,7 @@ async fn execute(command: Command, connection: &Connection, output: &mut Output)
                 changes::list(&asked, output).await
             }
         }
+        Command::Config { command, .. } => config::run(*command, connection, &client, output).await,
         Command::Cluster { command, .. } => cluster::run(command, &client, output).await,
         Command::Export { .. } => transfer::export(&client, output).await,
         Command::Import {

@@ -3,15 +3,16 @@
 use anyhow::{Context, ensure};
 use muster_model::{ClusterName, Host, Instance, InstanceKey, Kind, ServiceKey, Weight};
 use muster_sdk::answers::{ClusterDetail, InstanceDetail, ServiceDetail};
+use muster_sdk::configs::ConfigItem;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::{BufRead, Read};
 
-/// The version of the format.
-pub(crate) const FORMAT: u32 = 1;
+/// The version of the format. Version 1 has no configurations and no selectors.
+pub(crate) const FORMAT: u32 = 2;
 
-/// Metadata makes up most of a line, and a cluster can allow some kilobytes of it.
-const LINE_BYTES_MAX: u64 = 4 << 20;
+/// The largest configuration fits, also if JSON needs six bytes for each of its bytes.
+const LINE_BYTES_MAX: u64 = 16 << 20;
 
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(tag = "type", rename_all = "lowercase", deny_unknown_fields)]
@@ -32,6 +33,9 @@ pub(crate) enum Line {
         metadata: BTreeMap<String, String>,
         /// Those with settings.
         clusters: Vec<ClusterDetail>,
+        /// The expression of its label selector.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        selector: Option<String>,
     },
     /// A persistent instance.
     Instance {
@@ -46,18 +50,20 @@ pub(crate) enum Line {
         healthy: bool,
         metadata: BTreeMap<String, String>,
     },
+    /// The main content of a configuration.
+    Config(ConfigItem),
     /// The last line. Without it, the file is incomplete.
     End,
 }
 
 /// Returns the lines about a service: its settings if it has any, and its persistent instances.
-pub(crate) fn lines_of(service: ServiceDetail) -> Vec<Line> {
+pub(crate) fn lines_of(service: ServiceDetail, selector: Option<String>) -> Vec<Line> {
     let mut clusters = service.clusters;
     clusters.retain(has_settings);
     let has_settings = service.protect_threshold != 0.0 || !service.metadata.is_empty() || !clusters.is_empty();
     let (namespace, group, name) = (service.namespace, service.group, service.name);
     let mut lines = Vec::new();
-    if has_settings || service.instances.is_empty() {
+    if has_settings || selector.is_some() || service.instances.is_empty() {
         lines.push(Line::Service {
             namespace: namespace.clone(),
             group: group.clone(),
@@ -65,6 +71,7 @@ pub(crate) fn lines_of(service: ServiceDetail) -> Vec<Line> {
             protect_threshold: service.protect_threshold,
             metadata: service.metadata,
             clusters,
+            selector,
         });
     }
     let persistent = service.instances.into_iter().filter(|one| one.kind == "persistent");
@@ -172,11 +179,11 @@ impl<R: BufRead> Lines<R> {
             if length == 0 {
                 return Ok(None);
             }
-            ensure!((length as u64) < LINE_BYTES_MAX, "the line is longer than 4 MiB");
+            ensure!((length as u64) < LINE_BYTES_MAX, "the line is longer than 16 MiB");
         }
         let line = serde_json::from_slice(&text);
         if std::mem::take(&mut self.is_at_start) {
-            let is_export = matches!(line, Ok(Line::Export { format: FORMAT }));
+            let is_export = matches!(line, Ok(Line::Export { format: 1..=FORMAT }));
             ensure!(
                 is_export,
                 "this is no file that this version of `muster export` has written"
@@ -199,6 +206,10 @@ impl<R: BufRead> Iterator for Lines<R> {
 mod tests {
     use super::*;
     use serde_json::json;
+
+    fn lines_of(service: ServiceDetail) -> Vec<Line> {
+        super::lines_of(service, None)
+    }
 
     fn detail(clusters: &serde_json::Value, instances: &serde_json::Value) -> ServiceDetail {
         let detail = json!({
@@ -269,7 +280,7 @@ mod tests {
         for (text, number) in [
             ("{}\n", 1),
             ("\r\n{\"type\":\"export\",\"format\":1}\r\n \r\nx", 4),
-            ("{\"type\":\"export\",\"format\":2}\n", 1),
+            ("{\"type\":\"export\",\"format\":3}\n", 1),
             ("{\"type\":\"export\",\"format\":1}\n{\"type\":\"end\"}\nx", 3),
             (
                 "{\"type\":\"export\",\"format\":1}\n{\"type\":\"namespace\",\"id\":\"a\"}",

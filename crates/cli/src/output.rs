@@ -3,7 +3,7 @@
 use crate::Format;
 use serde::Serialize;
 use std::fmt::Display;
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 use unicode_width::UnicodeWidthStr;
 
 /// The output of a command.
@@ -28,8 +28,21 @@ impl Output {
         self.write(&printable(text))
     }
 
+    /// Prints a text with its own line breaks. Files and pipes get it unchanged.
+    pub(crate) fn text(&mut self, text: &str) -> io::Result<()> {
+        if !io::stdout().is_terminal() {
+            return self.write_exactly(text);
+        }
+        text.lines()
+            .try_for_each(|line| self.write(&line.split('\t').map(printable).collect::<Vec<_>>().join("\t")))
+    }
+
     fn write(&mut self, text: &str) -> io::Result<()> {
-        match writeln!(self.to, "{text}").and_then(|()| self.to.flush()) {
+        self.write_exactly(&format!("{text}\n"))
+    }
+
+    fn write_exactly(&mut self, text: &str) -> io::Result<()> {
+        match self.to.write_all(text.as_bytes()).and_then(|()| self.to.flush()) {
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe && !self.ends_with_reader => Ok(()),
             written => written,
         }

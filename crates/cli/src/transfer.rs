@@ -1,13 +1,15 @@
-//! `muster export` and `muster import`: services, persistent instances and namespaces as text that other programs can read and
-//! write. Unlike a snapshot, it contains no users, configurations and switches.
+//! `muster export` and `muster import`: services, persistent instances, configurations and namespaces as text that other programs can read and
+//! write. Unlike a snapshot, it contains no users, switches, history or gray versions.
 
+use crate::config::{all_of, item_of};
 use crate::lines::{FORMAT, Line, Lines, lines_of};
-use crate::output::Output;
-use anyhow::{Context, ensure};
+use crate::output::{Output, note};
+use anyhow::{Context, bail, ensure};
 use futures_util::stream::{self, StreamExt};
 use muster_model::{NamespaceId, ServiceKey};
 use muster_sdk::answers::ServiceDetail;
-use muster_sdk::{Client, ServiceRecord};
+use muster_sdk::configs::{ConfigItem, ImportEffect, ImportPolicy};
+use muster_sdk::{Client, ConfigFilter, Error, ServiceRecord};
 use muster_text::Source;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -35,7 +37,41 @@ pub(crate) async fn export(client: &Client, output: &mut Output) -> anyhow::Resu
     for namespace in &namespaces {
         export_services(&NamespaceId::parse(&namespace.id)?, client, output).await?;
     }
+    export_configs(client, output).await?;
     output.json_line(&Line::End)
+}
+
+async fn export_configs(client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    let counts = match client.config_counts().await {
+        // The server is of an older version, or stores no configurations.
+        Err(error @ Error::Refused { status: 404 | 501, .. }) => {
+            note(format!("the export has no configurations: {error}"));
+            return Ok(());
+        }
+        counts => counts?,
+    };
+    let filter = ConfigFilter {
+        with_contents: true,
+        ..ConfigFilter::default()
+    };
+    for id in counts.namespaces.keys() {
+        let namespace = NamespaceId::parse(id)?;
+        for version in all_of(&namespace, &filter, client).await? {
+            output.json_line(&Line::Config(item_of(&namespace, version)))?;
+        }
+    }
+    Ok(())
+}
+
+async fn import_config(item: &ConfigItem, dry_run: bool, client: &Client) -> anyhow::Result<ImportEffect> {
+    let plan = client
+        .import_configs(std::slice::from_ref(item), ImportPolicy::Overwrite, dry_run)
+        .await?;
+    let step = plan.steps.first().context("the server has ignored the configuration")?;
+    match &step.reason {
+        Some(reason) => bail!("{}: {reason}", step.key),
+        None => Ok(step.effect),
+    }
 }
 
 async fn export_services(namespace: &NamespaceId, client: &Client, output: &mut Output) -> anyhow::Result<()> {
@@ -48,12 +84,16 @@ async fn export_services(namespace: &NamespaceId, client: &Client, output: &mut 
         }
         let details = stream::iter(found).map(|row| async move {
             let service = ServiceKey::parse(&row.namespace, &row.group, &row.name)?;
-            find(client, &service).await
+            let selector = client.service_selector(&service).await;
+            match find(client, &service).await? {
+                Some(detail) => anyhow::Ok(lines_of(detail, selector?)),
+                // It has been deleted since.
+                None => Ok(Vec::new()),
+            }
         });
         let mut details = details.buffered(REQUESTS_MAX);
         while let Some(detail) = details.next().await {
-            // It can have been deleted since.
-            for line in detail?.map(lines_of).unwrap_or_default() {
+            for line in detail? {
                 output.json_line(&line)?;
             }
         }
@@ -93,19 +133,24 @@ pub(crate) async fn import(
                 .with_context(|| format!("line {number}: to continue after the correction, add --from-line {number}"))
         })
         .buffered(REQUESTS_MAX);
-    let (mut namespaces, mut services, mut instances, mut is_complete) = (0, 0, 0, false);
+    let (mut namespaces, mut services, mut instances, mut configs, mut is_complete) = (0, 0, 0, 0, false);
     while let Some(line) = written.next().await {
         match line? {
             Line::Export { .. } => {}
             Line::Namespace { .. } => namespaces += 1,
             Line::Service { .. } => services += 1,
             Line::Instance { .. } => instances += 1,
+            Line::Config(_) => configs += 1,
             Line::End => is_complete = true,
         }
     }
     let imported = format!(
         "imported {namespaces} namespaces, the settings of {services} services, and {instances} persistent instances"
     );
+    let imported = match configs {
+        0 => imported,
+        _ => format!("{imported}, as well as {configs} configurations"),
+    };
     ensure!(is_complete, "{imported}, but {INCOMPLETE}");
     output.done(&imported)
 }
@@ -114,10 +159,12 @@ async fn write(line: &Line, client: &Client) -> anyhow::Result<()> {
     match line {
         Line::Export { .. } | Line::End => {}
         Line::Namespace { id, name, description } => client.save_namespace(id, name, description).await?,
+        Line::Config(item) => drop(import_config(item, false, client).await?),
         Line::Service {
             protect_threshold,
             metadata,
             clusters,
+            selector,
             ..
         } => {
             let service = line.service()?.context("a service has a name")?;
@@ -125,10 +172,7 @@ async fn write(line: &Line, client: &Client) -> anyhow::Result<()> {
                 protect_threshold: *protect_threshold as f32,
                 metadata: metadata.clone().into_iter().collect(),
             };
-            // If it exists, it is refused.
-            if let Err(refused) = client.create_service(&service, &record).await {
-                client.update_service(&service, &record).await.context(refused)?;
-            }
+            client.save_service(&service, &record, selector.as_deref()).await?;
             for cluster in clusters {
                 client.set_cluster(&service, cluster).await?;
             }
@@ -196,10 +240,16 @@ async fn preview(
                 protect_threshold,
                 metadata,
                 clusters,
+                selector,
                 ..
             } => {
+                let known_selector = match &newest {
+                    Some((service, Some(_))) => client.service_selector(service).await?,
+                    _ => None,
+                };
                 let is_equal = known.map(|known| {
                     (known.protect_threshold, &known.metadata) == (*protect_threshold, metadata)
+                        && known_selector == *selector
                         && clusters.iter().all(|cluster| known.clusters.contains(cluster))
                 });
                 effects.entry("services").or_default().count(is_equal);
@@ -212,6 +262,13 @@ async fn preview(
                     .entry("instances")
                     .or_default()
                     .count(known.map(|known| line.equals(known)));
+            }
+            Line::Config(item) => {
+                let effect = import_config(item, true, client)
+                    .await
+                    .with_context(|| format!("line {number}"))?;
+                let is_equal = (effect != ImportEffect::Create).then_some(effect == ImportEffect::Unchanged);
+                effects.entry("configurations").or_default().count(is_equal);
             }
             Line::End => is_complete = true,
         }

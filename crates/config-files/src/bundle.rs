@@ -23,7 +23,7 @@ pub struct Namespace {
 /// One configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Item {
-    /// `None` if the source has no namespaces, as a zip.
+    /// `None` if the source has no namespaces, as a zip, or if a row of a dump has the empty one.
     pub namespace: Option<NamespaceId>,
     pub group: GroupName,
     pub id: ConfigId,

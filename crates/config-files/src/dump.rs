@@ -58,6 +58,7 @@ fn collect(rows: &Rows) -> Result<Collector, Problem> {
             app: detail("app_name")?,
             description: detail("c_desc")?,
             tags: tags.remove(or_empty(row, "id")?).map(|tags| tags.join(",")),
+            data_key: detail("encrypted_data_key")?,
             ..ConfigDraft::default()
         };
         collector.add(Some(or_empty(row, "tenant_id")?), row.text("group_id")?, id, draft);

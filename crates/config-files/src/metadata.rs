@@ -63,6 +63,7 @@ impl Metadata {
             app: fields.remove("appName").or(self.apps.remove(&old_name(group, id))),
             description: fields.remove("desc"),
             tags: fields.remove("configTags"),
+            data_key: fields.remove("encryptedDataKey"),
             ..ConfigDraft::default()
         }
     }
@@ -118,7 +119,7 @@ pub(crate) fn write_new(items: &[Item]) -> String {
     list("metadata", items.iter().map(nacos_fields))
 }
 
-/// Also writes tags and namespaces.
+/// Also writes tags, keys of encrypted contents and namespaces.
 pub(crate) fn write_for_folder(bundle: &Bundle) -> String {
     let namespaces = bundle.namespaces.iter().map(|namespace| {
         vec![
@@ -131,6 +132,7 @@ pub(crate) fn write_for_folder(bundle: &Bundle) -> String {
         let namespace = item.namespace.as_ref().filter(|_| !bundle.namespaces.is_empty());
         let mut fields = nacos_fields(item);
         fields.push(("configTags", item.draft.tags.as_deref()));
+        fields.push(("encryptedDataKey", item.draft.data_key.as_deref()));
         fields.push(("namespace", namespace.map(|namespace| namespace.as_str())));
         fields
     });

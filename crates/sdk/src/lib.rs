@@ -61,6 +61,7 @@ pub mod typed;
 
 mod accounts;
 mod admin;
+mod admin_configs;
 #[cfg(any(feature = "operator", feature = "traces"))]
 mod authorization;
 mod beat;
@@ -89,11 +90,12 @@ pub use muster_sdk_macros::service_client;
 pub use traces::{Traces, TracesBuilder};
 
 pub use discovery::{ConfigWatch, Configs, Drained, Instance, Naming, NamingBuilder, Registration, Service};
-pub use muster_admin_model::{Confirmations, answers};
+pub use muster_admin_model::{Confirmations, answers, configs};
 pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};
 
 pub use admin::{InstanceChange, MemberChange};
+pub use admin_configs::ConfigFilter;
 pub use beat::BeatEvent;
 pub use changes::ChangeEvents;
 pub use client::Client;

@@ -196,7 +196,7 @@ impl Client {
     /// # Errors
     /// [`Error::Refused`]: it exists.
     pub async fn create_service(&self, service: &ServiceKey, record: &ServiceRecord) -> Result<(), Error> {
-        self.write_service(Method::POST, service, record).await
+        self.write_service(Method::POST, service, record, None).await
     }
 
     /// Replaces the settings of a service.
@@ -204,11 +204,49 @@ impl Client {
     /// # Errors
     /// [`Error::Refused`]: it does not exist.
     pub async fn update_service(&self, service: &ServiceKey, record: &ServiceRecord) -> Result<(), Error> {
-        self.write_service(Method::PUT, service, record).await
+        self.write_service(Method::PUT, service, record, None).await
     }
 
-    async fn write_service(&self, method: Method, service: &ServiceKey, record: &ServiceRecord) -> Result<(), Error> {
+    /// Creates a service or replaces its settings, with the expression of its label selector.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn save_service(
+        &self,
+        service: &ServiceKey,
+        record: &ServiceRecord,
+        selector: Option<&str>,
+    ) -> Result<(), Error> {
+        match self.write_service(Method::POST, service, record, selector).await {
+            // It exists.
+            Err(Error::Refused {
+                status: 400 | 409,
+                message,
+                ..
+            }) if message.contains("already exist") => self.write_service(Method::PUT, service, record, selector).await,
+            created => created,
+        }
+    }
+
+    /// Returns the expression of the label selector of a service, if it has one.
+    ///
+    /// # Errors
+    /// [`Error::Refused`]: the service does not exist.
+    pub async fn service_selector(&self, service: &ServiceKey) -> Result<Option<String>, Error> {
+        let detail: serde_json::Value = self.get(SERVICE, &service_parameters(service)).await?.json()?;
+        Ok(detail["selector"]["expression"].as_str().map(str::to_owned))
+    }
+
+    async fn write_service(
+        &self,
+        method: Method,
+        service: &ServiceKey,
+        record: &ServiceRecord,
+        selector: Option<&str>,
+    ) -> Result<(), Error> {
         let mut parameters = service_parameters(service);
+        let selector = selector.map(|expression| serde_json::json!({"type": "label", "expression": expression}));
+        parameters.extend(selector.map(|selector| ("selector", selector.to_string())));
         parameters.push(("protectThreshold", record.protect_threshold.to_string()));
         parameters.push(("metadata", metadata_json(&record.metadata)));
         let answer = self.call(method, SERVICE, &parameters, Repeat::IfNotDone).await?;

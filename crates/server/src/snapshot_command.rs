@@ -118,10 +118,11 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
             }
             writeln!(
                 io::stdout(),
-                "restored {} services with {} persistent instances, and {} users with their passwords",
+                "restored {} services with {} persistent instances, and {} users with their passwords, as well as {} configurations",
                 restored.services,
                 restored.instances,
-                restored.records.get("auth/user").copied().unwrap_or(0)
+                restored.records.get("auth/user").copied().unwrap_or(0),
+                restored.records.get("config").copied().unwrap_or(0)
             )?;
             Ok(())
         }

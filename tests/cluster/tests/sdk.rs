@@ -48,21 +48,44 @@ pub(crate) async fn shows(endpoints: &Endpoints, expected: &[u16]) {
 async fn a_program_follows_a_typed_configuration_and_starts_from_its_disk() {
     let (mut cluster, folder) = (cluster(1).await.unwrap(), tempfile::tempdir().unwrap());
     let servers = cluster.addresses();
-    let start = || naming_builder().servers(&servers).cache_dir(folder.path()).build().unwrap().configs();
+    let start = || {
+        naming_builder()
+            .servers(&servers)
+            .cache_dir(folder.path())
+            .build()
+            .unwrap()
+            .configs()
+    };
     let configs = start();
     let mut ports = configs.watch_json::<Vec<u16>>("ports.json").await.unwrap();
-    assert_eq!((ports.current(), configs.get("ports.json").await.unwrap()), (None, None));
+    assert_eq!(
+        (ports.current(), configs.get("ports.json").await.unwrap()),
+        (None, None)
+    );
     configs.publish("ports.json", "[1]").await.unwrap();
-    assert_eq!(*tokio::time::timeout(SOON, ports.changed()).await.unwrap().unwrap(), [1]);
+    assert_eq!(
+        *tokio::time::timeout(SOON, ports.changed()).await.unwrap().unwrap(),
+        [1]
+    );
 
     assert!(!configs.compare_and_publish("ports.json", "[0]", "[2]").await.unwrap());
-    assert!(configs.compare_and_publish("ports.json", "[1]", r#"["hunter2"]"#).await.unwrap());
-    let rejected = eventually(SOON, "the content is rejected", || async { ports.rejection().context("it is not") });
+    assert!(
+        configs
+            .compare_and_publish("ports.json", "[1]", r#"["hunter2"]"#)
+            .await
+            .unwrap()
+    );
+    let rejected = eventually(SOON, "the content is rejected", || async {
+        ports.rejection().context("it is not")
+    });
     assert!(rejected.await.unwrap().starts_with("expected u16"));
     assert_eq!(*ports.current().unwrap(), [1]);
 
     configs.publish_json("ports.json", &[3]).await.unwrap();
-    assert_eq!(*tokio::time::timeout(SOON, ports.changed()).await.unwrap().unwrap(), [3]);
+    assert_eq!(
+        *tokio::time::timeout(SOON, ports.changed()).await.unwrap().unwrap(),
+        [3]
+    );
     drop((configs, ports));
     cluster.stop(1).await.unwrap();
     let restarted = start();

@@ -173,12 +173,16 @@ impl Configs {
     /// Those of [`Configs::publish`].
     pub async fn remove(&self, id: &str) -> Result<(), Error> {
         let name = self.name(id);
-        self.request(false, |link| async { self.over(&{ link }, &name).remove().await }).await
+        self.request(false, |link| async { self.over(&{ link }, &name).remove().await })
+            .await
     }
 
     async fn write(&self, id: &str, content: &str, expected: Option<&str>) -> Result<bool, Error> {
         let name = self.name(id);
-        self.request(false, |link| async { self.over(&{ link }, &name).publish(content, expected).await }).await
+        self.request(false, |link| async {
+            self.over(&{ link }, &name).publish(content, expected).await
+        })
+        .await
     }
 
     fn name(&self, id: &str) -> Service {
@@ -248,7 +252,9 @@ impl Configs {
 
 impl fmt::Debug for Configs {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Configs").field("group", &self.group).finish_non_exhaustive()
+        f.debug_struct("Configs")
+            .field("group", &self.group)
+            .finish_non_exhaustive()
     }
 }
 

@@ -77,7 +77,9 @@ impl Configuration<'_> {
     }
 
     pub(super) async fn remove(&self) -> Result<(), Failure> {
-        self.ask::<IgnoredAny>("ConfigRemoveRequest", self.named()).await.map(drop)
+        self.ask::<IgnoredAny>("ConfigRemoveRequest", self.named())
+            .await
+            .map(drop)
     }
 
     fn named(&self) -> Value {

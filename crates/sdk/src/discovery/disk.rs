@@ -38,10 +38,7 @@ pub(super) struct Disk {
 
 impl Disk {
     pub(super) fn new(folder: PathBuf, namespace: String) -> Self {
-        Self {
-            folder,
-            namespace,
-        }
+        Self { folder, namespace }
     }
 
     /// `None` if the name is too long for a file.
@@ -66,7 +63,10 @@ impl Disk {
     /// Stores the content of a configuration, or removes its file.
     pub(super) async fn store_config(&self, name: &Service, content: Option<&str>) -> io::Result<()> {
         let stored = self.load_config(name).await;
-        let Some(file) = self.file(name, CONFIG_EXTENSION).filter(|_| stored.as_deref() != content) else {
+        let Some(file) = self
+            .file(name, CONFIG_EXTENSION)
+            .filter(|_| stored.as_deref() != content)
+        else {
             return Ok(());
         };
         let mut options = fs::OpenOptions::new();

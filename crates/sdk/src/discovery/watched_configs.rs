@@ -79,7 +79,11 @@ pub(super) struct WatchedConfigs {
 
 impl WatchedConfigs {
     /// Adds a follower. The returned channel says when it has its first content.
-    pub(super) fn add(&mut self, name: &Service, follower: Box<dyn Follower>) -> oneshot::Receiver<Result<(), Failure>> {
+    pub(super) fn add(
+        &mut self,
+        name: &Service,
+        follower: Box<dyn Follower>,
+    ) -> oneshot::Receiver<Result<(), Failure>> {
         let watched = self.configs.entry(name.clone()).or_default();
         // `prune` is only called while there is a server. What was dropped must not pile up.
         if watched.followers.len() == watched.followers.capacity() {
@@ -195,7 +199,8 @@ mod tests {
 
     impl Follower for Weak<Seen> {
         fn take(&self, content: Option<&str>) {
-            self.upgrade().inspect(|seen| seen.lock().push(content.map(str::to_owned)));
+            self.upgrade()
+                .inspect(|seen| seen.lock().push(content.map(str::to_owned)));
         }
 
         fn is_used(&self) -> bool {

@@ -242,7 +242,9 @@ impl Worker {
         self.shared.publications.lock().begin();
         self.shared.subscriptions.lock().begin();
         self.shared.configs.lock().begin();
-        self.shared.link.send_replace(Some((session.caller.clone(), session.server.clone())));
+        self.shared
+            .link
+            .send_replace(Some((session.caller.clone(), session.server.clone())));
         let mut connection = self.shared.connection.lock();
         connection.server = Some(session.server.clone());
         connection.local_ip.clone_from(&session.caller.local_ip);

@@ -1,0 +1,239 @@
+//! The requests and answers about configurations.
+
+#![allow(missing_docs, reason = "fields whose names say everything have no comment")]
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The most configurations of one import request, and of one page.
+pub const BATCH_MAX: usize = 1_000;
+
+/// The content of a configuration and its details. In a write, a detail that is absent keeps its value.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct ConfigValue {
+    /// Empty in lists without contents.
+    pub content: String,
+    /// text, json, yaml, properties, xml, html or toml.
+    pub format: Option<String>,
+    pub app: Option<String>,
+    pub description: Option<String>,
+    /// Separated by commas.
+    pub tags: Option<String>,
+    pub usage: Option<String>,
+    pub effect: Option<String>,
+    pub schema: Option<String>,
+    /// The encrypted key with which a client has encrypted the content.
+    pub data_key: Option<String>,
+}
+
+/// A configuration to import.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct ConfigItem {
+    pub namespace: String,
+    pub group: String,
+    pub id: String,
+    pub value: ConfigValue,
+}
+
+/// One version of a configuration.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct ConfigVersion {
+    pub group: String,
+    pub id: String,
+    /// Counts the writes of this configuration.
+    pub version: u64,
+    /// For a write that must not replace any other version.
+    pub revision: u64,
+    pub md5: String,
+    pub bytes: u64,
+    pub modified_ms: u64,
+    /// Empty if unknown.
+    pub author: String,
+    /// Null for the main content.
+    pub gray: Option<GrayRelease>,
+    pub value: ConfigValue,
+}
+
+/// Says which clients get a gray version.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct GrayRelease {
+    pub name: String,
+    /// beta, tag, labels or share.
+    pub rule: String,
+    /// Addresses, a tag, conditions for labels, or a percentage.
+    pub expression: String,
+}
+
+/// The versions of a configuration that clients get.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct ServedConfig {
+    /// Null if there is none.
+    pub main: Option<ConfigVersion>,
+    /// In the order in which their rules are tried.
+    pub grays: Vec<ConfigVersion>,
+}
+
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct ConfigPage {
+    pub total: u64,
+    /// Sorted by group and id.
+    pub configs: Vec<ConfigVersion>,
+}
+
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct ConfigCounts {
+    /// The number of configurations in each namespace that has any.
+    pub namespaces: BTreeMap<String, u64>,
+}
+
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct ConfigHistory {
+    /// False until the cluster has feature level 3.
+    pub is_kept: bool,
+    /// The newest first, without contents.
+    pub writes: Vec<ConfigWrite>,
+}
+
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct ConfigWrite {
+    pub operation: ConfigOperation,
+    pub is_current: bool,
+    pub written: ConfigVersion,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "lowercase")]
+pub enum ConfigOperation {
+    Created,
+    Updated,
+    Removed,
+}
+
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct ConfigChanged {
+    /// False if everything was as requested already.
+    pub changed: bool,
+}
+
+/// Which clients have the version that they should get.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct ConfigDelivery {
+    /// The number of clients that listen.
+    pub total: u64,
+    /// The number of those that have their version.
+    pub current: u64,
+    /// The outdated ones first.
+    pub clients: Vec<ConfigClient>,
+    /// The ids of the members whose clients are unknown, each with the reason.
+    pub unreachable: BTreeMap<String, String>,
+}
+
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct ConfigClient {
+    pub address: String,
+    pub app: String,
+    pub agent: String,
+    pub member: u64,
+    pub is_current: bool,
+    /// The name of the gray version that it should get.
+    pub gray: Option<String>,
+}
+
+/// What an import does with a configuration that exists and differs. With abort, it writes nothing at all.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(inline))]
+#[serde(rename_all = "lowercase")]
+pub enum ImportPolicy {
+    #[default]
+    Abort,
+    Skip,
+    Overwrite,
+}
+
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct ImportPlan {
+    /// One for each configuration, in the order of the request. Nothing is written if one is a conflict or invalid.
+    pub steps: Vec<ImportStep>,
+}
+
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct ImportStep {
+    /// NAMESPACE/GROUP/ID.
+    pub key: String,
+    pub effect: ImportEffect,
+    /// Why it is invalid.
+    pub reason: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "lowercase")]
+pub enum ImportEffect {
+    Create,
+    Update,
+    Unchanged,
+    Skip,
+    Conflict,
+    Invalid,
+}
+
+impl From<muster_model::ConfigDraft> for ConfigValue {
+    fn from(draft: muster_model::ConfigDraft) -> Self {
+        Self {
+            content: draft.content,
+            format: draft.format,
+            app: draft.app,
+            description: draft.description,
+            tags: draft.tags,
+            usage: draft.usage,
+            effect: draft.effect,
+            schema: draft.schema,
+            data_key: draft.data_key,
+        }
+    }
+}
+
+impl From<ConfigValue> for muster_model::ConfigDraft {
+    fn from(value: ConfigValue) -> Self {
+        Self {
+            content: value.content,
+            format: value.format,
+            app: value.app,
+            description: value.description,
+            tags: value.tags,
+            usage: value.usage,
+            effect: value.effect,
+            schema: value.schema,
+            data_key: value.data_key,
+            author: None,
+        }
+    }
+}
+
+impl ConfigItem {
+    pub fn new(key: &muster_model::ConfigKey, value: ConfigValue) -> Self {
+        Self {
+            namespace: key.namespace.to_string(),
+            group: key.group.to_string(),
+            id: key.id.to_string(),
+            value,
+        }
+    }
+}

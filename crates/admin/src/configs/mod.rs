@@ -1,0 +1,73 @@
+//! Configurations: what the command line needs beyond Nacos's routes.
+
+mod extract;
+mod reads;
+mod writes;
+
+use muster_http::endpoint::{BodyKind, Endpoint, READ, WRITE, handler};
+use std::time::Duration;
+
+/// The largest content fits, also if JSON needs six bytes for each of its bytes.
+const BODY_BYTES: usize = 16 << 20;
+const IMPORT_WAIT: Duration = Duration::from_secs(60);
+
+pub(crate) static ENDPOINTS: &[Endpoint] = &[
+    Endpoint::get("/v3/admin/muster/configs", READ, handler!(reads::list))
+        .named("admin_configs", "Lists configurations, also with their contents")
+        .lists_many(),
+    Endpoint::get("/v3/admin/muster/configs/namespaces", READ, handler!(reads::counts))
+        .named("admin_config_counts", "Counts the configurations of each namespace")
+        .lists_many(),
+    Endpoint::post("/v3/admin/muster/configs/import", WRITE, handler!(writes::import))
+        .named(
+            "admin_configs_import",
+            "Checks the configurations in the body, and then writes all or none",
+        )
+        .reads(BodyKind::Bytes)
+        .body_up_to(BODY_BYTES)
+        .fails_with(&[409, 504])
+        .within(IMPORT_WAIT),
+    Endpoint::get("/v3/admin/muster/config", READ, handler!(reads::served))
+        .named(
+            "admin_config",
+            "Shows the main content and the gray versions of a configuration",
+        )
+        .fails_with(&[504]),
+    Endpoint::put("/v3/admin/muster/config", WRITE, handler!(writes::publish))
+        .named(
+            "admin_config_publish",
+            "Publishes the body as the main content or as a gray version",
+        )
+        .reads(BodyKind::Bytes)
+        .body_up_to(BODY_BYTES)
+        .fails_with(&[409, 504]),
+    Endpoint::get("/v3/admin/muster/config/history", READ, handler!(reads::history))
+        .named("admin_config_history", "Lists the writes of a configuration"),
+    Endpoint::get("/v3/admin/muster/config/version", READ, handler!(reads::version))
+        .named("admin_config_version", "Shows one version of a configuration")
+        .fails_with(&[404]),
+    Endpoint::post("/v3/admin/muster/config/rollback", WRITE, handler!(writes::rollback))
+        .named(
+            "admin_config_rollback",
+            "Publishes an earlier version again, with its type and tags",
+        )
+        .fails_with(&[404, 409, 504]),
+    Endpoint::get("/v3/admin/muster/config/clients", READ, handler!(reads::clients))
+        .named(
+            "admin_config_clients",
+            "Says which clients on all members have their version of a configuration",
+        )
+        .fails_with(&[504]),
+    Endpoint::put("/v3/admin/muster/config/rollout", WRITE, handler!(writes::set_share))
+        .named(
+            "admin_config_rollout",
+            "Changes the share of the clients that get a rollout",
+        )
+        .fails_with(&[404, 409, 504]),
+    Endpoint::post("/v3/admin/muster/config/gray/promote", WRITE, handler!(writes::promote))
+        .named("admin_config_promote", "Makes a gray version the main content")
+        .fails_with(&[404, 409, 504]),
+    Endpoint::delete("/v3/admin/muster/config/gray", WRITE, handler!(writes::end_gray))
+        .named("admin_config_gray_end", "Ends a gray version")
+        .fails_with(&[409, 504]),
+];

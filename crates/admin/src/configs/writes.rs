@@ -1,0 +1,169 @@
+//! Publishing, rollback, gray releases and imports.
+
+use super::extract::{Key, body, parse_key};
+use super::reads::Number;
+use muster_admin_model::configs::{
+    BATCH_MAX, ConfigChanged, ConfigItem, ConfigValue, ImportEffect, ImportPlan, ImportPolicy, ImportStep,
+};
+use muster_config::{Effect, Expect, Gray, Policy, ROLLOUT, Rule, Step};
+use muster_http::extract::{Authorized, Json, Params};
+use muster_http::failure::Failure;
+use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+type Changed = Result<Json<ConfigChanged>, Failure>;
+
+fn changed(changed: bool) -> Changed {
+    Ok(Json(ConfigChanged { changed }))
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct Condition {
+    /// write only if the version that is replaced has this revision; 0 if there must be none
+    revision: Option<u64>,
+}
+
+impl From<Condition> for Expect {
+    fn from(condition: Condition) -> Self {
+        match condition.revision {
+            None => Expect::Any,
+            Some(0) => Expect::Absent,
+            Some(revision) => Expect::Revision(revision),
+        }
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Audience {
+    /// for a gray version: beta, tag, labels or share
+    rule: Option<String>,
+    /// addresses, a tag, conditions such as zone=a,b&&env=test, or a percentage
+    expression: Option<String>,
+    /// the name of a version for labels; labels if absent
+    gray_name: Option<String>,
+}
+
+impl Audience {
+    fn gray(self) -> Result<Option<Gray>, Failure> {
+        let (rule, expression) = match (self.rule, self.expression, &self.gray_name) {
+            (Some(rule), Some(expression), _) => (rule, expression),
+            (None, None, None) => return Ok(None),
+            _ => return Err(Refusal::Text("a gray version needs rule and expression".to_owned()).into()),
+        };
+        Ok(Some(match Rule::parse(&rule, &expression)? {
+            Rule::Addresses(_) => Gray::beta(&expression)?,
+            Rule::Tag(tag) => Gray::tag(&tag)?,
+            Rule::Share(percent) => Gray::rollout(percent),
+            labels @ Rule::Labels(_) => Gray {
+                name: self.gray_name.unwrap_or(rule),
+                priority: 0,
+                rule: labels,
+            },
+        }))
+    }
+}
+
+pub(crate) async fn publish(
+    call: Authorized,
+    Key(key): Key,
+    Params(condition): Params<Condition>,
+    Params(audience): Params<Audience>,
+) -> Changed {
+    let draft = body::<ConfigValue>(&call, r#"{"content": "a: 1", "format": "yaml"}"#)?.into();
+    let (store, context, expect) = (call.configs()?, &call.context, condition.into());
+    let published = match audience.gray()? {
+        Some(gray) => store.publish_gray(context, &key, &gray, &draft, expect).await?,
+        None => store.publish(context, &key, &draft, expect).await?,
+    };
+    changed(published.changed)
+}
+
+pub(crate) async fn rollback(
+    call: Authorized,
+    Key(key): Key,
+    Params(Number { version }): Params<Number>,
+    Params(condition): Params<Condition>,
+) -> Changed {
+    let published = call
+        .configs()?
+        .rollback(&call.context, &key, version, condition.into())
+        .await?;
+    changed(published.changed)
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct Share {
+    /// 0 to 100
+    percent: u64,
+}
+
+pub(crate) async fn set_share(call: Authorized, Key(key): Key, Params(Share { percent }): Params<Share>) -> Changed {
+    let rule = Rule::parse("share", &percent.to_string())?;
+    call.configs()?.set_rule(&call.context, &key, ROLLOUT, rule).await?;
+    changed(true)
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Named {
+    /// the name of the gray version, such as beta or rollout
+    gray_name: String,
+}
+
+pub(crate) async fn promote(call: Authorized, Key(key): Key, Params(named): Params<Named>) -> Changed {
+    call.configs()?.promote(&call.context, &key, &named.gray_name).await?;
+    changed(true)
+}
+
+pub(crate) async fn end_gray(call: Authorized, Key(key): Key, Params(named): Params<Named>) -> Changed {
+    changed(call.configs()?.end_gray(&call.context, &key, &named.gray_name).await?)
+}
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Import {
+    /// for configurations that exist and differ
+    policy: ImportPolicy,
+    /// only return the plan
+    dry_run: bool,
+}
+
+pub(crate) async fn import(call: Authorized, Params(import): Params<Import>) -> Result<Json<ImportPlan>, Failure> {
+    let shape = r#"[{"namespace": "public", "group": "G", "id": "a.yml", "value": {"content": "a: 1"}}]"#;
+    let items: Vec<ConfigItem> = body(&call, shape)?;
+    if items.len() > BATCH_MAX {
+        return Err(Refusal::Text(format!("one request imports at most {BATCH_MAX} configurations")).into());
+    }
+    let parse = |it: ConfigItem| Ok((parse_key(&it.namespace, &it.group, &it.id)?, it.value.into()));
+    let items = items.into_iter().map(parse).collect::<Result<Vec<_>, Refusal>>()?;
+    let policy = match import.policy {
+        ImportPolicy::Abort => Policy::Abort,
+        ImportPolicy::Skip => Policy::Skip,
+        ImportPolicy::Overwrite => Policy::Overwrite,
+    };
+    let plan = match import.dry_run {
+        true => call.configs()?.plan(&call.context, &items, policy).await?,
+        false => call.configs()?.import(&call.context, &items, policy).await?,
+    };
+    Ok(Json(ImportPlan {
+        steps: plan.steps.into_iter().map(step_of).collect(),
+    }))
+}
+
+fn step_of(step: Step) -> ImportStep {
+    let (effect, reason) = match step.effect {
+        Effect::Create => (ImportEffect::Create, None),
+        Effect::Update => (ImportEffect::Update, None),
+        Effect::Unchanged => (ImportEffect::Unchanged, None),
+        Effect::Skip => (ImportEffect::Skip, None),
+        Effect::Conflict => (ImportEffect::Conflict, None),
+        Effect::Invalid(reason) => (ImportEffect::Invalid, Some(reason)),
+    };
+    ImportStep {
+        key: step.key.to_string(),
+        effect,
+        reason,
+    }
+}

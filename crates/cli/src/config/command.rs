@@ -1,0 +1,273 @@
+//! The command line of `muster config`. The doc comments are the help texts.
+
+use clap::{Args, Subcommand, ValueEnum};
+use std::path::PathBuf;
+
+#[derive(Clone, Debug, Subcommand)]
+pub enum ConfigCommand {
+    /// List the configurations of a namespace, in all groups or in --group
+    List {
+        #[command(flatten)]
+        selection: Selection,
+    },
+    /// Print the content of a configuration
+    Get {
+        #[command(flatten)]
+        name: Name,
+        /// A version from the history
+        #[arg(long, value_name = "NUMBER")]
+        version: Option<u64>,
+    },
+    /// Publish a content, and show what has changed
+    Set {
+        #[command(flatten)]
+        name: Name,
+        /// The file with the content, or - for standard input
+        #[arg(required_unless_present = "content")]
+        file: Option<PathBuf>,
+        /// The content itself
+        #[arg(long, value_name = "TEXT", conflicts_with = "file", allow_hyphen_values = true)]
+        content: Option<String>,
+        #[command(flatten)]
+        options: Publishing,
+    },
+    /// Change a content in $VISUAL or $EDITOR. Fails if somebody else changes it in the meantime
+    Edit {
+        #[command(flatten)]
+        name: Name,
+        /// Publish without asking
+        #[arg(long, short)]
+        yes: bool,
+        #[command(flatten)]
+        options: Publishing,
+    },
+    /// Show the last change, or compare the content with a version, a file or another namespace
+    Diff {
+        #[command(flatten)]
+        name: Name,
+        #[command(flatten)]
+        sides: Sides,
+        #[command(flatten)]
+        masking: Masking,
+    },
+    /// List the versions of a configuration, also of a deleted one
+    History {
+        #[command(flatten)]
+        name: Name,
+    },
+    /// Publish an earlier version again, with its type and tags
+    Rollback {
+        #[command(flatten)]
+        name: Name,
+        /// The number of the version [default: the one before the last change]
+        version: Option<u64>,
+        #[command(flatten)]
+        masking: Masking,
+        #[command(flatten)]
+        waiting: Waiting,
+    },
+    /// Print each change of a content, until you press Ctrl-C
+    Watch {
+        #[command(flatten)]
+        name: Name,
+        #[command(flatten)]
+        masking: Masking,
+    },
+    /// Show the gray versions of a configuration, and which clients have their version
+    Status {
+        #[command(flatten)]
+        name: Name,
+    },
+    /// Change the share of the clients that get a rollout. `set --percent` and `edit --percent` start one
+    Rollout {
+        #[command(flatten)]
+        name: Name,
+        /// 0 to 100
+        #[arg(value_parser = clap::value_parser!(u8).range(0..=100))]
+        percent: u8,
+        #[command(flatten)]
+        waiting: Waiting,
+    },
+    /// Give a rollout or another gray version to all clients
+    Promote(GrayVersion),
+    /// End a rollout or another gray version, so that its clients get the main content again
+    End(GrayVersion),
+    /// Delete a configuration with its gray versions. `rollback` restores it
+    Delete {
+        #[command(flatten)]
+        name: Name,
+    },
+    /// Import a zip export of Nacos, an SQL dump of its database, or a folder. Checks everything before it writes
+    Import {
+        /// The file or folder, or - for standard input
+        source: PathBuf,
+        /// Import a folder although its files have syntax errors
+        #[arg(long)]
+        no_check: bool,
+        #[command(flatten)]
+        options: Importing,
+    },
+    /// Write configurations to a folder, or to a zip that Nacos also imports
+    Export {
+        /// A folder, or a file whose name ends with .zip
+        target: PathBuf,
+        #[command(flatten)]
+        selection: Selection,
+        /// Export all namespaces into the folder
+        #[arg(long)]
+        all_namespaces: bool,
+    },
+    /// Copy configurations to another namespace or group
+    Clone {
+        #[command(flatten)]
+        selection: Selection,
+        /// The namespace of the copies
+        #[arg(long, value_name = "NAMESPACE", required_unless_present = "to_group")]
+        to_namespace: Option<String>,
+        /// The group of the copies
+        #[arg(long, value_name = "GROUP")]
+        to_group: Option<String>,
+        #[command(flatten)]
+        options: Importing,
+    },
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct Name {
+    /// The configuration: ID or GROUP/ID
+    pub(super) id: String,
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct Selection {
+    /// Only these: ID or GROUP/ID, in which * is any text
+    pub(super) pattern: Option<String>,
+    /// Only those whose content contains this text
+    #[arg(long, value_name = "TEXT")]
+    pub(super) contains: Option<String>,
+    /// Only those of this application
+    #[arg(long)]
+    pub(super) app: Option<String>,
+    /// Only those with one of these tags, separated by commas
+    #[arg(long)]
+    pub(super) tags: Option<String>,
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct Publishing {
+    /// The format [default: the present one, or that of the extension]
+    #[arg(long = "type", value_name = "TYPE", value_parser = ["text", "yaml", "properties", "json", "xml", "toml", "html"])]
+    pub(super) format: Option<String>,
+    /// The application that it belongs to
+    #[arg(long)]
+    pub(super) app: Option<String>,
+    /// What it is for
+    #[arg(long)]
+    pub(super) description: Option<String>,
+    /// Words to search for, separated by commas
+    #[arg(long)]
+    pub(super) tags: Option<String>,
+    /// Fail unless the version that is replaced has this number; 0 for none
+    #[arg(long, value_name = "NUMBER")]
+    pub(super) if_version: Option<u64>,
+    /// Publish although the content has a syntax error
+    #[arg(long)]
+    pub(super) no_check: bool,
+    /// Only check the content and show the difference
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    #[command(flatten)]
+    pub(super) masking: Masking,
+    #[command(flatten)]
+    pub(super) waiting: Waiting,
+    /// The name of the version for --labels
+    #[arg(long, value_name = "NAME", requires = "labels", help_heading = GRAY)]
+    pub(super) gray_name: Option<String>,
+    #[command(flatten)]
+    pub(super) audience: Audience,
+}
+
+const GRAY: &str = "Publish only to some clients";
+
+#[derive(Clone, Debug, Args)]
+#[group(multiple = false)]
+pub struct Audience {
+    /// To this share of the clients, as a rollout
+    #[arg(long, value_parser = clap::value_parser!(u8).range(0..=100), help_heading = GRAY)]
+    pub(super) percent: Option<u8>,
+    /// To these addresses, separated by commas
+    #[arg(long, value_name = "ADDRESSES", help_heading = GRAY)]
+    pub(super) beta: Option<String>,
+    /// To clients that ask with this tag
+    #[arg(long, value_name = "TAG", help_heading = GRAY)]
+    pub(super) client_tag: Option<String>,
+    /// To clients with these labels, such as 'zone=a,b&&env=test'
+    #[arg(long, value_name = "RULE", help_heading = GRAY)]
+    pub(super) labels: Option<String>,
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct Sides {
+    /// A file to compare the content with
+    #[arg(conflicts_with_all = ["to", "to_namespace"])]
+    pub(super) file: Option<PathBuf>,
+    /// The old version
+    #[arg(long, value_name = "NUMBER")]
+    pub(super) from: Option<u64>,
+    /// The new version [default: the present one]
+    #[arg(long, value_name = "NUMBER", conflicts_with = "to_namespace")]
+    pub(super) to: Option<u64>,
+    /// Compare with the same configuration in this namespace
+    #[arg(long, value_name = "NAMESPACE")]
+    pub(super) to_namespace: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, Args)]
+pub struct Masking {
+    /// Do not mask passwords and other secrets in differences
+    #[arg(long)]
+    pub(super) show_secrets: bool,
+}
+
+#[derive(Clone, Copy, Debug, Args)]
+pub struct Waiting {
+    /// Return when all clients have their version, or name those that do not
+    #[arg(long)]
+    pub(super) wait: bool,
+    /// How long to wait, in seconds
+    #[arg(long, default_value_t = 60, requires = "wait")]
+    pub(super) timeout: u32,
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct GrayVersion {
+    #[command(flatten)]
+    pub(super) name: Name,
+    /// The name of the gray version, if there are several
+    pub(super) gray: Option<String>,
+    #[command(flatten)]
+    pub(super) waiting: Waiting,
+}
+
+#[derive(Clone, Copy, Debug, Args)]
+pub struct Importing {
+    /// What to do with configurations that exist and differ
+    #[arg(long, value_enum, default_value_t, ignore_case = true)]
+    pub(super) policy: Policy,
+    /// Only check everything, and show the effect
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    #[command(flatten)]
+    pub(super) masking: Masking,
+}
+
+#[derive(Clone, Copy, Debug, Default, ValueEnum)]
+pub enum Policy {
+    /// Write nothing at all
+    #[default]
+    Abort,
+    /// Keep them
+    Skip,
+    /// Replace them. The history keeps their contents
+    Overwrite,
+}

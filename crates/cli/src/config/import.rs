@@ -1,0 +1,197 @@
+//! `muster config import` and `clone`: the servers check all configurations, and only then the first one is written.
+
+use super::command::{Importing, Policy};
+use super::target::{content_of, show_diff};
+use crate::Format;
+use crate::output::{Output, note};
+use anyhow::{Context, bail, ensure};
+use muster_config_files::{Bundle, Limits, Namespace, check_syntax, read_folder};
+use muster_model::{ConfigKey, NamespaceId};
+use muster_sdk::Client;
+use muster_sdk::configs::{BATCH_MAX, ConfigItem, ImportEffect, ImportPolicy, ImportStep};
+use muster_text::Source;
+use serde_json::json;
+use std::path::Path;
+
+/// A request ends when its contents have reached this size.
+const BATCH_BYTES: usize = 2 << 20;
+
+/// Reads a file or a folder, and checks the syntax of its contents.
+pub(super) fn read(source: &Path, no_check: bool) -> anyhow::Result<Bundle> {
+    let bundle = match source.is_dir() {
+        true => read_folder(source, Limits::LOCAL),
+        false => {
+            let file = muster_text::read_bytes(Source::argument(source), Limits::LOCAL.bytes)?;
+            muster_config_files::read(&file, Limits::LOCAL)
+        }
+    };
+    let bundle = bundle.with_context(|| source.display().to_string())?;
+    let mut is_valid = true;
+    for item in bundle.items.iter().filter(|_| !no_check) {
+        let format = item.draft.format.as_deref().unwrap_or_default();
+        if let Err(error) = check_syntax(format, &item.draft.content) {
+            note(format!("{}/{} is not valid {format}: {error}", item.group, item.id));
+            is_valid = false;
+        }
+    }
+    // People edit folders. Exports and dumps contain what applications use already.
+    ensure!(
+        is_valid || !source.is_dir(),
+        "nothing is imported (--no-check imports it anyway)"
+    );
+    Ok(bundle)
+}
+
+/// Imports a bundle. Items without a namespace go to `namespace`.
+pub(super) async fn run(
+    bundle: Bundle,
+    namespace: &NamespaceId,
+    options: Importing,
+    client: &Client,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    for it in &bundle.skipped {
+        note(format!("left out {}: {}", it.name, it.reason));
+    }
+    ensure!(
+        !bundle.items.is_empty() || bundle.skipped.is_empty(),
+        "nothing can be imported"
+    );
+    let policy = match options.policy {
+        Policy::Abort => ImportPolicy::Abort,
+        Policy::Skip => ImportPolicy::Skip,
+        Policy::Overwrite => ImportPolicy::Overwrite,
+    };
+    let items = bundle
+        .items
+        .into_iter()
+        .map(|it| ConfigItem::new(&it.key(namespace), it.draft.into()));
+    let items: Vec<_> = items.collect();
+    let namespaces = lacking(bundle.namespaces, client).await?;
+    let mut steps = send(&items, policy, true, client).await?;
+    let is_written = !options.dry_run && !steps.iter().any(is_refused);
+    if is_written {
+        for it in &namespaces {
+            let saved = client.save_namespace(it.id.as_str(), &it.name, &it.description).await;
+            saved.with_context(|| format!("cannot create the namespace {}", it.id))?;
+        }
+        if count(&steps, ImportEffect::Create) + count(&steps, ImportEffect::Update) > 0 {
+            let written = send(&items, policy, false, client).await;
+            steps = written.context("the import is incomplete; run it again to continue")?;
+        }
+    }
+    let namespaces: Vec<_> = namespaces.iter().map(|it| it.id.as_str()).collect();
+    if output.format == Format::Json {
+        let left_out = bundle
+            .skipped
+            .iter()
+            .map(|it| json!({ "name": it.name, "reason": it.reason }));
+        let left_out: Vec<_> = left_out.collect();
+        output
+            .json(&json!({ "written": is_written, "namespaces": namespaces, "steps": steps, "left_out": left_out }))?;
+    } else {
+        namespaces
+            .iter()
+            .try_for_each(|id| output.line(&format!("create    namespace {id}")))?;
+        print_steps(&items, &steps, options, client, output).await?;
+        output.line(&summary(&steps, is_written))?;
+    }
+    match (
+        count(&steps, ImportEffect::Invalid),
+        count(&steps, ImportEffect::Conflict),
+    ) {
+        (0, 0) => Ok(()),
+        (0, conflicts) => {
+            bail!("{conflicts} configurations exist and differ; choose --policy overwrite or --policy skip")
+        }
+        (invalid, _) => bail!("{invalid} configurations are invalid"),
+    }
+}
+
+/// Returns the namespaces that nobody has created in the cluster.
+async fn lacking(mut namespaces: Vec<Namespace>, client: &Client) -> anyhow::Result<Vec<Namespace>> {
+    if !namespaces.is_empty() {
+        let rows = client.namespaces().await?;
+        namespaces.retain(|it| {
+            !rows
+                .iter()
+                .any(|row| row.id == it.id.as_str() && row.description.is_some())
+        });
+    }
+    Ok(namespaces)
+}
+
+/// Sends the items in batches. Returns a step for each.
+async fn send(
+    mut items: &[ConfigItem],
+    policy: ImportPolicy,
+    dry_run: bool,
+    client: &Client,
+) -> anyhow::Result<Vec<ImportStep>> {
+    let mut steps = Vec::new();
+    while !items.is_empty() {
+        let mut bytes = 0;
+        let fitting = items.iter().take(BATCH_MAX).take_while(|item| {
+            bytes += item.value.content.len();
+            bytes <= BATCH_BYTES
+        });
+        let (batch, rest) = items.split_at(fitting.count().max(1));
+        let plan = client.import_configs(batch, policy, dry_run).await;
+        let plan = plan.with_context(|| format!("at {}/{}", batch[0].group, batch[0].id))?;
+        if let Some(step) = plan.steps.iter().find(|step| !dry_run && is_refused(step)) {
+            bail!("somebody else has just changed {}", step.key);
+        }
+        steps.extend(plan.steps);
+        items = rest;
+    }
+    Ok(steps)
+}
+
+/// Prints what is not unchanged. A dry run also shows the differences.
+async fn print_steps(
+    items: &[ConfigItem],
+    steps: &[ImportStep],
+    options: Importing,
+    client: &Client,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    for (item, step) in items
+        .iter()
+        .zip(steps)
+        .filter(|(_, it)| it.effect != ImportEffect::Unchanged)
+    {
+        let effect = format!("{:?}", step.effect).to_lowercase();
+        let reason = step.reason.as_ref().map(|it| format!(": {it}")).unwrap_or_default();
+        output.line(&format!("{effect:9} {}{reason}", step.key))?;
+        if options.dry_run && matches!(step.effect, ImportEffect::Update | ImportEffect::Conflict) {
+            let key = ConfigKey::parse(&item.namespace, &item.group, &item.id)?;
+            let present = client.config(&key, false).await?.main;
+            show_diff(
+                content_of(present.as_ref()),
+                &item.value.content,
+                options.masking,
+                output,
+            )?;
+        }
+    }
+    Ok(())
+}
+
+fn summary(steps: &[ImportStep], is_written: bool) -> String {
+    use ImportEffect::{Create, Skip, Unchanged, Update};
+    let [create, update, unchanged, skip] = [Create, Update, Unchanged, Skip].map(|effect| count(steps, effect));
+    match is_written {
+        true => format!("{create} created, {update} updated, {unchanged} unchanged, {skip} skipped"),
+        false => {
+            format!("nothing is written: {create} to create, {update} to update, {unchanged} unchanged, {skip} to skip")
+        }
+    }
+}
+
+fn count(steps: &[ImportStep], effect: ImportEffect) -> usize {
+    steps.iter().filter(|step| step.effect == effect).count()
+}
+
+fn is_refused(step: &ImportStep) -> bool {
+    matches!(step.effect, ImportEffect::Conflict | ImportEffect::Invalid)
+}

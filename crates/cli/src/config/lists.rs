@@ -1,0 +1,186 @@
+//! The commands that read many configurations.
+
+use super::command::Selection;
+use crate::clock_face::past_time;
+use crate::connection::Connection;
+use crate::output::{Output, Table, note, or_dash};
+use anyhow::{Context, bail, ensure};
+use muster_config_files::{Bundle, Item, Namespace, ZipFormat, write_folder, write_zip};
+use muster_model::{ConfigKey, NamespaceId};
+use muster_runtime::Clock;
+use muster_sdk::configs::{ConfigItem, ConfigVersion};
+use muster_sdk::{Client, ConfigFilter};
+use std::fs::OpenOptions;
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
+
+/// How often a list starts again because configurations were added or removed.
+const RESTARTS_MAX: usize = 5;
+
+/// Returns all configurations that match. None that exists all the time is missing.
+pub(crate) async fn all_of(
+    namespace: &NamespaceId,
+    filter: &ConfigFilter,
+    client: &Client,
+) -> anyhow::Result<Vec<ConfigVersion>> {
+    let (mut all, mut restarts) = (Vec::<ConfigVersion>::new(), 0);
+    loop {
+        // A page begins with the last configuration of the one before. That shows whether the offsets have moved.
+        let last = all.pop();
+        let page = client.config_page(namespace, filter, all.len()).await?;
+        let name = |it: &ConfigVersion| (it.group.clone(), it.id.clone());
+        if last.is_some() && last.as_ref().map(name) != page.configs.first().map(name) {
+            ensure!(
+                restarts < RESTARTS_MAX,
+                "configurations are being added or deleted; try again later"
+            );
+            (all, restarts) = (Vec::new(), restarts + 1);
+            continue;
+        }
+        let is_last = page.configs.len() <= 1;
+        all.extend(page.configs);
+        if is_last || all.len() as u64 >= page.total {
+            return Ok(all);
+        }
+    }
+}
+
+pub(crate) fn item_of(namespace: &NamespaceId, version: ConfigVersion) -> ConfigItem {
+    ConfigItem {
+        namespace: namespace.to_string(),
+        group: version.group,
+        id: version.id,
+        value: version.value,
+    }
+}
+
+fn filter_of(selection: Selection, connection: &Connection, with_contents: bool) -> ConfigFilter {
+    let group = connection.group.as_ref().map_or("", |group| group.as_str());
+    let pattern = selection.pattern.unwrap_or_default();
+    let (group, id) = pattern.split_once('/').unwrap_or((group, &pattern));
+    ConfigFilter {
+        group: group.to_owned(),
+        id: id.to_owned(),
+        content: selection.contains.map(|text| format!("*{text}*")).unwrap_or_default(),
+        app: selection.app.unwrap_or_default(),
+        tags: selection.tags.unwrap_or_default(),
+        with_contents,
+    }
+}
+
+pub(super) async fn list(
+    selection: Selection,
+    connection: &Connection,
+    client: &Client,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let found = all_of(&connection.namespace, &filter_of(selection, connection, false), client).await?;
+    output.show(&found, |found, output| {
+        let mut table = Table::new(&["GROUP", "ID", "TYPE", "VERSION", "BYTES", "CHANGED", "APP"]);
+        for it in found {
+            table.row(vec![
+                it.group.clone(),
+                it.id.clone(),
+                or_dash(it.value.format.as_ref()),
+                it.version.to_string(),
+                it.bytes.to_string(),
+                past_time(it.modified_ms, Clock::system().wall_ms()),
+                or_dash(it.value.app.as_ref().filter(|app| !app.is_empty())),
+            ]);
+        }
+        output.table(&table)
+    })
+}
+
+pub(super) async fn export(
+    target: &Path,
+    selection: Selection,
+    all_namespaces: bool,
+    connection: &Connection,
+    client: &Client,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let is_zip = target.extension().is_some_and(|it| it.eq_ignore_ascii_case("zip"));
+    let (filter, mut bundle) = (filter_of(selection, connection, true), Bundle::default());
+    match (all_namespaces, is_zip) {
+        (true, true) => bail!("a zip has one namespace; export all of them to a folder"),
+        (true, false) => bundle.namespaces = namespaces(client).await?,
+        (false, _) => {}
+    }
+    let mut ids: Vec<_> = bundle.namespaces.iter().map(|it| &it.id).collect();
+    ids.extend((!all_namespaces).then_some(&connection.namespace));
+    for namespace in ids {
+        for it in all_of(namespace, &filter, client).await? {
+            let key = ConfigKey::parse(namespace.as_str(), &it.group, &it.id)?;
+            if is_zip && it.value.data_key.as_ref().is_some_and(|key| !key.is_empty()) {
+                note(format!(
+                    "a zip has no place for the key with which {key} is encrypted; a folder has"
+                ));
+            }
+            bundle.items.push(Item::new(key, it.value.into()));
+        }
+    }
+    ensure!(!bundle.items.is_empty(), "there is no configuration to export");
+    if is_zip {
+        let zip = write_zip(&bundle.items, ZipFormat::New)?;
+        let file = OpenOptions::new()
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .mode(0o600)
+            .open(target);
+        file.and_then(|mut file| file.write_all(&zip))
+            .with_context(|| target.display().to_string())?;
+    } else {
+        write_folder(target, &bundle)?;
+    }
+    output.done(&format!(
+        "exported {} configurations to {}",
+        bundle.items.len(),
+        target.display()
+    ))
+}
+
+/// Returns the namespaces that have configurations.
+async fn namespaces(client: &Client) -> anyhow::Result<Vec<Namespace>> {
+    let rows = client.namespaces().await?;
+    let namespace = |id: String| {
+        let row = rows.iter().find(|row| row.id == id);
+        Ok(Namespace {
+            id: NamespaceId::parse(&id)?,
+            name: row.map_or(id, |row| row.name.clone()),
+            description: row.and_then(|row| row.description.clone()).unwrap_or_default(),
+        })
+    };
+    client
+        .config_counts()
+        .await?
+        .namespaces
+        .into_keys()
+        .map(namespace)
+        .collect()
+}
+
+/// Returns the selected configurations with the keys of their copies.
+pub(super) async fn copies(
+    selection: Selection,
+    namespace: Option<String>,
+    group: Option<String>,
+    connection: &Connection,
+    client: &Client,
+) -> anyhow::Result<Bundle> {
+    let namespace = namespace.unwrap_or_else(|| connection.namespace.to_string());
+    let (mut bundle, mut keys) = (Bundle::default(), std::collections::BTreeSet::new());
+    for it in all_of(&connection.namespace, &filter_of(selection, connection, true), client).await? {
+        let key = ConfigKey::parse(&namespace, group.as_ref().unwrap_or(&it.group), &it.id)?;
+        ensure!(
+            keys.insert(key.clone()),
+            "several groups have {}; choose one with --group",
+            it.id
+        );
+        bundle.items.push(Item::new(key, it.value.into()));
+    }
+    ensure!(!bundle.items.is_empty(), "there is no configuration to copy");
+    Ok(bundle)
+}

@@ -1,0 +1,78 @@
+//! `muster config`: reads, changes and moves configurations.
+
+mod command;
+mod delivery;
+mod import;
+mod lists;
+mod publish;
+mod target;
+mod versions;
+
+pub use command::ConfigCommand;
+pub(crate) use lists::{all_of, item_of};
+
+use crate::connection::Connection;
+use crate::output::Output;
+use command::Name;
+use muster_sdk::Client;
+use target::Target;
+
+pub(crate) async fn run(
+    command: ConfigCommand,
+    connection: &Connection,
+    client: &Client,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    use ConfigCommand as C;
+    let target = |name: Name| Target::new(&name.id, connection, client);
+    match command {
+        C::List { selection } => lists::list(selection, connection, client, output).await,
+        C::Get { name, version } => versions::get(&target(name)?, version, output).await,
+        C::Set {
+            name,
+            file,
+            content,
+            options,
+        } => {
+            let content = file.map_or(Ok(content.unwrap_or_default()), |file| target::read_content(&file))?;
+            publish::set(&target(name)?, content, &options, output).await
+        }
+        C::Edit { name, yes, options } => publish::edit(&target(name)?, yes, &options, output).await,
+        C::Diff { name, sides, masking } => versions::diff(&target(name)?, sides, masking, output).await,
+        C::History { name } => versions::history(&target(name)?, output).await,
+        C::Rollback {
+            name,
+            version,
+            masking,
+            waiting,
+        } => versions::rollback(&target(name)?, version, masking, waiting, output).await,
+        C::Watch { name, masking } => versions::watch(&target(name)?, masking, output).await,
+        C::Status { name } => delivery::status(&target(name)?, output).await,
+        C::Rollout { name, percent, waiting } => publish::rollout(&target(name)?, percent, waiting, output).await,
+        C::Promote(it) => publish::promote(&target(it.name)?, it.gray, it.waiting, output).await,
+        C::End(it) => publish::end(&target(it.name)?, it.gray, it.waiting, output).await,
+        C::Delete { name } => publish::delete(&target(name)?, output).await,
+        C::Import {
+            source,
+            no_check,
+            options,
+        } => {
+            let bundle = import::read(&source, no_check)?;
+            import::run(bundle, &connection.namespace, options, client, output).await
+        }
+        C::Export {
+            target,
+            selection,
+            all_namespaces,
+        } => lists::export(&target, selection, all_namespaces, connection, client, output).await,
+        C::Clone {
+            selection,
+            to_namespace,
+            to_group,
+            options,
+        } => {
+            let bundle = lists::copies(selection, to_namespace, to_group, connection, client).await?;
+            import::run(bundle, &connection.namespace, options, client, output).await
+        }
+    }
+}

@@ -1,0 +1,246 @@
+//! The commands that change one configuration.
+
+use super::command::{Publishing, Waiting};
+use super::delivery::{Outcome, finish};
+use super::target::{Target, content_of, read_content, show_diff};
+use crate::output::{Output, note};
+use anyhow::{Context, bail, ensure};
+use muster_config_files::{check_syntax, format_of};
+use muster_sdk::configs::{ConfigValue, ConfigVersion, GrayRelease};
+use std::io::{self, IsTerminal, Write};
+use std::path::Path;
+use std::process::Command;
+
+/// A write that is being prepared. It fails if somebody else writes first.
+struct Change<'a> {
+    target: &'a Target<'a>,
+    options: &'a Publishing,
+    gray: Option<GrayRelease>,
+    /// What the clients get now. A new gray version starts from the main content.
+    base: Option<ConfigVersion>,
+    /// That of the version that is replaced, or 0.
+    revision: u64,
+    format: String,
+}
+
+impl<'a> Change<'a> {
+    async fn begin(target: &'a Target<'a>, options: &'a Publishing) -> anyhow::Result<Self> {
+        let (served, gray) = (target.client.config(&target.key, true).await?, gray_of(options));
+        let replaced = match &gray {
+            Some(gray) => served.grays.into_iter().find(|it| name_of(it) == gray.name),
+            None => served.main.clone(),
+        };
+        let (version, revision) = replaced.as_ref().map_or((0, 0), |it| (it.version, it.revision));
+        if let Some(expected) = options.if_version.filter(|expected| *expected != version) {
+            bail!("{} has version {version}, not {expected}", target.key);
+        }
+        let base = replaced.or(served.main);
+        let format = options.format.clone().or_else(|| base.as_ref()?.value.format.clone());
+        Ok(Self {
+            format: format.unwrap_or_else(|| format_of(target.key.id.as_str()).to_owned()),
+            target,
+            options,
+            gray,
+            base,
+            revision,
+        })
+    }
+
+    fn check(&self, content: &str) -> anyhow::Result<()> {
+        // Clients that publish without a type get `text`, and applications go by the extension.
+        let format = match (&*self.format, &self.options.format) {
+            ("text", None) => format_of(self.target.key.id.as_str()),
+            (format, _) => format,
+        };
+        let checked =
+            check_syntax(format, content).or_else(|error| if self.options.no_check { Ok(()) } else { Err(error) });
+        checked.with_context(|| format!("the content is not valid {format} (--no-check publishes it anyway)"))
+    }
+
+    /// Shows the difference, and publishes if `is_wanted` agrees.
+    async fn publish(
+        &self,
+        content: String,
+        is_wanted: impl Fn() -> bool,
+        output: &mut Output,
+    ) -> anyhow::Result<Outcome> {
+        let Self { target, options, .. } = self;
+        self.check(&content)?;
+        let diff = show_diff(content_of(self.base.as_ref()), &content, options.masking, output)?;
+        if options.dry_run {
+            return Ok(Outcome::new(false, "dry run: nothing is published".to_owned(), diff));
+        }
+        ensure!(diff.is_empty() || is_wanted(), "nothing is published");
+        let value = ConfigValue {
+            content,
+            format: Some(self.format.clone()),
+            app: options.app.clone(),
+            description: options.description.clone(),
+            tags: options.tags.clone(),
+            ..ConfigValue::default()
+        };
+        let published = target
+            .client
+            .publish_config(&target.key, &value, self.gray.as_ref(), self.revision);
+        let changed = published.await.map_err(|error| target.refused(error))?.changed;
+        let sentence = match (changed, &self.gray) {
+            (false, _) => format!("{} is unchanged", target.key),
+            (true, None) => format!("published {}", target.key),
+            (true, Some(gray)) => format!("published the gray version {} of {}", gray.name, target.key),
+        };
+        Ok(Outcome::new(changed, sentence, diff))
+    }
+
+    async fn finish(&self, outcome: Outcome, output: &mut Output) -> anyhow::Result<()> {
+        let mut waiting = self.options.waiting;
+        waiting.wait &= !self.options.dry_run;
+        finish(self.target, outcome, waiting, output).await
+    }
+}
+
+/// Returns the gray version that the options ask for, with the name that the servers give it.
+fn gray_of(options: &Publishing) -> Option<GrayRelease> {
+    let release = |name: &str, rule: &str, expression: &str| GrayRelease {
+        name: name.to_owned(),
+        rule: rule.to_owned(),
+        expression: expression.to_owned(),
+    };
+    let (audience, name) = (&options.audience, options.gray_name.as_deref());
+    let releases = [
+        audience.percent.map(|it| release("rollout", "share", &it.to_string())),
+        audience.beta.as_ref().map(|it| release("beta", "beta", it)),
+        audience
+            .client_tag
+            .as_ref()
+            .map(|it| release(&format!("tag_{it}"), "tag", it)),
+        audience
+            .labels
+            .as_ref()
+            .map(|it| release(name.unwrap_or("labels"), "labels", it)),
+    ];
+    releases.into_iter().flatten().next()
+}
+
+fn name_of(version: &ConfigVersion) -> &str {
+    version.gray.as_ref().map_or("", |gray| &gray.name)
+}
+
+pub(super) async fn set(
+    target: &Target<'_>,
+    content: String,
+    options: &Publishing,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let change = Change::begin(target, options).await?;
+    let outcome = change.publish(content, || true, output).await?;
+    change.finish(outcome, output).await
+}
+
+pub(super) async fn edit(
+    target: &Target<'_>,
+    yes: bool,
+    options: &Publishing,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let change = Change::begin(target, options).await?;
+    // Editors choose the highlighting by the extension. Only the owner can read the file.
+    let suffix = format!(".{}", change.format);
+    let mut file = tempfile::Builder::new().prefix("muster-").suffix(&suffix).tempfile()?;
+    let before = content_of(change.base.as_ref());
+    file.write_all(before.as_bytes())?;
+    let asks = !yes && io::stdin().is_terminal();
+    let content = loop {
+        run_editor(file.path())?;
+        let content = read_content(file.path())?;
+        match change.check(&content) {
+            Err(error) if asks && agrees(&format!("{error:#}. Edit again?")) => {}
+            _ => break content,
+        }
+    };
+    let is_edited = content != before;
+    match change.publish(content, || !asks || agrees("Publish?"), output).await {
+        Ok(outcome) => change.finish(outcome, output).await,
+        Err(error) if is_edited => {
+            note(format!("your text is in {}", file.keep()?.1.display()));
+            Err(error)
+        }
+        Err(error) => Err(error),
+    }
+}
+
+fn run_editor(file: &Path) -> anyhow::Result<()> {
+    let named = ["VISUAL", "EDITOR"].into_iter().filter_map(std::env::var_os);
+    let editor = named
+        .into_iter()
+        .find(|it| !it.is_empty())
+        .unwrap_or_else(|| "vi".into());
+    // As in git, the variable can contain arguments.
+    let line = format!("{} \"$1\"", editor.display());
+    let status = Command::new("sh").args(["-c", &line, "sh"]).arg(file).status()?;
+    ensure!(
+        status.success(),
+        "the editor {} has failed, so nothing is published",
+        editor.display()
+    );
+    Ok(())
+}
+
+fn agrees(question: &str) -> bool {
+    note(format!("{question} [y/N]"));
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer).is_ok() && answer.trim_start().starts_with(['y', 'Y'])
+}
+
+pub(super) async fn rollout(
+    target: &Target<'_>,
+    percent: u8,
+    waiting: Waiting,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    target.client.set_rollout(&target.key, percent).await?;
+    let sentence = format!("{percent} % of the clients of {} get the rollout", target.key);
+    finish(target, Outcome::new(true, sentence, String::new()), waiting, output).await
+}
+
+pub(super) async fn promote(
+    target: &Target<'_>,
+    name: Option<String>,
+    waiting: Waiting,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let name = choose_gray(target, name).await?;
+    target.client.promote_gray(&target.key, &name).await?;
+    let sentence = format!("the gray version {name} is the main content of {}", target.key);
+    finish(target, Outcome::new(true, sentence, String::new()), waiting, output).await
+}
+
+pub(super) async fn end(
+    target: &Target<'_>,
+    name: Option<String>,
+    waiting: Waiting,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let name = choose_gray(target, name).await?;
+    let changed = target.client.end_gray(&target.key, &name).await?.changed;
+    let sentence = format!("ended the gray version {name} of {}", target.key);
+    finish(target, Outcome::new(changed, sentence, String::new()), waiting, output).await
+}
+
+/// Returns the name of the gray version that the user means.
+async fn choose_gray(target: &Target<'_>, name: Option<String>) -> anyhow::Result<String> {
+    let grays = target.client.config(&target.key, true).await?.grays;
+    let names: Vec<_> = grays.iter().map(name_of).collect();
+    match (name, &names[..]) {
+        (Some(name), _) if names.contains(&&*name) => Ok(name),
+        (None, [only]) => Ok((*only).to_owned()),
+        (_, []) => bail!("{} has no gray version", target.key),
+        _ => bail!("name one of the gray versions of {}: {}", target.key, names.join(", ")),
+    }
+}
+
+pub(super) async fn delete(target: &Target<'_>, output: &mut Output) -> anyhow::Result<()> {
+    let served = target.client.config(&target.key, true).await?;
+    ensure!(served.main.is_some() || !served.grays.is_empty(), target.missing());
+    target.client.remove_config(&target.key).await?;
+    output.done(&format!("deleted {}", target.key))
+}

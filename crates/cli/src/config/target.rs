@@ -1,0 +1,84 @@
+//! The configuration that a command names, and its contents.
+
+use super::command::Masking;
+use crate::Format;
+use crate::connection::Connection;
+use crate::output::Output;
+use anyhow::{Context, anyhow};
+use muster_config_files::{Secrets, diff};
+use muster_model::{ConfigKey, GroupName};
+use muster_sdk::configs::ConfigVersion;
+use muster_sdk::{Client, Error};
+use muster_text::Source;
+use std::path::Path;
+
+/// Nacos's limit. The servers check their own.
+const CONTENT_BYTES_MAX: usize = 10 << 20;
+
+pub(super) struct Target<'a> {
+    pub(super) key: ConfigKey,
+    pub(super) client: &'a Client,
+}
+
+impl<'a> Target<'a> {
+    /// Parses `ID`, or `GROUP/ID`, which overrides `--group`.
+    pub(super) fn new(text: &str, connection: &Connection, client: &'a Client) -> anyhow::Result<Self> {
+        let group = connection.group.clone().unwrap_or_else(GroupName::default_group);
+        let (group, id) = text.split_once('/').unwrap_or((group.as_str(), text));
+        let key = ConfigKey::parse(connection.namespace.as_str(), group, id)?;
+        Ok(Self { key, client })
+    }
+
+    /// Returns a version from the history, or the main content.
+    pub(super) async fn version(&self, number: Option<u64>) -> anyhow::Result<ConfigVersion> {
+        match number {
+            Some(number) => Ok(self.client.config_version(&self.key, number).await?),
+            None => self
+                .client
+                .config(&self.key, false)
+                .await?
+                .main
+                .with_context(|| self.missing()),
+        }
+    }
+
+    pub(super) fn missing(&self) -> String {
+        format!("there is no configuration {}", self.key)
+    }
+
+    /// Explains why a write with a condition has failed.
+    pub(super) fn refused(&self, error: Error) -> anyhow::Error {
+        match error {
+            Error::Refused { status: 409, .. } => anyhow!(error).context(format!(
+                "nothing is published; `muster config diff {}/{}` shows what somebody else has changed",
+                self.key.group, self.key.id
+            )),
+            other => other.into(),
+        }
+    }
+}
+
+pub(super) fn read_content(file: &Path) -> anyhow::Result<String> {
+    Ok(muster_text::read(Source::argument(file), CONTENT_BYTES_MAX)?)
+}
+
+pub(super) fn content_of(version: Option<&ConfigVersion>) -> &str {
+    version.map_or("", |version| &version.value.content)
+}
+
+/// Returns the difference in the unified format. Prints it, unless the output is JSON.
+pub(super) fn show_diff(old: &str, new: &str, masking: Masking, output: &mut Output) -> anyhow::Result<String> {
+    let secrets = if masking.show_secrets {
+        Secrets::Shown
+    } else {
+        Secrets::Masked
+    };
+    let text = diff(old, new, secrets).to_string();
+    if output.format == Format::Table {
+        output.text(&text)?;
+        if old != new && old.lines().eq(new.lines()) {
+            output.line("only the line breaks differ")?;
+        }
+    }
+    Ok(text)
+}

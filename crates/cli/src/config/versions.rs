@@ -1,0 +1,154 @@
+//! The commands about the versions of one configuration.
+
+use super::command::{Masking, Sides, Waiting};
+use super::delivery::{Outcome, finish};
+use super::target::{Target, content_of, read_content, show_diff};
+use crate::Format;
+use crate::clock_face::{past_time, time_of_day};
+use crate::output::{Output, Table, note, or_dash};
+use anyhow::{Context, ensure};
+use muster_model::NamespaceId;
+use muster_runtime::Clock;
+use muster_sdk::Error;
+use muster_sdk::configs::{ConfigHistory, ConfigOperation};
+use serde_json::json;
+use std::time::Duration;
+
+const WATCH_EVERY: Duration = Duration::from_millis(500);
+const NO_HISTORY: &str = "the history starts with `muster cluster finish-upgrade`";
+
+pub(super) async fn get(target: &Target<'_>, number: Option<u64>, output: &mut Output) -> anyhow::Result<()> {
+    output.ends_with_reader = true;
+    output.show(&target.version(number).await?, |version, output| {
+        Ok(output.text(&version.value.content)?)
+    })
+}
+
+pub(super) async fn history(target: &Target<'_>, output: &mut Output) -> anyhow::Result<()> {
+    let history = target.client.config_history(&target.key).await?;
+    if !history.is_kept {
+        note(NO_HISTORY);
+    }
+    ensure!(!history.writes.is_empty(), target.missing());
+    output.show(&history, |history, output| {
+        let mut table = Table::new(&["VERSION", "TIME", "CHANGE", "GRAY", "AUTHOR", "TYPE", "BYTES"]);
+        for write in &history.writes {
+            let it = &write.written;
+            let current = if write.is_current { " (current)" } else { "" };
+            table.row(vec![
+                format!("{}{current}", it.version),
+                past_time(it.modified_ms, Clock::system().wall_ms()),
+                format!("{:?}", write.operation).to_lowercase(),
+                or_dash(it.gray.as_ref().map(|gray| &gray.name)),
+                or_dash(Some(&it.author).filter(|author| !author.is_empty())),
+                or_dash(it.value.format.as_ref()),
+                it.bytes.to_string(),
+            ]);
+        }
+        output.table(&table)
+    })
+}
+
+/// Returns the number of the main content that the write `number`, or the last write, has replaced or removed.
+fn version_before(history: &ConfigHistory, number: Option<u64>) -> Option<u64> {
+    let main = history.writes.iter().filter(|write| write.written.gray.is_none());
+    let limit = number.or_else(|| Some(main.clone().next()?.written.version))?;
+    let mut earlier = main.filter(|write| write.written.version < limit && write.operation != ConfigOperation::Removed);
+    Some(earlier.next()?.written.version)
+}
+
+pub(super) async fn diff(
+    target: &Target<'_>,
+    sides: Sides,
+    masking: Masking,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let content = async |target: &Target<'_>, number| anyhow::Ok(target.version(number).await?.value.content);
+    let (old, new) = match (sides.file, sides.to_namespace, sides.from) {
+        (Some(file), _, from) => (content(target, from).await?, read_content(&file)?),
+        (_, Some(namespace), from) => {
+            let (mut key, client) = (target.key.clone(), target.client);
+            key.namespace = NamespaceId::parse(&namespace)?;
+            (
+                content(target, from).await?,
+                content(&Target { key, client }, None).await?,
+            )
+        }
+        (.., from) => {
+            let new = content(target, sides.to).await?;
+            let history = target.client.config_history(&target.key).await?;
+            match from.or(version_before(&history, sides.to)) {
+                None => (String::new(), new),
+                from => (content(target, from).await?, new),
+            }
+        }
+    };
+    let diff = show_diff(&old, &new, masking, output)?;
+    output.show(&json!({ "differs": old != new, "diff": diff }), |_, _| Ok(()))
+}
+
+pub(super) async fn rollback(
+    target: &Target<'_>,
+    number: Option<u64>,
+    masking: Masking,
+    waiting: Waiting,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let Target { key, client } = target;
+    let present = client.config(key, true).await?.main;
+    let history = client.config_history(key).await?;
+    ensure!(history.is_kept, NO_HISTORY);
+    let number = number.or(version_before(&history, None));
+    let number = number.with_context(|| format!("{key} has no earlier version"))?;
+    let revision = present.as_ref().map_or(0, |it| it.revision);
+    let rolled_back = client.roll_back_config(key, number, revision).await;
+    let changed = rolled_back.map_err(|error| target.refused(error))?.changed;
+    let restored = client.config(key, true).await?.main;
+    let diff = show_diff(
+        content_of(present.as_ref()),
+        content_of(restored.as_ref()),
+        masking,
+        output,
+    )?;
+    let sentence = match changed {
+        true => format!("published version {number} of {key} again"),
+        false => format!("{key} is equal to version {number} already"),
+    };
+    finish(target, Outcome::new(changed, sentence, diff), waiting, output).await
+}
+
+/// Asks repeatedly, because a listener would count as a client of the configuration.
+pub(super) async fn watch(target: &Target<'_>, masking: Masking, output: &mut Output) -> anyhow::Result<()> {
+    output.ends_with_reader = true;
+    let (mut shown, mut is_reachable) = (None, true);
+    loop {
+        match target.client.config(&target.key, false).await {
+            Ok(served) if shown.as_ref() != Some(&served.main) => {
+                let old = shown.flatten();
+                let (version, time) = (served.main.as_ref().map(|it| it.version), Clock::system().wall_ms());
+                if output.format == Format::Table {
+                    let state = version.map_or("does not exist".to_owned(), |it| format!("has version {it}"));
+                    output.line(&format!("{} {} {state}", time_of_day(time), target.key))?;
+                }
+                let diff = show_diff(
+                    content_of(old.as_ref()),
+                    content_of(served.main.as_ref()),
+                    masking,
+                    output,
+                )?;
+                if output.format == Format::Json {
+                    output.json_line(&json!({ "at_ms": time, "version": version, "diff": diff }))?;
+                }
+                (shown, is_reachable) = (Some(served.main), true);
+            }
+            Ok(_) => is_reachable = true,
+            Err(error @ (Error::Unreachable { .. } | Error::Refused { status: 500.., .. })) if shown.is_some() => {
+                if std::mem::take(&mut is_reachable) {
+                    note(format!("{error}; trying again"));
+                }
+            }
+            Err(error) => return Err(error.into()),
+        }
+        tokio::time::sleep(WATCH_EVERY).await;
+    }
+}
