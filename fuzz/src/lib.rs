@@ -71,6 +71,7 @@ targets! {
     warm_copy: disk, 4 * KIB, 64 * MIB, KIB, "the snapshot file of ephemeral instances";
     traces: traces, 2 * KIB, MIB, 256, "the headers of a request that belongs to a trace, and Zipkin's spans";
     tables: tables, 4 * KIB, MIB, 256, "SQL dumps and CSV files, in any encoding";
+    config_files: configs, 4 * KIB, 8 * MIB, KIB, "exports and dumps with configurations, syntax checks and differences";
     settings: settings, 4 * KIB, 8 * MIB, KIB, "the settings file and the environment";
 }
 

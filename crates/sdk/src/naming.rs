@@ -218,12 +218,14 @@ impl Client {
         selector: Option<&str>,
     ) -> Result<(), Error> {
         match self.write_service(Method::POST, service, record, selector).await {
-            // It exists.
-            Err(Error::Refused {
-                status: 400 | 409,
-                message,
-                ..
-            }) if message.contains("already exist") => self.write_service(Method::PUT, service, record, selector).await,
+            // If it exists, it is refused.
+            Err(Error::Refused { message: first, .. }) => {
+                let mut updated = self.write_service(Method::PUT, service, record, selector).await;
+                if let Err(Error::Refused { message, .. }) = &mut updated {
+                    *message = format!("{first}: {message}");
+                }
+                updated
+            }
             created => created,
         }
     }

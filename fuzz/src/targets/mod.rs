@@ -1,5 +1,6 @@
 //! The targets, sorted by the origin of their input.
 
+pub(crate) mod configs;
 pub(crate) mod disk;
 pub(crate) mod forms;
 pub(crate) mod grpc;

@@ -24,6 +24,7 @@
 #![allow(clippy::disallowed_methods, reason = "a benchmark measures with the machine's clock")]
 
 mod beside;
+mod config_speed;
 mod configs;
 mod deployment;
 mod fan_out;
@@ -73,6 +74,8 @@ enum What {
     FanOut(fan_out::FanOut),
     /// Measure the memory of a node while configurations are written, and after a restart
     Configs(configs::Configs),
+    /// Measure writes and reads of configurations, and the time until many listeners have a change
+    ConfigSpeed(config_speed::ConfigSpeed),
     /// Measure size and delay of the lists that Eureka clients fetch, with very many instances
     Fetch(fetch::Fetch),
     /// Measure the memory of very many ephemeral instances, also after they have left
@@ -203,6 +206,7 @@ async fn main() -> Result<()> {
         What::PushDelay(push) => push.run().await,
         What::FanOut(push) => push.run().await,
         What::Configs(configs) => configs.run().await,
+        What::ConfigSpeed(speed) => speed.run().await,
         What::Fetch(fetch) => fetch.run().await,
         What::Memory(memory) => memory.run().await,
         What::Restart(restart) => restart.run().await,
