@@ -182,13 +182,12 @@ fn parse(namespace: Option<&str>, group: &str, id: &str, draft: ConfigDraft) -> 
     if draft.content.trim().is_empty() {
         return Err("the content is blank".to_owned());
     }
-    let namespace = namespace
-        .map(|it| NamespaceId::parse(if it.is_empty() { "public" } else { it }))
-        .transpose();
+    let namespace = namespace.unwrap_or_default();
+    let key = ConfigKey::parse(namespace, group, id).map_err(|error| error.to_string())?;
     Ok(Item {
-        namespace: namespace.map_err(|error| error.to_string())?,
-        group: GroupName::parse(group).map_err(|error| error.to_string())?,
-        id: ConfigId::parse(id).map_err(|error| error.to_string())?,
+        namespace: (!namespace.is_empty()).then_some(key.namespace),
+        group: key.group,
+        id: key.id,
         draft,
     })
 }
