@@ -191,7 +191,7 @@ const GRAY: &str = "Publish only to some clients";
 
 #[derive(Clone, Debug, Args)]
 #[group(multiple = false)]
-pub struct Audience {
+pub(super) struct Audience {
     /// To this share of the clients, as a rollout
     #[arg(long, value_parser = clap::value_parser!(u8).range(0..=100), help_heading = GRAY)]
     pub(super) percent: Option<u8>,
@@ -262,7 +262,7 @@ pub struct Importing {
 }
 
 #[derive(Clone, Copy, Debug, Default, ValueEnum)]
-pub enum Policy {
+pub(super) enum Policy {
     /// Write nothing at all
     #[default]
     Abort,
