@@ -22,7 +22,7 @@ const PAGE_BYTES: usize = 4 << 20;
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Filter {
     /// id of the namespace; public if absent
-    #[expect(dead_code, reason = "it is parsed as in all other requests")]
+    #[allow(dead_code, reason = "it is parsed as in all other requests")]
     namespace_id: Option<String>,
     /// pattern for the group, in which * is any text
     group_name: Option<String>,
