@@ -11,12 +11,14 @@ use muster_http::extract::{Authorized, Json, Params};
 use muster_http::failure::Failure;
 use muster_model::ConfigKey;
 use muster_operations::config_listeners;
-use muster_wire::v1;
+use muster_wire::{Refusal, v1};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 /// A page ends when its contents have reached this size.
 const PAGE_BYTES: usize = 4 << 20;
+/// The length of the longest group.
+const GROUP_CHARS_MAX: usize = 128;
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "camelCase")]
@@ -51,6 +53,9 @@ pub(crate) async fn list(call: Authorized, Params(filter): Params<Filter>) -> Re
         tags: filter.tags.unwrap_or_default(),
         ..Search::all(v1::namespace(&call.form)?)
     };
+    if search.group.chars().count() > GROUP_CHARS_MAX {
+        return Err(Refusal::Text(format!("groupName has more than {GROUP_CHARS_MAX} characters")).into());
+    }
     let count = filter.count.unwrap_or(BATCH_MAX).min(BATCH_MAX);
     let page = call.configs()?.search(&call.context, &search, filter.offset, count)?;
     let (mut configs, mut bytes) = (Vec::new(), 0);
