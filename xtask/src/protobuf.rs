@@ -10,7 +10,6 @@ use anyhow::Context;
 const FILES: &[(&str, &str)] = &[
     ("client/nacos_grpc_service.proto", "crates/wire/src/grpc/proto.rs"),
     ("disk/auth.proto", "crates/auth/src/proto.rs"),
-    ("disk/config.proto", "crates/config/src/proto.rs"),
     ("disk/naming.proto", "crates/naming/src/proto.rs"),
     ("disk/persistent.proto", "crates/persistent/src/proto.rs"),
     ("peer/consensus.proto", "crates/consensus/src/proto.rs"),
@@ -89,9 +88,7 @@ fn builder(name: &str) -> tonic_prost_build::Builder {
             // Our own `Any`, whose value is not copied out of the received buffer.
             .extern_path(".google.protobuf.Any", "crate::grpc::Any"),
         // Fields of the type `bytes` share the buffer that they were decoded from. In other files they are copied into a `Vec`.
-        "disk/config.proto" | "disk/persistent.proto" | "peer/consensus.proto" | "peer/peer.proto" => {
-            builder.bytes(".")
-        }
+        "disk/persistent.proto" | "peer/consensus.proto" | "peer/peer.proto" => builder.bytes("."),
         "peer/operations.proto" => builder.type_attribute("IdRecord", "#[derive(PartialOrd, Ord)]"),
         _ => builder,
     }

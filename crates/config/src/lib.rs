@@ -24,7 +24,6 @@ mod import;
 mod listener;
 mod listeners;
 mod metrics;
-mod proto;
 mod rules;
 mod search;
 mod store;

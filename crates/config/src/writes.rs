@@ -191,7 +191,11 @@ impl Store {
         found.ok_or_else(|| Error::NotFound(format!("configuration {key} has no gray version of this name")))
     }
 
-    pub(crate) fn check_write(&self, context: &Context, key: &ConfigKey) -> Result<(), Error> {
+    /// Checks the permission to write, for a caller that has to read before it writes.
+    ///
+    /// # Errors
+    /// [`Error::Denied`].
+    pub fn check_write(&self, context: &Context, key: &ConfigKey) -> Result<(), Error> {
         Ok(self.naming().check_write(context, resource(key))?)
     }
 

@@ -172,7 +172,9 @@ async fn furnished() -> Rig {
         &healthChecker=%7B%22type%22:%22HTTP%22,%22path%22:%22/%22%7D";
     rig.call("PUT", cluster).await.is(200, "ok");
     let config = "/v1/cs/configs?dataId=orders.yaml&group=DEFAULT_GROUP&content=port:%208080";
-    rig.call("POST", config).await.is(200, "true");
+    for version in ["", "&betaIps=192.0.2.1", "&grayName=canary&grayRuleExp=zone%3Db"] {
+        rig.call("POST", &format!("{config}{version}")).await.is(200, "true");
+    }
     rig
 }
 

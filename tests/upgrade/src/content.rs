@@ -131,10 +131,10 @@ pub(crate) async fn read(api: &Api, has_records: bool) -> anyhow::Result<Content
     Ok(without_config_ids(content))
 }
 
-/// In the releases, the id of a configuration is the index of its last write. So it is not kept.
+/// In the releases, the id of a configuration is the index of its last write, and namespaces count none. So neither is kept.
 pub(crate) fn without_config_ids(mut content: Content) -> Content {
-    for (_, answer) in content.iter_mut().filter(|(request, _)| request.contains("/cs/")) {
-        remove(answer, &["id"]);
+    for (request, answer) in &mut content {
+        remove(answer, &[if request.contains("/cs/") { "id" } else { "configCount" }]);
     }
     content
 }

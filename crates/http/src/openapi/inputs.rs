@@ -121,6 +121,11 @@ pub fn example(endpoint: &Endpoint, parameter: &Parameter) -> Option<Value> {
         "group" => "DEFAULT_GROUP",
         "dataId" if parameter.required => "orders.yaml",
         "content" => "port: 8080",
+        // The ids of that configuration and of the first row of its history.
+        "id" | "ids" if parameter.required && endpoint.path.contains("/cs/") => "4213584291656547",
+        "nid" => "4213581960708097",
+        "grayName" => "canary",
+        "grayRuleExp" => "zone=a",
         "Listening-Configs" => "orders.yaml\u{2}DEFAULT_GROUP\u{2}\u{1}",
         "namespaceId" if endpoint.path.contains("/namespace") && endpoint.verb != Verb::Get => "dev",
         "namespaceId" if parameter.default.is_none() => "public",

@@ -24,7 +24,7 @@ pub fn limits(endpoint: &Endpoint, parameter: &Parameter) -> Value {
         "serviceName" => service_name(endpoint, parameter),
         "after" => json!({ "maxLength": GROUPED_CHARS_MAX, "pattern": GROUPED_PATTERN }),
         "key" => json!({ "pattern": "^([0-9A-Za-z_-]+##)?[0-9A-Za-z_:.-]+@@[^@\\s]\\S*$" }),
-        "dataId" if parameter.required => json!({ "maxLength": 256, "pattern": "^[0-9A-Za-z_:.-]+$" }),
+        "dataId" if parameter.required => json!({ "maxLength": 256, "pattern": "^[^\\s/]+$" }),
         "groupName" | "group" => json!({ "maxLength": 128, "pattern": "^[0-9A-Za-z_:.-]+$" }),
         "namespaceId" | "tenant" => json!({ "maxLength": 64, "pattern": "^[0-9A-Za-z_-]+$" }),
         "clusters" => cluster_names(),

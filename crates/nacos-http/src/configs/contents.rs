@@ -11,7 +11,7 @@ use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{ConfigDraft, ConfigKey};
+use muster_model::{ConfigDraft, ConfigKey, Resource};
 use muster_wire::Refusal;
 use serde_json::json;
 
@@ -29,7 +29,8 @@ fn version_of_client(call: &Call<'_>, version: Version) -> Result<Entry, Failure
 fn main_content(call: &Call<'_>, version: Version) -> Result<(ConfigKey, Entry), Failure> {
     let key = version.key(call)?;
     let found = call.configs()?.query(&call.context, &key)?;
-    Ok((key, found.ok_or_else(|| not_found(MISSING))?))
+    let missing = || not_found("Config not exist, please publish Config first.");
+    Ok((key, found.ok_or_else(missing)?))
 }
 
 fn tag(entry: &Entry) -> Option<&str> {
@@ -125,6 +126,7 @@ pub(super) async fn publish(call: &Call<'_>, version: Version) -> Result<Reply, 
 
 /// Replaces the description and the tags, as far as they are sent.
 pub(super) async fn describe(call: &Call<'_>) -> Result<Reply, Failure> {
+    call.configs()?.check_write(&call.context, &V3.key(call)?)?;
     call.naming.read_barrier(&call.context).await?;
     let (key, entry) = main_content(call, V3)?;
     let draft = ConfigDraft {
@@ -145,6 +147,7 @@ pub(super) async fn remove(call: &Call<'_>, version: Version) -> Result<Reply, F
 
 /// Removes configurations by their ids. If the request names a namespace, those of others stay.
 pub(super) async fn remove_several(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
+    call.naming.check_write(&call.context, Resource::Anything)?;
     let (store, ids) = (call.configs()?, ids(&call.form)?);
     if ids.is_empty() {
         return Err(Refusal::Missing("ids").into());

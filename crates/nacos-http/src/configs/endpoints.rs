@@ -12,7 +12,7 @@ use muster_http::api::{Api, Login};
 use muster_http::endpoint::Answer::{Binary, Json, RestResult, Result, Text};
 use muster_http::endpoint::Handler::{Async, NotOffered, Sync};
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, BodyKind, Endpoint, READ, WRITE, future};
-use muster_http::schema::{count, list, map, object, one_of, or_null, page, see, text, truth};
+use muster_http::schema::{any_of, count, list, map, object, one_of, or_null, page, see, text, truth, whole};
 use muster_wire::Parameter;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -46,25 +46,42 @@ macro_rules! with {
     };
 }
 
-fn config_row() -> Value {
-    object(["id", "dataId", "md5", "type", "appName"].map(|name| (name, text())))
+/// An object whose members are texts, besides `others`. The names are separated by spaces.
+fn texts_and(names: &'static str, others: impl IntoIterator<Item = (&'static str, Value)>) -> Value {
+    object(
+        names
+            .split(' ')
+            .map(|name| (name, text()))
+            .chain(others)
+            .collect::<Vec<_>>(),
+    )
 }
 
+/// A configuration in v1 and v2.
+fn config_row() -> Value {
+    texts_and(
+        "id dataId group tenant md5 type appName desc configTags content? encryptedDataKey? createUser? createIp? use? effect? schema?",
+        ["createTime", "modifyTime", "lastModified?"].map(|name| (name, count())),
+    )
+}
+
+/// A row of the history in any version.
 fn history_row() -> Value {
-    let texts = [
-        "id",
-        "dataId",
-        "srcIp",
-        "srcUser",
-        "publishType",
-        "grayName",
-        "extInfo",
-        "content?",
-        "md5?",
-    ];
-    let mut members = texts.map(|name| (name, text())).to_vec();
-    members.push(("opType", one_of(&["I", "U", "D"])));
-    object(members)
+    texts_and(
+        "id dataId group? tenant? groupName? namespaceId? appName srcIp srcUser publishType grayName extInfo type? createdTime? \
+         lastModifiedTime? content? md5? encryptedDataKey? originalContent? originalMd5? updatedContent? updatedMd5?",
+        [
+            ("opType", one_of(&["I", "U", "D"])),
+            ("lastId?", whole()),
+            ("createTime?", count()),
+            ("modifyTime?", count()),
+        ],
+    )
+}
+
+/// The result of an endpoint that also reports failures with the status 200.
+fn with_any_code(data: Value) -> Value {
+    object([("code", count()), ("message", text()), ("data", or_null(data))])
 }
 
 fn v1_listeners() -> Value {
@@ -137,13 +154,13 @@ static OF_V1: &[Endpoint] = &[
         .takes(&[&[ADDRESS, TENANT]])
         .answers(Json(v1_listeners)),
     Endpoint::get("/v1/cs/history", READ, Sync(selectors::v1_history))
-        .named("config_history", "Lists the history with search=accurate, or shows the row nid")
-        .takes(&[names::V1, &[Parameter::text("search", "accurate for the list"), NID_OR_LIST], PAGED])
-        .answers(Json(|| json!({ "anyOf": [page(history_row()), history_row()] }))),
+        .named("config_history", "Lists the history, or shows the row nid")
+        .takes(&[names::V1, &[NID_OR_LIST], PAGED])
+        .answers(Json(|| any_of([page(history_row()), or_null(history_row())]))),
     Endpoint::get("/v1/cs/history/previous", READ, Sync(|call| history::previous(call, V1)))
         .named("config_history_previous", "Shows the newest row of the history")
         .takes(&[names::V1, &[history::ID]])
-        .answers(Json(history_row)),
+        .answers(Json(|| or_null(history_row()))),
     Endpoint::get("/v1/cs/history/configs", READ, with!(search::of_namespace, V1))
         .named("config_names", "Lists the configurations of a namespace")
         .takes(&[&[TENANT]])
@@ -212,8 +229,8 @@ static OF_V3: &[Endpoint] = &[
             "Returns a configuration, or the code 20004 if there is none",
         )
         .takes(&[names::V3])
-        .answers(Result(|| {
-            object([
+        .answers(Json(|| {
+            with_any_code(object([
                 ("resultCode", count()),
                 ("errorCode", count()),
                 ("content", text()),
@@ -224,7 +241,7 @@ static OF_V3: &[Endpoint] = &[
                 ("tag", or_null(text())),
                 ("beta", truth()),
                 ("success", truth()),
-            ])
+            ]))
         })),
     Endpoint::get("/v3/admin/cs/config", READ, Sync(contents::v3_detail))
         .also_at(&["/v3/console/cs/config"])
@@ -307,7 +324,7 @@ static OF_V3: &[Endpoint] = &[
         .takes(&[&[NAMESPACE, POLICY]])
         .reads(BodyKind::FormOrFile)
         .body_up_to(BODY_BYTES_MAX)
-        .answers(Result(counts))
+        .answers(Json(|| with_any_code(counts())))
         .fails_with(&[409])
         .within(TRANSFER_WAIT),
     Endpoint::get(
@@ -329,7 +346,7 @@ static OF_V3: &[Endpoint] = &[
         )
         .takes(&[&[NAMESPACE, POLICY]])
         .reads(BodyKind::Bytes)
-        .answers(Result(counts))
+        .answers(Json(|| with_any_code(counts())))
         .fails_with(&[409])
         .within(TRANSFER_WAIT),
     Endpoint::get("/v3/admin/cs/config/listener", READ, with!(listeners::of_config, V3))

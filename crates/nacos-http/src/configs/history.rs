@@ -3,7 +3,6 @@
 use super::parameters::number;
 use super::version::{Version, merged, not_found};
 use crate::v3::PageRequest;
-use hyper::StatusCode;
 use muster_config::{Entry, Operation};
 use muster_http::call::Call;
 use muster_http::failure::Failure;
@@ -113,7 +112,7 @@ pub(super) fn list(call: &Call<'_>, version: Version) -> Result<Reply, Failure> 
 fn answer(version: Version, row: Option<Value>) -> Result<Reply, Failure> {
     match (row, version) {
         (Some(row), _) => Ok(version.answer(&row)),
-        (None, Version::V1) => Ok(Reply::empty(StatusCode::OK)),
+        (None, Version::V1) => Ok(version.answer(&())),
         (None, _) => Err(not_found("the history of the configuration has no such row")),
     }
 }

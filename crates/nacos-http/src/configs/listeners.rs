@@ -8,9 +8,9 @@ use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{ConfigKey, NamespaceId};
+use muster_model::{ConfigKey, Host, NamespaceId, Resource};
 use muster_operations::config_listeners::{self, Delivery, Listening};
-use muster_wire::{Parameter, changed_configs, listening_configs};
+use muster_wire::{Parameter, Refusal, changed_configs, listening_configs};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -80,7 +80,9 @@ pub(super) async fn of_config(call: &Call<'_>, version: Version) -> Result<Reply
 
 /// Lists the configurations that the clients with an address listen to, on all members.
 pub(super) async fn of_address(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
-    let (address, store) = (ADDRESS.value(&call.form)?, call.configs()?);
+    call.naming.check_read(&call.context, Resource::Anything)?;
+    let host = Host::parse(ADDRESS.value(&call.form)?.trim()).map_err(Refusal::from)?;
+    let (address, store) = (host.as_str(), call.configs()?);
     let namespace = match named_namespace(&call.form, NAMESPACE_NAMES)? {
         None if !call.form.is_true("all") => Some(NamespaceId::public()),
         named => named,

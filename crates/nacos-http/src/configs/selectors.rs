@@ -60,8 +60,8 @@ pub(super) async fn delete(call: &Call<'_>, version: Version) -> Result<Reply, F
 }
 
 pub(super) fn v1_history(call: &Call<'_>) -> Result<Reply, Failure> {
-    match call.form.optional("search") {
-        Some(_) => history::list(call, V1),
-        None => history::one(call, V1),
+    match (call.form.optional("search"), call.form.optional("nid")) {
+        (None, Some(_)) => history::one(call, V1),
+        _ => history::list(call, V1),
     }
 }

@@ -51,7 +51,7 @@ pub(super) async fn export(call: &Call<'_>, format: ZipFormat) -> Result<Reply, 
         let wanted = found.filter(|(_, entry)| ids.is_empty() || ids.contains(&entry.id));
         let items: Vec<_> = wanted.map(|(key, entry)| Item::new(key, entry.draft())).collect();
         let zip = write_zip(&items, format).map_err(|error| Refusal::Text(error.to_string()))?;
-        Ok(Reply::of_type("application/zip", zip.into()))
+        Ok(Reply::binary(zip.into()))
     };
     let reply = call.state.listings.run(call.peer.ip(), pack).await?;
     let time = utc_date_time(call.state.clock.wall_ms()).replace(['-', 'T', ':'], "");

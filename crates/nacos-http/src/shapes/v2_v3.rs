@@ -205,11 +205,15 @@ pub(crate) fn configurations() -> Vec<(&'static str, Value)> {
         ("appName", text()),
         ("createTime", count()),
         ("modifyTime", count()),
+        ("lastModified?", count()),
+        ("desc", text()),
+        ("configTags", text()),
     ];
     let more = [
         "content",
-        "desc",
-        "configTags",
+        "use",
+        "effect",
+        "schema",
         "encryptedDataKey",
         "createUser",
         "createIp",

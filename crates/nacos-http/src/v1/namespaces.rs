@@ -31,7 +31,13 @@ pub(crate) fn row(id: &str, namespace: &Namespace, public_id: &str) -> Value {
 pub(crate) fn rows(call: &Call<'_>, public_id: &str) -> Result<Vec<Value>, Error> {
     let mut all: Vec<_> = call.naming.list_namespaces(&call.context)?.into_iter().collect();
     all.sort_by_key(|(id, _)| id.as_str() != PUBLIC);
-    let rows = all.iter().map(|(id, namespace)| row(id.as_str(), namespace, public_id));
+    let configs = call.state.configs().map(|store| store.namespaces(&call.context));
+    let configs = configs.unwrap_or_default();
+    let rows = all.iter().map(|(id, namespace)| {
+        let mut row = row(id.as_str(), namespace, public_id);
+        row["configCount"] = json!(configs.get(id).unwrap_or(&0));
+        row
+    });
     Ok(rows.collect())
 }
 
