@@ -95,6 +95,7 @@ before(async () => {
   const options = ['--demo', '--base-port', port, '--data-dir', folder, '--set', 'collector.enabled=true']
   cluster = spawn(MUSTER, ['dev', ...options], { stdio: ['ignore', 'inherit', 'inherit'] })
   await until('the shop is registered', async () => (await (await api(0, '/v1/ns/instance/list?serviceName=web')).json()).hosts.length === 14)
+  await until('the shop has its configurations', async () => (await api(0, '/v1/cs/configs?tenant=test&group=DEFAULT_GROUP&dataId=orders.yaml')).ok)
   await sendSpans()
   browser = await chromium.launch({ executablePath: CHROMIUM, timeout: LONG })
 })
@@ -146,6 +147,9 @@ const PAGES = [
   'instances?name=search&address=10.4.5.12:8080&act=weight', 'instances?name=search&address=10.4.5.12:8080&act=metadata', 'drain?name=search&address=10.4.5.12:8080',
   'services?q=10.4.5.12', 'address?host=10.4.5.12', 'new-service', 'check?name=search&cluster=DEFAULT', 'namespaces', 'namespace', 'connect', 'connect?name=search&with=go', 'nodes', 'add-node', 'remove-node?id=2', 'switches', 'switch?entry=check', 'compare', 'sign-in',
   'map', 'map?name=search', 'traces', `trace?id=${TRACE}`, 'delete-service?name=search', 'delete-namespace?id=dev', 'leader?to=1',
+  'configs', 'configs?q=timeout', 'config?id=orders.yaml', 'config?id=orders.yaml&tab=history', 'config?id=orders.yaml&tab=clients',
+  'edit-config?id=orders.yaml', 'config-diff?id=orders.yaml&to=2', 'config-act?id=orders.yaml&act=rollback&version=1', 'compare-configs?with=test',
+  'import-configs',
 ]
 // Only administrators see these, and the last one everybody who has signed in.
 const ACCESS_PAGES = [
@@ -720,6 +724,120 @@ test('a change at another node is shown at once, and rows do not move away from 
   await tab.getByRole('status').getByRole('link', { name: 'show' }).click()
   await row(tab, 'a-web').waitFor()
   await api(2, instance, 'DELETE')
+})
+
+const configUrl = id => `http://127.0.0.1:${port}/nacos/v1/cs/configs?group=DEFAULT_GROUP&dataId=${id}`
+const stored = async id => (await fetch(configUrl(id))).text()
+async function publish(id, content) {
+  const answer = await fetch(configUrl(id), { method: 'POST', body: new URLSearchParams({ content, type: id.split('.').pop() }) })
+  assert.equal(await answer.text(), 'true')
+}
+const press = (tab, name) => tab.getByRole('button', { name, exact: true }).last().click()
+async function append(tab, text) {
+  await tab.locator('.cm-content').press('Control+End')
+  await tab.keyboard.insertText(text)
+}
+
+test('a configuration is edited with highlighting, reviewed with masked secrets, keeps its CRLF, and is rolled back', async t => {
+  const first = '\r\nport: 80\r\npassword: old-secret\r\n'
+  await publish('crlf.yaml', first)
+  const tab = await open(t, 'edit-config?id=crlf.yaml'), review = tab.locator('#review')
+  const colourOf = text => tab.locator('.cm-line span', { hasText: text }).evaluate(word => getComputedStyle(word).color)
+  assert.notEqual(await colourOf('port'), await colourOf('80'))
+  await append(tab, 'hosts: [a')
+  await press(tab, 'Review changes')
+  await review.getByText(/Syntax error in line \d, column \d/).waitFor()
+  await review.getByRole('button', { name: 'Publish anyway' }).waitFor()
+  assert.doesNotMatch(await review.innerText(), /old-secret/)
+  await accessible(tab)
+  await press(tab, 'Show secrets')
+  await review.getByText('old-secret').waitFor()
+  await append(tab, ']\n')
+  await press(tab, 'Publish anyway')
+  await review.getByText('Nothing was written').waitFor()
+  await press(tab, 'Publish')
+  await tab.getByRole('link', { name: 'History' }).click()
+  assert.equal(await stored('crlf.yaml'), `${first}hosts: [a]\r\n`)
+  await row(tab, 'Version 1').getByRole('link', { name: 'Roll back…' }).click()
+  await press(tab, 'Roll back')
+  await row(tab, 'Version 3').waitFor()
+  assert.equal(await stored('crlf.yaml'), first)
+})
+
+test('several lines that are inserted at once into a long content change no other line', async t => {
+  const long = Array.from({ length: 100 }, (_, number) => `key${number}: 1`).join('\n')
+  await publish('long.yaml', long)
+  const tab = await open(t, 'edit-config?id=long.yaml')
+  await tab.locator('.cm-content').press('Control+End')
+  await tab.locator('.cm-line', { hasText: 'key99' }).waitFor()
+  await tab.keyboard.insertText('\na: 1\nb: 2\n')
+  assert.equal(await tab.locator('textarea').inputValue(), `${long}\na: 1\nb: 2\n`)
+})
+
+test('the second of two editors sees the change of the first, and keeps its text', async t => {
+  await publish('two.properties', 'a=1\n')
+  const tab = await open(t, 'edit-config?id=two.properties')
+  await append(tab, 'mine=1')
+  await press(tab, 'Review changes')
+  await tab.getByRole('heading', { name: 'What you publish' }).waitFor()
+  await publish('two.properties', 'a=1\ntheirs=1\n')
+  await press(tab, 'Publish')
+  await tab.locator('.plus', { hasText: 'theirs=1' }).waitFor()
+  assert.match(await tab.locator('.cm-content').innerText(), /mine=1/)
+  assert.equal(await stored('two.properties'), 'a=1\ntheirs=1\n')
+})
+
+test('a configuration is created without JavaScript', async t => {
+  const tab = await open(t, 'edit-config', { javaScriptEnabled: false })
+  await tab.getByLabel('Data ID').fill('plain.json')
+  await tab.getByRole('textbox', { name: 'Content' }).fill('{\n"a": 1}')
+  await press(tab, 'Review changes')
+  await press(tab, 'Publish')
+  await tab.locator('pre', { hasText: '"a": 1' }).waitFor()
+  assert.equal(await stored('plain.json'), '{\n"a": 1}')
+})
+
+test('a rollout reaches a share of the clients, then all of them', async t => {
+  const tab = await open(t, 'config?id=catalog.properties')
+  await tab.getByText('6 of 6 clients have this version').waitFor()
+  await tab.getByRole('link', { name: 'Edit', exact: true }).click()
+  await append(tab, 'staged=true')
+  await tab.getByLabel('Publish to').selectOption('share')
+  await tab.getByLabel('Which ones').fill('0')
+  await press(tab, 'Review changes')
+  await press(tab, 'Publish')
+  await tab.getByRole('link', { name: 'Change clients…' }).click()
+  await tab.getByLabel('Which ones').fill('100')
+  await press(tab, 'Save')
+  await tab.locator('#grays').getByText('6 of 6 clients have this version').waitFor()
+  await tab.getByRole('link', { name: 'Publish to all…' }).click()
+  await press(tab, 'Publish to all')
+  await tab.locator('.cm-line', { hasText: 'staged=true' }).waitFor()
+  assert.equal(await tab.locator('#grays .gray').count(), 0)
+})
+
+test('an export is imported into another namespace after a preview', async t => {
+  const tab = await open(t, 'configs?q=gateway.json')
+  await tab.getByRole('checkbox', { name: 'Select gateway.json' }).check()
+  const [download] = await Promise.all([tab.waitForEvent('download'), press(tab, 'Export')])
+  await tab.goto(page('import-configs?ns=imported'))
+  await tab.getByLabel('File').setInputFiles(await download.path())
+  await press(tab, 'Preview')
+  await tab.locator('.plan li', { hasText: 'gateway.json' }).getByText('new', { exact: true }).waitFor()
+  await accessible(tab)
+  await press(tab, 'Import')
+  await tab.getByText('Configurations written: 1').waitFor()
+  await row(tab, 'gateway.json').waitFor()
+})
+
+test('bookmarks of configurations in the console of Nacos lead to the right pages', async t => {
+  const tab = await open(t, 'sign-in')
+  const follow = bookmark => tab.goto(page(`../#/${bookmark}`), { waitUntil: 'commit' })
+  await follow('configeditor?serverId=center&dataId=orders.yaml&group=DEFAULT_GROUP&namespace=')
+  await tab.getByRole('heading', { name: 'Edit orders.yaml' }).waitFor()
+  await follow('configurationManagement?dataId=&group=&appName=&namespace=test')
+  await tab.waitForURL(/configs\?ns=test/)
+  await row(tab, 'orders.yaml').waitFor()
 })
 
 test('screenshots of all pages are written', async t => {

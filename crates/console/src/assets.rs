@@ -1,4 +1,4 @@
-//! The style sheet and the script. They are compressed once, and their paths contain a hash, so that browsers can keep them.
+//! The style sheet and the scripts. They are compressed once, and their paths contain a hash, so that browsers can keep them.
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -32,6 +32,18 @@ pub static SCRIPT: Asset = Asset {
     content_type: "text/javascript; charset=utf-8",
     plain: SCRIPT_BYTES,
     gzip: LazyLock::new(|| gzip(SCRIPT_BYTES, Compression::best())),
+};
+
+const EDITOR_BYTES: &[u8] = include_bytes!("../assets/editor/bundle.js");
+/// The script that bundles the editor writes its path, because the compiler needs seconds to hash so many bytes.
+pub(crate) const EDITOR_PATH: &str = include_str!("../assets/editor/bundle.path");
+
+/// The editor. Only the pages that show a configuration load it.
+pub(crate) static EDITOR: Asset = Asset {
+    path: EDITOR_PATH,
+    content_type: "text/javascript; charset=utf-8",
+    plain: EDITOR_BYTES,
+    gzip: LazyLock::new(|| gzip(EDITOR_BYTES, Compression::default())),
 };
 
 /// A file that pages refer to.
@@ -97,7 +109,7 @@ mod tests {
     #[test]
     fn the_files_of_all_pages_are_small_and_have_a_path_of_their_own() {
         let sizes = STYLE.gzip.len() + SCRIPT.gzip.len();
-        assert!(sizes < 9_500, "{sizes} bytes: the first page must load within 20 KB");
+        assert!(sizes < 10_500, "{sizes} bytes: the first page must load within 20 KB");
         assert!(STYLE.path.starts_with("/ui/console-") && STYLE.path.ends_with(".css"));
         assert!(SCRIPT.link().starts_with("console-") && SCRIPT.path.ends_with(".js"));
     }

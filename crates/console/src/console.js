@@ -1,6 +1,6 @@
 // The one script. Every page works without it; it saves page loads and keeps what is shown up to date.
 //   links to the same page   fetch it and exchange only what differs
-//   forms                    the same; data-reload: let the browser do it
+//   forms                    the same; data-reload: let the browser do it;  data-stay: show the #review of the answer in the form
 //   <a data-dialog>          show the question of that page in a dialog;  <a data-close> closes it
 //   <button data-copy>       copies the element with this id, which stays selected
 //   <button data-more>       repeats the fields before it
@@ -18,22 +18,30 @@ const say = (what, isPassing = false) => {
   const ns = asked.get('namespace') ?? '', name = asked.get('name') ?? ''
   const key = new URLSearchParams({ ns, group: asked.get('groupName') ?? '', name }), list = `services?ns=${encodeURIComponent(ns)}`
   const service = tab => name ? `service?${key}${tab}` : list
-  const to = { serviceManagement: list, serviceDetail: service(''), subscriberList: service('&tab=subscribers'), clusterManagement: 'nodes' }
+  const id = asked.get('dataId') || asked.get('historyDataId') || '', group = asked.get('group') || asked.get('historyGroup') || key.get('group')
+  const ids = new URLSearchParams({ ns, group, id }), configs = `configs?${new URLSearchParams({ ns, q: `${id.replaceAll('*', '')} ${group && 'group:' + group}`.trim() })}`
+  const config = (page, tab = '') => id ? `${page}?${ids}${tab}` : configs, history = config('config', '&tab=history')
+  const to = { serviceManagement: list, serviceDetail: service(''), subscriberList: service('&tab=subscribers'), clusterManagement: 'nodes',
+    configurationManagement: configs, configdetail: config('config'), configeditor: config('edit-config'), newconfig: `edit-config?${ids}`,
+    configsync: config('config'), historyRollback: history, historyDetail: history, configRollback: history,
+    listeningToQuery: config('config', '&tab=clients'), namespace: 'namespaces', userManagement: 'access',
+    rolesManagement: 'access?tab=roles', permissionsManagement: 'access?tab=roles' }
   const target = Object.hasOwn(to, page) ? to[page] : $('sign-in')?.href
   if (target) location.replace(target)
 }
 if (!AbortSignal.any) throw Error('This browser is too old for the script.') // The pages work without it.
 
 // Make a like b, touching only what differs: focus, typed text, selection and scroll position stay.
+const idOf = node => node?.getAttribute?.('id') // A field that is called `id` hides the property of its form.
 function morph(a, b) {
   if (a.isEqualNode(b)) return
-  if (a.nodeType !== 1 || a.nodeName !== b.nodeName || a.id !== b.id) return a.replaceWith(b)
+  if (a.nodeType !== 1 || a.nodeName !== b.nodeName || idOf(a) !== idOf(b)) return a.replaceWith(b)
   for (const { name } of [...a.attributes]) if (!b.hasAttribute(name) && name !== 'open') a.removeAttribute(name)
   for (const { name, value } of b.attributes) if (a.getAttribute(name) !== value) a.setAttribute(name, value)
-  const ids = new Map([...a.children].map(c => [c.id, c]))
+  const ids = new Map([...a.children].map(c => [idOf(c), c]))
   let at = a.firstChild
   for (const kid of [...b.childNodes]) {
-    const old = kid.id ? ids.get(kid.id) : at?.id ? null : at
+    const old = idOf(kid) ? ids.get(idOf(kid)) : idOf(at) ? null : at
     if (!old) { a.insertBefore(kid, at); continue }
     if (old === at) at = at.nextSibling
     else a.insertBefore(old, at)
@@ -78,11 +86,17 @@ const here = url => new URL(url, location).pathname === location.pathname
 // Whether the node, or a proxy in front of it, cannot answer now. What the page shows then stays.
 const isBusy = answer => answer.status === 429 || answer.status > 499
 // Returns true if this page shows something else now.
-async function show(url, body, keep) {
+async function show(url, body, keep, form) {
   const found = await load(url, body)
   if (found === null) say(body ? text.unknown : text.noAnswer, !body)
   if (!found) return
   const { answer, page } = found, [ask, main, list] = ['ask', 'main', 'list'].map(id => page.getElementById(id))
+  if (form && answer.redirected) { form.dataset.sent = ''; return location.assign(answer.url) }
+  if (form && page.getElementById('review')) { // The text, the cursor and the chosen file stay.
+    morph(form, page.getElementById(idOf(form)))
+    $('review').focus({ preventScroll: true })
+    return $('review').scrollIntoView({ block: 'nearest' })
+  }
   if (ask && $('dialog')) return question(ask, body)
   if (main && $('dialog') && (body ? !answer.ok : isBusy(answer))) {
     if (answer.status === 409 && list) { // It has changed. The answer has what was typed, and can have the reason.
@@ -133,10 +147,11 @@ addEventListener('submit', async e => {
   const form = e.target, button = e.submitter
   if ('reload' in form.dataset) return
   e.preventDefault()
-  const data = new URLSearchParams(new FormData(form, button)), to = form.getAttribute('action')
+  const fields = new FormData(form, button), to = form.getAttribute('action')
+  const data = form.enctype === 'multipart/form-data' ? fields : new URLSearchParams(fields)
   if (form.method === 'post') {
     if (button) button.disabled = true
-    await show(to, data)
+    await show(to, data, null, 'stay' in form.dataset && form)
     if (button) button.disabled = false
     // Another button can be in its place, such as Disable after Enable.
     if (button?.id && document.activeElement === document.body) $(button.id)?.focus()
@@ -200,7 +215,7 @@ if (document.querySelector('[data-again]')) setTimeout(() => location.reload(), 
 
 let leader // `g`, then a letter: go to a page.
 addEventListener('keydown', e => {
-  if (!text.keys || e.ctrlKey || e.metaKey || e.altKey || $('dialog')?.open || e.target.matches('input, select, textarea')) return
+  if (!text.keys || e.ctrlKey || e.metaKey || e.altKey || $('dialog')?.open || e.target.matches('input, select, textarea, code-editor')) return
   const names = [...document.querySelectorAll('tbody .name')], i = names.indexOf(document.activeElement)
   if (leader) {
     const go = document.querySelector(`[data-go="${CSS.escape(e.key)}"]`)

@@ -6,6 +6,7 @@
 //!
 //! - A [`Frame`] surrounds each page: navigation, the state of the cluster, the options of the visitor.
 //! - [`Texts`] has all texts in all languages.
+//! - `configs` has the pages for configurations.
 //! - [`STYLE`] and [`SCRIPT`] are inside the binary.
 //!
 //! Every page works without the script. The content security policy allows no inline script and no `style` attribute.
@@ -19,6 +20,7 @@ mod basis;
 mod changes;
 mod checks;
 mod compare;
+mod configs;
 mod connect;
 mod drain;
 mod examples;

@@ -7,6 +7,7 @@ use crate::notice::Refused;
 use crate::number::grouped;
 use crate::page::Frame;
 use maud::{Markup, html};
+use muster_config::Page;
 use muster_model::NamespaceId;
 
 /// A namespace, and what an operator says about it.
@@ -17,6 +18,7 @@ pub struct NamespaceView {
     pub name: String,
     pub description: String,
     pub services: usize,
+    pub configs: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -41,6 +43,7 @@ impl NamespacesPage {
                     th.mid scope="col" { (texts.id()) }
                     th.wide scope="col" { (texts.description()) }
                     th.num scope="col" { (texts.services()) }
+                    th.num.mid scope="col" { (texts.configs()) }
                     @if self.may_write { th.acts-column scope="col" { span.hidden { (texts.actions()) } } }
                 } }
                 tbody #rows { @for row in &self.rows { (self.row(frame, row)) } }
@@ -62,6 +65,7 @@ impl NamespacesPage {
                 td.mid { code { (row.id) } }
                 td.wide { (row.description) }
                 td.num { (grouped(row.services)) }
+                td.num.mid { a href=(link("configs", &[("ns", &row.id)])) { (grouped(row.configs)) } }
                 @if self.may_write { td.acts-column { div.acts {
                     @if !is_public { a.btn.small href=(link("namespace", &[("id", &row.id)])) data-dialog { (texts.edit_ask()) } }
                 } } }
@@ -117,12 +121,17 @@ impl NamespaceQuestion {
     }
 }
 
-/// Asks whether to delete name and description of a namespace.
-pub fn delete_namespace(frame: &Frame, id: &str, refused: Option<&Refused>) -> Markup {
+/// Asks whether to delete name and description of a namespace. `configs` has its first configurations.
+pub fn delete_namespace(frame: &Frame, id: &str, configs: &Page, refused: Option<&Refused>) -> Markup {
     let texts = frame.texts();
     let fields = html! {
         input type="hidden" name="id" value=(id);
         p { (texts.delete_namespace_is()) }
+        @if configs.total > 0 {
+            p { a href=(link("configs", &[("ns", id)])) { (texts.configs_stay(configs.total)) } }
+            ul.facts { @for (key, _) in &configs.entries { li { b.long { (key.id) } span.long.dim { (key.group) } } } }
+            @if configs.total > configs.entries.len() { p.dim { (texts.left_out(&grouped(configs.total - configs.entries.len()))) } }
+        }
     };
     question(
         frame,

@@ -68,6 +68,7 @@ impl Default for Options {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Section {
     Services,
+    Configs,
     Changes,
     Map,
     Traces,
@@ -79,6 +80,7 @@ impl Section {
     fn page(self) -> &'static str {
         match self {
             Section::Services => "services",
+            Section::Configs => "configs",
             Section::Changes => "changes",
             Section::Map => "map",
             Section::Traces => "traces",
@@ -89,12 +91,17 @@ impl Section {
 
     /// The key that leads to it, after `g`.
     fn key(self) -> &'static str {
-        &self.page()[..1]
+        if self == Section::Configs {
+            "f"
+        } else {
+            &self.page()[..1]
+        }
     }
 
     fn label(self, texts: Texts) -> &'static str {
         match self {
             Section::Services => texts.services(),
+            Section::Configs => texts.configs(),
             Section::Changes => texts.changes(),
             Section::Map => texts.map(),
             Section::Traces => texts.traces(),

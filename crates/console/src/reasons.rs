@@ -26,6 +26,9 @@ const REASONS: &[(&str, &str)] = &[
     ("For input string", "不是有效的数字"),
     ("is required", "缺少必填内容"),
     ("neither true nor false", "应为 true 或 false"),
+    ("the configuration has changed", "配置已被其他人修改"),
+    ("there is no configuration in it", "文件中没有配置"),
+    ("the import is too large", "导入的文件过大"),
     ("still has instances", "服务中仍有实例"),
     ("already exists", "名称已存在"),
     (

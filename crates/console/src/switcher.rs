@@ -10,6 +10,7 @@ use muster_model::NamespaceId;
 pub struct NamespaceRow {
     pub id: String,
     pub name: String,
+    /// The number of its services, or of its configurations on their pages.
     pub services: usize,
 }
 

@@ -40,6 +40,8 @@ macro_rules! sentences {
     };
 }
 
+pub(crate) use {sentences, texts};
+
 texts! {
     skip "Skip to content" "跳到正文"
     pages "Pages" "页面"
@@ -54,7 +56,7 @@ texts! {
     theme_dark "dark" "深色"
     language "Language" "语言"
     single_keys "Single-key shortcuts" "单键快捷键"
-    keys_are "/ search · j k next, previous · x select · g, then a letter: s services, c changes, m map, n nodes · . stop updates" "/ 查询 · j k 下一行、上一行 · x 选择 · g 加字母：s 服务、c 变更、m 拓扑、n 节点 · . 暂停更新"
+    keys_are "/ search · j k next, previous · x select · g, then a letter: s services, f configurations, c changes, m map, n nodes · . stop updates" "/ 查询 · j k 下一行、上一行 · x 选择 · g 加字母：s 服务、f 配置、c 变更、m 拓扑、n 节点 · . 暂停更新"
     save "Save" "保存"
     cancel "Cancel" "取消"
     sign_in "Sign in" "登录"

@@ -9,6 +9,7 @@ mod beats;
 mod bypasses;
 mod changes;
 mod clients;
+mod config_pages;
 mod configs;
 mod connections;
 mod consoles;

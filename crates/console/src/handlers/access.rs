@@ -1,8 +1,8 @@
 //! Handles the pages for users, roles and OAuth2 clients, and for the events of access control.
 
 use super::failure::why_refused;
-use super::switcher::namespaces;
 use super::visit::{frame, page, see_other};
+use crate::configs::parts::namespaces;
 use crate::{
     AccessPage, AccessRows, AccountKind, AccountQuestion, ClientRow, EventRow, Refused, RoleRow, Section, TokenRow,
     UserRow, client_secret, delete_account, permissions,

@@ -7,17 +7,24 @@ use super::{
     access, address, changes, checks, compare, connect, drain, export, failure, instance, many, map, namespaces,
     new_service, nodes, secrets, service, services, session, switches, tokens, traces, undo,
 };
-use crate::{Asset, SCRIPT, SCRIPT_PATH, STYLE, STYLE_PATH};
+use crate::assets::{EDITOR, EDITOR_PATH};
+use crate::{Asset, SCRIPT, SCRIPT_PATH, STYLE, STYLE_PATH, configs};
 use bytes::Bytes;
 use hyper::header::{self, HeaderMap, HeaderValue};
 use muster_collector::Collector;
 use muster_http::accounts::HASHING;
 use muster_http::api::{Api, Login};
 use muster_http::endpoint::Handler::Always;
-use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Endpoint, PUBLIC, READ, WRITE, handler};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, BodyKind, Endpoint, PUBLIC, READ, WRITE, handler};
 use muster_http::reply::Reply;
 use muster_operations::members::MEMBER_CHANGE_WAIT;
 use std::sync::Arc;
+use std::time::Duration;
+
+/// A content of 2 MiB with each byte percent-encoded, and the other fields.
+const EDITOR_BYTES_MAX: usize = 7 << 20;
+const UPLOAD_BYTES_MAX: usize = 16 << 20;
+const IMPORT_WAIT: Duration = Duration::from_secs(60);
 
 /// The pages of the console. Those about traces need a `collector`.
 pub fn api(collector: Option<Arc<Collector>>, registered_by: RegisteredBy) -> Api {
@@ -86,6 +93,45 @@ static ENDPOINTS: &[Endpoint] = &[
         "ui_change",
         "Shows a change, and the subscribers that have learned of it",
     ),
+    Endpoint::get("/ui/configs", READ, handler!(configs::list::show))
+        .named("ui_configs", "Shows the configurations of a namespace")
+        .lists_many(),
+    Endpoint::get("/ui/config", READ, handler!(configs::one::show)).named("ui_config", "Shows a configuration"),
+    Endpoint::get("/ui/edit-config", WRITE, handler!(configs::editor::show))
+        .named("ui_config_edit", "Shows the editor for a configuration"),
+    Endpoint::post("/ui/edit-config", WRITE, handler!(configs::editor::send))
+        .named("ui_config_publish", "Reviews or publishes a configuration")
+        .body_up_to(EDITOR_BYTES_MAX),
+    Endpoint::get("/ui/config-diff", READ, handler!(configs::compare::versions))
+        .named("ui_config_diff", "Compares two versions of a configuration"),
+    Endpoint::get("/ui/compare-configs", READ, handler!(configs::compare::of_namespaces))
+        .named("ui_configs_compare", "Compares the configurations of two namespaces")
+        .lists_many(),
+    Endpoint::get("/ui/config-act", WRITE, handler!(configs::acts::ask)).named(
+        "ui_config_act_ask",
+        "Asks whether to roll back, or to change a gray release",
+    ),
+    Endpoint::post("/ui/config-act", WRITE, handler!(configs::acts::answer))
+        .named("ui_config_act", "Rolls back, or changes a gray release"),
+    Endpoint::get("/ui/delete-configs", WRITE, handler!(configs::acts::ask_delete))
+        .named("ui_configs_delete_ask", "Asks whether to delete configurations"),
+    Endpoint::post("/ui/delete-configs", WRITE, handler!(configs::acts::delete))
+        .named("ui_configs_delete", "Deletes configurations"),
+    Endpoint::get("/ui/export-configs", READ, handler!(configs::transfer::export))
+        .named("ui_configs_export", "Returns configurations as a zip file")
+        .lists_many(),
+    Endpoint::get("/ui/import-configs", WRITE, handler!(configs::transfer::ask_import))
+        .named("ui_configs_import_ask", "Shows the form for an import"),
+    Endpoint::post("/ui/import-configs", WRITE, handler!(configs::transfer::import))
+        .named("ui_configs_import", "Previews or imports a file with configurations")
+        .reads(BodyKind::FormOrFile)
+        .body_up_to(UPLOAD_BYTES_MAX)
+        .within(IMPORT_WAIT),
+    Endpoint::get("/ui/clone-configs", WRITE, handler!(configs::transfer::ask_clone))
+        .named("ui_configs_clone_ask", "Shows the form for a clone"),
+    Endpoint::post("/ui/clone-configs", WRITE, handler!(configs::transfer::clone))
+        .named("ui_configs_clone", "Previews or clones configurations")
+        .within(IMPORT_WAIT),
     Endpoint::get("/ui/map", READ, handler!(map::show)).named("ui_map", "Shows which services use each other"),
     Endpoint::get("/ui/traces", ADMIN_READ, handler!(traces::list)).named("ui_traces", "Searches traces"),
     Endpoint::get("/ui/trace", ADMIN_READ, handler!(traces::show)).named("ui_trace", "Shows a trace"),
@@ -159,6 +205,8 @@ static ENDPOINTS: &[Endpoint] = &[
         .named("ui_style", "Returns the style sheet"),
     Endpoint::get(SCRIPT_PATH, PUBLIC, Always(|_, headers| asset(&SCRIPT, headers)))
         .named("ui_script", "Returns the script"),
+    Endpoint::get(EDITOR_PATH, PUBLIC, Always(|_, headers| asset(&EDITOR, headers)))
+        .named("ui_editor", "Returns the editor"),
 ];
 
 fn asset(asset: &'static Asset, headers: &HeaderMap) -> Reply {

@@ -26,7 +26,7 @@ pub(crate) const DIALECT: Dialect = Dialect {
 };
 
 /// Status and reason of an act that was not done, for the question that comes again. Who may not do it gets another page instead.
-pub(super) fn why_refused(failure: impl Into<Failure>) -> Result<(StatusCode, Refused), Failure> {
+pub(crate) fn why_refused(failure: impl Into<Failure>) -> Result<(StatusCode, Refused), Failure> {
     let failure = failure.into();
     if failure.denial().is_some() {
         return Err(failure);
@@ -52,10 +52,11 @@ pub(super) fn shown(call: &Call<'_>, handled: Result<Reply, Failure>) -> Result<
 }
 
 /// The pages that show something without a query, besides the list of services.
-const WHOLE: [&str; 9] = [
+const WHOLE: [&str; 10] = [
     "access",
     "changes",
     "compare",
+    "configs",
     "connect",
     "map",
     "namespaces",

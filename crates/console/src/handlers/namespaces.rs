@@ -3,6 +3,7 @@
 use super::failure::why_refused;
 use super::visit::{frame, may, page, see_other};
 use crate::{NamespaceQuestion, NamespaceView, NamespacesPage, Refused, Section, delete_namespace};
+use muster_config::Search;
 use muster_http::call::Call;
 use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::extract::Authorized;
@@ -12,10 +13,18 @@ use muster_model::{NamespaceId, NamespaceInfo, Resource};
 use muster_operations::namespaces::new_id;
 use muster_wire::Refusal;
 
+/// The configurations that the question before a deletion names.
+const CONFIGS_NAMED: usize = 10;
+
 /// All namespaces in which the visitor may read something, `public` first.
 fn all(call: &Call<'_>) -> Result<Vec<NamespaceView>, Failure> {
-    let namespaces = call.naming.list_namespaces(&call.context)?.into_iter();
+    let mut namespaces = call.naming.list_namespaces(&call.context)?;
+    let configs = call.configs()?.namespaces(&call.context);
+    for id in configs.keys() {
+        namespaces.entry(id.clone()).or_default();
+    }
     let mut rows: Vec<_> = namespaces
+        .into_iter()
         .map(|(id, namespace)| {
             let info = namespace.info.unwrap_or_default();
             NamespaceView {
@@ -23,6 +32,7 @@ fn all(call: &Call<'_>) -> Result<Vec<NamespaceView>, Failure> {
                 name: info.name,
                 description: info.description,
                 services: namespace.services,
+                configs: configs.get(&id).copied().unwrap_or(0),
             }
         })
         .collect();
@@ -66,7 +76,7 @@ pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
         id: typed("id"),
         name: typed("name"),
         description: typed("description"),
-        services: 0,
+        ..NamespaceView::default()
     };
     let is_new = call.form.is_true("new");
     match save_info(&call, &view, is_new).await {
@@ -106,10 +116,16 @@ pub(super) async fn ask_delete(call: Authorized) -> Result<Reply, Failure> {
 
 fn removal(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
     let frame = frame(call, Some(Section::Services));
-    Ok(page(delete_namespace(&frame, call.form.required("id")?, refused)))
+    let id = NamespaceId::parse(call.form.required("id")?).map_err(Refusal::from)?;
+    let configs = call
+        .configs()?
+        .search(&call.context, &Search::all(id.clone()), 0, CONFIGS_NAMED);
+    // A permission for the cluster is enough to delete it, but not to see its configurations.
+    let configs = configs.unwrap_or_default();
+    Ok(page(delete_namespace(&frame, id.as_str(), &configs, refused)))
 }
 
-/// Deletes name and description of a namespace. Its services stay.
+/// Deletes name and description of a namespace. Its services and configurations stay.
 pub(super) async fn delete(call: Authorized) -> Result<Reply, Failure> {
     let id = NamespaceId::parse(call.form.required("id")?).map_err(Refusal::from)?;
     match call.naming.delete_namespace(&call.context, &id).await {

@@ -10,7 +10,7 @@ use muster_wire::{Form, Refusal};
 const OFFERED_MAX: usize = 50;
 
 /// The namespace of a page. The default is `public`.
-pub(super) fn namespace(form: &Form<'_>) -> Result<NamespaceId, Refusal> {
+pub(crate) fn namespace(form: &Form<'_>) -> Result<NamespaceId, Refusal> {
     match form.optional("ns") {
         None => Ok(NamespaceId::public()),
         Some(text) => Ok(NamespaceId::parse(text)?),
@@ -19,7 +19,7 @@ pub(super) fn namespace(form: &Form<'_>) -> Result<NamespaceId, Refusal> {
 
 /// The namespace of a list. If the address of the page names none, and the visitor may read nothing in `public`, this is the first one in
 /// which it may read something. Links to `public` name none.
-pub(super) fn listed_namespace(call: &Call<'_>) -> Result<NamespaceId, Failure> {
+pub(crate) fn listed_namespace(call: &Call<'_>) -> Result<NamespaceId, Failure> {
     let named = namespace(&call.form)?;
     let visible = call.naming.visible(&call.context);
     if call.form.optional("ns").is_some() || visible.contains_namespace(&named) {
@@ -32,7 +32,7 @@ pub(super) fn listed_namespace(call: &Call<'_>) -> Result<NamespaceId, Failure> 
 }
 
 /// The namespaces to choose from, `public` first. The chosen one is among them even if it is empty.
-pub(super) fn namespaces(call: &Call<'_>, chosen: &NamespaceId) -> Result<Vec<NamespaceRow>, Failure> {
+pub(crate) fn namespaces(call: &Call<'_>, chosen: &NamespaceId) -> Result<Vec<NamespaceRow>, Failure> {
     let mut all = call.naming.list_namespaces(&call.context)?;
     all.entry(chosen.clone()).or_default();
     let mut rows: Vec<_> = all

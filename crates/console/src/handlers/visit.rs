@@ -56,7 +56,7 @@ pub(super) fn here(call: &Call<'_>) -> String {
     }
 }
 
-pub(super) fn frame(call: &Call<'_>, current: Option<Section>) -> Frame {
+pub(crate) fn frame(call: &Call<'_>, current: Option<Section>) -> Frame {
     let visitor = visitor(call);
     let is_stranger = visitor == Visitor::SignedOut && call.state.config.access == Mode::Enforced;
     Frame {
@@ -81,7 +81,7 @@ fn sections(call: &Call<'_>) -> Vec<Section> {
     let nodes = may_read.then_some(Section::Nodes);
     let is_admin = signed_in(call).is_some_and(|caller| caller.permissions.is_admin());
     let access = is_admin.then_some(Section::Access);
-    let always = [Section::Services, Section::Changes, Section::Map].into_iter();
+    let always = [Section::Services, Section::Configs, Section::Changes, Section::Map].into_iter();
     always.chain(traces).chain(nodes).chain(access).collect()
 }
 
@@ -111,12 +111,12 @@ fn cluster(call: &Call<'_>) -> ClusterStrip {
 }
 
 /// Whether the visitor may do this. Pages leave out what it may not do; the server checks it again.
-pub(super) fn may(call: &Call<'_>, access: Access, resource: Resource<'_>) -> bool {
+pub(crate) fn may(call: &Call<'_>, access: Access, resource: Resource<'_>) -> bool {
     call.state.config.access != Mode::Enforced || call.context.caller.allows(access, resource)
 }
 
 /// The response with a page.
-pub(super) fn page(page: Markup) -> Reply {
+pub(crate) fn page(page: Markup) -> Reply {
     Reply::of_type("text/html; charset=utf-8", page.into_string().into())
         .with_header(header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY)
         .with_header(header::CACHE_CONTROL, HeaderValue::from_static("private, no-cache"))
@@ -155,7 +155,7 @@ pub(super) fn packed(headers: &HeaderMap, mut reply: Reply) -> Reply {
 }
 
 /// Leads to another page after a form. `to` can come from the visitor, so it is used only if it stays in the console.
-pub(super) fn see_other(to: &str) -> Reply {
+pub(crate) fn see_other(to: &str) -> Reply {
     let stays = to.split(['?', '#']).next().is_some_and(is_page_name);
     let to = if stays { to } else { "services" };
     let target = HeaderValue::try_from(to).unwrap_or(HeaderValue::from_static("services"));

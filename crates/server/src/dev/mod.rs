@@ -5,6 +5,7 @@
 
 mod children;
 mod demo;
+mod demo_configs;
 mod events;
 
 use crate::settings::{GRPC_PORT_OFFSET, MemberList};
@@ -64,9 +65,10 @@ pub async fn run(mut flags: DevFlags) -> anyhow::Result<()> {
     let cluster = async {
         let mut children = start(&flags)?;
         let clients = clients(&children)?;
+        let servers: Vec<_> = children.plans().map(|plan| plan.address.clone()).collect();
         let shop = async {
             match flags.demo {
-                true => demo::run(&clients).await,
+                true => tokio::join!(demo::run(&clients), demo_configs::run(&servers)).0,
                 false => std::future::pending().await,
             }
         };

@@ -1,0 +1,245 @@
+//! The questions before a rollback, a change of a gray release, and a deletion, and their answers.
+
+use super::difference::{difference, draft_of, reveal_button};
+use super::parts::{Names, audience, frame, gray_named, key_fields, link_in, link_to, page, rule_kinds};
+use super::selection::{selected_keys, selector};
+use crate::Refused;
+use crate::ask::question;
+use crate::bars::short_id;
+use crate::format::hidden_fields;
+use crate::handlers::failure::why_refused;
+use crate::handlers::switcher::namespace;
+use crate::handlers::visit::see_other;
+use hyper::StatusCode;
+use maud::html;
+use muster_config::{Entry, Expect, Operation, Rule};
+use muster_http::call::Call;
+use muster_http::extract::{Authorized, Params};
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::ConfigKey;
+use muster_runtime::long_work;
+use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum Act {
+    Rollback,
+    Promote,
+    End,
+    Rule,
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct Asked {
+    act: Act,
+    #[serde(default)]
+    version: u64,
+    #[serde(default)]
+    gray: String,
+    rule: Option<String>,
+    /// The digest of what the visitor has confirmed.
+    seen: Option<String>,
+    #[serde(default)]
+    secrets: bool,
+}
+
+/// An act, with the versions that it is about.
+struct Question {
+    key: ConfigKey,
+    asked: Asked,
+    main: Option<Entry>,
+    /// The old version or the gray one.
+    other: Entry,
+}
+
+impl Question {
+    fn read(call: &Call<'_>, key: ConfigKey, asked: Asked) -> Result<Self, Failure> {
+        let store = call.configs()?;
+        let other = match asked.act {
+            Act::Rollback => {
+                let version = long_work(|| store.version(&call.context, &key, asked.version))?;
+                let is_removal = version.operation == Operation::Removed;
+                version.before.filter(|_| is_removal).unwrap_or(version.entry)
+            }
+            Act::Promote | Act::End | Act::Rule => gray_named(call, &key, &asked.gray)?,
+        };
+        let main = store.query(&call.context, &key)?;
+        Ok(Self {
+            key,
+            asked,
+            main,
+            other,
+        })
+    }
+
+    fn digest(&self) -> String {
+        short_id(
+            'b',
+            &(self.main.as_ref().map(|main| main.revision), self.other.revision),
+        )
+    }
+
+    fn rule(&self) -> Option<&Rule> {
+        self.other.gray.as_ref().map(|gray| &gray.rule)
+    }
+
+    async fn carry_out(&self, call: &Call<'_>) -> Result<(), Failure> {
+        let (store, context, key, name) = (call.configs()?, &call.context, &self.key, &self.asked.gray);
+        match self.asked.act {
+            Act::Rollback => {
+                let expect = self
+                    .main
+                    .as_ref()
+                    .map_or(Expect::Absent, |main| Expect::Revision(main.revision));
+                store.rollback(context, key, self.asked.version, expect).await?;
+            }
+            Act::Promote => drop(store.promote(context, key, name).await?),
+            Act::End => drop(store.end_gray(context, key, name).await?),
+            Act::Rule => {
+                let rule = Rule::parse(
+                    self.rule().map_or("", Rule::kind),
+                    self.asked.rule.as_deref().unwrap_or_default(),
+                )?;
+                store.set_rule(context, key, name, rule).await?;
+            }
+        }
+        Ok(())
+    }
+
+    fn render(&self, call: &Call<'_>, refused: Option<&Refused>) -> Reply {
+        let (frame, asked, id) = (frame(call), &self.asked, self.key.id.as_str());
+        let texts = frame.texts();
+        let of_gray = |word: &str| {
+            format!(
+                "{word} · {}",
+                self.rule().map_or_else(String::new, |rule| audience(texts, rule))
+            )
+        };
+        let (act, title, word, effect) = match asked.act {
+            Act::Rollback if self.main.is_none() => (
+                "rollback",
+                texts.restore_title(id),
+                texts.restore(),
+                texts.roll_back_is(),
+            ),
+            Act::Rollback => (
+                "rollback",
+                texts.roll_back_title(id, asked.version),
+                texts.roll_back(),
+                texts.roll_back_is(),
+            ),
+            Act::Promote => (
+                "promote",
+                format!("{} · {id}", texts.promote()),
+                texts.promote(),
+                texts.promote_is(),
+            ),
+            Act::End => ("end", of_gray(texts.gray()), texts.end_gray(), texts.end_gray_is()),
+            Act::Rule => ("rule", of_gray(texts.gray()), texts.save(), ""),
+        };
+        let reveal = reveal_button(texts, asked.secrets);
+        let (main, other) = (draft_of(self.main.as_ref()), self.other.draft());
+        let (old, new) = if asked.act == Act::End {
+            (other, main)
+        } else {
+            (main, other)
+        };
+        let fields = html! {
+            (key_fields(&self.key))
+            (hidden_fields(&[("act", act), ("version", &asked.version.to_string()), ("gray", &asked.gray)]))
+            @if let Some(rule) = self.rule().filter(|_| asked.act == Act::Rule) {
+                label { b { (texts.rule()) }
+                    input name="rule" value=(asked.rule.clone().unwrap_or_else(|| rule.expression())) autocomplete="off" required autofocus;
+                    @for (kind, _, hint) in rule_kinds(texts) { @if kind == rule.kind() { small { (hint) } } }
+                }
+            } @else {
+                p { (effect) }
+                (difference(texts, &old, &new, reveal.as_ref()))
+            }
+        };
+        let confirm =
+            html! { button.main name="seen" value=(self.digest()) autofocus[asked.act != Act::Rule] { (word) } };
+        page(question(
+            &frame,
+            "config-act",
+            &title,
+            refused,
+            &fields,
+            &link_to("config", &self.key, &[]),
+            &confirm,
+        ))
+    }
+}
+
+pub(crate) async fn ask(
+    call: Authorized,
+    Params(names): Params<Names>,
+    Params(asked): Params<Asked>,
+) -> Result<Reply, Failure> {
+    Ok(Question::read(&call, names.key()?, asked)?.render(&call, None))
+}
+
+/// Does what the visitor has confirmed. If a version has changed since then, the question comes again.
+pub(crate) async fn answer(
+    call: Authorized,
+    Params(names): Params<Names>,
+    Params(asked): Params<Asked>,
+) -> Result<Reply, Failure> {
+    let question = Question::read(&call, names.key()?, asked)?;
+    let (status, refused) = match &question.asked.seen {
+        None => return Ok(question.render(&call, None)),
+        Some(seen) if *seen != question.digest() => (StatusCode::CONFLICT, Refused::Outdated),
+        Some(_) => match question.carry_out(&call).await {
+            Ok(()) => return Ok(see_other(&link_to("config", &question.key, &[]))),
+            Err(failure) => why_refused(failure)?,
+        },
+    };
+    Ok(question.render(&call, Some(&refused)).with_status(status))
+}
+
+pub(crate) async fn ask_delete(call: Authorized) -> Result<Reply, Failure> {
+    deletion(&call, None)
+}
+
+fn deletion(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
+    let (namespace, frame) = (namespace(&call.form)?, frame(call));
+    let (texts, keys) = (frame.texts(), selected_keys(call, &namespace)?);
+    let title = match &*keys {
+        [] => return Err(Refusal::Required("key").into()),
+        [only] => texts.delete_title(only.id.as_str()),
+        _ => texts.delete_title(&texts.some_configs(keys.len())),
+    };
+    let has_history = call.configs()?.keeps_history();
+    let fields = html! {
+        (hidden_fields(&[("ns", namespace.as_str())]))
+        p { @if has_history { (texts.delete_configs_is()) } @else { (texts.no_history()) } }
+        ul.facts { @for key in &keys {
+            li { input type="hidden" name="key" value=(selector(key)); b.long { (key.id) } span.long.dim { (key.group) } }
+        } }
+    };
+    let confirm = html! { button.main.bad { (texts.delete()) } };
+    Ok(page(question(
+        &frame,
+        "delete-configs",
+        &title,
+        refused,
+        &fields,
+        &link_in("configs", &namespace, &[]),
+        &confirm,
+    )))
+}
+
+pub(crate) async fn delete(call: Authorized) -> Result<Reply, Failure> {
+    let namespace = namespace(&call.form)?;
+    let keys = selected_keys(&call, &namespace)?;
+    match call.configs()?.remove_all(&call.context, &keys).await {
+        Ok(()) => Ok(see_other(&link_in("configs", &namespace, &[]))),
+        Err(error) => {
+            let (status, refused) = why_refused(error)?;
+            Ok(deletion(&call, Some(&refused))?.with_status(status))
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! Shows how two versions of a configuration differ.
+
+use crate::Texts;
+use crate::number::grouped;
+use maud::{Markup, html};
+use muster_config::Entry;
+use muster_config_files::{Change, Line, Secrets, diff};
+use muster_model::ConfigDraft;
+use muster_runtime::long_work;
+
+/// Browsers need seconds for longer tables.
+const LINES_MAX: usize = 5_000;
+
+/// Returns the content and the details of a version. They are empty if there is none.
+pub(super) fn draft_of(entry: Option<&Entry>) -> ConfigDraft {
+    entry.map(Entry::draft).unwrap_or_default()
+}
+
+/// The changed details and lines. Secrets are masked if there is a link or a button to `reveal` them.
+pub(super) fn difference(texts: Texts, old: &ConfigDraft, new: &ConfigDraft, reveal: Option<&Markup>) -> Markup {
+    let secrets = if reveal.is_some() {
+        Secrets::Masked
+    } else {
+        Secrets::Shown
+    };
+    let found = long_work(|| diff(&old.content, &new.content, secrets));
+    let details = [
+        (texts.format(), &old.format, &new.format),
+        (texts.description(), &old.description, &new.description),
+        (texts.application(), &old.app, &new.app),
+        (texts.tags(), &old.tags, &new.tags),
+    ];
+    // A draft without a value keeps the stored one.
+    let details = details
+        .into_iter()
+        .filter_map(|(label, old, new)| Some((label, old.as_deref().unwrap_or_default(), new.as_deref()?)));
+    let details: Vec<_> = details.filter(|(_, old, new)| old != new).collect();
+    let lines = found.hunks.iter().flat_map(|hunk| hunk.iter().enumerate());
+    let left_out = lines.clone().count().saturating_sub(LINES_MAX);
+    html! {
+        div.card.diff {
+            @for (label, old, new) in &details {
+                p { span.dim { (label) } " " @if !old.is_empty() { del { (old) } " " } @if !new.is_empty() { ins { (new) } } }
+            }
+            @if found.hunks.is_empty() {
+                p.dim { @if details.is_empty() { (texts.no_difference()) } @else { (texts.same_content()) } }
+            } @else {
+                table { tbody { @for (place, line) in lines.take(LINES_MAX) { (row(line, place == 0)) } } }
+            }
+            @if left_out > 0 { p.warn { (texts.left_out(&grouped(left_out))) } }
+            @if let Some(reveal) = reveal.filter(|_| found.has_masks) { p { span.dim { (texts.are_masked()) } " " (reveal) } }
+        }
+    }
+}
+
+fn row(line: &Line, begins_hunk: bool) -> Markup {
+    let (class, sign) = match line.change {
+        Change::Same => ("", ""),
+        Change::Removed => ("minus", "−"),
+        Change::Added => ("plus", "+"),
+    };
+    html! {
+        tr.(class).hunk[begins_hunk] {
+            @for number in [line.old, line.new] { td { @if let Some(number) = number { (number) } } }
+            td { (sign) }
+            td { (line.text) }
+        }
+    }
+}
+
+/// The link to the same page with its secrets. `None` if it shows them.
+pub(super) fn reveal_link(texts: Texts, here: &str, is_shown: bool) -> Option<Markup> {
+    (!is_shown).then(|| html! { a href={ (here) "&secrets=true" } { (texts.show_secrets()) } })
+}
+
+/// The same for a form that is sent again.
+pub(super) fn reveal_button(texts: Texts, is_shown: bool) -> Option<Markup> {
+    (!is_shown).then(|| html! { button.small name="secrets" value="true" { (texts.show_secrets()) } })
+}

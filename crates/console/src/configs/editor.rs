@@ -1,0 +1,331 @@
+//! The editor. Its form is sent twice: for the review of the changes, and to publish what was reviewed.
+
+use super::difference::{difference, draft_of, reveal_button};
+use super::line_ends::restored;
+use super::parts::{
+    Names, audience, author, code, editor_script, find_gray, frame, gray_named, link_in, link_to, page, path,
+    rule_kinds,
+};
+use crate::bars::short_id;
+use crate::format::hidden_fields;
+use crate::handlers::switcher::namespace;
+use crate::handlers::visit::see_other;
+use crate::{Refused, Texts};
+use hyper::StatusCode;
+use maud::{Markup, html};
+use muster_config::{Entry, Expect, Gray, Rule};
+use muster_config_files::{SyntaxError, check_syntax, format_of};
+use muster_http::call::Call;
+use muster_http::extract::{Authorized, Params};
+use muster_http::failure::Failure;
+use muster_http::nacos_error::sentence;
+use muster_http::reply::Reply;
+use muster_model::{ConfigDraft, ConfigKey, GroupName};
+use muster_runtime::long_work;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+const FORMATS: [&str; 7] = ["yaml", "properties", "json", "xml", "toml", "html", "text"];
+
+/// The fields of the form.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct Typed {
+    #[serde(skip)]
+    content: String,
+    /// Empty if the id decides.
+    format: String,
+    description: String,
+    app: String,
+    tags: String,
+    /// The kind of the rule of a gray release. Empty for all clients.
+    kind: String,
+    rule: String,
+    /// The name of the gray version that is edited.
+    gray: String,
+    /// The revision and the number of the version with which the visitor has begun. `None` for a new configuration.
+    basis: Option<u64>,
+    version: u64,
+    /// The digest of the review that the visitor confirms.
+    seen: Option<String>,
+    secrets: bool,
+}
+
+/// What publishing the form would do now.
+struct Review {
+    key: ConfigKey,
+    draft: ConfigDraft,
+    gray: Option<Gray>,
+    /// What the clients in question have so far.
+    base: Option<Entry>,
+    expect: Expect,
+    mistake: Option<SyntaxError>,
+}
+
+impl Typed {
+    fn of(entry: &Entry) -> Self {
+        let gray = entry.gray.as_ref();
+        Self {
+            content: entry.content.to_string(),
+            format: entry.format.clone(),
+            description: entry.description.clone(),
+            app: entry.app.clone(),
+            tags: entry.tags.clone(),
+            kind: gray.map_or("", |gray| gray.rule.kind()).to_owned(),
+            rule: gray.map_or_else(String::new, |gray| gray.rule.expression()),
+            gray: gray.map_or_else(String::new, |gray| gray.name.clone()),
+            basis: Some(entry.revision),
+            version: entry.version,
+            ..Self::default()
+        }
+    }
+
+    /// The gray release that the form asks for.
+    fn release(&self, call: &Call<'_>, key: &ConfigKey) -> Result<Option<Gray>, Failure> {
+        if self.kind.is_empty() {
+            return Ok(None);
+        }
+        let rule = Rule::parse(&self.kind, self.rule.trim().trim_end_matches(['%', ' ']))?;
+        let edited = find_gray(call, key, &self.gray)?.and_then(|entry| entry.gray);
+        Ok(Some(match (edited, rule) {
+            (Some(edited), rule) => Gray { rule, ..edited },
+            (None, Rule::Share(percent)) => Gray::rollout(percent),
+            (None, Rule::Tag(tag)) => Gray::tag(&tag)?,
+            (None, rule @ Rule::Addresses(_)) => Gray::beta(&rule.expression())?,
+            (None, rule @ Rule::Labels(_)) => Gray {
+                name: format!("labels{}", short_id('_', &rule.expression())),
+                priority: 0,
+                rule,
+            },
+        }))
+    }
+
+    fn review(&self, call: &Call<'_>, names: &Names) -> Result<Review, Failure> {
+        let key = names.key()?;
+        let (main, gray) = (call.configs()?.query(&call.context, &key)?, self.release(call, &key)?);
+        let replaced = match &gray {
+            Some(gray) => find_gray(call, &key, &gray.name)?,
+            None => main.clone(),
+        };
+        let expect = replaced
+            .as_ref()
+            .map_or(Expect::Absent, |entry| Expect::Revision(entry.revision));
+        let base = replaced.or(main);
+        let format = if self.format.is_empty() {
+            format_of(key.id.as_str())
+        } else {
+            &self.format
+        };
+        let draft = ConfigDraft {
+            content: restored(&self.content, base.as_ref().map_or("", |base| base.content.as_str())),
+            format: Some(format.to_owned()),
+            description: Some(self.description.clone()),
+            app: Some(self.app.clone()),
+            tags: Some(self.tags.clone()),
+            ..ConfigDraft::default()
+        };
+        let mistake = long_work(|| check_syntax(format, &draft.content)).err();
+        Ok(Review {
+            key,
+            draft,
+            gray,
+            base,
+            expect,
+            mistake,
+        })
+    }
+
+    fn render(&self, call: &Call<'_>, names: &Names, review: Option<&Review>, note: &Markup) -> Result<Reply, Failure> {
+        let (frame, namespace) = (frame(call), namespace(&call.form)?);
+        let (texts, key) = (frame.texts(), names.key().ok().filter(|_| self.basis.is_some()));
+        let title = key.as_ref().map_or_else(
+            || texts.new_config().to_owned(),
+            |key| texts.edit_title(key.id.as_str()),
+        );
+        let back = key.as_ref().map_or_else(
+            || link_in("configs", &namespace, &[]),
+            |key| link_to("config", key, &[]),
+        );
+        let basis = self.basis.map_or_else(String::new, |basis| basis.to_string());
+        let mistake = review.and_then(|review| review.mistake.as_ref());
+        let place = mistake.map(|mistake| format!("{}:{}", mistake.line, mistake.column));
+        // HTML drops the first line break.
+        let area = html! { textarea name="content" rows="20" spellcheck="false" aria-label=(texts.content()) { "\n" (self.content) } };
+        let content = html! {
+            (editor_script())
+            (path(texts, &namespace, key.as_ref()))
+            div.head { h1.long { (title) } }
+            form #editing .card.form.whole method="post" action="edit-config#review" data-stay {
+                (hidden_fields(&[("ns", namespace.as_str()), ("gray", &self.gray), ("basis", &basis), ("version", &self.version.to_string())]))
+                (self.fields(texts, names))
+                (code(texts, &self.format, place, &area))
+                small.with-script { (texts.editor_keys()) }
+                div.fields {
+                    @if self.basis.is_some() { (self.audience(texts)) }
+                    div.acts.grows { a.btn href=(back) { (texts.cancel()) } button #check .main[review.is_none()] { (texts.review()) } }
+                }
+                div #review tabindex="-1" { (note) @if let Some(review) = review { (review.render(call, texts, self)) } }
+            }
+        };
+        Ok(page(frame.around(&title, &content)))
+    }
+
+    fn fields(&self, texts: Texts, names: &Names) -> Markup {
+        let usual = GroupName::default_group();
+        let line = |name: &str, label: &str, value: &str| {
+            html! { label { b { (label) } input name=(name) value=(value) autocomplete="off" spellcheck="false"; } }
+        };
+        html! {
+            div.fields {
+                @if self.basis.is_some() { (hidden_fields(&[("group", &names.group), ("id", &names.id)])) } @else {
+                    label { b { (texts.data_id()) } input name="id" value=(names.id) autocomplete="off" spellcheck="false" required autofocus; }
+                    (line("group", texts.group(), if names.group.is_empty() { usual.as_str() } else { &names.group }))
+                }
+                label { b { (texts.format()) } select name="format" {
+                    option value="" { (texts.by_name()) }
+                    @for format in FORMATS { option selected[format == self.format] { (format) } }
+                } }
+                (line("description", texts.description(), &self.description))
+                (line("app", texts.application(), &self.app))
+                (line("tags", texts.tags(), &self.tags))
+            }
+        }
+    }
+
+    /// The choice of the clients. A gray version stays one of its kind.
+    fn audience(&self, texts: Texts) -> Markup {
+        let kinds = rule_kinds(texts)
+            .into_iter()
+            .filter(|(kind, ..)| self.gray.is_empty() || *kind == self.kind);
+        html! {
+            label { b { (texts.publish_to()) } select name="kind" {
+                @if self.gray.is_empty() { option value="" { (texts.all_listeners()) } }
+                @for (kind, label, _) in kinds.clone() { option value=(kind) selected[kind == self.kind] { (label) } }
+            } }
+            label.rule { b { (texts.rule()) }
+                input name="rule" value=(self.rule) autocomplete="off" spellcheck="false";
+                @for (kind, _, hint) in kinds { small.(kind) { (hint) } }
+            }
+        }
+    }
+}
+
+impl Review {
+    fn revision(&self) -> Option<u64> {
+        self.base.as_ref().map(|base| base.revision)
+    }
+
+    fn digest(&self) -> String {
+        let ConfigDraft {
+            content,
+            format,
+            description,
+            app,
+            tags,
+            ..
+        } = &self.draft;
+        let gray = self.gray.as_ref().map(|gray| (&gray.name, gray.rule.expression()));
+        short_id(
+            'b',
+            &(
+                &self.key,
+                self.revision(),
+                gray,
+                content,
+                [format, description, app, tags],
+            ),
+        )
+    }
+
+    async fn publish(&self, call: &Call<'_>) -> Result<(), Failure> {
+        let (store, context, expect) = (call.configs()?, &call.context, self.expect.clone());
+        match &self.gray {
+            Some(gray) => {
+                store
+                    .publish_gray(context, &self.key, gray, &self.draft, expect)
+                    .await?
+            }
+            None => store.publish(context, &self.key, &self.draft, expect).await?,
+        };
+        Ok(())
+    }
+
+    fn render(&self, call: &Call<'_>, texts: Texts, typed: &Typed) -> Markup {
+        let (reveal, base) = (reveal_button(texts, typed.secrets), draft_of(self.base.as_ref()));
+        let is_overtaken = self.revision() != typed.basis;
+        let is_risky = is_overtaken || self.mistake.is_some();
+        // The history may have dropped it.
+        let begun = || {
+            long_work(|| {
+                call.configs()
+                    .ok()?
+                    .version(&call.context, &self.key, typed.version)
+                    .ok()
+            })
+        };
+        html! {
+            @if let Some(newer) = self.base.as_ref().filter(|_| is_overtaken) {
+                p.note.ill role="alert" { (texts.published_meanwhile(newer.version, author(newer))) }
+                @if let Some(begun) = begun() {
+                    h2.part { (texts.their_changes()) }
+                    (difference(texts, &begun.entry.draft(), &base, reveal.as_ref()))
+                }
+            } @else if is_overtaken { p.note.ill role="alert" { (texts.deleted_meanwhile()) } }
+            h2.part { (texts.your_changes()) @if let Some(gray) = &self.gray { " · " (audience(texts, &gray.rule)) } }
+            @if let Some(it) = &self.mistake { p.note.ill role="alert" { (texts.syntax_error(it.line, it.column, &it.message)) } }
+            @if self.base.as_ref().is_some_and(|base| !base.data_key.is_empty()) { p.note.warn { (texts.is_encrypted()) } }
+            (difference(texts, &base, &self.draft, reveal.as_ref()))
+            div.acts.first {
+                button.main .bad[is_risky] name="seen" value=(self.digest()) { (if is_risky { texts.publish_anyway() } else { texts.publish() }) }
+            }
+        }
+    }
+}
+
+pub(crate) async fn show(
+    call: Authorized,
+    Params(names): Params<Names>,
+    Params(asked): Params<Typed>,
+) -> Result<Reply, Failure> {
+    let entry = match (&*names.id, &*asked.gray) {
+        ("", _) => None,
+        (_, "") => call.configs()?.query(&call.context, &names.key()?)?,
+        (_, name) => Some(gray_named(&call, &names.key()?, name)?),
+    };
+    entry
+        .as_ref()
+        .map(Typed::of)
+        .unwrap_or_default()
+        .render(&call, &names, None, &html! {})
+}
+
+/// Shows the review, or publishes what the visitor has reviewed. Every other answer has the form as it was typed.
+pub(crate) async fn send(
+    call: Authorized,
+    Params(names): Params<Names>,
+    Params(mut typed): Params<Typed>,
+) -> Result<Reply, Failure> {
+    typed.content = call.form.verbatim("content").unwrap_or_default().to_owned();
+    let texts = frame(&call).texts();
+    let failed = |failure: &Failure| {
+        let (status, reason) = sentence(failure);
+        (status, Refused::Failed(reason).note(texts))
+    };
+    let (review, (status, note)) = match (typed.review(&call, &names), &typed.seen) {
+        (Err(failure), _) => (None, failed(&failure)),
+        (Ok(review), None) => (Some(review), (StatusCode::OK, html! {})),
+        (Ok(review), Some(seen)) if *seen != review.digest() => (
+            Some(review),
+            (
+                StatusCode::CONFLICT,
+                html! { p.note.warn role="alert" { (texts.review_again()) } },
+            ),
+        ),
+        (Ok(review), Some(_)) => match review.publish(&call).await {
+            Ok(()) => return Ok(see_other(&link_to("config", &review.key, &[]))),
+            // Again, because somebody else may have been faster.
+            Err(failure) => (typed.review(&call, &names).ok(), failed(&failure)),
+        },
+    };
+    Ok(typed.render(&call, &names, review.as_ref(), &note)?.with_status(status))
+}

@@ -1,0 +1,221 @@
+//! The list of the configurations of a namespace, and of those that were deleted.
+
+use super::parts::{author, frame, link_in, link_to, may_write, namespaces, nothing, page};
+use super::selection::{Wanted, selector};
+use crate::Texts;
+use crate::bars::short_id;
+use crate::format::{age, hidden_fields};
+use crate::handlers::switcher::listed_namespace;
+use crate::handlers::visit::may;
+use crate::number::grouped;
+use crate::switcher::options;
+use maud::{Markup, html};
+use muster_config::{Entry, Page};
+use muster_config_files::mask;
+use muster_http::call::Call;
+use muster_http::endpoint::WRITE;
+use muster_http::extract::{Authorized, Params};
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{ConfigKey, NamespaceId, Resource};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+const PAGE_ROWS: usize = 100;
+/// Longer contents get no excerpt, because all of a content must be masked for it.
+const EXCERPTED_BYTES_MAX: usize = 100_000;
+const EXCERPT_CHARS: usize = 160;
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct Query {
+    q: String,
+    /// From 1.
+    page: usize,
+    deleted: bool,
+    /// How many configurations the visitor has just imported.
+    written: Option<usize>,
+}
+
+struct List<'a> {
+    call: &'a Call<'a>,
+    texts: Texts,
+    namespace: NamespaceId,
+    query: Query,
+    wanted: Wanted,
+    offset: usize,
+}
+
+pub(crate) async fn show(call: Authorized, Params(query): Params<Query>) -> Result<Reply, Failure> {
+    let (frame, namespace) = (frame(&call), listed_namespace(&call)?);
+    let list = List {
+        call: &call,
+        texts: frame.texts(),
+        wanted: Wanted::parse(&namespace, &query.q),
+        offset: query.page.saturating_sub(1).saturating_mul(PAGE_ROWS),
+        namespace,
+        query,
+    };
+    Ok(page(frame.around(list.texts.configs(), &list.render()?)))
+}
+
+impl List<'_> {
+    fn find(&self) -> Result<Page, Failure> {
+        if !self.query.deleted {
+            return self.wanted.find(self.call, self.offset, PAGE_ROWS);
+        }
+        let mut removed = self.call.configs()?.removed(&self.call.context, &self.namespace)?;
+        removed.retain(|(key, _)| self.wanted.is_in(&selector(key)));
+        removed.sort_by_key(|(_, version)| std::cmp::Reverse(version.entry.modified_ms));
+        let total = removed.len();
+        let shown = removed.into_iter().skip(self.offset).take(PAGE_ROWS);
+        let entries = shown.map(|(key, version)| (key, version.entry)).collect();
+        Ok(Page { total, entries })
+    }
+
+    fn link(&self, deleted: bool, page: usize) -> String {
+        let page = if page > 1 { page.to_string() } else { String::new() };
+        let deleted = if deleted { "true" } else { "" };
+        link_in(
+            "configs",
+            &self.namespace,
+            &[("q", &self.query.q), ("deleted", deleted), ("page", &page)],
+        )
+    }
+
+    fn render(&self) -> Result<Markup, Failure> {
+        let (texts, query, found) = (self.texts, &self.query, self.find()?);
+        let may_write = may(self.call, WRITE, Resource::Namespace(&self.namespace));
+        let to = |page: &str| link_in(page, &self.namespace, &[]);
+        let is_empty = found.total == 0 && query.q.is_empty() && !query.deleted;
+        Ok(html! {
+            div.head {
+                h1 { (texts.configs()) }
+                label.in {
+                    span.dim { (texts.in_namespace()) } " "
+                    select name="ns" form="find" aria-label=(texts.namespace()) {
+                        (options(&namespaces(self.call, &self.namespace)?, self.namespace.as_str()))
+                    }
+                }
+                form #find .find role="search" action="configs" {
+                    input #q type="search" name="q" value=(query.q) placeholder=(texts.search_configs_hint())
+                        aria-label=(texts.search_configs()) autocomplete="off" spellcheck="false";
+                    @if query.deleted { input type="hidden" name="deleted" value="true"; }
+                    button { (texts.search()) }
+                }
+                @if may_write {
+                    a.btn href=(to("import-configs")) { (texts.import()) }
+                    a.btn.main href=(to("edit-config")) { (texts.new_config()) }
+                }
+            }
+            ul.sieve {
+                @for (deleted, label) in [(false, texts.present()), (true, texts.deleted())] {
+                    li { a href=(self.link(deleted, 1)) aria-current=[(deleted == query.deleted).then_some("true")] {
+                        (label) @if deleted == query.deleted { " " b { (grouped(found.total)) } }
+                    } }
+                }
+            }
+            section #list {
+                @if let Some(count) = query.written { p.note.well role="status" { (texts.configs_written(count)) } }
+                @if is_empty { div.card { div.none { h2 { (texts.no_configs()) } p.dim { (texts.no_configs_is()) } } } }
+                @else if found.entries.is_empty() { (nothing(texts.nothing_found())) }
+                @else { div.card { (self.table(&found)) (self.foot(&found)) } }
+                form #chosen .many.card action="export-configs" data-reload {
+                    (hidden_fields(&[("ns", self.namespace.as_str())]))
+                    (texts.chosen_configs())
+                    button.small { (texts.export()) }
+                    button.small formaction="clone-configs" { (texts.clone_verb()) "…" }
+                    @if may_write { button.small formaction="delete-configs" { (texts.delete()) "…" } }
+                }
+            }
+        })
+    }
+
+    fn table(&self, found: &Page) -> Markup {
+        let texts = self.texts;
+        html! {
+            table.fit {
+                thead { tr {
+                    th.tick scope="col" {
+                        span.hidden { (texts.chosen_configs()) }
+                        @if !self.query.deleted { input #all .pick type="checkbox" aria-label=(texts.choose_all()); }
+                    }
+                    th scope="col" { (texts.data_id()) }
+                    th.mid scope="col" { (texts.group()) }
+                    th.wide scope="col" { (texts.format()) }
+                    th.wide scope="col" { (texts.application()) }
+                    th.mid scope="col" { (texts.changed()) }
+                    th.acts-column scope="col" { span.hidden { (texts.actions()) } }
+                } }
+                tbody #rows { @for (key, entry) in &found.entries { (self.row(key, entry)) } }
+            }
+        }
+    }
+
+    fn row(&self, key: &ConfigKey, entry: &Entry) -> Markup {
+        let (texts, is_deleted) = (self.texts, self.query.deleted);
+        let restore = || {
+            link_to(
+                "config-act",
+                key,
+                &[("act", "rollback"), ("version", &entry.version.to_string())],
+            )
+        };
+        html! {
+            tr id=(short_id('c', key)) {
+                td.tick { @if !is_deleted {
+                    input.pick type="checkbox" form="chosen" name="key" value=(selector(key)) aria-label=(texts.choose(key.id.as_str()));
+                } }
+                th scope="row" {
+                    a.name href=(link_to("config", key, &[])) { (key.id) } " " small { (entry.description) }
+                    div.slim.dim { (key.group) }
+                    @if let Some((number, line)) = self.excerpt(&entry.content) { div { code { span.dim { (number) " " } (line) } } }
+                }
+                td.mid { (key.group) }
+                td.wide.term.dim { @if !is_deleted { (entry.format) } }
+                td.wide { (entry.app) }
+                td.mid.term { (age(texts, entry.modified_ms, self.call.state.clock.wall_ms())) " " small { (author(entry)) } }
+                td.acts-column { @if may_write(self.call, key) { div.acts {
+                    @if is_deleted { a.btn.small href=(restore()) data-dialog { (texts.restore()) "…" } }
+                    @else { a.btn.small href=(link_to("edit-config", key, &[])) { (texts.edit()) } }
+                } } }
+            }
+        }
+    }
+
+    /// The first line with the searched text, masked, and its number.
+    fn excerpt(&self, content: &str) -> Option<(usize, String)> {
+        if self.wanted.text.is_empty() || content.len() > EXCERPTED_BYTES_MAX {
+            return None;
+        }
+        let place = content.lines().position(|line| self.wanted.is_in(line))?;
+        let line = mask(content)
+            .lines()
+            .nth(place)?
+            .trim()
+            .chars()
+            .take(EXCERPT_CHARS)
+            .collect();
+        Some((place + 1, line))
+    }
+
+    fn foot(&self, found: &Page) -> Markup {
+        let (texts, query, page) = (self.texts, &self.query, self.query.page.max(1));
+        let last = self.offset + found.entries.len();
+        let of_all = |page: &str| link_in(page, &self.namespace, &[("q", &query.q)]);
+        html! {
+            div.foot {
+                span { (texts.page_of(self.offset + 1, last, found.total)) }
+                @if !query.deleted { span.acts.wraps {
+                    a.btn.small href=(of_all("export-configs")) { (texts.export()) }
+                    a.btn.small href=(of_all("clone-configs")) { (texts.clone_verb()) "…" }
+                    a.btn.small href=(link_in("compare-configs", &self.namespace, &[])) { (texts.compare_namespaces()) }
+                } }
+                @if found.total > PAGE_ROWS { span.turn {
+                    @if page > 1 { a.btn.small href=(self.link(query.deleted, page - 1)) { (texts.previous()) } }
+                    @if last < found.total { a.btn.small href=(self.link(query.deleted, page + 1)) { (texts.next()) } }
+                } }
+            }
+        }
+    }
+}

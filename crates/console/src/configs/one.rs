@@ -1,0 +1,149 @@
+//! The page of a configuration: its content, its history, its clients and its gray releases.
+
+use super::difference::reveal_link;
+use super::parts::{Names, audience, author, code, editor_script, frame, link_in, link_to, may_write, page, path};
+use super::selection::selector;
+use super::{clients, history};
+use crate::Texts;
+use crate::format::{age, or_dash};
+use crate::number::grouped;
+use maud::{Markup, html};
+use muster_config::Entry;
+use muster_config_files::mask;
+use muster_http::extract::{Authorized, Params};
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::ConfigKey;
+use muster_operations::config_listeners::{self, Delivery};
+use muster_runtime::long_work;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct Query {
+    tab: String,
+    secrets: bool,
+}
+
+pub(crate) async fn show(
+    call: Authorized,
+    Params(names): Params<Names>,
+    Params(query): Params<Query>,
+) -> Result<Reply, Failure> {
+    let (key, store, context) = (&names.key()?, call.configs()?, &call.context);
+    // The count needs a leader. The rest of the page does not.
+    let delivery = match call.naming.raft_status().leader {
+        Some(_) => config_listeners::of_config(&call.operations, &call.naming, store, context, key)
+            .await
+            .ok(),
+        None => None,
+    };
+    let (entry, grays) = (store.query(context, key)?, store.grays(context, key)?);
+    let (frame, may_write, now_ms) = (frame(&call), may_write(&call, key), call.state.clock.wall_ms());
+    let texts = frame.texts();
+    let clients = delivery.as_ref().map_or(&[][..], |delivery| &delivery.clients);
+    let (tab, body) = match (&*query.tab, &entry) {
+        ("clients", _) => ("clients", clients::table(texts, clients)),
+        ("history", _) | (_, None) => {
+            let versions = long_work(|| store.history(context, key))?;
+            let table = history::table(texts, key, &versions, may_write, now_ms);
+            (
+                "history",
+                html! { @if !store.keeps_history() { p.note.warn { (texts.no_history()) } } (table) },
+            )
+        }
+        (_, Some(entry)) => {
+            let reveal = reveal_link(texts, &link_to("config", key, &[]), query.secrets);
+            ("", content(texts, entry, reveal, now_ms))
+        }
+    };
+    let tabs = [
+        ("", texts.content()),
+        ("history", texts.history()),
+        ("clients", texts.listeners()),
+    ];
+    let whole = html! {
+        (editor_script())
+        (path(texts, &key.namespace, Some(key)))
+        (head(texts, key, entry.is_some(), may_write))
+        p.sum #delivery role="status" {
+            @if entry.is_none() { span.badge.ill { (texts.config_is_gone()) } }
+            @match &delivery { Some(delivery) => (clients::summary(texts, delivery)), None => span.warn { (texts.listeners_unknown()) } }
+        }
+        div #grays { @for version in &grays { (gray(texts, key, version, delivery.as_ref(), may_write)) } }
+        nav.tabs #tabs aria-label=(texts.config()) {
+            @for (name, label) in tabs.into_iter().filter(|(name, _)| entry.is_some() || !name.is_empty()) {
+                a href=(link_to("config", key, &[("tab", name)])) aria-current=[(name == tab).then_some("page")] {
+                    (label) @if name == "clients" { " " span.dim { (grouped(clients.len())) } }
+                }
+            }
+        }
+        section #list { (body) }
+    };
+    Ok(page(frame.live(key.id.as_str(), &whole)))
+}
+
+fn head(texts: Texts, key: &ConfigKey, exists: bool, may_write: bool) -> Markup {
+    let selected = |page: &str| link_in(page, &key.namespace, &[("key", &selector(key))]);
+    html! {
+        div.head {
+            h1.long.grows { (key.id) }
+            @if exists { a.btn href=(selected("clone-configs")) { (texts.clone_verb()) "…" } }
+            @if exists && may_write { a.btn href=(selected("delete-configs")) data-dialog { (texts.delete()) "…" } }
+            @if may_write { a.btn.main href=(link_to("edit-config", key, &[])) { (if exists { texts.edit() } else { texts.new_config() }) } }
+        }
+    }
+}
+
+fn content(texts: Texts, entry: &Entry, reveal: Option<Markup>, now_ms: u64) -> Markup {
+    let shown = match reveal {
+        Some(_) => long_work(|| mask(&entry.content)),
+        None => entry.content.to_string(),
+    };
+    let facts = [
+        (texts.description(), &entry.description),
+        (texts.application(), &entry.app),
+        (texts.tags(), &entry.tags),
+        (texts.format(), &entry.format),
+        ("MD5", &entry.md5),
+    ];
+    html! {
+        div.beside {
+            div {
+                // HTML drops the first line break.
+                (code(texts, &entry.format, None, &html! { pre { "\n" (shown) } }))
+                @if let Some(reveal) = reveal.filter(|_| shown != *entry.content) { p.first { span.dim { (texts.are_masked()) } " " (reveal) } }
+            }
+            dl.card.about {
+                dt { (texts.version()) } dd { (entry.version) }
+                dt { (texts.changed()) } dd { (age(texts, entry.modified_ms, now_ms)) " " span.dim { (author(entry)) } }
+                @for (label, value) in facts { dt { (label) } dd { (or_dash(texts, value)) } }
+            }
+        }
+    }
+}
+
+/// A gray release that is running, with what can be done to it.
+fn gray(texts: Texts, key: &ConfigKey, version: &Entry, delivery: Option<&Delivery>, may_write: bool) -> Markup {
+    let Some(gray) = &version.gray else { return html! {} };
+    let all = delivery.into_iter().flat_map(|delivery| &delivery.clients);
+    let own: Vec<_> = all.filter(|client| client.gray.as_ref() == Some(&gray.name)).collect();
+    let current = own.iter().filter(|client| client.is_current).count();
+    let act = |act: &str| link_to("config-act", key, &[("act", act), ("gray", &gray.name)]);
+    html! {
+        div.card.gray {
+            span.long.grows {
+                b { (texts.gray()) " · " (audience(texts, &gray.rule)) }
+                @if delivery.is_some() { br; span.dim { (texts.clients_have(current, own.len())) } }
+            }
+            a.btn.small href=(link_to("config-diff", key, &[("gray", &gray.name)])) { (texts.difference()) }
+            @if may_write {
+                a.btn.small href=(link_to("edit-config", key, &[("gray", &gray.name)])) { (texts.edit()) }
+                a.btn.small href=(act("rule")) data-dialog { (texts.change_rule()) "…" }
+                a.btn.small href=(act("end")) data-dialog { (texts.end_gray()) "…" }
+                a.btn.small.main href=(act("promote")) data-dialog { (texts.promote()) "…" }
+            }
+        }
+    }
+}

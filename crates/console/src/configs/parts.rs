@@ -1,0 +1,158 @@
+//! What the pages for configurations share: their addresses, their frame, and small pieces of HTML.
+
+use crate::assets::EDITOR;
+use crate::format::{hidden_fields, link};
+use crate::handlers::{switcher, visit};
+use crate::services::parameters_of;
+use crate::{Frame, NamespaceRow, Section, Texts};
+use maud::{Markup, html};
+use muster_config::{Entry, Rule};
+use muster_http::call::Call;
+use muster_http::endpoint::WRITE;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{ConfigKey, GroupName, NamespaceId, Resource};
+use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+/// A configuration, as the address of a page names it.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct Names {
+    pub(super) ns: String,
+    pub(super) group: String,
+    pub(super) id: String,
+}
+
+impl Names {
+    pub(super) fn key(&self) -> Result<ConfigKey, Refusal> {
+        let usual = GroupName::default_group();
+        let group = if self.group.is_empty() {
+            usual.as_str()
+        } else {
+            &self.group
+        };
+        Ok(ConfigKey::parse(self.ns.trim(), group.trim(), self.id.trim())?)
+    }
+}
+
+fn parameters(key: &ConfigKey) -> [(&'static str, &str); 3] {
+    let [namespace, group, _] = parameters_of([key.namespace.as_str(), key.group.as_str(), ""]);
+    [namespace, group, ("id", key.id.as_str())]
+}
+
+/// The address of a page about a configuration.
+pub(crate) fn link_to(page: &str, key: &ConfigKey, more: &[(&str, &str)]) -> String {
+    link(page, &[&parameters(key), more].concat())
+}
+
+/// The address of a page about a namespace.
+pub(crate) fn link_in(page: &str, namespace: &NamespaceId, more: &[(&str, &str)]) -> String {
+    let [namespace, ..] = parameters_of([namespace.as_str(), "", ""]);
+    link(page, &[&[namespace], more].concat())
+}
+
+/// Hidden fields that name a configuration.
+pub(super) fn key_fields(key: &ConfigKey) -> Markup {
+    hidden_fields(&parameters(key))
+}
+
+pub(super) fn frame(call: &Call<'_>) -> Frame {
+    Frame {
+        finder: None,
+        ..visit::frame(call, Some(Section::Configs))
+    }
+}
+
+/// The response with a page. Browsers must not keep it on disk, because it can contain secrets.
+pub(super) fn page(page: Markup) -> Reply {
+    visit::page(page).not_cached()
+}
+
+pub(super) fn may_write(call: &Call<'_>, key: &ConfigKey) -> bool {
+    let (namespace, group, id) = (&key.namespace, key.group.as_str(), key.id.as_str());
+    visit::may(call, WRITE, Resource::Config { namespace, group, id })
+}
+
+/// The namespaces to choose from, each with the number of its configurations. Some have nothing else.
+pub(crate) fn namespaces(call: &Call<'_>, chosen: &NamespaceId) -> Result<Vec<NamespaceRow>, Failure> {
+    let counts = call.configs()?.namespaces(&call.context).into_iter();
+    let mut counts: std::collections::BTreeMap<_, _> = counts.map(|(id, count)| (id.to_string(), count)).collect();
+    let mut rows = switcher::namespaces(call, chosen)?;
+    for row in &mut rows {
+        row.services = counts.remove(&row.id).unwrap_or(0);
+    }
+    rows.extend(counts.into_iter().map(|(id, services)| NamespaceRow {
+        name: id.clone(),
+        id,
+        services,
+    }));
+    Ok(rows)
+}
+
+/// The links above the title, down to the namespace or to a configuration in it.
+pub(super) fn path(texts: Texts, namespace: &NamespaceId, key: Option<&ConfigKey>) -> Markup {
+    html! {
+        p.path {
+            a href="configs" { (texts.configs()) } " / " a href=(link_in("configs", namespace, &[])) { (namespace) }
+            @if let Some(key) = key {
+                " / " a href=(link_in("configs", namespace, &[("q", &format!("group:{}", key.group))])) { (key.group) }
+                " / " a href=(link_to("config", key, &[])) { (key.id) }
+            }
+        }
+    }
+}
+
+/// Who has written a version: the user, or else the address.
+pub(super) fn author(entry: &Entry) -> &str {
+    if entry.author.is_empty() {
+        &entry.source
+    } else {
+        &entry.author
+    }
+}
+
+/// The clients that a rule selects.
+pub(super) fn audience(texts: Texts, rule: &Rule) -> String {
+    match rule {
+        Rule::Share(_) => texts.share_of_clients(&rule.expression()),
+        Rule::Tag(tag) => texts.tag_of_clients(tag),
+        Rule::Addresses(_) | Rule::Labels(_) => rule.expression(),
+    }
+}
+
+/// The kinds of rules, each with its name and an example.
+pub(super) fn rule_kinds(texts: Texts) -> [(&'static str, &'static str, &'static str); 4] {
+    [
+        ("share", texts.by_share(), texts.share_is()),
+        ("beta", texts.by_address(), texts.addresses_are()),
+        ("tag", texts.by_tag(), texts.tag_is()),
+        ("labels", texts.by_labels(), texts.labels_are()),
+    ]
+}
+
+/// Gives line numbers and highlighting to the `textarea` or the `pre` in `text`. The page needs [`editor_script`].
+pub(super) fn code(texts: Texts, format: &str, place: Option<String>, text: &Markup) -> Markup {
+    html! { code-editor #code format=(format) place=[place] label=(texts.content()) phrases=(texts.editor_phrases()) { (text) } }
+}
+
+pub(super) fn editor_script() -> Markup {
+    html! { script #editor defer src=(EDITOR.link()) {} }
+}
+
+/// A card that says why there is no table.
+pub(super) fn nothing(text: &str) -> Markup {
+    html! { div.card { div.none { h2 { (text) } } } }
+}
+
+/// Returns a gray version that the visitor has named.
+pub(super) fn gray_named(call: &Call<'_>, key: &ConfigKey, name: &str) -> Result<Entry, Failure> {
+    let gone = || muster_config::Error::NotFound(format!("the gray release {name} was not found"));
+    Ok(find_gray(call, key, name)?.ok_or_else(gone)?)
+}
+
+pub(super) fn find_gray(call: &Call<'_>, key: &ConfigKey, name: &str) -> Result<Option<Entry>, Failure> {
+    let mut grays = call.configs()?.grays(&call.context, key)?.into_iter();
+    Ok(grays.find(|entry| entry.gray.as_ref().is_some_and(|gray| gray.name == name)))
+}

@@ -1,0 +1,318 @@
+//! Exports, imports and clones configurations. An import and a clone show their plan before they write.
+
+use super::difference::{difference, draft_of, reveal_button};
+use super::parts::{frame, link_in, namespaces, page, path};
+use super::selection::{selected, selected_keys, selector};
+use crate::bars::short_id;
+use crate::format::hidden_fields;
+use crate::handlers::switcher::namespace;
+use crate::handlers::visit::{may, see_other};
+use crate::number::grouped;
+use crate::switcher::options;
+use crate::{Refused, Texts};
+use hyper::StatusCode;
+use hyper::header::{self, HeaderValue};
+use maud::{Markup, html};
+use muster_config::{Effect, Plan, Policy, Step};
+use muster_config_files::{Item, Limits, Namespace, Skipped, ZipFormat, read, write_zip};
+use muster_http::call::Call;
+use muster_http::endpoint::ADMIN_WRITE;
+use muster_http::extract::{Authorized, Params};
+use muster_http::failure::Failure;
+use muster_http::nacos_error::sentence;
+use muster_http::reply::Reply;
+use muster_model::{ConfigDraft, ConfigKey, NamespaceId, NamespaceInfo, Resource};
+use muster_runtime::long_work;
+use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+const ROWS_MAX: usize = 500;
+/// A plan shows the differences of this many configurations, if they are not longer than this.
+const DIFFERENCES_MAX: usize = 50;
+const COMPARED_BYTES_MAX: usize = 50_000;
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct Target {
+    /// The namespace to write to. The default is that of the page.
+    into: String,
+    /// Other names for a clone.
+    group: String,
+    id: String,
+    overwrite: bool,
+    /// The digest of the plan that the visitor confirms.
+    seen: Option<String>,
+    secrets: bool,
+}
+
+/// What is to be written.
+#[derive(Default)]
+struct Batch {
+    items: Vec<(ConfigKey, ConfigDraft)>,
+    /// The namespaces that get a name.
+    namespaces: Vec<Namespace>,
+    skipped: Vec<Skipped>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Source {
+    File,
+    Namespace,
+}
+
+fn refusal(error: impl ToString) -> Refusal {
+    Refusal::Text(error.to_string())
+}
+
+pub(crate) async fn export(call: Authorized) -> Result<Reply, Failure> {
+    let namespace = namespace(&call.form)?;
+    let items: Vec<_> = selected(&call, &namespace)?
+        .into_iter()
+        .map(|(key, entry)| Item::new(key, entry.draft()))
+        .collect();
+    let zip = write_zip(&items, ZipFormat::New).map_err(refusal)?;
+    let name: String = namespace
+        .as_str()
+        .chars()
+        .filter(|it| it.is_ascii_alphanumeric() || "-_".contains(*it))
+        .collect();
+    let file = HeaderValue::try_from(format!("attachment; filename=\"configs-{name}.zip\"")).map_err(refusal)?;
+    let reply = Reply::of_type("application/zip", zip.into());
+    Ok(reply.with_header(header::CONTENT_DISPOSITION, file).not_cached())
+}
+
+pub(crate) async fn ask_import(call: Authorized, Params(target): Params<Target>) -> Result<Reply, Failure> {
+    target.render(&call, Source::File, &html! {})
+}
+
+pub(crate) async fn import(call: Authorized, Params(target): Params<Target>) -> Result<Reply, Failure> {
+    target.send(&call, Source::File).await
+}
+
+pub(crate) async fn ask_clone(call: Authorized, Params(target): Params<Target>) -> Result<Reply, Failure> {
+    target.render(&call, Source::Namespace, &html! {})
+}
+
+pub(crate) async fn clone(call: Authorized, Params(target): Params<Target>) -> Result<Reply, Failure> {
+    target.send(&call, Source::Namespace).await
+}
+
+impl Target {
+    fn namespace(&self, call: &Call<'_>) -> Result<NamespaceId, Refusal> {
+        match &*self.into {
+            "" => namespace(&call.form),
+            into => Ok(NamespaceId::parse(into)?),
+        }
+    }
+
+    fn uploaded(&self, call: &Call<'_>) -> Result<Batch, Failure> {
+        let into = self.namespace(call)?;
+        call.naming.check_write(&call.context, Resource::Namespace(&into))?;
+        let mut bundle = read(&call.body, Limits::UPLOAD).map_err(refusal)?;
+        let (known, may_name) = (
+            call.naming.list_namespaces(&call.context)?,
+            may(call, ADMIN_WRITE, Resource::Cluster),
+        );
+        bundle
+            .namespaces
+            .retain(|it| may_name && known.get(&it.id).is_none_or(|known| known.info.is_none()));
+        let place = |mut item: Item| {
+            item.namespace.take_if(|namespace| *namespace == NamespaceId::public());
+            (item.key(&into), item.draft)
+        };
+        Ok(Batch {
+            items: bundle.items.into_iter().map(place).collect(),
+            namespaces: bundle.namespaces,
+            skipped: bundle.skipped,
+        })
+    }
+
+    fn cloned(&self, call: &Call<'_>) -> Result<Batch, Failure> {
+        let (into, mut batch) = (self.namespace(call)?, Batch::default());
+        for (key, entry) in selected(call, &namespace(&call.form)?)? {
+            let names = [
+                (self.group.trim(), key.group.as_str()),
+                (self.id.trim(), key.id.as_str()),
+            ];
+            let [group, id] = names.map(|(typed, own)| if typed.is_empty() { own } else { typed });
+            batch.items.push((
+                ConfigKey::parse(into.as_str(), group, id).map_err(Refusal::from)?,
+                entry.draft(),
+            ));
+        }
+        Ok(batch)
+    }
+
+    /// Shows the plan, or writes the one that the visitor has confirmed.
+    async fn send(&self, call: &Call<'_>, source: Source) -> Result<Reply, Failure> {
+        let failure = match self.plan_or_write(call, source).await {
+            Err(failure) => failure,
+            reply => return reply,
+        };
+        let (status, reason) = sentence(&failure);
+        let note = Refused::Failed(reason).note(frame(call).texts());
+        Ok(self.render(call, source, &note)?.with_status(status))
+    }
+
+    async fn plan_or_write(&self, call: &Call<'_>, source: Source) -> Result<Reply, Failure> {
+        let (store, context, listings) = (call.configs()?, &call.context, &call.state.listings);
+        // One at a time, because a small file can unpack to many megabytes.
+        let _turn = listings.turn_to_ask(call.peer.ip()).await?;
+        let batch = long_work(|| {
+            if source == Source::File {
+                self.uploaded(call)
+            } else {
+                self.cloned(call)
+            }
+        })?;
+        let policy = if self.overwrite {
+            Policy::Overwrite
+        } else {
+            Policy::Skip
+        };
+        let plan = store.plan(context, &batch.items, policy).await?;
+        let digest = long_work(|| digest(&batch, &plan, self.overwrite));
+        if self.seen.as_ref() != Some(&digest) || plan.is_refused() {
+            let status = if self.seen.is_some() {
+                StatusCode::CONFLICT
+            } else {
+                StatusCode::OK
+            };
+            let shown = long_work(|| self.plan(frame(call).texts(), source, &batch, &plan, &digest));
+            return Ok(self.render(call, source, &shown)?.with_status(status));
+        }
+        for Namespace { id, name, description } in batch.namespaces {
+            call.naming
+                .create_namespace(context, &id, NamespaceInfo { name, description })
+                .await?;
+        }
+        let done = store.import(context, &batch.items, policy).await?;
+        let written: Vec<_> = done
+            .steps
+            .iter()
+            .filter(|step| writes(step) && !done.is_refused())
+            .collect();
+        let into = written
+            .first()
+            .map_or(self.namespace(call)?, |step| step.key.namespace.clone());
+        Ok(see_other(&link_in(
+            "configs",
+            &into,
+            &[("written", &written.len().to_string())],
+        )))
+    }
+
+    fn render(&self, call: &Call<'_>, source: Source, review: &Markup) -> Result<Reply, Failure> {
+        let (frame, own, into) = (frame(call), namespace(&call.form)?, self.namespace(call)?);
+        let (texts, keys, is_file) = (frame.texts(), selected_keys(call, &own)?, source == Source::File);
+        let search = call.form.optional("q").unwrap_or_default();
+        let title = match &*keys {
+            _ if is_file => texts.import_configs().to_owned(),
+            [] => format!("{} {own} {search}", texts.clone_verb()),
+            [only] => format!("{} {}", texts.clone_verb(), only.id),
+            _ => format!("{} {}", texts.clone_verb(), texts.some_configs(keys.len())),
+        };
+        let rename = |name: &str, label: &str, value: &str| {
+            html! { label { b { (label) } input name=(name) value=(value) placeholder=(texts.keeps_name()) autocomplete="off" spellcheck="false"; } }
+        };
+        let (action, encoding) = if is_file {
+            ("import-configs", Some("multipart/form-data"))
+        } else {
+            ("clone-configs", None)
+        };
+        let content = html! {
+            (path(texts, &own, None))
+            div.head { h1.long { (title) } }
+            form #transfer .card.form.whole method="post" action=(action) enctype=[encoding] data-stay {
+                (hidden_fields(&[("ns", own.as_str()), ("q", search)]))
+                @for key in &keys { input type="hidden" name="key" value=(selector(key)); }
+                div.fields {
+                    @if is_file { label { b { (texts.file()) } input type="file" name="file" required; small { (texts.file_is()) } } }
+                    label { b { (texts.target_namespace()) }
+                        select name="into" { (options(&namespaces(call, &into)?, into.as_str())) }
+                        @if is_file { small { (texts.target_namespace_is()) } }
+                    }
+                    @if !is_file { (rename("group", texts.group(), &self.group)) }
+                    @if keys.len() == 1 { (rename("id", texts.data_id(), &self.id)) }
+                    label { b { (texts.if_exists()) } select name="overwrite" {
+                        option value="false" { (texts.keep_it()) }
+                        option value="true" selected[self.overwrite] { (texts.overwrite_it()) }
+                    } }
+                }
+                div.acts { a.btn href=(link_in("configs", &own, &[])) { (texts.cancel()) } button #check .main[review.0.is_empty()] { (texts.preview()) } }
+                div #review tabindex="-1" { (review) }
+            }
+        };
+        Ok(page(frame.around(&title, &content)))
+    }
+
+    fn plan(&self, texts: Texts, source: Source, batch: &Batch, plan: &Plan, digest: &str) -> Markup {
+        let reveal = reveal_button(texts, self.secrets);
+        let mut rows: Vec<_> = plan
+            .steps
+            .iter()
+            .zip(&batch.items)
+            .map(|(step, (_, draft))| (look(texts, &step.effect), step, draft))
+            .collect();
+        rows.sort_by_key(|((rank, ..), ..)| *rank);
+        let has_difference = |place: usize, step: &Step, draft: &ConfigDraft| {
+            let bytes = step.before.as_ref().map_or(0, |before| before.content.len()) + draft.content.len();
+            place < DIFFERENCES_MAX && bytes <= COMPARED_BYTES_MAX && step.effect != Effect::Unchanged
+        };
+        let names: Vec<_> = batch.namespaces.iter().map(|namespace| &*namespace.name).collect();
+        let left_out = rows.len().saturating_sub(ROWS_MAX) + batch.skipped.len().saturating_sub(ROWS_MAX);
+        html! {
+            @if self.seen.is_some() { p.note.warn role="alert" { (texts.review_again()) } }
+            h2.part { (texts.preview()) }
+            p.sum.add {
+                @for same in rows.chunk_by(|one, other| one.0 == other.0) { span.(same[0].0.1) { (same[0].0.2) " " b { (grouped(same.len())) } } }
+                @if !batch.skipped.is_empty() { span.warn { (texts.not_read()) " " b { (grouped(batch.skipped.len())) } } }
+            }
+            @if !names.is_empty() { p.add { (texts.new_namespaces(&names.join(", "))) } }
+            ul.facts.plan {
+                @for skipped in batch.skipped.iter().take(ROWS_MAX) {
+                    li { span.warn { (texts.not_read()) } div.long { b { (skipped.name) } " " (skipped.reason) } }
+                }
+                @for (place, ((_, tone, word), step, draft)) in rows.iter().enumerate().take(ROWS_MAX) { li {
+                    span.(tone) { (word) }
+                    @let name = html! { b { (step.key.id) } " " small { (step.key.namespace) " / " (step.key.group) } };
+                    @if let Effect::Invalid(reason) = &step.effect { div.long { (name) " " (texts.reason_of(reason)) } }
+                    @else if has_difference(place, step, draft) {
+                        details.more.long { summary { (name) } (difference(texts, &draft_of(step.before.as_ref()), draft, reveal.as_ref())) }
+                    } @else { div.long { (name) } }
+                } }
+            }
+            @if left_out > 0 { p.centre.dim { (texts.left_out(&grouped(left_out))) } }
+            div.acts.first.wraps {
+                @if plan.is_refused() { p.ill role="alert" { (texts.some_invalid()) } }
+                @else if !plan.steps.iter().any(writes) { p.dim { (texts.nothing_to_write()) } }
+                @else if source == Source::File { small.no-script { (texts.file_again()) } button.main name="seen" value=(digest) { (texts.import()) } }
+                @else { button.main name="seen" value=(digest) { (texts.clone_verb()) } }
+            }
+        }
+    }
+}
+
+fn writes(step: &Step) -> bool {
+    matches!(step.effect, Effect::Create | Effect::Update)
+}
+
+/// The rank of an effect in a plan, its colour and its name.
+fn look(texts: Texts, effect: &Effect) -> (u8, &'static str, &'static str) {
+    match effect {
+        Effect::Invalid(_) | Effect::Conflict => (0, "ill", texts.is_invalid()),
+        Effect::Update => (1, "warn", texts.will_update()),
+        Effect::Skip => (2, "off", texts.will_keep()),
+        Effect::Create => (3, "well", texts.will_create()),
+        Effect::Unchanged => (4, "off", texts.will_stay()),
+    }
+}
+
+/// Changes with what a plan writes and replaces.
+fn digest(batch: &Batch, plan: &Plan, overwrites: bool) -> String {
+    let steps = plan.steps.iter().zip(&batch.items);
+    let steps =
+        steps.map(|(step, (key, draft))| (key, &draft.content, step.before.as_ref().map(|before| before.revision)));
+    short_id('b', &(overwrites, steps.collect::<Vec<_>>()))
+}

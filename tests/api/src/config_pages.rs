@@ -1,0 +1,168 @@
+//! The pages of the web console for configurations.
+
+use super::pages::{OWN, get, post, signed_in};
+use super::rig::{Answer, Rig};
+
+/// The digest that the button of a review sends.
+fn seen(review: &Answer) -> &str {
+    let (_, start) = review.body.split_once("name=\"seen\" value=\"").expect(&review.body);
+    start.split_once('"').expect("its end").0
+}
+
+/// Sends a form for its review, and confirms that.
+async fn confirm(rig: &Rig, page: &str, headers: &str, form: &str) {
+    let review = post(rig, page, headers, form).await;
+    let done = post(rig, page, headers, &format!("{form}&seen={}", seen(&review))).await;
+    assert_eq!(done.status, 303, "{}", done.body);
+}
+
+async fn body(rig: &Rig, page: &str, headers: &str) -> String {
+    get(rig, &format!("/nacos/ui/{page}"), headers).await.body
+}
+
+#[tokio::test]
+async fn no_page_shows_a_secret_until_the_visitor_asks() {
+    let rig = Rig::open().await;
+    for secret in ["hush1", "hush2"] {
+        confirm(
+            &rig,
+            "edit-config",
+            OWN,
+            &format!("id=db.yaml&content=password:+{secret}"),
+        )
+        .await;
+    }
+    for page in [
+        "config?id=db.yaml",
+        "config-diff?id=db.yaml&to=2",
+        "config-diff?id=db.yaml&with=other",
+        "config-act?id=db.yaml&act=rollback&version=1",
+    ] {
+        assert!(!body(&rig, page, "").await.contains("hush"), "{page}");
+        assert!(
+            body(&rig, &format!("{page}&secrets=true"), "").await.contains("hush2"),
+            "{page}"
+        );
+    }
+    let found = body(&rig, "configs?q=PASSWORD", "").await;
+    assert!(found.contains("password: ***") && !found.contains("hush"), "{found}");
+}
+
+#[tokio::test]
+async fn a_confirmation_of_an_older_state_writes_nothing() {
+    let rig = Rig::open().await;
+    for content in ["one", "two"] {
+        confirm(&rig, "edit-config", OWN, &format!("id=a&content={content}")).await;
+    }
+    for (number, (page, form)) in [
+        ("edit-config", "id=a&content=late"),
+        ("config-act", "id=a&act=rollback&version=1"),
+        ("clone-configs", "key=DEFAULT_GROUP/a&into=dev"),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let review = post(&rig, page, OWN, form).await;
+        confirm(&rig, "edit-config", OWN, &format!("id=a&content=newer{number}")).await;
+        let late = post(&rig, page, OWN, &format!("{form}&seen={}", seen(&review))).await;
+        assert_eq!(late.status, 409, "{page}");
+        assert!(body(&rig, "config?id=a", "").await.contains(&format!("newer{number}")));
+    }
+    assert!(!body(&rig, "configs?ns=dev", "").await.contains("id=a\""));
+}
+
+#[tokio::test]
+async fn a_refused_configuration_stays_in_the_editor() {
+    let rig = Rig::open().await;
+    for wrong in ["id=a/b", "id=a&kind=share&rule=101"] {
+        let refused = post(&rig, "edit-config", OWN, &format!("{wrong}&content=%3Cmine%3E")).await;
+        assert!(
+            refused.status == 400 && refused.body.contains("&lt;mine&gt;</textarea>"),
+            "{}",
+            refused.body
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_configuration_of_two_megabytes_is_published() {
+    let rig = Rig::open().await;
+    confirm(
+        &rig,
+        "edit-config",
+        OWN,
+        &format!("id=long&content={}", "%C3%BC".repeat(1_000_000)),
+    )
+    .await;
+}
+
+#[tokio::test]
+async fn a_clone_is_compared_deleted_and_restored() {
+    let rig = Rig::open().await;
+    for id in ["a.yaml", "b.yaml"] {
+        confirm(&rig, "edit-config", OWN, &format!("id={id}&content=size:+1")).await;
+    }
+    confirm(&rig, "clone-configs", OWN, "into=dev").await;
+    assert!(
+        body(&rig, "compare-configs?with=dev", "")
+            .await
+            .contains("Equal in both: 2")
+    );
+    assert!(body(&rig, "delete-namespace?id=dev", "").await.contains("b.yaml"));
+    assert_eq!(
+        post(&rig, "delete-configs", OWN, "ns=dev&key=DEFAULT_GROUP/b.yaml")
+            .await
+            .status,
+        303
+    );
+    assert!(
+        body(&rig, "compare-configs?with=dev", "")
+            .await
+            .contains("only in public")
+    );
+    let deleted = body(&rig, "configs?ns=dev&deleted=true", "").await;
+    assert!(
+        deleted.contains("id=b.yaml&amp;act=rollback&amp;version=2"),
+        "{deleted}"
+    );
+    confirm(&rig, "config-act", OWN, "ns=dev&id=b.yaml&act=rollback&version=2").await;
+    assert!(
+        body(&rig, "compare-configs?with=dev", "")
+            .await
+            .contains("Equal in both: 2")
+    );
+}
+
+#[tokio::test]
+async fn visitors_see_and_change_only_the_configurations_that_they_may() {
+    let rig = Rig::enforced().await;
+    let admin = signed_in(rig.admin_token().await);
+    for id in ["open", "closed"] {
+        confirm(&rig, "edit-config", &admin, &format!("id={id}&content=text-of-{id}")).await;
+    }
+    let rights = [("public:*:config/open", "r"), ("own:*:*", "rw")];
+    let reader = signed_in(&rig.token_of("ann", &rights).await);
+    let own = body(&rig, "config?id=open", &reader).await;
+    assert!(own.contains("text-of-open") && !own.contains("edit-config"), "{own}");
+    for page in [
+        "configs?q=text",
+        "config?id=closed",
+        "edit-config?id=closed",
+        "config-diff?id=closed&to=1",
+        "config-diff?ns=own&id=closed&with=public",
+        "config-act?id=closed&act=rollback&version=1",
+    ] {
+        assert!(!body(&rig, page, &reader).await.contains("text-of-closed"), "{page}");
+    }
+    let cloned = post(&rig, "clone-configs", &reader, "key=DEFAULT_GROUP/closed&into=own").await;
+    assert!(cloned.status == 403 && !cloned.body.contains("text-of-closed"));
+    let review = post(&rig, "edit-config", &reader, "id=open&content=mine").await;
+    let refused = post(
+        &rig,
+        "edit-config",
+        &reader,
+        &format!("id=open&content=mine&seen={}", seen(&review)),
+    )
+    .await;
+    assert_eq!(refused.status, 403);
+}
