@@ -37,6 +37,8 @@ const LAYERS: &[(&str, u8)] = &[
     ("transport", 3),
     ("wire", 3),
     ("storage", 3),
+    ("outbound", 3),
+    ("certificates", 2),
     ("runtime", 2),
     ("telemetry", 2),
     ("admin-model", 1),

@@ -3,33 +3,15 @@
 //! Redirects are not followed. Otherwise an issuer could choose which servers a node connects to.
 
 use bytes::Bytes;
-use http_body_util::{BodyExt, Empty, Limited};
-use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper::header::{ACCEPT, HOST};
-use hyper::{Request, StatusCode, Uri};
-use hyper_util::rt::TokioIo;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::header::ACCEPT;
+use hyper::{Request, StatusCode};
+use muster_outbound::{Client, Options, explain};
 use muster_runtime::blocking;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
-use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::crypto::ring;
-use tokio_rustls::rustls::pki_types::pem::PemObject;
-use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
-use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
 /// The largest document that is read over HTTP. Key sets with certificates have some 10 KiB.
 const DOCUMENT_BYTES_MAX: usize = 1 << 20;
-/// Where systems keep the certificates of public authorities.
-const PUBLIC_AUTHORITIES: [&str; 3] = [
-    // Debian, Ubuntu, Alpine, Arch
-    "/etc/ssl/certs/ca-certificates.crt",
-    // Fedora, Red Hat
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    // openSUSE
-    "/etc/ssl/ca-bundle.pem",
-];
 
 pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
 
@@ -42,62 +24,14 @@ pub(crate) async fn read(place: &str, authority: Option<&Path>) -> Result<Bytes,
     if !place.starts_with("http://") && !place.starts_with("https://") {
         let path = PathBuf::from(place);
         let content = blocking(move || std::fs::read(path)).await??;
-        return Ok(content.into());
+        return Ok(muster_text::decode_keys(&content).into());
     }
-    let url: Uri = place.parse()?;
-    let is_secure = url.scheme_str() == Some("https");
-    let server = url.authority().ok_or("the URL names no server")?;
-    let port = server.port_u16().unwrap_or(if is_secure { 443 } else { 80 });
-    let host = server.host().trim_matches(['[', ']']).to_owned();
-    let request = Request::get(url.path_and_query().map_or("/", |path| path.as_str()))
-        .header(HOST, server.as_str())
+    let request = Request::get(place)
         .header(ACCEPT, "application/json")
-        .body(Empty::new())?;
-    let stream = TcpStream::connect((host.as_str(), port)).await?;
-    if !is_secure {
-        return exchange(stream, request).await;
-    }
+        .body(Full::default())?;
     let authority = authority.map(Path::to_owned);
-    let connector = blocking(move || connector(authority)).await??;
-    let stream = connector.connect(ServerName::try_from(host)?, stream).await?;
-    exchange(stream, request).await
-}
-
-fn connector(authority: Option<PathBuf>) -> Result<TlsConnector, Error> {
-    let public = || PUBLIC_AUTHORITIES.iter().map(PathBuf::from).find(|path| path.exists());
-    let path = authority
-        .or_else(public)
-        .ok_or("this machine has no list of public authorities, so `authority` must be set")?;
-    let certificates = CertificateDer::pem_file_iter(&path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let certificates = certificates.map_err(|error| format!("{}: {error}", path.display()))?;
-    let mut roots = RootCertStore::empty();
-    // Lists of public authorities can contain some that rustls does not know.
-    if roots.add_parsable_certificates(certificates).0 == 0 {
-        return Err(format!("{}: contains no certificate of an authority", path.display()).into());
-    }
-    let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(roots)
-        .with_no_client_auth();
-    Ok(TlsConnector::from(Arc::new(config)))
-}
-
-async fn exchange<S>(stream: S, request: Request<Empty<Bytes>>) -> Result<Bytes, Error>
-where
-    S: AsyncRead + AsyncWrite + Unpin + Send,
-{
-    let (sender, connection) = handshake(TokioIo::new(stream)).await?;
-    let answer = answer(sender, request);
-    tokio::pin!(answer, connection);
-    tokio::select! {
-        read = &mut answer => read,
-        // The server may close the connection right after its answer.
-        _ = &mut connection => answer.await,
-    }
-}
-
-async fn answer(mut sender: SendRequest<Empty<Bytes>>, request: Request<Empty<Bytes>>) -> Result<Bytes, Error> {
-    let response = sender.send_request(request).await?;
+    let client = blocking(move || Client::new(Options::external(authority.as_deref()))).await??;
+    let response = client.request(request).await.map_err(|error| explain(&error))?;
     if response.status() != StatusCode::OK {
         return Err(format!("the server answers {}", response.status()).into());
     }
@@ -109,10 +43,12 @@ async fn answer(mut sender: SendRequest<Empty<Bytes>>, request: Request<Empty<By
 mod tests {
     use super::*;
     use rcgen::{CertificateParams, KeyPair};
+    use std::sync::Arc;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
     use tokio_rustls::TlsAcceptor;
     use tokio_rustls::rustls::ServerConfig;
+    use tokio_rustls::rustls::crypto::ring;
     use tokio_rustls::rustls::pki_types::PrivatePkcs8KeyDer;
 
     /// Reads from a server that answers one request with `response`. Also returns the request.
@@ -136,6 +72,7 @@ mod tests {
         let (read, asked) = against("HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}".to_owned()).await;
         assert_eq!(read.unwrap(), "{}");
         assert!(asked.starts_with("get /keys?v=1 http/1.1\r\n"), "{asked}");
+        assert!(asked.contains("user-agent: muster/"), "{asked}");
         assert!(asked.contains("host: 127.0.0.1:"), "{asked}");
     }
 
@@ -196,7 +133,10 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("ca.pem");
         std::fs::write(&path, "no certificate").unwrap();
-        let error = connector(Some(path)).err().unwrap().to_string();
-        assert!(error.ends_with("contains no certificate of an authority"), "{error}");
+        let error = read("https://127.0.0.1:1/keys", Some(&path))
+            .await
+            .unwrap_err()
+            .to_string();
+        assert!(error.contains("ca.pem: holds no certificate"), "{error}");
     }
 }

@@ -15,17 +15,16 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::header::CONTENT_TYPE;
 use hyper::{Request, StatusCode, Uri};
-use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::capture_connection;
-use hyper_util::rt::TokioExecutor;
 use muster_model::{InstanceChange, MemberId};
 use muster_naming::{NamePattern, Naming, RequestedChange};
+use muster_outbound::{Client, FileError, Options, explain};
 use muster_runtime::{Clock, TaskKind, Tasks};
-use muster_sdk::{Connector, Tls, innermost};
 use muster_transport::{HandlerError, Route, Transport};
 use ring::hmac;
 use serde_json::{Value, json};
 use std::iter::once;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -57,7 +56,7 @@ struct Server {
     /// Often contains a secret, so no log and no error shows it.
     url: Uri,
     key: Option<hmac::Key>,
-    http: Client<Connector, Full<Bytes>>,
+    http: Client,
 }
 
 /// The server that gets the changes, and which ones it gets.
@@ -80,15 +79,13 @@ pub struct Webhook {
 pub enum WebhookError {
     #[error("contains no URL such as https://hooks.example/muster, without a login")]
     NotAUrl,
-    #[error("contains a URL with https, which needs the authority that signs the certificate of the server")]
-    NoAuthority,
     #[error(transparent)]
-    Tls(#[from] muster_sdk::Error),
+    Tls(#[from] FileError),
 }
 
 impl Webhook {
     /// `services` must match a part of `NAMESPACE/GROUP/SERVICE`, and `events` are the names of the wanted events. If there is none,
-    /// all are wanted. Requests are signed with `key`. A URL with `https` needs `tls`.
+    /// all are wanted. Requests are signed with `key`. Without `authority`, those of this machine are trusted.
     ///
     /// # Errors
     /// [`WebhookError`].
@@ -97,20 +94,17 @@ impl Webhook {
         key: Option<&[u8]>,
         services: NamePattern,
         events: Vec<String>,
-        tls: Option<&Tls>,
+        authority: Option<&Path>,
     ) -> Result<Self, WebhookError> {
         let url: Uri = url.parse().map_err(|_| WebhookError::NotAUrl)?;
         let is_clean = url.authority().is_some_and(|server| !server.as_str().contains('@'));
-        match url.scheme_str() {
-            Some("http") if is_clean => {}
-            Some("https") if is_clean && tls.is_some() => {}
-            Some("https") if is_clean => return Err(WebhookError::NoAuthority),
-            _ => return Err(WebhookError::NotAUrl),
+        if !is_clean || !matches!(url.scheme_str(), Some("http" | "https")) {
+            return Err(WebhookError::NotAUrl);
         }
         let server = Server {
             url,
             key: key.map(|key| hmac::Key::new(hmac::HMAC_SHA256, key)),
-            http: Client::builder(TokioExecutor::new()).build(Connector::new(tls)?),
+            http: Client::new(Options::external(authority))?,
         };
         Ok(Self {
             server: Arc::new(server),
@@ -284,7 +278,7 @@ impl Server {
             let response = self.http.request(request).await.map_err(|error| {
                 // Errors of TLS name the host.
                 let host = self.url.host().unwrap_or_default();
-                innermost(&error).replace(host, "***")
+                explain(&error).replace(host, "***")
             })?;
             let status = response.status();
             drop(Limited::new(response.into_body(), ANSWER_BYTES_MAX).collect().await);
@@ -324,10 +318,7 @@ mod tests {
                 .map(|error| error.to_string())
         };
         assert_eq!(error("http://hooks.example/muster?key=secret"), None);
-        assert_eq!(
-            error("https://hooks.example/secret"),
-            Some(WebhookError::NoAuthority.to_string())
-        );
+        assert_eq!(error("https://hooks.example/secret"), None);
         for url in [
             "",
             "hooks.example/secret",

@@ -32,7 +32,7 @@ impl Client {
     /// Creates a client. It connects when it sends the first request.
     ///
     /// # Errors
-    /// [`Error::BadServer`], [`Error::NoAuthority`], [`Error::BadFile`].
+    /// [`Error::BadServer`], [`Error::BadFile`].
     pub fn new(config: &Config) -> Result<Self, Error> {
         Ok(Self {
             servers: Arc::new(Servers::new(config)?),

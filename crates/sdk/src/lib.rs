@@ -48,7 +48,7 @@
 //!
 //! - `reqwest` adds `ServiceNames`, with which clients of `reqwest-middleware` 0.5 call services by name.
 //! - `traces` adds `Traces`, which sends the spans of the program to Zipkin, or to a collector for OpenTelemetry.
-//! - `operator` adds the parts of [`Client`] that the server of muster uses for its own requests, such as `Connector`.
+//! - `operator` adds parts of [`Client`] for other HTTP requests, such as `Connector`.
 
 #![warn(missing_docs)]
 // On docs.rs, each item says which feature it needs.
@@ -62,8 +62,6 @@ pub mod typed;
 mod accounts;
 mod admin;
 mod admin_configs;
-#[cfg(any(feature = "operator", feature = "traces"))]
-mod authorization;
 mod beat;
 mod changes;
 mod client;
@@ -107,4 +105,4 @@ pub use servers::AGENT;
 pub use watch::Watch;
 
 #[cfg(feature = "operator")]
-pub use {authorization::basic_authorization, connect::Connector, servers::innermost};
+pub use {connect::Connector, muster_outbound::basic_authorization, servers::innermost};

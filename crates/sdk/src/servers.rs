@@ -10,6 +10,7 @@ use hyper::header::HeaderValue;
 use hyper::{Method, Request, StatusCode};
 use hyper_util::client::legacy::Client as HyperClient;
 use hyper_util::rt::TokioExecutor;
+use muster_outbound::explain;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
@@ -104,9 +105,6 @@ impl Servers {
         if addresses.is_empty() {
             return Err(Error::BadServer(String::new()));
         }
-        if let (Some(secure), None) = (addresses.iter().find(|address| address.tls), &config.tls) {
-            return Err(Error::NoAuthority(secure.text.clone()));
-        }
         let connector = Connector::new(config.tls.as_ref())?;
         let authorization = match &config.token {
             Some(token) => Some(bearer(token).ok_or(Error::BadToken)?),
@@ -191,7 +189,7 @@ impl Servers {
             let server = address.text.clone();
             let exchange = async {
                 let request = self.request(address, &call)?;
-                self.http.request(request).await.map_err(|error| innermost(&error))
+                self.http.request(request).await.map_err(|error| explain(&error))
             };
             match tokio::time::timeout(call.timeout, exchange).await {
                 Ok(Ok(response)) if response.status().is_success() => return Ok((server, response.into_body())),
@@ -246,8 +244,8 @@ impl Servers {
         let exchange = async {
             let response = match self.http.request(request).await {
                 Ok(response) => response,
-                Err(error) if error.is_connect() => return Attempt::NotSent(innermost(&error)),
-                Err(error) => return Attempt::NoAnswer(innermost(&error)),
+                Err(error) if error.is_connect() => return Attempt::NotSent(explain(&error)),
+                Err(error) => return Attempt::NoAnswer(explain(&error)),
             };
             let status = response.status();
             match Limited::new(response.into_body(), ANSWER_BYTES_MAX).collect().await {
@@ -295,6 +293,7 @@ fn refusal(server: String, status: StatusCode, body: &[u8]) -> Error {
 }
 
 /// The innermost cause, which is "connection refused" and not just "client error".
+#[cfg(feature = "operator")]
 pub fn innermost(error: &dyn std::error::Error) -> String {
     let mut deepest = error;
     while let Some(source) = deepest.source() {
@@ -384,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_in_tls_needs_an_authority_that_can_be_read() {
+    fn a_server_in_tls_needs_no_authority_but_a_named_one_must_be_readable() {
         let with = |tls| {
             Servers::new(&Config {
                 servers: vec!["h:1".to_owned(), "https://h:2".to_owned()],
@@ -392,7 +391,7 @@ mod tests {
                 ..Config::default()
             })
         };
-        assert!(matches!(with(None), Err(Error::NoAuthority(server)) if server == "h:2"));
+        assert!(with(None).is_ok());
         let tls = crate::connect::Tls {
             authority: "/nowhere/ca.crt".into(),
             identity: None,

@@ -1,9 +1,9 @@
 //! Sends the traces of a program to Zipkin, or to a collector for OpenTelemetry.
 
-use crate::authorization::basic_authorization;
-use crate::connect::{Connector, Tls};
+use crate::connect::Connector;
 use crate::error::Error;
 use http::{HeaderMap, HeaderValue};
+use muster_outbound::{Options, basic_authorization};
 use muster_telemetry::{CollectorUrl, Config, NotACollector, Recorder, TraceContext, propagate};
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -149,24 +149,21 @@ impl TracesBuilder {
     /// Begins to send what [`Traces::layer`] records, until the returned value is dropped.
     ///
     /// # Errors
-    /// [`Error::BadCollector`], [`Error::NoAuthority`], [`Error::BadFile`].
+    /// [`Error::BadCollector`], [`Error::BadFile`].
     ///
     /// # Panics
     /// There is a collector, and the caller is not in a tokio runtime.
     pub fn start(self) -> Result<Traces, Error> {
         let config = Config {
-            zipkin: self.collector(self.zipkin.as_deref())?,
-            otlp: self.collector(self.otlp.as_deref())?,
+            zipkin: Self::collector(self.zipkin.as_deref())?,
+            otlp: Self::collector(self.otlp.as_deref())?,
             service_name: self.service,
             address: None,
             traces_per_second: self.per_second,
             authorization: self.authorization,
         };
-        let tls = self.authority.map(|authority| Tls {
-            authority,
-            identity: None,
-        });
-        let started = muster_telemetry::start(Connector::new(tls.as_ref())?, &config, now_us);
+        let connector = Connector::with(Options::external(self.authority.as_deref()))?;
+        let started = muster_telemetry::start(connector, &config, now_us);
         let (recorder, exporters) = started.unzip();
         let sending = exporters.map(|mut exporters| {
             let (stop, stopped) = oneshot::channel::<()>();
@@ -183,15 +180,10 @@ impl TracesBuilder {
         Ok(Traces { recorder, sending })
     }
 
-    fn collector(&self, url: Option<&str>) -> Result<Option<CollectorUrl>, Error> {
+    fn collector(url: Option<&str>) -> Result<Option<CollectorUrl>, Error> {
         let Some(url) = url else { return Ok(None) };
         let bad = |error: NotACollector| Error::BadCollector(error.to_string());
-        let url: CollectorUrl = url.parse().map_err(bad)?;
-        match url.is_secure() && self.authority.is_none() {
-            // The address can contain the key for a collector.
-            true => Err(Error::NoAuthority("the collector of traces".to_owned())),
-            false => Ok(Some(url)),
-        }
+        url.parse().map(Some).map_err(bad)
     }
 }
 

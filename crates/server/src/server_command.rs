@@ -7,8 +7,8 @@ use crate::signals::StopRequests;
 use crate::{logging, node};
 use anyhow::Context;
 use clap::Args;
+use muster_outbound::{Connector, Options};
 use muster_runtime::Clock;
-use muster_sdk::Connector;
 use muster_telemetry::Exporters;
 use std::ffi::OsString;
 use std::io;
@@ -150,7 +150,8 @@ pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
     // Later, a package upgrade may have replaced the file, and the system then reports another path.
     let program = std::env::current_exe();
     let clock = Clock::system();
-    let connector = Connector::new(settings.tracing_tls().as_ref()).context("tracing.authority")?;
+    let connector =
+        Connector::new(Options::external(settings.tracing.authority.as_deref())).context("tracing.authority")?;
     let started = muster_telemetry::start(connector, &settings.tracing()?, move || clock.wall_us());
     let (recorder, mut exporters) = started.unzip();
     let log_levels = logging::start(&settings.log, recorder)?;

@@ -196,6 +196,7 @@ impl<C: Connect + Clone + Send + Sync + 'static> Exporter<C> {
     async fn post(&self) -> Result<(), Box<dyn Error + Send + Sync>> {
         let body = self.format.encode(&self.batch);
         let mut request = Request::post(&self.url)
+            .header(hyper::header::USER_AGENT, concat!("muster/", env!("CARGO_PKG_VERSION")))
             .header(CONTENT_TYPE, self.format.content_type())
             .body(Full::from(body))?;
         if let Some(login) = &self.authorization {

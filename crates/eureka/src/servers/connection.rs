@@ -8,12 +8,11 @@ use form_urlencoded::byte_serialize;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::header::{ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, HeaderValue};
 use hyper::{Method, Request, StatusCode};
-use hyper_util::client::legacy::Client;
-use hyper_util::rt::TokioExecutor;
-use muster_sdk::{Connector, Tls, basic_authorization, innermost};
+use muster_outbound::{Client, FileError, Options, basic_authorization, explain};
 use serde::Serialize;
 use serde_json::Value;
 use std::borrow::Cow;
+use std::path::Path;
 use std::time::Duration;
 
 /// The header in which Eureka servers say what they are, and what muster says. A node answers 421 to other nodes, because the address
@@ -31,7 +30,7 @@ const ANSWER_BYTES_MAX: usize = 8 << 20;
 pub struct Server {
     pub(super) url: String,
     authorization: Option<HeaderValue>,
-    http: Client<Connector, Full<Bytes>>,
+    http: Client,
     /// The most instances that are copied from this server.
     pub(super) copies_max: usize,
 }
@@ -77,12 +76,12 @@ impl Server {
     /// `url` is the address for clients, such as `http://eureka-1:8761/eureka/`, and `login` is `USER:PASSWORD`.
     ///
     /// # Errors
-    /// A file of `tls` cannot be read.
-    pub fn new(url: &str, login: Option<&str>, tls: Option<&Tls>) -> Result<Self, muster_sdk::Error> {
+    /// The file `authority` cannot be read.
+    pub fn new(url: &str, login: Option<&str>, authority: Option<&Path>) -> Result<Self, FileError> {
         Ok(Self {
             url: url.trim_end_matches('/').to_owned(),
             authorization: login.map(basic_authorization),
-            http: Client::builder(TokioExecutor::new()).build(Connector::new(tls)?),
+            http: Client::new(Options::direct(authority))?,
             copies_max: usize::MAX,
         })
     }
@@ -144,7 +143,7 @@ impl Server {
             .map_err(|error| Error::Failed(error.to_string()))?;
         let exchange = async {
             let response = self.http.request(request).await;
-            let response = response.map_err(|error| Error::Failed(innermost(&error)))?;
+            let response = response.map_err(|error| Error::Failed(explain(&error)))?;
             match response.status() {
                 StatusCode::MISDIRECTED_REQUEST => return Err(Error::Replaced),
                 StatusCode::NOT_FOUND => return Ok(None),

@@ -48,8 +48,7 @@ impl Config {
     }
 
     pub(super) fn rustls(&self, files: &Files, protocol: Protocol) -> Result<ServerConfig, LoadError> {
-        let chain = files.certificates(&self.certificate)?;
-        let key = files.private_key(&self.key)?;
+        let (chain, key) = files.chain_and_key(&self.certificate, &self.key)?;
         let clients = self.client_authority.as_deref();
         let clients = clients.map(|path| files.authorities(path)).transpose()?;
         server_config(chain, key, clients, protocol).map_err(|source| LoadError::Pair {

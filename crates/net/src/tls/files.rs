@@ -1,6 +1,7 @@
 //! Reads certificates and keys.
 
 use super::validity;
+use muster_certificates::{authorities, certificates, chain_of, ends_at, private_key};
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -9,7 +10,6 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 use tokio_rustls::rustls;
 use tokio_rustls::rustls::RootCertStore;
-use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 /// Why certificates and keys cannot be used.
@@ -17,22 +17,14 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 pub enum LoadError {
     #[error("{path}: {source}")]
     Read { path: PathBuf, source: io::Error },
-    #[error("{path}: not PEM: {reason}")]
-    Pem { path: PathBuf, reason: String },
-    #[error("{path}: holds no certificate in PEM")]
-    NoCertificate { path: PathBuf },
-    #[error("{path}: holds no private key in PEM")]
-    NoKey { path: PathBuf },
-    #[error("{path}: the private key has a passphrase, which is not supported")]
-    LockedKey { path: PathBuf },
+    #[error(transparent)]
+    File(#[from] muster_certificates::Error),
     #[error("certificate {certificate} and key {key}: {source}")]
     Pair {
         certificate: PathBuf,
         key: PathBuf,
         source: rustls::Error,
     },
-    #[error("{path}: cannot be used as an authority: {reason}")]
-    Authority { path: PathBuf, reason: String },
     #[error("{path}: line {line} is not a key of 64 hexadecimal digits, such as `muster key new` prints")]
     ClusterKey { path: PathBuf, line: usize },
     #[error("{path}: holds no key. `muster key new` prints one")]
@@ -101,11 +93,16 @@ impl Files {
         self.contents(path)
     }
 
-    /// A certificate and those that prove it. All are needed, so the first end counts.
-    pub(super) fn certificates(&self, path: &Path) -> Result<Vec<CertificateDer<'static>>, LoadError> {
-        let found = self.read_certificates(path)?;
+    /// A key, and its certificate with those that prove it, in the order of TLS. All are needed, so the first end counts.
+    pub(super) fn chain_and_key(
+        &self,
+        path: &Path,
+        key_path: &Path,
+    ) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), LoadError> {
+        let found = certificates(path, self.contents(path))?;
         self.set_end(path, ends(&found).min());
-        Ok(found)
+        let key = private_key(key_path, self.secret(key_path))?;
+        Ok((chain_of((key_path, &key), (path, found))?, key))
     }
 
     fn set_end(&self, path: &Path, end: Option<u64>) {
@@ -114,54 +111,18 @@ impl Files {
         }
     }
 
-    fn read_certificates(&self, path: &Path) -> Result<Vec<CertificateDer<'static>>, LoadError> {
-        let read: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(self.contents(path)).collect();
-        let found = read.map_err(|error| LoadError::Pem {
-            path: path.to_owned(),
-            reason: error.to_string(),
-        })?;
-        if found.is_empty() {
-            return Err(LoadError::NoCertificate { path: path.to_owned() });
-        }
-        Ok(found)
-    }
-
     /// The certificates of the authorities that are trusted. One is enough, so the last end counts: a new authority is added long
     /// before the old one is removed.
     pub(super) fn authorities(&self, path: &Path) -> Result<RootCertStore, LoadError> {
-        let mut roots = RootCertStore::empty();
-        let found = self.read_certificates(path)?;
+        let found = certificates(path, self.contents(path))?;
         self.set_end(path, ends(&found).max());
-        for certificate in found {
-            roots.add(certificate).map_err(|error| LoadError::Authority {
-                path: path.to_owned(),
-                reason: error.to_string(),
-            })?;
-        }
-        Ok(roots)
-    }
-
-    pub(super) fn private_key(&self, path: &Path) -> Result<PrivateKeyDer<'static>, LoadError> {
-        use rustls::pki_types::pem::Error;
-        let pem = self.secret(path);
-        PrivateKeyDer::from_pem_slice(pem).map_err(|error| {
-            let path = path.to_owned();
-            let locked = String::from_utf8_lossy(pem).contains("ENCRYPTED");
-            match error {
-                _ if locked => LoadError::LockedKey { path },
-                Error::NoItemsFound => LoadError::NoKey { path },
-                other => LoadError::Pem {
-                    path,
-                    reason: other.to_string(),
-                },
-            }
-        })
+        Ok(authorities(path, &found)?)
     }
 }
 
 /// Returns when each certificate ends.
 fn ends(certificates: &[CertificateDer<'static>]) -> impl Iterator<Item = u64> {
-    certificates.iter().filter_map(|one| validity::ends_at(one))
+    certificates.iter().filter_map(|one| ends_at(one))
 }
 
 #[cfg(test)]
@@ -175,9 +136,10 @@ mod tests {
         let folder = Folder::with(&authority.server());
         let (expired, valid) = (authority.expired_member("a"), authority.pem());
         folder.write("all.crt", &format!("{}{valid}", expired.certificate));
-        let path = folder.path("all.crt");
-        let files = Files::read(std::slice::from_ref(&path)).unwrap();
-        files.certificates(&path).unwrap();
+        folder.write("all.key", &expired.key);
+        let (path, key) = (folder.path("all.crt"), folder.path("all.key"));
+        let files = Files::read(&[path.clone(), key.clone()]).unwrap();
+        files.chain_and_key(&path, &key).unwrap();
         assert_eq!(files.0[&path].end.get(), Some(1_577_836_800));
         files.authorities(&path).unwrap();
         assert!(files.0[&path].end.get() > Some(1_577_836_800));

@@ -94,11 +94,15 @@ impl Proof {
                 key,
                 authority,
                 ..
-            } => Identity {
-                chain: files.certificates(certificate)?,
-                key: files.private_key(key)?,
-                authorities: files.authorities(authority)?,
-            },
+            } => {
+                let (chain, key) = files.chain_and_key(certificate, key)?;
+                let authorities = files.authorities(authority)?;
+                Identity {
+                    chain,
+                    key,
+                    authorities,
+                }
+            }
         };
         let files = self.files();
         identity.ends().map_err(|source| LoadError::Pair {

@@ -168,7 +168,7 @@ impl NamingBuilder {
         self
     }
 
-    /// Sets the PEM file with the certificates that sign those of `https` servers.
+    /// Sets the PEM file with the certificates that sign those of `https` servers. The default is the authorities of this machine.
     pub fn certificate_authority(mut self, file: impl Into<PathBuf>) -> Self {
         self.authority = Some(file.into());
         self
@@ -227,7 +227,7 @@ impl NamingBuilder {
     /// Creates the client. It connects at once, and does not wait for that.
     ///
     /// # Errors
-    /// [`Error::BadServer`], [`Error::NoAuthority`], [`Error::BadFile`].
+    /// [`Error::BadServer`], [`Error::BadFile`].
     ///
     /// # Panics
     /// The caller is not in a tokio runtime.
@@ -284,11 +284,7 @@ impl NamingBuilder {
         }
         let address = |text: &String| {
             let address = Address::parse(text).filter(|address| address.grpc_url().is_some());
-            let address = address.ok_or_else(|| Error::BadServer(text.clone()))?;
-            match address.tls && self.authority.is_none() {
-                true => Err(Error::NoAuthority(address.text)),
-                false => Ok(address),
-            }
+            address.ok_or_else(|| Error::BadServer(text.clone()))
         };
         self.servers.iter().map(address).collect()
     }

@@ -4,12 +4,14 @@
 //! connections reconnect unnoticed. Here tonic only encodes the messages, and hyper keeps the connection.
 
 use crate::connect::Connector;
-use crate::servers::{Address, innermost};
+use crate::servers::Address;
 use futures_util::future::BoxFuture;
 use hyper::body::Incoming;
 use hyper::client::conn::http2::{Builder, SendRequest};
 use hyper::{Request, Response, Uri};
+use hyper_util::client::legacy::connect::HttpInfo;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
+use muster_outbound::explain;
 use std::task::{Context, Poll};
 use tokio::task::JoinSet;
 use tonic::body::Body;
@@ -52,15 +54,21 @@ impl Connection {
         let url = address.grpc_url().ok_or("there is no port for gRPC above this one")?;
         let url = Uri::try_from(url).map_err(|error| error.to_string())?;
         let opening = connector.clone().call(url.clone());
-        let stream = opening.await.map_err(|error| innermost(error.as_ref()))?;
-        let local_ip = stream.inner().local_ip().map_err(|error| error.to_string())?;
+        let stream = opening.await.map_err(|error| explain(error.as_ref()))?;
+        let mut details = http::Extensions::new();
+        stream.describe().get_extras(&mut details);
+        let local_ip = details
+            .get::<HttpInfo>()
+            .ok_or("the connection has no address")?
+            .local_addr()
+            .ip();
         let mut http2 = Builder::new(TokioExecutor::new());
         http2
             .timer(TokioTimer::new())
             .initial_stream_window_size(WINDOW_BYTES)
             .initial_connection_window_size(WINDOW_BYTES);
         let handshake = http2.handshake(stream).await;
-        let (requests, connection) = handshake.map_err(|error| innermost(&error))?;
+        let (requests, connection) = handshake.map_err(|error| explain(&error))?;
         let mut driver = JoinSet::new();
         driver.spawn(async move {
             // Its end also ends the stream of the session, which says why.

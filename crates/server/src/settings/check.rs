@@ -121,11 +121,6 @@ impl Settings {
             "eureka.peers",
             "must be addresses such as http://eureka-1:8761/eureka/, without a login; see `eureka.peers_login_file`",
         );
-        wrong.refuse_if(
-            self.eureka.peers_authority.is_none() && self.eureka.peers.iter().any(|url| url.starts_with("https")),
-            "eureka.peers_authority",
-            "is needed, because `eureka.peers` has an address with https",
-        );
         let (given, other) = match self.grpc.listen {
             Some(_) => ("grpc.listen", "must differ from the address for other members"),
             None => ("peer_listen", "must differ from the address for gRPC clients"),
@@ -300,14 +295,8 @@ impl Settings {
             ("tracing.zipkin", &self.tracing.zipkin),
             ("tracing.otlp", &self.tracing.otlp),
         ] {
-            match url.as_ref().map(|url| url.parse::<CollectorUrl>()) {
-                Some(Err(error)) => wrong.refuse_if(true, key, &error.to_string()),
-                Some(Ok(url)) => wrong.refuse_if(
-                    url.is_secure() && self.tracing.authority.is_none(),
-                    "tracing.authority",
-                    &format!("is needed, because `{key}` has an address with https"),
-                ),
-                None => {}
+            if let Some(Err(error)) = url.as_ref().map(|url| url.parse::<CollectorUrl>()) {
+                wrong.refuse_if(true, key, &error.to_string());
             }
         }
         wrong.refuse_if(
@@ -396,7 +385,7 @@ mod tests {
         assert_eq!(peer("http://eureka-1:8761/eureka/"), [""; 0]);
         assert_eq!(peer("http://ann:secret@eureka-1:8761/eureka/"), ["eureka.peers"]);
         assert_eq!(peer("eureka-1:8761"), ["eureka.peers"]);
-        assert_eq!(peer("https://eureka-1/eureka/"), ["eureka.peers_authority"]);
+        assert_eq!(peer("https://eureka-1/eureka/"), [""; 0]);
         assert_eq!(refused(|s| s.raft.election_max_ms = 400), ["raft.election_min_ms"]);
         assert_eq!(
             refused(|s| s.membership.dead_after_ms = 1_000),
@@ -422,7 +411,7 @@ mod tests {
         let collector = |s: &mut Settings| s.tracing.zipkin = Some("zipkin:9411".to_owned());
         assert_eq!(refused(collector), ["tracing.zipkin"]);
         let secured = |s: &mut Settings| s.tracing.otlp = Some("https://collector".to_owned());
-        assert_eq!(refused(secured), ["tracing.authority"]);
+        assert_eq!(refused(secured), [""; 0]);
     }
 
     #[test]

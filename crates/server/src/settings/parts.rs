@@ -18,14 +18,6 @@ fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
-/// Trusts the servers whose certificates `authority` signs. Sends no client certificate.
-fn client_tls(authority: Option<PathBuf>) -> Option<muster_sdk::Tls> {
-    authority.map(|authority| muster_sdk::Tls {
-        authority,
-        identity: None,
-    })
-}
-
 /// Reads the login `USER:PASSWORD` from the file that the setting `key` names.
 fn read_login(key: &str, path: Option<&Path>) -> anyhow::Result<Option<String>> {
     let Some(path) = path else { return Ok(None) };
@@ -194,10 +186,9 @@ impl Settings {
     pub fn eureka_servers(&self) -> anyhow::Result<Vec<muster_eureka::Server>> {
         let given = &self.eureka;
         let login = read_login("eureka.peers_login_file", given.peers_login_file.as_deref())?;
-        let tls = client_tls(given.peers_authority.clone());
         let copies_max = self.source_share().of(self.ephemeral.instances_max);
         let server = |url: &String| {
-            let server = muster_eureka::Server::new(url, login.as_deref(), tls.as_ref())?;
+            let server = muster_eureka::Server::new(url, login.as_deref(), given.peers_authority.as_deref())?;
             Ok(server.with_copies_max(copies_max))
         };
         given.peers.iter().map(server).collect()
@@ -216,14 +207,13 @@ impl Settings {
         let url = muster_text::read_secret(path).context("webhook.url_file")?;
         let key = given.key_file.as_deref().map(read_webhook_key).transpose();
         let key = key.context("webhook.key_file")?;
-        let tls = client_tls(given.authority.clone());
         // `check` has refused wrong patterns.
         let services = NamePattern::parse(&given.services).context("webhook.services")?;
         let (key, events) = (
             key.as_deref().map(str::as_bytes),
             given.events.iter().map(|event| event.to_ascii_lowercase()).collect(),
         );
-        let webhook = Webhook::new(url.trim(), key, services, events, tls.as_ref());
+        let webhook = Webhook::new(url.trim(), key, services, events, given.authority.as_deref());
         webhook.map(Some).with_context(named)
     }
 
@@ -351,11 +341,6 @@ impl Settings {
         }
     }
 
-    /// The certificates for collectors with `https`.
-    pub fn tracing_tls(&self) -> Option<muster_sdk::Tls> {
-        client_tls(self.tracing.authority.clone())
-    }
-
     /// What is traced, and where the traces go.
     ///
     /// # Errors
@@ -371,7 +356,7 @@ impl Settings {
             traces_per_second: given.traces_per_second,
             zipkin: collector(&given.zipkin),
             otlp: collector(&given.otlp),
-            authorization: login.as_deref().map(muster_sdk::basic_authorization),
+            authorization: login.as_deref().map(muster_outbound::basic_authorization),
         })
     }
 

@@ -158,7 +158,9 @@ fn files_that_cannot_be_used_are_named() {
         ("tls.key", "no certificate", &|c| c.certificate = folder.path("tls.key")),
         ("tls.crt", "no private key", &|c| c.key = folder.path("tls.crt")),
         ("locked.key", "passphrase", &|c| c.key = folder.path("locked.key")),
-        ("other.key", "tls.crt and key", &|c| c.key = folder.path("other.key")),
+        ("other.key", "does not belong to a certificate", &|c| {
+            c.key = folder.path("other.key")
+        }),
         ("empty", "no certificate", &|c| {
             c.client_authority = Some(folder.path("empty"));
         }),

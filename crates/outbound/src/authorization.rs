@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use http::HeaderValue;
+use hyper::header::HeaderValue;
 
 /// Returns the header `Authorization` for a login, which is `USER:PASSWORD`.
 pub fn basic_authorization(login: &str) -> HeaderValue {

@@ -1,0 +1,18 @@
+//! Certificates and keys, as tools really write them.
+//!
+//! - [`certificates`], [`authorities`] and [`private_key`] read PEM and DER. [`chain_of`] puts a chain in order.
+//! - [`client_config`] says which servers a client trusts.
+//! - [`explain`] turns an error of TLS into a sentence that says what to do.
+//!
+//! No error contains a part of a key.
+
+mod chain;
+mod client;
+mod explain;
+mod files;
+mod verifier;
+
+pub use chain::{chain_of, ends_at};
+pub use client::client_config;
+pub use explain::explain;
+pub use files::{Error, authorities, certificates, private_key};
