@@ -16,7 +16,7 @@ port=$(python3 ../free_ports.py 0 1 2 1000 1001)
 node=http://127.0.0.1:$port provider=http://127.0.0.1:$((port + 1)) consumer=http://127.0.0.1:$((port + 2))
 export MUSTER_SERVER=127.0.0.1:$port EUREKA=$node AUTHORIZATION_SERVER=$node ZIPKIN=$node
 
-trap 'jobs -p | xargs -r kill -KILL 2> /dev/null' EXIT
+trap 'jobs -p | xargs -r kill -KILL 2> /dev/null || true' EXIT
 
 # expect WHAT PATTERN COMMAND...: the output of the command must match the pattern.
 expect() { within 0 "$@"; }
