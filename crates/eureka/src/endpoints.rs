@@ -131,10 +131,6 @@ fn deny(_: &str, _: &Asked<'_>) -> Reply {
 /// Returns the path in the form of the rows above. Clients also send `/eureka/v2`, double slashes and a slash at the end, and ids
 /// may contain slashes.
 fn plain_path(path: &str) -> Cow<'_, str> {
-    // Spring's server has this page at its root.
-    if path == "/lastn" {
-        return ROOT.into();
-    }
     let Some(below) = path
         .strip_prefix(ROOT)
         .filter(|below| below.is_empty() || below.starts_with('/'))
@@ -352,7 +348,6 @@ mod tests {
             ("/eureka/apps/A/http://h/", "/eureka/apps/A/http:%2F%2Fh%2F"),
             ("/eureka/apps/A/a//b/status/", "/eureka/apps/A/a%2F%2Fb/status"),
             ("/eureka/peerreplication//batch/", "/eureka/peerreplication/batch"),
-            ("/lastn", "/eureka"),
             ("/eureka/apps/A/status", "/eureka/apps/A/status"),
             ("/eureka/instances/a/b", "/eureka/instances/a%2Fb"),
             ("/eureka/v2/vips/a/b/", "/eureka/vips/a%2Fb"),
