@@ -307,7 +307,13 @@ async fn every_get_answers_as_described() {
             well += usize::from(answer.status == 200);
         }
         // These endpoints need an OAuth2 client, its token, or an administrator.
-        let needs_more = ["oauth_login_page", "oauth_userinfo", "admin_snapshot_save"].contains(&endpoint.name);
+        let needs_more = [
+            "oauth_login_page",
+            "oauth_userinfo",
+            "oauth_check_token_get",
+            "admin_snapshot_save",
+        ]
+        .contains(&endpoint.name);
         if endpoint.is_offered() && !needs_more {
             let query = filled(endpoint, |parameter| parameter.required);
             let answer = ask(&rig, "get", &format!("{}?{query}", at(endpoint, path)), "").await;

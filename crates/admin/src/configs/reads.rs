@@ -9,7 +9,7 @@ use muster_admin_model::configs::{
 use muster_config::{Entry, Operation, Search, Version};
 use muster_http::extract::{Authorized, Json, Params};
 use muster_http::failure::Failure;
-use muster_model::ConfigKey;
+use muster_model::{ConfigKey, Resource};
 use muster_operations::config_listeners;
 use muster_wire::{Refusal, v1};
 use schemars::JsonSchema;
@@ -75,6 +75,7 @@ pub(crate) async fn list(call: Authorized, Params(filter): Params<Filter>) -> Re
 }
 
 pub(crate) async fn counts(call: Authorized) -> Result<Json<ConfigCounts>, Failure> {
+    call.naming.check_read(&call.context, Resource::Anything)?;
     let counts = call.configs()?.namespaces(&call.context).into_iter();
     Ok(Json(ConfigCounts {
         namespaces: counts.map(|(id, count)| (id.to_string(), count as u64)).collect(),

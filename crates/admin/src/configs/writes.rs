@@ -8,6 +8,7 @@ use muster_admin_model::configs::{
 use muster_config::{Effect, Expect, Gray, Policy, ROLLOUT, Rule, Step};
 use muster_http::extract::{Authorized, Json, Params};
 use muster_http::failure::Failure;
+use muster_model::Resource;
 use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -71,6 +72,7 @@ pub(crate) async fn publish(
     Params(condition): Params<Condition>,
     Params(audience): Params<Audience>,
 ) -> Changed {
+    call.naming.check_write(&call.context, Resource::Anything)?;
     let draft = body::<ConfigValue>(&call, r#"{"content": "a: 1", "format": "yaml"}"#)?.into();
     let (store, context, expect) = (call.configs()?, &call.context, condition.into());
     let published = match audience.gray()? {
@@ -131,6 +133,7 @@ pub(crate) struct Import {
 }
 
 pub(crate) async fn import(call: Authorized, Params(import): Params<Import>) -> Result<Json<ImportPlan>, Failure> {
+    call.naming.check_write(&call.context, Resource::Anything)?;
     let shape = r#"[{"namespace": "public", "group": "G", "id": "a.yml", "value": {"content": "a: 1"}}]"#;
     let items: Vec<ConfigItem> = body(&call, shape)?;
     if items.len() > BATCH_MAX {

@@ -4,12 +4,14 @@ use super::visit::{frame, here, options, page, visitor};
 use crate::{Notice, Refused, Visitor, to_sign_in};
 use hyper::header::HeaderMap;
 use hyper::{Method, StatusCode};
+use muster_auth::Mode;
 use muster_http::call::Call;
 use muster_http::dialect::{Asked, Dialect, FailureBody, Rejection};
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
 use muster_http::sender::session_token;
+use muster_model::{Access, Principal};
 
 const BODY: FailureBody = FailureBody {
     name: "Page",
@@ -43,7 +45,13 @@ pub(super) fn shown(call: &Call<'_>, handled: Result<Reply, Failure>) -> Result<
         reply => return reply,
     };
     let (status, reason) = sentence(&failure);
+    let is_stranger =
+        call.state.config.access == Mode::Enforced && call.context.caller.principal == Principal::Anonymous;
     let notice = match failure.denial() {
+        // Whatever else is wrong, a stranger has to sign in first.
+        _ if is_stranger && call.context.access != Access::Public => {
+            return Ok(sign_in_first(&call.headers, &here(call)));
+        }
         Some(_) if visitor(call) == Visitor::SignedOut => return Ok(sign_in_first(&call.headers, &here(call))),
         Some(reason) => Notice::Denied(reason),
         None => Notice::Failed(reason),

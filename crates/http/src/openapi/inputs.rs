@@ -124,7 +124,7 @@ pub fn example(endpoint: &Endpoint, parameter: &Parameter) -> Option<Value> {
         // The ids of that configuration and of the first row of its history.
         "id" | "ids" if parameter.required && endpoint.path.contains("/cs/") => "4213584291656547",
         "nid" => "4213581960708097",
-        "grayName" => "canary",
+        "grayName" if !own => "canary",
         "grayRuleExp" => "zone=a",
         "Listening-Configs" => "orders.yaml\u{2}DEFAULT_GROUP\u{2}\u{1}",
         "namespaceId" if endpoint.path.contains("/namespace") && endpoint.verb != Verb::Get => "dev",
