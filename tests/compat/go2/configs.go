@@ -87,5 +87,6 @@ func configs() error {
 		}
 		return outcome{}, reads(other, "")
 	})
+	run("config_gray", gray)
 	return nil
 }

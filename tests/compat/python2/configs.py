@@ -6,6 +6,7 @@ import time
 
 from v2.nacos import ConfigParam, NacosConfigService
 
+import gray
 from nodes import GROUP, NODES, RUN, settings
 from report import check, eventually, run, since
 
@@ -66,3 +67,4 @@ async def play():
     await run("config_listen", listens())
     await run("config_compare", compares())
     await run("config_remove", removes())
+    await run("config_gray", gray.play())

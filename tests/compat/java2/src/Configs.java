@@ -49,5 +49,12 @@ final class Configs {
             Report.eventually("nothing on another node", 20000, () -> read(second) == null);
             return null;
         });
+        // 2.0 sends no labels.
+        if (!Clients.VERSION.startsWith("2.0")) {
+            Report.run("config_gray", () -> {
+                Gray.play();
+                return null;
+            });
+        }
     }
 }

@@ -114,7 +114,8 @@ const JAVA_2_0: Client = Client {
     failover: FAILOVER,
     stop: STOP,
     skew: SKEW,
-    config: CONFIG,
+    // It sends no labels, which the last step needs.
+    config: CONFIG.split_at(CONFIG.len() - 1).0,
     mixed: true,
     // It does not support TLS.
     ..Client::new("java-2.0", "2.0.4", command)
@@ -124,6 +125,7 @@ const JAVA_2_4: Client = Client {
     name: "java-2.4",
     version: "2.4.3",
     steps: V2_4,
+    config: CONFIG,
     tls: TLS,
     ..JAVA_2_0
 };
