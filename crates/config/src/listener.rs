@@ -75,7 +75,11 @@ impl Listener {
     fn listen(&self, key: &ConfigKey, client: &Arc<Client>, md5: &str) -> Result<bool, Error> {
         self.add(key, client, md5)?;
         // Read after the listener was added, so that no change is missed.
-        Ok(self.store.read_current(key).md5_of(client) != md5)
+        let differs = self.store.read_current(key).md5_of(client) != md5;
+        if differs {
+            self.store.listeners().told(key, self.id);
+        }
+        Ok(differs)
     }
 
     fn add(&self, key: &ConfigKey, client: &Arc<Client>, md5: &str) -> Result<(), Error> {
@@ -88,6 +92,11 @@ impl Listener {
         let listeners = self.store.listeners();
         keys.insert(listeners.add(self.id, key, client, md5, &self.mailbox, listened_max)?);
         Ok(())
+    }
+
+    /// Notes that the client has read the content with this MD5. After a change, Python's client does not name its new copy for minutes.
+    pub fn served(&self, key: &ConfigKey, md5: &str) {
+        self.store.listeners().served(key, self.id, md5);
     }
 
     /// Ends listening to a configuration.

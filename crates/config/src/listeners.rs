@@ -19,7 +19,7 @@ const RETURNS_WITHIN: Duration = Duration::from_secs(5);
 pub struct Listening {
     pub key: ConfigKey,
     pub client: Arc<Client>,
-    /// MD5 of its copy, as it has last named it. Empty if it has none.
+    /// MD5 of its copy, as it has last named or read it. Empty if it has none.
     pub md5: String,
 }
 
@@ -49,7 +49,7 @@ struct Listened {
     client: Arc<Client>,
     /// MD5 of the client's copy, empty if it has none.
     md5: Box<str>,
-    /// Whether the client was told of a change since it has named `md5`. Then it may have any copy.
+    /// Whether the client was told of a change since it has last named its copy. Then it may have any copy.
     is_told: bool,
     mailbox: Arc<Mailbox>,
 }
@@ -137,6 +137,20 @@ impl Listeners {
         self.0.lock().remove(key, id);
     }
 
+    /// Notes that a client is told that its copy differs. It reads the configuration, and may not name its new copy.
+    pub(crate) fn told(&self, key: &ConfigKey, id: u64) {
+        if let Some(listened) = self.0.lock().get_mut(key, id) {
+            listened.is_told = true;
+        }
+    }
+
+    /// Notes the copy that a client has read, if it was told of a change.
+    pub(crate) fn served(&self, key: &ConfigKey, id: u64, md5: &str) {
+        if let Some(listened) = self.0.lock().get_mut(key, id).filter(|listened| listened.is_told) {
+            listened.md5 = md5.into();
+        }
+    }
+
     /// Removes a configuration from a listener whose client will listen to it again in a moment.
     pub(crate) fn leave(&self, key: ConfigKey, id: u64, now: Instant, listened_max: usize) {
         let mut registry = self.0.lock();
@@ -205,6 +219,10 @@ impl Listeners {
 }
 
 impl Registry {
+    fn get_mut(&mut self, key: &ConfigKey, id: u64) -> Option<&mut Listened> {
+        self.by_key.get_mut(key)?.get_mut(&id)
+    }
+
     fn remove(&mut self, key: &ConfigKey, id: u64) -> Option<Listened> {
         let Entry::Occupied(mut of_key) = self.by_key.entry(key.clone()) else {
             return None;

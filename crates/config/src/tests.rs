@@ -478,3 +478,18 @@ async fn an_import_checks_everything_first_and_a_second_run_changes_nothing() {
         [Effect::Unchanged, Effect::Unchanged]
     );
 }
+
+#[tokio::test]
+async fn a_client_that_does_not_name_its_new_copy_counts_as_served_and_is_told_of_a_rollback() {
+    let rig = Rig::start(Limits::default());
+    rig.publish("a", "one", None).await.unwrap();
+    let (one, listener) = (rig.md5("a"), rig.store.listener());
+    listen(&rig, &listener, &key("a"), &one).unwrap();
+    rig.publish("a", "two", None).await.unwrap();
+    listener.changed().await;
+    assert!(listen(&rig, &listener, &key("a"), &one).unwrap());
+    listener.served(&key("a"), &rig.md5("a"));
+    assert_eq!(rig.store.listening(None, None)[0].md5, rig.md5("a"));
+    rig.publish("a", "one", None).await.unwrap();
+    assert_eq!(listener.changed().await, BTreeSet::from([key("a")]));
+}

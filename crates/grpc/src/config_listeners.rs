@@ -74,6 +74,13 @@ impl ConfigListeners {
             .listen_to(context, &Arc::new(client), configs, |config| (&config.key, &config.md5))
     }
 
+    /// Notes what a connection has read. `md5` is empty if there is no such configuration.
+    pub(crate) fn served(&self, connection: ConnectionId, key: &ConfigKey, md5: &str) {
+        if let Some(running) = self.sessions.lock().get(&connection) {
+            running.session.listener.served(key, md5);
+        }
+    }
+
     /// Ends listening to configurations.
     pub(crate) fn forget(&self, connection: ConnectionId, configs: &[ListenedConfig]) {
         let mut sessions = self.sessions.lock();

@@ -23,6 +23,10 @@ pub(super) fn query(call: &Call<'_>) -> HandlerResult {
     let found = call
         .configs
         .query_as(&call.context, &key, &client(call, tag.as_deref()))?;
+    if tag.is_none() {
+        let md5 = found.as_ref().map_or("", |entry| &entry.md5);
+        call.config_listeners.served(call.connection.id, &key, md5);
+    }
     // A query with a tag does not fall back to the main content.
     let found = found.filter(|entry| tag.is_none() || entry.gray.is_some());
     let entry = found.ok_or_else(|| Failure::Typed(CONFIG_NOT_FOUND, "config data not exist".to_owned()))?;

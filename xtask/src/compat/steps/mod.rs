@@ -152,7 +152,13 @@ const GRPC: &[&str] = &[
 endings!(GRPC_FAILOVER, GRPC_STOP: "moves", "register", "event", "list", "stays_listed", "settled", "restarted_node");
 
 /// Steps with the configuration store.
-const CONFIG: &[&str] = &["config_publish", "config_listen", "config_compare", "config_remove", "config_gray"];
+const CONFIG: &[&str] = &[
+    "config_publish",
+    "config_listen",
+    "config_compare",
+    "config_remove",
+    "config_gray",
+];
 
 /// Steps when the clocks of the nodes differ.
 const GRPC_SKEW: &[&str] = &[
