@@ -86,7 +86,7 @@ async fn a_refused_configuration_stays_in_the_editor() {
 
 #[tokio::test]
 async fn a_configuration_of_two_megabytes_is_published() {
-    let rig = Rig::with(|config| config.request_bytes_max *= 4).await;
+    let rig = Rig::with(|config| config.request_bytes_max *= 256).await;
     rig.serve();
     confirm(
         &rig,

@@ -135,7 +135,7 @@ fn gray(texts: Texts, key: &ConfigKey, version: &Entry, delivery: Option<&Delive
         div.card.gray {
             span.long.grows {
                 b { (texts.gray()) " · " (audience(texts, &gray.rule)) }
-                @if delivery.is_some() { br; span.dim { (texts.clients_have(current, own.len())) } }
+                @if !own.is_empty() { br; span.dim { (texts.clients_have(current, own.len())) } }
             }
             a.btn.small href=(link_to("config-diff", key, &[("gray", &gray.name)])) { (texts.difference()) }
             @if may_write {

@@ -61,7 +61,7 @@ texts! {
     newer "To" "新"
     roll_back "Roll back" "回滚"
     restore "Restore" "恢复"
-    roll_back_is "This publishes that version again, with its format and tags. The history keeps all versions." "将重新发布该版本，包括其格式和标签。历史版本均会保留。"
+    roll_back_is "This publishes that version again, with its format and tags. The newer versions stay in the history." "将重新发布该版本，包括其格式和标签。较新的版本仍保留在历史中。"
     no_history "The history begins when you have run muster cluster finish-upgrade." "执行 muster cluster finish-upgrade 之后才会记录历史版本。"
     delete_configs_is "Clients are told at once. The history can restore a deleted configuration." "客户端会立即收到通知。已删除的配置可从历史版本恢复。"
 
