@@ -11,7 +11,7 @@ use muster_net::tls::Tls;
 use muster_operations::webhook::Webhook;
 use muster_runtime::SourceShare;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 fn ms(ms: u64) -> Duration {
