@@ -20,7 +20,7 @@ use muster_http::extract::{Authorized, Params};
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
-use muster_model::{ConfigDraft, ConfigKey, GroupName};
+use muster_model::{ConfigDraft, ConfigKey, GroupName, Resource};
 use muster_runtime::long_work;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -287,6 +287,7 @@ pub(crate) async fn show(
     Params(names): Params<Names>,
     Params(asked): Params<Typed>,
 ) -> Result<Reply, Failure> {
+    call.naming.check_write(&call.context, Resource::Anything)?;
     let entry = match (&*names.id, &*asked.gray) {
         ("", _) => None,
         (_, "") => call.configs()?.query(&call.context, &names.key()?)?,
@@ -305,6 +306,7 @@ pub(crate) async fn send(
     Params(names): Params<Names>,
     Params(mut typed): Params<Typed>,
 ) -> Result<Reply, Failure> {
+    call.naming.check_write(&call.context, Resource::Anything)?;
     typed.content = call.form.verbatim("content").unwrap_or_default().to_owned();
     let texts = frame(&call).texts();
     let failed = |failure: &Failure| {
