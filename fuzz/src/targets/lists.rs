@@ -80,13 +80,15 @@ fn instance(input: &mut Unstructured<'_>) -> Result<Instance> {
     Ok(instance)
 }
 
-/// The two variants of the protection threshold, as documented in `docs/compat.md`.
+/// The variants of the protection threshold, as documented in `docs/compat.md`.
 #[derive(Clone, Copy, PartialEq)]
 enum Rules {
     /// Disabled instances count. A threshold of 0 protects a service without healthy instances, even if nobody has set it.
     Http,
     /// Disabled instances do not count. A service with default settings is not protected.
     Grpc,
+    /// As over gRPC, but a list of only the healthy instances is never protected.
+    V3,
 }
 
 /// The expected instances by the documented rules, as `host:port` in order.
@@ -101,7 +103,8 @@ fn expected(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>, rules: Rules) -
     let healthy = judged.iter().filter(|it| it.healthy).count();
     let all_pass = !judged.is_empty()
         && healthy as f32 / judged.len() as f32 <= snapshot.settings.protect_threshold
-        && (rules == Rules::Http || *snapshot.settings != ServiceSettings::default());
+        && (rules == Rules::Http || *snapshot.settings != ServiceSettings::default())
+        && (rules != Rules::V3 || !filter.healthy_only);
     let given = asked
         .iter()
         .filter(|it| it.enabled && (it.healthy || all_pass || !filter.healthy_only));
@@ -119,7 +122,10 @@ fn addresses(hosts: &Value) -> Vec<String> {
 
 fn over_http(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) {
     let read = |bytes: Vec<u8>| -> Value { serde_json::from_slice(&bytes).expect("a list is JSON") };
-    let expected = expected(snapshot, filter, Rules::Http);
+    let (expected, of_v3) = (
+        expected(snapshot, filter, Rules::Http),
+        expected(snapshot, filter, Rules::V3),
+    );
     for list in [
         service_list(snapshot, filter),
         service_list_for_datagram(snapshot, filter),
@@ -128,7 +134,7 @@ fn over_http(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) {
         assert_eq!(addresses(&list["hosts"]), expected);
         assert_eq!(list["clusters"], filter.clusters, "the filter is returned unchanged");
     }
-    assert_eq!(addresses(&read(service_hosts(snapshot, filter))), expected);
+    assert_eq!(addresses(&read(service_hosts(snapshot, filter))), of_v3);
 }
 
 fn over_grpc(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) {
