@@ -38,10 +38,10 @@ const LAYERS: &[(&str, u8)] = &[
     ("wire", 3),
     ("storage", 3),
     ("outbound", 3),
+    ("admin-model", 2),
     ("certificates", 2),
     ("runtime", 2),
     ("telemetry", 2),
-    ("admin-model", 1),
     ("model", 1),
     ("text", 1),
 ];
