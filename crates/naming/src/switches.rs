@@ -263,7 +263,7 @@ mod tests {
             ("defaultCacheMillis", "999"),
             ("healthCheckTimes", "-1"),
             ("overriddenServerStatus", "READ_ONLY"),
-            ("overriddenServerStatus", "up"),
+            ("overriddenServerStatus", "upp"),
         ] {
             assert!(put(entry, value).is_err(), "{entry}={value}");
         }
