@@ -7,9 +7,8 @@ import os
 import urllib.parse
 import urllib.request
 
-from v2.nacos import NacosConfigService
-
 from nodes import GROUP, NODES, RUN, settings
+from v2.nacos import NacosConfigService
 from report import eventually
 
 ID = f"gray-python-{RUN}"

@@ -10,15 +10,17 @@ cp editor.js package.json package-lock.json "$work"
 (
   cd "$work"
   npm ci --ignore-scripts --no-audit --no-fund
-  echo '/* eslint-disable */' > bundle.js
-  echo '/*! Written by build.sh. It contains these packages:' >> bundle.js
-  find node_modules -name LICENSE -not -path '*esbuild*' | LC_ALL=C sort | while read -r licence; do
-    folder=${licence%/LICENSE}
-    printf '\n%s\n\n' "${folder#node_modules/}"
-    cat "$licence"
-  done >> bundle.js
-  echo '*/' >> bundle.js
-  node_modules/.bin/esbuild editor.js --bundle --minify --target=es2022 --legal-comments=none >> bundle.js
+  {
+    echo '/* eslint-disable */'
+    echo '/*! Written by build.sh. It contains these packages:'
+    find node_modules -name LICENSE -not -path '*esbuild*' | LC_ALL=C sort | while read -r licence; do
+      folder=${licence%/LICENSE}
+      printf '\n%s\n\n' "${folder#node_modules/}"
+      cat "$licence"
+    done
+    echo '*/'
+    node_modules/.bin/esbuild editor.js --bundle --minify --target=es2022 --legal-comments=none
+  } > bundle.js
 )
 cp "$work/bundle.js" .
 printf '/ui/editor-%s.js' "$(sha256sum bundle.js | cut -c1-16)" > bundle.path

@@ -484,7 +484,7 @@ fn clients_keep_their_secrets_and_those_in_a_query_reach_neither_log_nor_audit()
         let answer = node.ask("POST", &path, "");
         assert!(answer.starts_with(&format!("HTTP/1.1 {status}")), "{answer}");
     }
-    let (_, events) = admin.runs("access events");
+    let (_, events) = admin.runs("audit");
     assert!(events.contains("wrong secret") && !events.contains("hush"), "{events}");
     let log = node.stop_and_read_log();
     assert_eq!(log.iter().find(|line| line.to_string().contains("hush")), None);
