@@ -11,7 +11,7 @@ const REASONS: &[(&str, &str)] = &[
     ("sign in first", "请先登录"),
     ("only administrators may do this", "仅管理员可以执行该操作"),
     ("is the last administrator", "这是最后一个管理员"),
-    ("a password must have", "密码长度不符合要求"),
+    ("a password or secret must have", "密码长度不符合要求"),
     (
         "web pages of this origin",
         "不接受来自该网页地址的请求，请检查浏览器地址栏中的控制台地址",

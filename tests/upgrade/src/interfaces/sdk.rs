@@ -13,7 +13,7 @@ use std::sync::LazyLock;
 use syn::{Attribute, Fields, FnArg, ImplItem, Item, Signature, Type, UseTree, Visibility};
 
 /// The folders of the SDK and of the crates whose items it exports or uses in signatures.
-const CRATES: [&str; 3] = ["sdk", "calls", "model"];
+const CRATES: [&str; 5] = ["sdk", "admin-model", "calls", "model", "outbound"];
 
 /// A module or an item, such as `muster_sdk::client::Client`.
 type ItemPath = Vec<String>;
@@ -31,7 +31,11 @@ pub fn of_sdk(source: &Path) -> anyhow::Result<Interfaces> {
     for name in CRATES {
         let folder = source.join("crates").join(name).join("src");
         if folder.exists() {
-            modules.load(vec![format!("muster_{name}")], &folder.join("lib.rs"), &folder)?;
+            modules.load(
+                vec![format!("muster_{}", name.replace('-', "_"))],
+                &folder.join("lib.rs"),
+                &folder,
+            )?;
         }
     }
     let mut all = Interfaces::default();
