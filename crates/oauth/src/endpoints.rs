@@ -11,10 +11,14 @@ use muster_http::endpoint::Described::As;
 use muster_http::endpoint::{BodyKind, Endpoint, PUBLIC, handler};
 use muster_http::reply::Reply;
 use muster_http::schema::{see, text};
+use muster_wire::Parameter;
 use serde_json::{Value, json};
 
 /// How long other servers may keep the keys and the metadata. A new key signs only after a longer time.
 const KEPT: HeaderValue = HeaderValue::from_static("public, max-age=300");
+
+/// RFC 7009 and RFC 7662 let clients send it. The token itself shows its type.
+const TOKEN_TYPE_HINT: Parameter = Parameter::text("token_type_hint", "not needed");
 
 /// The endpoints of OAuth2, and those at which clients find them.
 pub fn apis() -> Vec<Api> {
@@ -47,6 +51,7 @@ static ENDPOINTS: &[Endpoint] = &[
         .fails_with(&[401, 429]),
     Endpoint::post("/oauth/introspect", PUBLIC, handler!(tokens::introspect))
         .named("oauth_introspect", "Says whether a token is valid, and what it says")
+        .takes(&[&[TOKEN_TYPE_HINT]])
         .reads(BodyKind::FormOrFile)
         .within(HASHING)
         .fails_with(&[401, 429]),
@@ -62,6 +67,7 @@ static ENDPOINTS: &[Endpoint] = &[
         .fails_with(&[401, 429]),
     Endpoint::post("/oauth/revoke", PUBLIC, handler!(tokens::revoke))
         .named("oauth_revoke", "Ends a token of the client")
+        .takes(&[&[TOKEN_TYPE_HINT]])
         .reads(BodyKind::FormOrFile)
         .within(HASHING)
         .responds(&[(

@@ -156,8 +156,9 @@ async fn add_answers(all: &mut Interfaces, api: &Api, subscribe: &str, sent: Vec
 
 /// Adds the answers that only an OAuth2 client with its secret gets.
 async fn add_oauth(all: &mut Interfaces, api: &Api) -> anyhow::Result<()> {
+    // `check_token` has `aud` only for a client with other audiences than muster.
     let created = api
-        .ok("POST /nacos/v3/admin/muster/access/clients?client_id=asking")
+        .ok("POST /nacos/v3/admin/muster/access/clients?client_id=asking&audience=muster+shop")
         .await?;
     let secret = created["client_secret"].as_str().context("no secret")?;
     let mut form = format!("client_id=asking&client_secret={secret}&grant_type=client_credentials");
