@@ -17,7 +17,7 @@ use muster_http::call::Call;
 use muster_http::extract::{Authorized, Params};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::ConfigKey;
+use muster_model::{ConfigKey, Resource};
 use muster_runtime::long_work;
 use muster_wire::Refusal;
 use schemars::JsonSchema;
@@ -234,6 +234,8 @@ fn deletion(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure
 
 pub(crate) async fn delete(call: Authorized) -> Result<Reply, Failure> {
     let namespace = namespace(&call.form)?;
+    call.naming
+        .check_write(&call.context, Resource::Namespace(&namespace))?;
     let keys = selected_keys(&call, &namespace)?;
     match call.configs()?.remove_all(&call.context, &keys).await {
         Ok(()) => Ok(see_other(&link_in("configs", &namespace, &[]))),

@@ -204,6 +204,7 @@ impl Target {
     }
 
     fn render(&self, call: &Call<'_>, source: Source, review: &Markup) -> Result<Reply, Failure> {
+        call.naming.check_write(&call.context, Resource::Anything)?;
         let (frame, own, into) = (frame(call), namespace(&call.form)?, self.namespace(call)?);
         let (texts, keys, is_file) = (frame.texts(), selected_keys(call, &own)?, source == Source::File);
         let search = call.form.optional("q").unwrap_or_default();
