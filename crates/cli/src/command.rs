@@ -573,7 +573,8 @@ pub(crate) fn metadata(pairs: Vec<(String, String)>) -> Metadata {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::connection::{Format, move_options};
+    use crate::connection::move_options;
+    use crate::output::Format;
     use clap::{CommandFactory, Parser};
     use std::ffi::OsString;
 

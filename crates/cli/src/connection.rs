@@ -1,8 +1,8 @@
 //! The options that all commands share, such as the servers and the output format.
 
-use crate::output;
+use crate::output::{self, Format};
 use crate::tokens::{self, Login};
-use clap::{Args, ValueEnum};
+use clap::Args;
 use futures_util::future::select_ok;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use muster_model::{GroupName, NamespaceId, ServiceKey, ServiceName};
@@ -14,14 +14,6 @@ use std::time::Duration;
 
 /// The longest time that a command waits for the members of a cluster with a stored login.
 const MEMBERS_WAIT: Duration = Duration::from_secs(3);
-
-/// The output format.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub enum Format {
-    #[default]
-    Table,
-    Json,
-}
 
 /// The options of all commands.
 #[derive(Clone, Debug, Args)]

@@ -34,7 +34,8 @@ pub use command::{
     PermissionArgs, PermissionCommand, RoleCommand, ServiceCommand, Targets, UserCommand,
 };
 pub use config::ConfigCommand;
-pub use connection::{Connection, Format, move_options};
+pub use connection::{Connection, move_options};
+pub use output::Format;
 
 use output::Output;
 use std::process::ExitCode;

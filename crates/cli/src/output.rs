@@ -1,10 +1,18 @@
 //! Prints tables and JSON to standard output.
 
-use crate::Format;
+use clap::ValueEnum;
 use serde::Serialize;
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
 use unicode_width::UnicodeWidthStr;
+
+/// The output format.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
+pub enum Format {
+    #[default]
+    Table,
+    Json,
+}
 
 /// The output of a command.
 pub(crate) struct Output {

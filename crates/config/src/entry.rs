@@ -1,8 +1,8 @@
 //! A version of a configuration, and how the replicated table names it.
 
+use crate::digest::digest;
 use crate::gray::{BETA, Gray};
 use bytes::Bytes;
-use md5::{Digest, Md5};
 use muster_model::ConfigDraft;
 use muster_persistent::{ConfigPut, StoredConfig};
 use std::fmt;
@@ -153,11 +153,6 @@ pub(crate) fn put_of(draft: &ConfigDraft) -> ConfigPut {
         schema: draft.schema.clone(),
         data_key: draft.data_key.clone(),
     }
-}
-
-/// The MD5 of a text, as a number.
-pub(crate) fn digest(text: &str) -> u128 {
-    u128::from_be_bytes(Md5::digest(text).into())
 }
 
 /// The id of the configuration with this name. Users keep ids, so this must never change.

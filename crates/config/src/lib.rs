@@ -15,6 +15,7 @@
 //! write at the same moment can exceed a limit by the writes that are on their way.
 
 mod current;
+mod digest;
 mod entry;
 mod error;
 mod existence;

@@ -3,7 +3,7 @@
 //! Authorities do not become roles. They were meant for other servers, and `ROLE_ADMIN` would make a client an administrator here.
 
 use super::report::Outcome;
-use super::{Import, name};
+use super::rows::{Import, name};
 use muster_sdk::{ChosenSecret, OAuthClientExtras, OAuthClientSettings};
 use muster_text::tables::{Problem, Row, Table};
 use std::collections::BTreeSet;

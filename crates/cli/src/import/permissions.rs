@@ -1,8 +1,8 @@
 //! Imports the table `permissions` of Nacos.
 
 use super::report::Outcome;
+use super::rows::{Import, name};
 use super::users::Roles;
-use super::{Import, name};
 use muster_sdk::answers::Permission;
 use muster_text::tables::{Problem, Row, Table};
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! Imports the tables `users` and `roles` of Nacos.
 
 use super::report::{Outcome, Place};
-use super::{Import, name};
+use super::rows::{Import, name};
 use muster_text::tables::{Problem, Row, Table};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,8 +3,8 @@
 use super::service::Service;
 use super::session::{Caller, Failure};
 use super::shared::Shared;
+use super::watched_configs::md5_of;
 use crate::servers::Address;
-use md5::{Digest, Md5};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
@@ -94,8 +94,4 @@ impl Configuration<'_> {
         let answer = self.shared.call(self.caller, self.server, kind, &body).await?;
         serde_json::from_slice(&answer).map_err(|error| Failure::Busy(format!("unexpected answer: {error}")))
     }
-}
-
-pub(super) fn md5_of(content: &str) -> String {
-    Md5::digest(content).iter().map(|byte| format!("{byte:02x}")).collect()
 }

@@ -3,10 +3,10 @@
 //! The client sends the MD5 of its copy: at first, after a reconnect, and when the server reports a change. If it differs, the client
 //! reads the content, hands it to the followers, and sends the new MD5. So the server knows who has which version.
 
-use super::configuration::md5_of;
 use super::due::Due;
 use super::service::Service;
 use super::session::Failure;
+use md5::{Digest, Md5};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::sync::oneshot;
@@ -187,6 +187,10 @@ impl WatchedConfigs {
             self.due.add(name);
         }
     }
+}
+
+pub(super) fn md5_of(content: &str) -> String {
+    Md5::digest(content).iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]
