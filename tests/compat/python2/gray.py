@@ -8,8 +8,8 @@ import urllib.parse
 import urllib.request
 
 from nodes import GROUP, NODES, RUN, settings
-from v2.nacos import NacosConfigService
 from report import eventually
+from v2.nacos import NacosConfigService
 
 ID = f"gray-python-{RUN}"
 
