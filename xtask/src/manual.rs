@@ -170,6 +170,6 @@ mod tests {
         let most = "word ".repeat(WORDS_MAX);
         let others = [("made.md", "more"), ("target/a.md", "more"), (".cache/a.md", "more")];
         assert_eq!(problems(&[&[("a.md", most.as_str())], &others[..]].concat()), "");
-        assert!(problems(&[("a.md", &most), ("D/b.md", "more")]).contains("33001 words"));
+        assert!(problems(&[("a.md", &most), ("D/b.md", "more")]).contains(&format!("{} words", WORDS_MAX + 1)));
     }
 }
