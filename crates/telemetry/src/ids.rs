@@ -4,6 +4,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt;
 use std::num::{NonZeroU64, NonZeroU128};
 use std::str::FromStr;
+use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128};
 
 /// A text is not the id of a trace or a span.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -32,6 +33,14 @@ impl TraceId {
         NonZeroU128::new(value).map(Self)
     }
 
+    /// Returns the id of a trace of SkyWalking, where any text is an id. 32 hexadecimal digits keep their value, and other texts are hashed.
+    ///
+    /// Services and collectors of all versions must agree on this mapping.
+    pub fn from_skywalking(trace: &str) -> Self {
+        let plain = trace.parse().ok().filter(|_| trace.len() == 32);
+        plain.unwrap_or_else(|| Self(NonZeroU128::new(xxh3_128(trace.as_bytes())).unwrap_or(NonZeroU128::MAX)))
+    }
+
     pub fn value(self) -> u128 {
         self.0.get()
     }
@@ -51,6 +60,16 @@ impl SpanId {
     /// Returns the id with this value, or `None` for zero.
     pub fn new(value: u64) -> Option<Self> {
         NonZeroU64::new(value).map(Self)
+    }
+
+    /// Returns the id of a span of SkyWalking, which numbers the spans of each segment from 0. The first span of a segment whose id has 16
+    /// hexadecimal digits gets this value: that is how muster names its own spans to SkyWalking's agents. Other ids are hashed.
+    ///
+    /// Services and collectors of all versions must agree on this mapping.
+    pub fn from_skywalking(segment: &str, span: i32) -> Self {
+        let plain = segment.parse().ok().filter(|_| segment.len() == 16 && span == 0);
+        let hash = || xxh3_64_with_seed(segment.as_bytes(), span.cast_unsigned().into());
+        plain.unwrap_or_else(|| Self(NonZeroU64::new(hash()).unwrap_or(NonZeroU64::MAX)))
     }
 
     pub fn value(self) -> u64 {
