@@ -15,8 +15,8 @@ use tokio::task::futures::TaskLocalFuture;
 use tokio::time::Instant;
 use tower::{Layer, Service};
 
-/// The headers by which W3C's and Zipkin's tracing connect the calls that belong together.
-const TRACE_HEADERS: [&str; 8] = [
+/// The headers by which the tracing of W3C, Zipkin and SkyWalking connects the calls that belong together.
+const TRACE_HEADERS: [&str; 11] = [
     "traceparent",
     "tracestate",
     "b3",
@@ -25,6 +25,9 @@ const TRACE_HEADERS: [&str; 8] = [
     "x-b3-parentspanid",
     "x-b3-sampled",
     "x-b3-flags",
+    "sw8",
+    "sw8-correlation",
+    "sw8-x",
 ];
 /// The most answers that a scope keeps. Further requests are sent as if they were not cached.
 const ANSWERS_MAX: usize = 100;

@@ -529,9 +529,13 @@ async fn the_trace_headers_of_a_request_are_passed_on_without_a_change() {
         *response.headers_mut() = request.headers().clone();
         Ok(response)
     });
-    // A trace that nobody records, one for debugging, and one with two `tracestate` headers.
-    let requests: [&[(&str, &str)]; 3] = [
+    // A trace that nobody records, one of SkyWalking, one for debugging, and one with two `tracestate` headers.
+    let requests: [&[(&str, &str)]; 4] = [
         &[("b3", "0")],
+        &[
+            ("sw8", "1-YQ==-Yg==-0-Yw==-ZA==-ZQ==-Zg=="),
+            ("sw8-correlation", "YQ==:Yg=="),
+        ],
         &[("x-b3-traceid", "1"), ("x-b3-spanid", "2"), ("x-b3-flags", "1")],
         &[
             ("traceparent", "00-1-2-01"),

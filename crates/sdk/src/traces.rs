@@ -4,7 +4,7 @@ use crate::connect::Connector;
 use crate::error::Error;
 use http::{HeaderMap, HeaderValue};
 use muster_outbound::{Options, basic_authorization};
-use muster_telemetry::{CollectorUrl, Config, NotACollector, Recorder, TraceContext, propagate};
+use muster_telemetry::{CollectorUrl, Config, NotACollector, Recorder, TraceContext, propagate, propagate_with_sw8};
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::sync::oneshot;
@@ -26,10 +26,11 @@ pub struct TracesBuilder {
     authority: Option<PathBuf>,
     authorization: Option<HeaderValue>,
     per_second: u32,
+    writes_sw8: bool,
 }
 
 /// Sends spans to collectors: those of the calls to other services, and those of the requests that this program answers. Other programs
-/// can begin the traces. The called services continue them, because they get the headers of W3C or B3.
+/// can begin the traces. The called services continue them, because they get the headers of W3C, B3 or SkyWalking.
 ///
 /// A collector that is slow or dead delays nothing. Then spans are dropped, and the metric `muster_tracing_spans_total` of the crate
 /// `prometheus` counts them.
@@ -57,6 +58,7 @@ pub struct TracesBuilder {
 pub struct Traces {
     /// `None` without a collector.
     recorder: Option<Recorder>,
+    writes_sw8: bool,
     /// The task that sends the spans. It ends when the sender is dropped.
     sending: Option<(oneshot::Sender<()>, JoinHandle<()>)>,
 }
@@ -71,6 +73,7 @@ impl Traces {
             authority: None,
             authorization: None,
             per_second: 10,
+            writes_sw8: false,
         }
     }
 
@@ -83,7 +86,7 @@ impl Traces {
         S: Subscriber + for<'a> LookupSpan<'a>,
     {
         if self.recorder.is_some() {
-            muster_calls::propagate_with(propagate);
+            muster_calls::propagate_with(if self.writes_sw8 { propagate_with_sw8 } else { propagate });
         }
         self.recorder.clone().map(Recorder::layer::<S>)
     }
@@ -99,6 +102,8 @@ impl Traces {
             "request",
             endpoint = name,
             b3 = TraceContext::read(header).map(display),
+            traceparent = header("traceparent"),
+            sw8 = header("sw8"),
             error = Empty,
         )
     }
@@ -146,6 +151,13 @@ impl TracesBuilder {
         self
     }
 
+    /// Sends SkyWalking's header `sw8` with every recorded call, so that its agents continue the traces that this program begins. The default
+    /// is `false`: only the calls for a request that came with `sw8` have it.
+    pub fn sw8(mut self, is_always_sent: bool) -> Self {
+        self.writes_sw8 = is_always_sent;
+        self
+    }
+
     /// Begins to send what [`Traces::layer`] records, until the returned value is dropped.
     ///
     /// # Errors
@@ -177,7 +189,11 @@ impl TracesBuilder {
             });
             (stop, sending)
         });
-        Ok(Traces { recorder, sending })
+        Ok(Traces {
+            recorder,
+            writes_sw8: self.writes_sw8,
+            sending,
+        })
     }
 
     fn collector(url: Option<&str>) -> Result<Option<CollectorUrl>, Error> {

@@ -1,11 +1,16 @@
-//! The context of a trace in the headers of a request: W3C Trace Context, and Zipkin's B3 in its two forms.
+//! The context of a trace in the headers of a request: W3C Trace Context, Zipkin's B3 in its two forms, and SkyWalking's `sw8`.
 //!
 //! OpenTelemetry's B3 propagator (0.33) loses some decisions of the sender: it takes `X-B3-Flags: 0` with `X-B3-Sampled: 1` for a
 //! refusal, `b3: …-d` too, and ignores `b3: 0`. Here they survive.
 
 use crate::ids::{SpanId, TraceId};
+use crate::sw8::{SW8, Sw8};
 use std::fmt;
 use std::str::FromStr;
+
+/// The flags of `traceparent`. The second one says that the id of the trace is random.
+pub(crate) const SAMPLED: u8 = 1;
+pub(crate) const RANDOM: u8 = 2;
 
 /// What a request says about the trace that it belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,16 +38,17 @@ pub struct NotB3;
 
 impl TraceContext {
     /// Reads the headers of a request. `header` returns the value of a header, whatever the case of its name is. `traceparent` counts
-    /// before `b3`, and that before the others. Malformed headers are ignored, as both standards ask.
+    /// before `b3`, that before `X-B3-…`, and these before `sw8`. Malformed headers are ignored, as the standards ask.
     pub fn read<'h>(header: impl Fn(&str) -> Option<&'h str>) -> Option<Self> {
         let b3 = || {
             header("b3")
                 .and_then(|text| text.parse().ok())
                 .or_else(|| b3_multi(&header))
         };
-        let Some((ids, mut sampling)) = header("traceparent").and_then(traceparent) else {
-            return b3();
+        let Some((ids, flags)) = header("traceparent").and_then(traceparent) else {
+            return b3().or_else(|| sw8(header(SW8)?));
         };
+        let mut sampling = decision(flags & SAMPLED != 0);
         // Only B3 can say that a trace is for debugging. Without ids it is about this trace, too.
         let is_same = |b3: &Self| b3.ids.is_none_or(|(trace, _)| trace == ids.0);
         if sampling == Sampling::Accepted && b3().filter(is_same).is_some_and(|b3| b3.sampling == Sampling::Debug) {
@@ -55,8 +61,30 @@ impl TraceContext {
     }
 }
 
+fn decision(is_sampled: bool) -> Sampling {
+    if is_sampled {
+        Sampling::Accepted
+    } else {
+        Sampling::Denied
+    }
+}
+
+fn sw8(text: &str) -> Option<TraceContext> {
+    let sw8 = Sw8::parse(text)?;
+    Some(TraceContext {
+        ids: Some((sw8.trace_id(), sw8.span)),
+        sampling: decision(sw8.is_sampled),
+    })
+}
+
+/// Returns the trace of a `traceparent` if the header says that its id is random.
+pub(crate) fn random_trace(text: &str) -> Option<TraceId> {
+    let ((trace, _), flags) = traceparent(text)?;
+    (flags & RANDOM != 0).then_some(trace)
+}
+
 /// Parses `VERSION-TRACE-SPAN-FLAGS`. Later versions may have more fields.
-fn traceparent(text: &str) -> Option<((TraceId, SpanId), Sampling)> {
+fn traceparent(text: &str) -> Option<((TraceId, SpanId), u8)> {
     let mut parts = text.trim().split('-');
     let mut next = |digits: usize| parts.next().filter(|part| part.len() == digits);
     let (version, trace, span, flags) = (next(2)?, next(32)?, next(16)?, next(2)?);
@@ -66,11 +94,7 @@ fn traceparent(text: &str) -> Option<((TraceId, SpanId), Sampling)> {
         return None;
     }
     let flags = u8::from_str_radix(flags, 16).ok()?;
-    let sampling = match flags & 1 {
-        0 => Sampling::Denied,
-        _ => Sampling::Accepted,
-    };
-    Some(((trace.parse().ok()?, span.parse().ok()?), sampling))
+    Some(((trace.parse().ok()?, span.parse().ok()?), flags))
 }
 
 fn b3_multi<'h>(header: impl Fn(&str) -> Option<&'h str>) -> Option<TraceContext> {
@@ -205,6 +229,16 @@ mod tests {
         // A malformed header does not hide the next one.
         let malformed = [all[0], all[1], ("traceparent", "x")];
         assert_eq!(read(&malformed).unwrap().sampling, Sampling::Denied);
+    }
+
+    #[test]
+    fn sw8_counts_if_there_is_no_other_context() {
+        for (decision, sampling) in [("1", Sampling::Accepted), ("0", Sampling::Denied)] {
+            let sw8 = crate::sw8::tests::header(decision, TRACE);
+            let context = read(&[("SW8", &sw8)]).unwrap();
+            assert_eq!((context.ids.unwrap().0, context.sampling), (ids().unwrap().0, sampling));
+            assert_eq!(read(&[("sw8", &sw8), ("b3", "d")]).unwrap().sampling, Sampling::Debug);
+        }
     }
 
     #[test]

@@ -27,6 +27,7 @@ mod queue;
 mod recorder;
 mod sampler;
 mod service;
+mod sw8;
 #[cfg(test)]
 mod tests;
 pub mod zipkin;
@@ -34,6 +35,6 @@ pub mod zipkin;
 pub use context::{NotB3, Sampling, TraceContext};
 pub use exporter::{CollectorUrl, NotACollector};
 pub use ids::{IdError, SpanId, TraceId};
-pub use propagation::propagate;
+pub use propagation::{propagate, propagate_with_sw8};
 pub use recorder::{Recorder, changed, current};
 pub use service::{Config, Exporters, start};

@@ -1,10 +1,11 @@
 //! Turns the spans of `tracing` into spans of Zipkin's model.
 
-use crate::context::{Sampling, TraceContext};
+use crate::context::{Sampling, TraceContext, random_trace};
 use crate::ids::{SpanId, TraceId};
 use crate::pushes::{Attempt, Cause, Pushes, Service};
 use crate::queue::Sender;
 use crate::sampler::Sampler;
+use crate::sw8::{self, SW8, Sw8};
 use crate::zipkin::{Annotation, Endpoint, Kind, Span, lower_case};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -17,7 +18,7 @@ use tracing::{Event, Level, Metadata, Subscriber};
 use tracing_subscriber::Registry;
 use tracing_subscriber::filter::{LevelFilter, filter_fn};
 use tracing_subscriber::layer::{Context, Layer};
-use tracing_subscriber::registry::LookupSpan;
+use tracing_subscriber::registry::{Extensions, LookupSpan};
 
 /// The fields that become tags. Others can contain secrets, such as the token of a push.
 const TAGS: [&str; 16] = [
@@ -75,6 +76,60 @@ pub fn current() -> Option<TraceContext> {
             },
         })
     })
+}
+
+/// What the headers of a request have said beyond its [`TraceContext`]. The calls for the request pass it on.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Received {
+    /// The trace, if its id is marked as random.
+    pub(crate) random_trace: Option<TraceId>,
+    /// The header, if it is well-formed.
+    pub(crate) sw8: Option<String>,
+}
+
+impl Received {
+    fn of(request: &Fields) -> Option<Self> {
+        let sw8 = request.get(SW8);
+        let received = Self {
+            random_trace: random_trace(request.get("traceparent")),
+            sw8: Sw8::parse(sw8).map(|_| sw8.to_owned()),
+        };
+        (received.random_trace.is_some() || received.sw8.is_some()).then_some(received)
+    }
+}
+
+/// Passes the current span and those above it to `read`, the current one first.
+fn read_upwards(mut read: impl FnMut(&Extensions<'_>)) {
+    get_default(|dispatch| {
+        let (registry, current) = (dispatch.downcast_ref::<Registry>(), dispatch.current_span());
+        let span = registry.zip(current.id()).and_then(|(registry, id)| registry.span(id));
+        for span in span.iter().flat_map(|span| span.scope()) {
+            read(&span.extensions());
+        }
+    });
+}
+
+/// Returns what the request of the current span has received, whether it is recorded or not.
+pub(crate) fn received() -> Received {
+    let mut received = None;
+    read_upwards(|span| received = received.take().or_else(|| span.get::<Received>().cloned()));
+    received.unwrap_or_default()
+}
+
+/// Describes the current span as the sender of a request.
+pub(crate) fn sw8_sender() -> sw8::Sender {
+    let mut sender = sw8::Sender::default();
+    read_upwards(|span| {
+        let Some(span) = span.get::<Span>() else { return };
+        if let Some(instance) = span.tags.get("instance") {
+            sender.target.clone_from(instance);
+        }
+        sender.endpoint = span.name.clone().unwrap_or_default();
+        let own = span.local_endpoint.as_ref();
+        sender.service = own.and_then(|own| own.service_name.clone()).unwrap_or_default();
+    });
+    sender.instance = format!("{}@{}", std::process::id(), sender.service);
+    sender
 }
 
 /// Tells the recorder that a request has changed a service. `context` is what [`current`] has returned for the request, also at another
@@ -321,6 +376,9 @@ where
         }
         let fields = Fields::of(|fields| attributes.record(fields));
         let sender: Option<TraceContext> = fields.get("b3").parse().ok();
+        if let Some(received) = Received::of(&fields) {
+            scope.extensions_mut().insert(received);
+        }
         let beginning = match parent.flatten() {
             Some(parent) => Some(Beginning {
                 trace: parent.trace,

@@ -87,8 +87,9 @@ impl<C: Connect + Clone + Send + Sync + 'static> Exporters<C> {
     /// Sends everything that was recorded, at the end of the process. Gives up at `deadline` from now.
     pub async fn finish(mut self, deadline: Duration) {
         self.recorder.report_pushes(true);
-        let flushing = join_all(self.exporters.iter_mut().map(Exporter::flush));
-        if tokio::time::timeout(deadline, flushing).await.is_err() {
+        let end = tokio::time::Instant::now() + deadline;
+        let flushing = join_all(self.exporters.iter_mut().map(|exporter| exporter.flush(end)));
+        if tokio::time::timeout_at(end, flushing).await.is_err() {
             tracing::warn!("the last traces were not sent in time");
         }
     }

@@ -1,8 +1,9 @@
 //! Tests with spans of `tracing` and a collector on loopback.
 
-use crate::ids::SpanId;
+use crate::ids::{SpanId, TraceId};
+use crate::sw8::tests as sw8;
 use crate::zipkin::{self, Kind, Span};
-use crate::{Config, Exporters, Sampling, TraceContext, changed, current, propagate, start};
+use crate::{Config, Exporters, Sampling, TraceContext, changed, current, propagate, propagate_with_sw8, start};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
@@ -19,10 +20,37 @@ use tracing::dispatcher::{DefaultGuard, set_default};
 use tracing_subscriber::layer::Identity;
 use tracing_subscriber::prelude::*;
 
-/// An HTTP server that passes on the bodies of its requests. It refuses a body with the name `refused`, and closes the connection.
+/// An HTTP server that passes on the bodies of its requests. The names of spans choose its answer, see [`answer`].
 struct Collector {
     url: String,
     bodies: mpsc::UnboundedReceiver<Bytes>,
+}
+
+/// The answer to the request with this number, from 0.
+fn answer(number: u64, is_zipkin: bool, body: &[u8]) -> Response<Full<Bytes>> {
+    let has = |name: &str| body.windows(name.len()).any(|part| part == name.as_bytes());
+    let answer = Response::builder().header("connection", "close");
+    let (answer, content): (_, &[u8]) = if has("refused") {
+        (answer.status(StatusCode::INTERNAL_SERVER_ERROR), b"")
+    } else if has("busy always") || (has("busy once") && number == 0) {
+        (
+            answer.status(StatusCode::SERVICE_UNAVAILABLE).header("retry-after", 0),
+            b"",
+        )
+    } else if has("busy for long") {
+        (
+            answer.status(StatusCode::TOO_MANY_REQUESTS).header("retry-after", 200),
+            b"",
+        )
+    } else if has("rejected") {
+        // Partial success with two rejected spans.
+        (answer, b"\x0a\x02\x08\x02")
+    } else if is_zipkin {
+        (answer.status(StatusCode::ACCEPTED), b"")
+    } else {
+        (answer.status(StatusCode::NOT_FOUND), b"")
+    };
+    answer.body(Full::from(content)).unwrap()
 }
 
 impl Collector {
@@ -31,7 +59,8 @@ impl Collector {
         let url = format!("http://{}", listener.local_addr().unwrap());
         let (sender, bodies) = mpsc::unbounded_channel();
         let serving = async move {
-            loop {
+            // Each connection has one request.
+            for number in 0.. {
                 let (stream, _) = listener.accept().await.unwrap();
                 let sender = sender.clone();
                 let service = service_fn(move |request: Request<Incoming>| {
@@ -40,19 +69,8 @@ impl Collector {
                         let is_right = request.uri().path() == "/api/v2/spans"
                             && request.headers()["content-type"] == "application/json";
                         let body = request.into_body().collect().await?.to_bytes();
-                        let is_refused = body.windows(7).any(|part| part == b"refused");
+                        let response = answer(number, is_right, &body);
                         sender.send(body).unwrap();
-                        let mut response = Response::new(Full::new(Bytes::new()));
-                        *response.status_mut() = if is_refused {
-                            StatusCode::SERVICE_UNAVAILABLE
-                        } else if is_right {
-                            StatusCode::ACCEPTED
-                        } else {
-                            StatusCode::NOT_FOUND
-                        };
-                        if is_refused {
-                            response.headers_mut().insert("connection", "close".parse().unwrap());
-                        }
                         Ok::<_, hyper::Error>(response)
                     }
                 });
@@ -75,17 +93,20 @@ impl Collector {
 
 /// Records the spans of this thread.
 fn record(url: &str, traces_per_second: u32) -> (Exporters<HttpConnector>, DefaultGuard) {
-    let config = Config {
+    record_with(&Config {
         service_name: "Muster".to_owned(),
         address: "10.0.0.1:8848".parse().ok(),
         traces_per_second,
         zipkin: Some(url.parse().unwrap()),
         ..Config::default()
-    };
+    })
+}
+
+fn record_with(config: &Config) -> (Exporters<HttpConnector>, DefaultGuard) {
     // The clock advances by a microsecond with each reading.
     let now_us = AtomicU64::new(1_000_000);
     let now_us = move || now_us.fetch_add(1, Ordering::Relaxed);
-    let (recorder, exporters) = start(HttpConnector::new(), &config, now_us).unwrap();
+    let (recorder, exporters) = start(HttpConnector::new(), config, now_us).unwrap();
     let subscriber = tracing_subscriber::registry().with(recorder.layer());
     (exporters, set_default(&subscriber.into()))
 }
@@ -435,6 +456,134 @@ async fn a_collector_that_has_failed_gets_the_next_spans() {
         () = exporters.run() => unreachable!("it never ends"),
         () = serving => unreachable!("it never ends"),
     }
+}
+
+#[tokio::test]
+async fn a_busy_collector_gets_a_batch_again_while_the_node_runs() {
+    let (mut collector, serving) = Collector::start().await;
+    let (mut exporters, _guard) = record(&collector.url, 10);
+    drop(tracing::debug_span!("request", endpoint = "busy once"));
+    let receiving = async { (collector.bodies.recv().await, collector.bodies.recv().await) };
+    tokio::select! {
+        (first, second) = receiving => assert_eq!(first, second),
+        () = tokio::time::sleep(Duration::from_secs(60)) => panic!("the batch was dropped"),
+        () = exporters.run() => unreachable!("it never ends"),
+        () = serving => unreachable!("it never ends"),
+    }
+}
+
+#[tokio::test]
+async fn a_batch_is_sent_five_times_at_most_and_not_before_the_time_that_the_collector_names() {
+    for (endpoint, attempts) in [
+        ("busy once", 2),
+        ("busy always", 5),
+        ("busy for long", 1),
+        ("refused", 1),
+    ] {
+        let spans = recorded(10, || drop(tracing::debug_span!("request", endpoint))).await;
+        assert_eq!(spans.len(), attempts, "{endpoint}");
+    }
+}
+
+#[tokio::test]
+async fn spans_that_a_collector_rejects_count_as_failed() {
+    let (mut collector, serving) = Collector::start().await;
+    let (exporters, _guard) = record_with(&Config {
+        traces_per_second: 10,
+        otlp: collector.url.parse().ok(),
+        ..Config::default()
+    });
+    for _ in 0..5 {
+        drop(tracing::debug_span!("request", endpoint = "rejected"));
+    }
+    tokio::select! {
+        () = exporters.finish(Duration::from_secs(30)) => {}
+        () = serving => unreachable!("it never ends"),
+    }
+    // No other test has this exporter.
+    let count = |outcome| crate::metrics::SPANS.with_label_values(&["otlp", outcome]).get();
+    assert_eq!((count("sent"), count("failed")), (3, 2));
+    assert!(collector.bodies.try_recv().is_ok() && collector.bodies.try_recv().is_err());
+}
+
+/// Answers a request with one header, as the client library does, and makes a call for it. Returns the headers of the call.
+fn relayed(name: &'static str, value: &str, is_in_scope: bool) -> HeaderMap {
+    let received = HeaderMap::from_iter([(name.parse().unwrap(), value.parse().unwrap())]);
+    let header = |wanted: &str| (wanted == name).then_some(value);
+    let request = tracing::debug_span!(
+        "request",
+        endpoint = "pay",
+        b3 = context_in(&received).map(tracing::field::display),
+        traceparent = header("traceparent"),
+        sw8 = header("sw8"),
+    );
+    let attempt = request.in_scope(|| tracing::debug_span!("attempt", instance = "10.0.0.7:80"));
+    let mut headers = if is_in_scope { received } else { HeaderMap::new() };
+    attempt.in_scope(|| propagate(&mut headers));
+    headers
+}
+
+#[tokio::test]
+async fn the_flag_for_random_ids_is_passed_on_as_it_has_arrived() {
+    recorded(0, || {
+        for (flags, is_in_scope) in [("01", true), ("02", true), ("03", true), ("01", false), ("03", false)] {
+            let received = format!("00-463ac35c9f6413ad48485a3953bb6124-a2fb4a1d1a96d312-{flags}");
+            let headers = relayed("traceparent", &received, is_in_scope);
+            let sent = headers["traceparent"].to_str().unwrap();
+            assert_eq!((&sent[..36], &sent[53..]), (&received[..36], flags));
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_trace_of_skywalking_keeps_its_id_and_has_the_spans_of_this_program() {
+    for is_in_scope in [true, false] {
+        let mut headers = HeaderMap::new();
+        let spans = recorded(0, || {
+            headers = relayed("sw8", &sw8::header("1", sw8::TRACE), is_in_scope)
+        })
+        .await;
+        let (request, attempt) = (named(&spans, "pay"), named(&spans, "attempt"));
+        assert_eq!(request.trace_id, TraceId::from_skywalking(sw8::TRACE));
+        assert_eq!(request.parent_id, Some(SpanId::from_skywalking(sw8::SEGMENT, 1)));
+        let sent = sw8::fields(headers["sw8"].to_str().unwrap());
+        assert_eq!(sent[..2], ["1", sw8::TRACE]);
+        assert_eq!(SpanId::from_skywalking(&sent[2], sent[3].parse().unwrap()), attempt.id);
+        assert_eq!([&sent[4], &sent[6], &sent[7]], ["muster", "pay", "10.0.0.7:80"]);
+        headers.remove("sw8");
+        assert_eq!(context_in(&headers).unwrap().ids, Some((attempt.trace_id, attempt.id)));
+    }
+}
+
+#[tokio::test]
+async fn sw8_is_passed_on_unchanged_if_this_program_records_nothing() {
+    let spans = recorded(0, || {
+        for is_in_scope in [true, false] {
+            let received = sw8::header("0", sw8::TRACE);
+            let headers = relayed("sw8", &received, is_in_scope);
+            assert_eq!(
+                (headers.len(), headers["sw8"].to_str().unwrap()),
+                (1, received.as_str())
+            );
+        }
+    })
+    .await;
+    assert!(spans.is_empty());
+}
+
+#[tokio::test]
+async fn a_trace_that_has_no_sw8_gets_it_only_on_request() {
+    recorded(1, || {
+        let _request = tracing::debug_span!("request", endpoint = "pay").entered();
+        let mut headers = HeaderMap::new();
+        propagate(&mut headers);
+        assert!(!headers.contains_key("sw8"));
+        propagate_with_sw8(&mut headers);
+        headers.remove("traceparent");
+        assert_eq!(context_in(&headers), current());
+    })
+    .await;
 }
 
 #[test]
