@@ -23,6 +23,9 @@ const PER_SOURCE_OF_GUESSED_USER_MAX: u64 = 3;
 /// The most failures of one address in a window, for all users together, also behind a gateway. Otherwise one client there could use
 /// up the time for hashing passwords with made-up users. These failures take 15 s of a minute.
 const PER_ADDRESS_MAX: u64 = 1_000;
+/// The most different wrong passwords for one user from one address in a window, after which a password that was right before no longer
+/// passes the other limits. A service with an old password repeats the same one.
+const GUESSES_MAX: u64 = 10;
 const COUNTS: usize = 1 << 14;
 /// The lower bits of a count are the number of failures, the upper ones that of the window.
 const FAILURE_BITS: u32 = 20;
@@ -78,6 +81,9 @@ pub(crate) struct Attempts {
     users: Counts,
     sources: Counts,
     addresses: Counts,
+    guesses: Counts,
+    /// Hashes of the latest wrong passwords, each with its user, source and window.
+    guessed: Box<[AtomicU64]>,
     /// The addresses that many clients share.
     gateways: Networks,
 }
@@ -88,6 +94,8 @@ impl Attempts {
             users: Counts::new(PER_USER_MAX),
             sources: Counts::new(PER_SOURCE_MAX),
             addresses: Counts::new(PER_ADDRESS_MAX),
+            guesses: Counts::new(GUESSES_MAX),
+            guessed: (0..COUNTS).map(|_| AtomicU64::new(0)).collect(),
             gateways,
         }
     }
@@ -121,6 +129,20 @@ impl Attempts {
     /// after the member has caught up, and then counts twice.
     pub(crate) fn wrong_signature(&self, client: &str, source: IpAddr, now_ms: u64) {
         self.sources.add(of_signature(client, source), now_ms / WINDOW_MS);
+    }
+
+    /// Counts a password that is not known to be right, unless the source has just sent the same one. `proof` stands for the password.
+    pub(crate) fn guessed(&self, user: &str, proof: [u8; 32], source: IpAddr, now_ms: u64) {
+        let (key, window) = ((user, Source::from(source)), now_ms / WINDOW_MS);
+        let hash = self.guesses.hashes.hash_one((&key, proof, window));
+        if self.guessed[hash as usize % COUNTS].swap(hash, Ordering::Relaxed) != hash {
+            self.guesses.add(key, window);
+        }
+    }
+
+    /// Whether the source has tried so many passwords of this user that it must not learn which one is right.
+    pub(crate) fn is_guessing(&self, user: &str, source: IpAddr, now_ms: u64) -> bool {
+        self.guesses.is_full((user, Source::from(source)), now_ms / WINDOW_MS)
     }
 
     pub(crate) fn failed(&self, user: &str, source: IpAddr, now_ms: u64) {

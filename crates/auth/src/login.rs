@@ -125,7 +125,7 @@ impl Auth {
         source: IpAddr,
         deadline: Instant,
     ) -> Result<UserRecord, LoginError> {
-        if let Some(record) = self.known_password(user, password) {
+        if let Some(record) = self.known_password_from(user, password, source) {
             count("known");
             return Ok(record);
         }
@@ -135,6 +135,7 @@ impl Auth {
             && !self.has_generated(user, password)
         {
             count("limited");
+            self.count_guess(user, password, source);
             return Err(LoginError::TooManyAttempts { retry_after });
         }
         // Read before the hash, so that it never belongs to a newer password.
@@ -167,6 +168,7 @@ impl Auth {
             _ => {
                 count("wrong");
                 inner.attempts.failed(user, source, inner.clock.trusted_ms());
+                self.count_guess(user, password, source);
                 tokio::time::sleep_until((start + REFUSAL_TAKES).into()).await;
                 Err(LoginError::Refused)
             }
@@ -189,6 +191,16 @@ impl Auth {
         self.inner.attempts.wait(user, source, self.inner.clock.trusted_ms())
     }
 
+    /// Made-up users do not count, so that they cannot fill the counts of others.
+    fn count_guess(&self, user: &str, password: &str, source: IpAddr) {
+        if self.password_set_ms(user).is_some() {
+            let now_ms = self.inner.clock.trusted_ms();
+            self.inner
+                .attempts
+                .guessed(user, self.proof(user, password), source, now_ms);
+        }
+    }
+
     /// Compares a password with a hash on the threads for hashing.
     async fn compare(
         &self,
@@ -207,7 +219,7 @@ impl Auth {
         let wait = deadline.saturating_duration_since(self.inner.clock.now());
         // Many clients with the same password log in at once after a restart. The first one answers for all.
         let known = || {
-            let is_known = self.known_password(user, password).map(|_| true);
+            let is_known = self.known_password_from(user, password, source).map(|_| true);
             // Whoever has sent many guesses at once gets no more of them checked.
             is_known.or_else(|| self.must_wait(user, source).map(|_| false))
         };
@@ -253,6 +265,16 @@ impl Auth {
             .accounts
             .user(user)
             .filter(|record| record.password_set_ms == set_ms)
+    }
+
+    /// As [`Self::known_password`], but not for a source that guesses and has to wait: the answer would be a test without a limit.
+    fn known_password_from(&self, user: &str, password: &str, source: IpAddr) -> Option<UserRecord> {
+        let is_guessing = self
+            .inner
+            .attempts
+            .is_guessing(user, source, self.inner.clock.trusted_ms());
+        self.known_password(user, password)
+            .filter(|_| !is_guessing || self.must_wait(user, source).is_none())
     }
 
     fn remember_password(&self, user: &str, password: &str, set_ms: u64) {

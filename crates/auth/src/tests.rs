@@ -397,6 +397,26 @@ async fn failed_logins_at_the_same_address_do_not_keep_out_a_service_with_a_gene
 }
 
 #[tokio::test]
+async fn a_known_password_passes_the_limit_beside_an_old_one_but_cannot_be_guessed() {
+    let member = Member::with_admin(Config::default()).await;
+    member.user("ann").await;
+    let (auth, source) = (&member.auth, [10, 0, 0, 9].into());
+    let now_ms = auth.inner.clock.trusted_ms();
+    (0..50).for_each(|_| auth.inner.attempts.failed("ann", source, now_ms));
+    let login = async |password: &str| auth.login("ann", password, source, member.deadline()).await;
+    member.token("ann", "pw").await;
+    for _ in 0..30 {
+        assert!(login("the old one").await.is_err());
+    }
+    assert!(login("pw").await.is_ok());
+    for guess in 0..10 {
+        assert!(login(&format!("guess {guess}")).await.is_err());
+    }
+    assert!(matches!(login("pw").await, Err(LoginError::TooManyAttempts { .. })));
+    assert!(!member.token("ann", "pw").await.is_empty(), "at another address");
+}
+
+#[tokio::test]
 async fn an_imported_password_works_and_gets_a_new_hash() {
     let member = Member::with_admin(Config::default()).await;
     let old = "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu";
