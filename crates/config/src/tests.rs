@@ -455,6 +455,36 @@ async fn a_rollout_reaches_its_share_and_is_promoted_in_one_write() {
 }
 
 #[tokio::test]
+async fn a_gray_version_is_not_promoted_ended_or_widened_after_somebody_changed_what_was_seen() {
+    let rig = Rig::start(Limits::default());
+    let (store, context, a) = (&rig.store, rig.bed.context(), key("a"));
+    let gray = async |content| {
+        let (gray, draft) = (Gray::rollout(0), draft(content));
+        store
+            .publish_gray(&context, &a, &gray, &draft, Expect::Any)
+            .await
+            .unwrap();
+        store.grays(&context, &a).unwrap().remove(0)
+    };
+    rig.publish("a", "seen", None).await.unwrap();
+    let main = Expect::Revision(store.query(&context, &a).unwrap().unwrap().revision);
+    let (seen, unseen) = (gray("seen gray").await, gray("unseen gray").await);
+    let promoted = store.promote_over(&context, &a, &seen, main.clone()).await;
+    assert!(matches!(promoted, Err(Error::Changed)));
+    assert!(matches!(
+        store.end_gray_if(&context, &a, &seen).await,
+        Err(Error::Changed)
+    ));
+    let widened = store.set_rule_of(&context, &a, &seen, Rule::Share(100)).await;
+    assert!(matches!(widened, Err(Error::Changed)));
+    rig.publish("a", "unseen", None).await.unwrap();
+    let promoted = store.promote_over(&context, &a, &unseen, main).await;
+    assert!(matches!(promoted, Err(Error::Changed)));
+    assert_eq!(rig.content("a").as_deref(), Some("unseen"));
+    assert_eq!(store.grays(&context, &a).unwrap()[0].revision, unseen.revision);
+}
+
+#[tokio::test]
 async fn an_import_checks_everything_first_and_a_second_run_changes_nothing() {
     let rig = Rig::start(Limits::default());
     rig.publish("b", "old", None).await.unwrap();

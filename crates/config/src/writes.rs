@@ -153,7 +153,22 @@ impl Store {
     /// # Errors
     /// [`Error`], including [`Error::NotFound`].
     pub async fn set_rule(&self, context: &Context, key: &ConfigKey, name: &str, rule: Rule) -> Result<(), Error> {
-        let (entry, gray) = self.gray_to_change(context, key, name).await?;
+        let entry = self.gray_to_change(context, key, name).await?;
+        self.set_rule_of(context, key, &entry, rule).await
+    }
+
+    /// As [`Store::set_rule`], if the gray version is still `entry`.
+    ///
+    /// # Errors
+    /// Also [`Error::Changed`].
+    pub async fn set_rule_of(
+        &self,
+        context: &Context,
+        key: &ConfigKey,
+        entry: &Entry,
+        rule: Rule,
+    ) -> Result<(), Error> {
+        let gray = self.gray_of(context, key, entry)?.clone();
         let (draft, expect) = (entry.draft(), Expect::Revision(entry.revision));
         let change =
             Change::new("change gray rule", key, Some(&draft), expect).of_gray(Gray { rule, ..gray }.record()?);
@@ -165,11 +180,44 @@ impl Store {
     /// # Errors
     /// [`Error`], including [`Error::NotFound`].
     pub async fn promote(&self, context: &Context, key: &ConfigKey, name: &str) -> Result<Published, Error> {
-        let (entry, _) = self.gray_to_change(context, key, name).await?;
-        let (draft, expect) = (entry.draft(), Expect::Revision(entry.revision));
-        let end = Change::new("end gray configuration", key, None, expect).of_gray(gray::named(name)?);
-        let publish = Change::new("promote gray configuration", key, Some(&draft), Expect::Any);
+        let entry = self.gray_to_change(context, key, name).await?;
+        self.promote_over(context, key, &entry, Expect::Any).await
+    }
+
+    /// As [`Store::promote`], if the gray version is still `entry` and the main content is as expected.
+    ///
+    /// # Errors
+    /// Also [`Error::Changed`].
+    pub async fn promote_over(
+        &self,
+        context: &Context,
+        key: &ConfigKey,
+        entry: &Entry,
+        main: Expect,
+    ) -> Result<Published, Error> {
+        let (draft, end) = (entry.draft(), self.end_of(context, key, entry)?);
+        let publish = Change::new("promote gray configuration", key, Some(&draft), main);
         self.write_published(context, &draft, vec![end, publish]).await
+    }
+
+    /// As [`Store::end_gray`], if the gray version is still `entry`.
+    ///
+    /// # Errors
+    /// Also [`Error::Changed`].
+    pub async fn end_gray_if(&self, context: &Context, key: &ConfigKey, entry: &Entry) -> Result<(), Error> {
+        self.write(context, None, vec![self.end_of(context, key, entry)?])
+            .await
+            .map(drop)
+    }
+
+    fn end_of<'k>(&self, context: &Context, key: &'k ConfigKey, entry: &Entry) -> Result<Change<'k>, Error> {
+        let gray = gray::named(&self.gray_of(context, key, entry)?.name)?;
+        Ok(Change::new("end gray configuration", key, None, Expect::Revision(entry.revision)).of_gray(gray))
+    }
+
+    fn gray_of<'e>(&self, context: &Context, key: &ConfigKey, entry: &'e Entry) -> Result<&'e Gray, Error> {
+        self.check_write(context, key)?;
+        entry.gray.as_ref().ok_or_else(|| no_gray(key))
     }
 
     /// Ends a gray version, so that its clients get the main content again. Returns whether it has existed.
@@ -182,13 +230,11 @@ impl Store {
         self.write(context, None, vec![end]).await
     }
 
-    async fn gray_to_change(&self, context: &Context, key: &ConfigKey, name: &str) -> Result<(Entry, Gray), Error> {
+    async fn gray_to_change(&self, context: &Context, key: &ConfigKey, name: &str) -> Result<Entry, Error> {
         self.check_write(context, key)?;
         self.persistent().read_barrier(context.deadline).await?;
         let mut grays = self.read_current(key).into_grays().into_iter();
-        let found = grays.find(|entry| entry.is_gray(name));
-        let found = found.and_then(|entry| entry.gray.clone().map(|gray| (entry, gray)));
-        found.ok_or_else(|| Error::NotFound(format!("configuration {key} has no gray version of this name")))
+        grays.find(|entry| entry.is_gray(name)).ok_or_else(|| no_gray(key))
     }
 
     /// Checks the permission to write, for a caller that has to read before it writes.
@@ -279,6 +325,10 @@ impl Store {
         records.iter_mut().for_each(|record| record.done());
         Ok(changed)
     }
+}
+
+fn no_gray(key: &ConfigKey) -> Error {
+    Error::NotFound(format!("configuration {key} has no gray version of this name"))
 }
 
 /// The name in the history. Only a caller who has not logged in can choose it.

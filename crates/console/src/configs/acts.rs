@@ -87,23 +87,21 @@ impl Question {
     }
 
     async fn carry_out(&self, call: &Call<'_>) -> Result<(), Failure> {
-        let (store, context, key, name) = (call.configs()?, &call.context, &self.key, &self.asked.gray);
+        let (store, context, key) = (call.configs()?, &call.context, &self.key);
+        let main = self
+            .main
+            .as_ref()
+            .map_or(Expect::Absent, |main| Expect::Revision(main.revision));
         match self.asked.act {
-            Act::Rollback => {
-                let expect = self
-                    .main
-                    .as_ref()
-                    .map_or(Expect::Absent, |main| Expect::Revision(main.revision));
-                store.rollback(context, key, self.asked.version, expect).await?;
-            }
-            Act::Promote => drop(store.promote(context, key, name).await?),
-            Act::End => drop(store.end_gray(context, key, name).await?),
+            Act::Rollback => drop(store.rollback(context, key, self.asked.version, main).await?),
+            Act::Promote => drop(store.promote_over(context, key, &self.other, main).await?),
+            Act::End => store.end_gray_if(context, key, &self.other).await?,
             Act::Rule => {
                 let rule = Rule::parse(
                     self.rule().map_or("", Rule::kind),
                     self.asked.rule.as_deref().unwrap_or_default(),
                 )?;
-                store.set_rule(context, key, name, rule).await?;
+                store.set_rule_of(context, key, &self.other, rule).await?;
             }
         }
         Ok(())
