@@ -6,6 +6,7 @@ use crate::failure::Failure;
 use crate::state::AppState;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use cookie::Cookie;
 use hyper::header::{self, HeaderMap, HeaderName};
 use muster_auth::{Credentials, LastToken, LoginError, Mode};
 use muster_model::{Access, Caller};
@@ -136,10 +137,10 @@ pub fn session_token(headers: &HeaderMap) -> Option<&str> {
 
 pub fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
     let cookies = headers.get_all(header::COOKIE).iter();
-    let mut pairs = cookies
-        .filter_map(|text| text.to_str().ok())
-        .flat_map(|text| text.split("; "));
-    pairs.find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
+    // Other programs on the same host can set cookies that are not ASCII.
+    let texts = cookies.filter_map(|text| str::from_utf8(text.as_bytes()).ok());
+    let mut cookies = texts.flat_map(Cookie::split_parse).flatten();
+    cookies.find(|cookie| cookie.name() == name)?.value_raw()
 }
 
 pub fn bearer(headers: &HeaderMap) -> Option<&str> {

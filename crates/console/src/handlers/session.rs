@@ -4,6 +4,7 @@ use super::access::author;
 use super::failure::why_refused;
 use super::visit::{OPTIONS_COOKIE, frame, page, see_other, visitor};
 use crate::{SignIn, Texts, Theme, Visitor, change_password};
+use cookie::{Cookie, SameSite};
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use muster_auth::{Auth, Credentials, LoginError, NO_TOKEN, Session};
@@ -139,10 +140,11 @@ fn cookie(call: &Call<'_>, name: &str, value: &str, kept: Duration) -> HeaderVal
     let folder = format!("{}/ui/", call.state.config.prefix.trim_end_matches('/'));
     // The origin tells whether the browser uses TLS, also if a proxy ends it.
     let origin = call.header(header::ORIGIN.as_str()).unwrap_or_default();
-    let secure = if origin.starts_with("https:") { "; Secure" } else { "" };
-    let text = format!(
-        "{name}={value}; Path={folder}; Max-Age={}; HttpOnly; SameSite=Strict{secure}",
-        kept.as_secs()
-    );
-    HeaderValue::try_from(text).unwrap_or(HeaderValue::from_static("invalid="))
+    let cookie = Cookie::build((name, value))
+        .path(folder)
+        .max_age(kept.try_into().unwrap_or_default())
+        .http_only(true)
+        .same_site(SameSite::Strict)
+        .secure(origin.starts_with("https:"));
+    HeaderValue::try_from(cookie.to_string()).unwrap_or(HeaderValue::from_static("invalid="))
 }
