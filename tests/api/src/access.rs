@@ -6,8 +6,10 @@ use muster_http::endpoint::{Endpoint, Verb};
 use muster_model::{Access, Action, Kind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
-use tracing::{Event, Metadata, Subscriber};
+use tracing::{Dispatch, Event, Metadata, Subscriber};
+use tracing_subscriber::layer::SubscriberExt;
 
 pub(super) fn method(endpoint: &Endpoint) -> &'static str {
     match endpoint.verb {
@@ -228,9 +230,8 @@ async fn the_span_of_a_refused_request_or_of_a_panic_is_marked_as_failed() {
     panicking.bed.group.panics.store(true, Ordering::Relaxed);
     let failed = Failed::default();
     let list = "/nacos/v1/ns/instance/list?serviceName=s";
-    // The first request registers the span. If a test without a subscriber did that after `set_default`, the span would stay
-    // disabled.
-    ask(&refusing, "GET", list, "").await;
+    // With only one subscriber, the thread that first reaches a span decides for all, and other tests would disable it.
+    let _second = Dispatch::new(tracing_subscriber::registry().with(LevelFilter::OFF));
     let _recording = tracing::subscriber::set_default(failed.clone());
     ask(&refusing, "GET", list, "").await;
     assert_eq!(failed.0.load(Ordering::Relaxed), 1);
