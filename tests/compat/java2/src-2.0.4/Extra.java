@@ -17,6 +17,8 @@ final class Extra {
 
     private Extra() {}
 
+    static void configs() {}
+
     static void steps(NamingService publisher, NamingService subscriber, NamingService third) throws Exception {
         String service = "compat-java2-large-" + Clients.RUN;
         Watch watch = new Watch(third, service, Clients.GROUP);

@@ -5,6 +5,8 @@ import java.util.Map;
 final class Extra {
     private Extra() {}
 
+    static void configs() {}
+
     static void steps(NamingService publisher, NamingService subscriber, NamingService third) throws Exception {
         Batch.steps(publisher, third);
     }

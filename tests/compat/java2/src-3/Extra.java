@@ -7,6 +7,10 @@ import java.util.concurrent.TimeUnit;
 final class Extra {
     private Extra() {}
 
+    static void configs() {
+        FuzzyConfigs.play();
+    }
+
     static void steps(NamingService publisher, NamingService subscriber, NamingService third) throws Exception {
         Batch.steps(publisher, third);
         Fuzzy.steps(publisher, subscriber);

@@ -37,6 +37,7 @@ public final class Client {
                 break;
             case "config":
                 Configs.play();
+                Extra.configs();
                 break;
             case "mixed":
                 mixed();

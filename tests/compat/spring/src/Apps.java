@@ -47,7 +47,18 @@ final class Apps {
         String route = "--spring.cloud.gateway.server.webflux.routes[0].";
         start("gateway", System.getProperty("compat.gateway"), Registry.nacos(), "compat.Gateway", "--spring.application.name=" + providers + "-gateway",
                 "--server.port=" + GATEWAY_PORT, LIST_OF_ONE_SECOND, route + "id=providers", route + "uri=lb://" + providers,
-                route + "predicates[0]=Path=/**");
+                route + "predicates[0]=Path=/**", route + "filters[0]=AddResponseHeader=X-Colour,${colour:none}",
+                "--spring.cloud.nacos.config.server-addr=" + System.getenv("COMPAT_NODES"),
+                "--spring.config.import=optional:nacos:" + providers + ".properties");
+    }
+
+    /** Publishes a configuration for the gateway of these providers, and waits until its answers show it. */
+    static void colourGateway(String providers, String colour) throws Exception {
+        String query = "/nacos/v1/cs/configs?group=DEFAULT_GROUP&dataId=" + providers + ".properties&content=colour%3D" + colour;
+        send(HttpRequest.newBuilder(URI.create(Registry.nacosUrl(query))).POST(HttpRequest.BodyPublishers.noBody()), "");
+        HttpRequest who = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + GATEWAY_PORT + "/who")).build();
+        Report.eventually(colour, 60000,
+                () -> HTTP.send(who, HttpResponse.BodyHandlers.discarding()).headers().allValues("X-Colour").contains(colour));
     }
 
     static String throughGateway() throws IOException, InterruptedException {

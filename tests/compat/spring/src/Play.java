@@ -88,6 +88,11 @@ public final class Play {
                 });
                 return "both called through Spring Cloud Gateway with lb://" + NAME;
             });
+            Report.run("gateway_refreshes", () -> {
+                Apps.colourGateway(NAME, "green");
+                Apps.colourGateway(NAME, "red");
+                return "a route took two versions of a configuration without a restart";
+            });
         }
         Report.run("killed_provider", () -> {
             providers.get(0).destroyForcibly();

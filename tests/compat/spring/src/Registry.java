@@ -28,6 +28,11 @@ final class Registry {
         return List.of("--spring.cloud.nacos.discovery.server-addr=" + String.join(",", NODES));
     }
 
+    /** The URL of a path with a query at the first node, with the login if there is one. */
+    static String nacosUrl(String query) {
+        return "http://" + NODES[0] + query + (LOGIN.isEmpty() ? "" : "&username=" + encoded("COMPAT_USER") + "&password=" + encoded("COMPAT_PASSWORD"));
+    }
+
     /** All nodes, for Eureka's client. */
     static List<String> eureka() {
         String all = Arrays.stream(NODES).map(Registry::eurekaAt).collect(Collectors.joining(","));

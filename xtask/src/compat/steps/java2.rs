@@ -96,6 +96,15 @@ endings!(FAILOVER, STOP: "stays_listed", "moves", "event", "register", "persiste
 endings!(FAILOVER_3, STOP_3: "stays_listed", "moves", "event", "register", "persistent_register", "fuzzy_watch",
     "lost_client_removed", "restarted_node");
 
+const CONFIG_3: &[&str] = &[
+    "config_publish",
+    "config_listen",
+    "config_compare",
+    "config_remove",
+    "config_gray",
+    "config_fuzzy_watch",
+];
+
 const TLS: &[&str] = &["tls_register", "tls_list", "tls_push", "tls_refuses_unknown_ca"];
 
 const SKEW: &[&str] = &[
@@ -134,6 +143,7 @@ const JAVA_3: Client = Client {
     name: "java-3",
     version: "3.2.1-2026.03.30",
     steps: V3,
+    config: CONFIG_3,
     failover: FAILOVER_3,
     stop: STOP_3,
     ..JAVA_2_4

@@ -10,6 +10,7 @@ const STEPS: &[&str] = &[
     "call_by_name",
     "second_provider",
     "gateway_routes_by_name",
+    "gateway_refreshes",
     "killed_provider",
     "gateway_leaves_out_killed",
     "provider_stops",
