@@ -5,12 +5,11 @@
 
 use crate::ids::{SpanId, TraceId};
 use crate::pushes::ALSO_IN;
-use crate::zipkin::{Annotation, DecodeError, Endpoint, Kind, SPAN_BYTES_MAX, Scalar, Span, lower_case};
+use crate::zipkin::{Annotation, DecodeError, Endpoint, Kind, SPAN_BYTES_MAX, Span, Text, lower_case};
 use bytes::Bytes;
 use prost::Message;
 use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
-use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
@@ -383,10 +382,8 @@ fn number<'de, N: Default + FromStr, D: Deserializer<'de>>(deserializer: D) -> R
 
 /// Reads a number. In JSON, those of 64 bits are strings, and so are `NaN` and `Infinity`. Some senders write numbers.
 fn some_number<'de, N: FromStr, D: Deserializer<'de>>(deserializer: D) -> Result<Option<N>, D::Error> {
-    let text = match Option::<Scalar>::deserialize(deserializer)? {
-        None => return Ok(None),
-        Some(Scalar(Value::String(text))) => text,
-        Some(Scalar(number)) => number.to_string(),
+    let Some(Text(text)) = Option::deserialize(deserializer)? else {
+        return Ok(None);
     };
     let number = text.parse::<N>().map(Some);
     number.map_err(|_| D::Error::custom("not a number, or not one that fits"))

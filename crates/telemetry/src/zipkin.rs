@@ -1,12 +1,11 @@
 //! Spans in the format of Zipkin, version 2, as JSON.
 //!
 //! Reading accepts and corrects the same things as Zipkin 3.5: names in any case, ids without leading zeros, numbers as
-//! strings, and empty values.
+//! strings, strings as numbers, repeated fields, and empty values.
 
-use crate::ids::{SpanId, TraceId, parse_hex};
-use serde::de::{IgnoredAny, Visitor};
+use crate::ids::{IdError, SpanId, TraceId, parse_hex};
+use serde::de::{self, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -150,75 +149,156 @@ fn is_false(flag: &bool) -> bool {
 }
 
 /// A span as it is sent.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
+#[derive(Default)]
 struct ReadSpan {
-    trace_id: TraceId,
-    parent_id: Option<String>,
-    id: SpanId,
+    trace_id: Option<Text>,
+    parent_id: Option<Text>,
+    id: Option<Text>,
     kind: Option<Kind>,
-    name: Option<String>,
-    timestamp: Option<Scalar>,
-    duration: Option<Scalar>,
+    name: Option<Text>,
+    timestamp: Option<Text>,
+    duration: Option<Text>,
     local_endpoint: Option<ReadEndpoint>,
     remote_endpoint: Option<ReadEndpoint>,
-    annotations: Option<Vec<ReadAnnotation>>,
-    tags: Option<BTreeMap<String, String>>,
-    debug: Option<bool>,
-    shared: Option<bool>,
+    annotations: Vec<ReadAnnotation>,
+    tags: BTreeMap<String, String>,
+    debug: bool,
+    shared: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(field_identifier, rename_all = "camelCase")]
+enum Field {
+    TraceId,
+    ParentId,
+    Id,
+    Kind,
+    Name,
+    Timestamp,
+    Duration,
+    LocalEndpoint,
+    RemoteEndpoint,
+    Annotations,
+    Tags,
+    Debug,
+    Shared,
     /// Exists only in version 1.
-    binary_annotations: Option<IgnoredAny>,
+    BinaryAnnotations,
+    #[serde(other)]
+    Other,
+}
+
+/// Not derived, because Zipkin accepts a field twice.
+impl<'de> Deserialize<'de> for ReadSpan {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_map(Self::default())
+    }
+}
+
+impl<'de> Visitor<'de> for ReadSpan {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a span")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut fields: A) -> Result<Self, A::Error> {
+        while let Some(field) = fields.next_key()? {
+            match field {
+                Field::TraceId => self.trace_id = fields.next_value()?,
+                Field::ParentId => self.parent_id = fields.next_value()?,
+                Field::Id => self.id = fields.next_value()?,
+                Field::Kind => self.kind = fields.next_value()?,
+                Field::Name => self.name = fields.next_value()?,
+                Field::Timestamp => self.timestamp = fields.next_value()?,
+                Field::Duration => self.duration = fields.next_value()?,
+                Field::LocalEndpoint => self.local_endpoint = fields.next_value()?,
+                Field::RemoteEndpoint => self.remote_endpoint = fields.next_value()?,
+                Field::Annotations => {
+                    let notes: Option<Vec<_>> = fields.next_value()?;
+                    self.annotations.extend(notes.into_iter().flatten());
+                }
+                Field::Tags => {
+                    let tags: Option<BTreeMap<String, Text>> = fields.next_value()?;
+                    let tags = tags.into_iter().flatten();
+                    self.tags.extend(tags.map(|(key, value)| (key, value.0)));
+                }
+                Field::Debug => self.debug |= fields.next_value::<Option<bool>>()?.unwrap_or_default(),
+                Field::Shared => self.shared |= fields.next_value::<Option<bool>>()?.unwrap_or_default(),
+                Field::BinaryAnnotations => return Err(de::Error::custom(VERSION_1)),
+                Field::Other => {
+                    fields.next_value::<IgnoredAny>()?;
+                }
+            }
+        }
+        Ok(self)
+    }
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct ReadEndpoint {
-    service_name: Option<String>,
-    ipv4: Option<String>,
-    ipv6: Option<String>,
-    port: Option<Scalar>,
+    service_name: Option<Text>,
+    ipv4: Option<Text>,
+    ipv6: Option<Text>,
+    port: Option<Text>,
 }
 
 #[derive(Deserialize)]
 struct ReadAnnotation {
-    timestamp: Scalar,
-    value: String,
+    timestamp: Text,
+    value: Text,
     /// Exists only in version 1.
     endpoint: Option<IgnoredAny>,
 }
 
-/// A number or a string. A list or an object is refused before it is read, because it can need a hundred times its bytes.
-pub(crate) struct Scalar(pub(crate) Value);
+/// A string, a number or a truth value of JSON, as text. Senders of spans use them in place of each other.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Text(pub String);
 
-impl<'de> Deserialize<'de> for Scalar {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(ScalarVisitor)
+impl Text {
+    /// Reads a whole number, which may end with `.0` or have an exponent.
+    pub fn whole(&self) -> Option<i64> {
+        let is_whole = |number: &f64| number.fract() == 0.0 && number.abs() < 9e18;
+        let other = || self.0.trim().parse().ok().filter(is_whole).map(|number| number as i64);
+        self.0.parse().ok().or_else(other)
     }
 }
 
-struct ScalarVisitor;
+impl<'de> Deserialize<'de> for Text {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(TextVisitor).map(Self)
+    }
+}
 
-impl Visitor<'_> for ScalarVisitor {
-    type Value = Scalar;
+struct TextVisitor;
+
+impl Visitor<'_> for TextVisitor {
+    type Value = String;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a whole number")
+        f.write_str("a string or a number")
     }
 
-    fn visit_u64<E>(self, number: u64) -> Result<Scalar, E> {
-        Ok(Scalar(number.into()))
+    fn visit_bool<E>(self, truth: bool) -> Result<String, E> {
+        Ok(truth.to_string())
     }
 
-    fn visit_i64<E>(self, number: i64) -> Result<Scalar, E> {
-        Ok(Scalar(number.into()))
+    fn visit_u64<E>(self, number: u64) -> Result<String, E> {
+        Ok(number.to_string())
     }
 
-    fn visit_f64<E>(self, number: f64) -> Result<Scalar, E> {
-        Ok(Scalar(number.into()))
+    fn visit_i64<E>(self, number: i64) -> Result<String, E> {
+        Ok(number.to_string())
     }
 
-    fn visit_str<E>(self, text: &str) -> Result<Scalar, E> {
-        Ok(Scalar(text.into()))
+    fn visit_f64<E>(self, number: f64) -> Result<String, E> {
+        // This keeps the end of `1.0`.
+        Ok(format!("{number:?}"))
+    }
+
+    fn visit_str<E>(self, text: &str) -> Result<String, E> {
+        Ok(text.to_owned())
     }
 }
 
@@ -229,39 +309,40 @@ impl TryFrom<ReadSpan> for Span {
 
     fn try_from(read: ReadSpan) -> Result<Self, String> {
         let mut annotations = Vec::new();
-        for annotation in read.annotations.into_iter().flatten() {
+        for annotation in read.annotations {
             if annotation.endpoint.is_some() {
                 return Err(VERSION_1.to_owned());
             }
-            let timestamp_us = number("annotations.timestamp", Some(annotation.timestamp))?;
-            annotations.push(Annotation {
-                timestamp_us: timestamp_us.ok_or("an annotation has no timestamp")?,
-                value: annotation.value,
-            });
-        }
-        if read.binary_annotations.is_some() {
-            return Err(VERSION_1.to_owned());
+            // An annotation without a time has no place in a trace.
+            if let Some(timestamp_us) = number("annotations.timestamp", Some(annotation.timestamp))? {
+                let value = annotation.value.0;
+                annotations.push(Annotation { timestamp_us, value });
+            }
         }
         annotations.sort();
         annotations.dedup();
-        let parent = read.parent_id.map(|text| parse_hex(&text, 16)).transpose();
-        let parent = parent.map_err(|error| error.to_string())?.unwrap_or_default();
+        let wrong = |error: IdError| error.to_string();
+        let trace_id = read.trace_id.ok_or("missing field `traceId`")?;
+        let trace_id: TraceId = trace_id.0.parse().map_err(wrong)?;
+        let id: SpanId = read.id.ok_or("missing field `id`")?.0.parse().map_err(wrong)?;
+        let parent = read.parent_id.map(|text| parse_hex(&text.0, 16)).transpose();
+        let parent = parent.map_err(wrong)?.unwrap_or_default();
         Ok(Self {
-            trace_id: read.trace_id,
+            trace_id,
             // Some clients send zero or the span's own id for the first span of a trace.
-            parent_id: SpanId::new(parent as u64).filter(|parent| *parent != read.id),
-            id: read.id,
+            parent_id: SpanId::new(parent as u64).filter(|parent| *parent != id),
+            id,
             kind: read.kind,
-            name: lower_case(read.name),
+            name: lower_case(read.name.map(|name| name.0)),
             timestamp_us: number("timestamp", read.timestamp)?,
             duration_us: number("duration", read.duration)?,
             local_endpoint: read.local_endpoint.map_or(Ok(None), endpoint)?,
             remote_endpoint: read.remote_endpoint.map_or(Ok(None), endpoint)?,
             annotations,
-            tags: read.tags.unwrap_or_default(),
-            debug: read.debug.unwrap_or_default(),
+            tags: read.tags,
+            debug: read.debug,
             // Only a server can share the id of its client.
-            shared: read.shared.unwrap_or_default() && read.kind != Some(Kind::Client),
+            shared: read.shared && read.kind != Some(Kind::Client),
         })
     }
 }
@@ -271,7 +352,7 @@ fn endpoint(read: ReadEndpoint) -> Result<Option<Endpoint>, String> {
     let port = number("port", read.port)?.unwrap_or_default();
     let port = u16::try_from(port).map_err(|_| format!("port {port} is greater than 65535"))?;
     let mut endpoint = Endpoint {
-        service_name: lower_case(read.service_name),
+        service_name: lower_case(read.service_name.map(|name| name.0)),
         port: Some(port).filter(|port| *port != 0),
         ..Endpoint::default()
     };
@@ -279,7 +360,7 @@ fn endpoint(read: ReadEndpoint) -> Result<Option<Endpoint>, String> {
     for address in [read.ipv4, read.ipv6]
         .iter()
         .flatten()
-        .flat_map(|text| text.parse::<IpAddr>())
+        .flat_map(|text| text.0.parse::<IpAddr>())
     {
         match address.to_canonical() {
             IpAddr::V4(address) => endpoint.ipv4 = Some(address),
@@ -289,24 +370,15 @@ fn endpoint(read: ReadEndpoint) -> Result<Option<Endpoint>, String> {
     Ok(Some(endpoint).filter(|endpoint| *endpoint != Endpoint::default()))
 }
 
-pub(crate) fn lower_case(text: Option<String>) -> Option<String> {
+/// Returns a name as spans have it: in lower case, and absent if it is empty.
+pub fn lower_case(text: Option<String>) -> Option<String> {
     text.filter(|text| !text.is_empty()).map(|text| text.to_lowercase())
 }
 
-/// Reads a whole number, which may be a string or end with `.0`. Zero and negative ones count as absent.
-fn number(field: &str, value: Option<Scalar>) -> Result<Option<u64>, String> {
-    let whole = match &value {
-        None => return Ok(None),
-        Some(Scalar(Value::Number(number))) => {
-            let whole = number
-                .as_f64()
-                .filter(|number| number.fract() == 0.0 && number.abs() < 2e18);
-            number.as_i64().or(whole.map(|number| number as i64))
-        }
-        Some(Scalar(Value::String(text))) => text.parse().ok(),
-        Some(_) => None,
-    };
-    let whole = whole.ok_or_else(|| format!("{field} is not a whole number"))?;
+/// Reads a whole number. Zero and negative ones count as absent.
+fn number(field: &str, value: Option<Text>) -> Result<Option<u64>, String> {
+    let Some(value) = value else { return Ok(None) };
+    let whole = value.whole().ok_or_else(|| format!("{field} is not a whole number"))?;
     Ok(u64::try_from(whole).ok().filter(|number| *number > 0))
 }
 
@@ -377,6 +449,16 @@ mod tests {
     }
 
     #[test]
+    fn texts_can_be_numbers_and_fields_can_be_repeated() {
+        let span =
+            read(r#""name":"a","name":7,"parentId":12,"tags":{"status":200,"share":1.0},"tags":{"cached":true}"#);
+        assert_eq!((span.name.as_deref(), span.parent_id), (Some("7"), SpanId::new(0x12)));
+        assert_eq!(span.tags.values().collect::<Vec<_>>(), ["true", "1.0", "200"]);
+        let span = read(r#""annotations":[{"timestamp":0,"value":"a"},{"timestamp":1,"value":5}]"#);
+        assert_eq!((span.annotations.len(), &*span.annotations[0].value), (1, "5"));
+    }
+
+    #[test]
     fn addresses_are_sorted_by_their_kind() {
         let span =
             read(r#""localEndpoint":{"ipv6":"::ffff:10.0.0.1"},"remoteEndpoint":{"ipv4":"host","ipv6":"2001:db8::1"}"#);
@@ -408,7 +490,7 @@ mod tests {
         assert!(refused(r#"[{"traceId":"a","id":"B"}]"#).contains("'B' is not an id"));
         assert!(refused(r#"[{"traceId":"a","id":"b","kind":"SENDER"}]"#).contains("unknown variant"));
         assert!(refused(r#"[{"traceId":"a","id":"b","timestamp":1.5}]"#).contains("timestamp is not a whole number"));
-        assert!(refused(r#"[{"traceId":"a","id":"b","timestamp":[1]}]"#).contains("expected a whole number"));
+        assert!(refused(r#"[{"traceId":"a","id":"b","timestamp":[1]}]"#).contains("expected a string or a number"));
         let port = r#"[{"traceId":"a","id":"b","localEndpoint":{"port":65536}}]"#;
         assert!(refused(port).contains("port 65536 is greater than 65535"));
         assert!(refused(r#"[{"traceId":"a","id":"b","tags":{"k":null}}]"#).contains("expected a string"));
