@@ -91,7 +91,7 @@ pub fn long_work<T>(work: impl FnOnce() -> T) -> T {
 }
 
 /// Lowers the priority of the calling thread. An error is only logged.
-fn lower_priority() {
+pub fn lower_priority() {
     #[cfg(target_os = "linux")]
     {
         use rustix::process::{getpriority_process, setpriority_process};

@@ -19,7 +19,7 @@ mod threads;
 mod trusted_time;
 
 pub use blocking::{
-    WorkPanicked, background, blocking, keep_to_one_thread, keeps_to_one_thread, long_work, panic_text,
+    WorkPanicked, background, blocking, keep_to_one_thread, keeps_to_one_thread, long_work, lower_priority, panic_text,
 };
 pub use clock::Clock;
 pub use hybrid::HybridClock;

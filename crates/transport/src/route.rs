@@ -34,6 +34,8 @@ pub enum Route {
     ConfigListeners = 45,
     /// Changes of instances that the called node posts to the webhook, because the caller does not reach its server.
     Webhook = 50,
+    /// What the called node has of the traces that services have sent.
+    Traces = 70,
 }
 
 /// A group of routes that share one connection. Separate lanes keep a heartbeat from waiting behind a snapshot.
@@ -45,12 +47,12 @@ pub enum Lane {
     Log,
     /// Forwarded writes, and copies of ephemeral instances.
     Data,
-    /// Snapshots.
+    /// Snapshots and traces.
     Bulk,
 }
 
 impl Route {
-    pub const ALL: [Route; 19] = [
+    pub const ALL: [Route; 20] = [
         Route::RaftAppend,
         Route::RaftVote,
         Route::RaftPreVote,
@@ -70,6 +72,7 @@ impl Route {
         Route::FailedCheck,
         Route::ConfigListeners,
         Route::Webhook,
+        Route::Traces,
     ];
 
     pub fn from_number(number: u32) -> Option<Self> {
@@ -92,7 +95,7 @@ impl Route {
             | Route::FailedCheck
             | Route::ConfigListeners
             | Route::Webhook => Lane::Data,
-            Route::RaftSnapshot | Route::EphemeralSnapshot => Lane::Bulk,
+            Route::RaftSnapshot | Route::EphemeralSnapshot | Route::Traces => Lane::Bulk,
         }
     }
 }
