@@ -1,27 +1,26 @@
 //! Chooses an instance for each call, and learns from the answers.
 
-use crate::clock::Clock;
-use crate::endpoint::{Endpoint, Endpoints};
+use crate::clock::{Clock, after};
+use crate::endpoint::{Endpoint, Endpoints, FirstList};
+use crate::error::CallError;
 use crate::instance::Instance;
-use crate::latency::Latency;
+use crate::latency::{Latency, Usual};
+use crate::outliers::{Outcome, Outliers};
 use crate::plan::{Listed, Lost, Plan};
-use crate::settings::Settings;
+use crate::settings::{Rule, Settings};
 use crate::snapshot::InstanceSnapshot;
-use crate::window::Tally;
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
-use rand::Rng;
-use rand::rngs::SmallRng;
-use std::cell::RefCell;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 use std::time::Duration;
+use tokio::runtime::Handle;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout_at};
 
-thread_local! {
-    /// Quicker than `rand::random`, and random enough to distribute calls.
-    static RNG: RefCell<SmallRng> = RefCell::new(rand::make_rng());
-}
+/// How long Ribbon's `RetryRule` looks for an instance.
+const RETRY_RULE_WAIT: Duration = Duration::from_millis(500);
 
 /// Chooses instances. A choice takes no lock; only a new list or a change of the shares does.
 #[derive(Debug)]
@@ -41,6 +40,8 @@ pub(crate) struct Balancer {
 struct Roster {
     listed: Vec<Listed>,
     lost: Lost,
+    outliers: Outliers,
+    usual: Usual,
 }
 
 #[derive(Debug)]
@@ -69,7 +70,8 @@ impl Balancer {
         let is_final = endpoints.is_final();
         let list = endpoints.take();
         let now = clock.now();
-        let listed = update(service, &[], &list, now);
+        let usual = Usual::default();
+        let listed = update(service, &[], &list, &usual, now);
         let current = Current {
             plan: Plan::new(&listed, Lost::default(), &settings, now),
             endpoints,
@@ -84,10 +86,27 @@ impl Balancer {
             roster: Mutex::new(Roster {
                 listed,
                 lost: Lost::default(),
+                outliers: Outliers::default(),
+                usual,
             }),
             turn: AtomicUsize::new(0),
             in_flight: AtomicU32::new(0),
         }
+    }
+
+    /// Starts a task that takes each list when it comes, so that a slow start does not wait for the next call. It ends when the returned
+    /// value is dropped. Outside of a runtime there is none, and the next call takes the list.
+    pub(crate) fn follow(self: &Arc<Self>) -> JoinSet<()> {
+        let (mut task, current) = (JoinSet::new(), self.current.load());
+        if !current.is_final && Handle::try_current().is_ok() {
+            let (balancer, mut endpoints) = (self.clone(), current.endpoints.clone());
+            task.spawn(async move {
+                while endpoints.changed().await.is_some() {
+                    balancer.review(balancer.clock.now());
+                }
+            });
+        }
+        task
     }
 
     /// Replaces the settings. Everything that was learnt stays.
@@ -111,9 +130,7 @@ impl Balancer {
             current = self.current.load();
         }
         let plan = &current.plan;
-        let random = RNG.with_borrow_mut(SmallRng::next_u64);
-        // 2^-32 for each half.
-        let random = [random as u32, (random >> 32) as u32].map(|half| f64::from(half) / 4_294_967_296.0);
+        let random = crate::random::pair();
         if !tried.is_empty()
             && let Some(other) = plan.choose_other(tried, random[0])
         {
@@ -133,24 +150,56 @@ impl Balancer {
         self.current.load().plan.choose_other(tried, 0.0).is_some()
     }
 
-    /// Returns the lists from the current one on.
-    pub(crate) fn endpoints(&self) -> Endpoints {
-        self.current.load().endpoints.clone()
-    }
-
-    pub(crate) fn age_of_list(&self) -> Duration {
-        self.clock.now().saturating_sub(self.current.load().listed_at)
+    /// As [`Balancer::choose`], but waits for a moment if the registry has just ceased to list any instance, and until `deadline` if its
+    /// first list is on the way.
+    pub(crate) async fn choose_or_wait(
+        &self,
+        tried: &[Arc<Instance>],
+        deadline: Instant,
+    ) -> Result<Arc<Instance>, CallError> {
+        if let Some(instance) = self.choose(tried) {
+            return Ok(instance);
+        }
+        let (mut endpoints, soon) = {
+            let (current, settings) = (self.current.load(), self.settings.load());
+            let age = self.clock.now().saturating_sub(current.listed_at);
+            let mut wait = settings.instance_wait.saturating_sub(age);
+            if settings.rule == Rule::Retry {
+                wait = wait.max(RETRY_RULE_WAIT);
+            }
+            (current.endpoints.clone(), after(wait).min(deadline))
+        };
+        let service = self.service.clone();
+        loop {
+            // In this order, a list that comes in between is not lost.
+            let first = endpoints.first_list();
+            if let Some(instance) = self.choose(tried) {
+                return Ok(instance);
+            }
+            let until = match first {
+                FirstList::Expected => deadline,
+                FirstList::Settled => soon,
+                FirstList::Refused(reason) => return Err(CallError::NoList { service, reason }),
+            };
+            if timeout_at(until, endpoints.has_news()).await != Ok(true) {
+                return Err(CallError::NoInstance { service });
+            }
+        }
     }
 
     /// Learns from the result of an attempt, and ejects the instance if it is much worse than the others.
     pub(crate) fn learn(&self, instance: &Arc<Instance>, failed: bool) {
         let now = self.clock.now();
         let is_suspicious = {
-            let mut health = instance.health.lock();
-            health.add(now, failed);
-            failed && health.is_bad(now, &self.settings.load().ejection, Tally::default())
+            let (rules, mut health) = (&self.settings.load().ejection, instance.health.lock());
+            health.add(now, failed, rules);
+            failed
+                && health
+                    .bad_periods(Duration::ZERO, now, rules)
+                    .iter()
+                    .any(Option::is_some)
         };
-        if is_suspicious && !instance.is_ejected(now) {
+        if is_suspicious {
             self.judge(instance, now);
         }
     }
@@ -159,38 +208,29 @@ impl Balancer {
     pub(crate) fn lost(&self, instance: &Arc<Instance>) {
         let now = self.clock.now();
         instance.health.lock().add_loss(now, &self.settings.load().ejection);
-        if !instance.is_ejected(now) {
-            self.judge(instance, now);
-        }
+        self.judge(instance, now);
         instance.lost_at.send_replace(Some(now));
     }
 
     fn judge(&self, instance: &Arc<Instance>, now: Duration) {
-        let roster = self.roster.lock();
-        let mut others = Tally::default();
-        let (mut count, mut ejected, mut is_healthy) = (0, 0, true);
-        for one in roster.listed.iter().filter(|one| one.weight() > 0.0) {
-            count += 1;
-            if Arc::ptr_eq(&one.instance, instance) {
-                is_healthy = one.endpoint.healthy;
-            } else if one.instance.is_ejected(now) {
-                // Its last calls may still fail. That makes no other instance better.
-                ejected += u32::from(one.endpoint.healthy);
-            } else {
-                others.add(one.instance.health.lock().total(now));
+        let roster = &mut *self.roster.lock();
+        if instance.is_ejected(now) {
+            return;
+        }
+        let service = &self.service;
+        match roster
+            .outliers
+            .judge(&roster.listed, instance, &self.settings.load(), now)
+        {
+            Outcome::Unchanged => return,
+            Outcome::Ejected => {
+                tracing::info!(service, instance = %instance.address, "instance ejected, its calls fail")
+            }
+            Outcome::Returned => {
+                tracing::info!(service, "ejected instances get calls again, because all instances fail")
             }
         }
-        let settings = self.settings.load();
-        let rules = &settings.ejection;
-        let has_room = f64::from(ejected + 1) <= rules.share_max * f64::from(count);
-        let mut health = instance.health.lock();
-        if (has_room || !is_healthy) && health.is_bad(now, rules, others) {
-            let until = health.eject(now, rules);
-            drop(health);
-            instance.eject_until(until);
-            tracing::info!(service = self.service, instance = %instance.address, "instance ejected, its calls fail");
-            self.replace_plan(&roster, now);
-        }
+        self.replace_plan(roster, now);
     }
 
     /// Takes the newest list and computes the shares again.
@@ -202,7 +242,7 @@ impl Balancer {
             // In this order, a list that comes in between is not lost.
             let is_final = endpoints.is_final();
             let list = endpoints.take();
-            let listed = update(&self.service, &roster.listed, &list, now);
+            let listed = update(&self.service, &roster.listed, &list, &roster.usual, now);
             let settings = self.settings.load();
             roster.lost = roster
                 .lost
@@ -260,20 +300,16 @@ impl Balancer {
 
 /// Returns the instances of `list`. One that was in `old` keeps what was learnt about it, also with another weight, health or
 /// metadata.
-fn update(service: &str, old: &[Listed], list: &[Endpoint], now: Duration) -> Vec<Listed> {
+fn update(service: &str, old: &[Listed], list: &[Endpoint], usual: &Usual, now: Duration) -> Vec<Listed> {
     fn key(endpoint: &Endpoint) -> (&str, u16, &str) {
         (&endpoint.host, endpoint.port, &endpoint.cluster)
     }
     let known: HashMap<_, _> = old.iter().map(|one| (key(&one.endpoint), one)).collect();
-    // An expected time of 0 would draw all calls to a new instance, and a long one would keep them away.
-    let mut times: Vec<f32> = old.iter().map(|one| one.instance.latency.get(now)).collect();
-    times.sort_by(f32::total_cmp);
-    let median = times.get(times.len() / 2).copied().unwrap_or_default();
     let listed = |endpoint: &Endpoint| {
         let (instance, new_since) = match known.get(&key(endpoint)) {
             Some(one) => (one.instance.clone(), one.new_since),
             None => {
-                let instance = Instance::new(endpoint, Latency::new(median, now))
+                let instance = Instance::new(endpoint, Latency::new(usual, now))
                     .inspect_err(|error| tracing::warn!(service, host = endpoint.host, %error, "instance left out"))
                     .ok()?;
                 (Arc::new(instance), (!old.is_empty()).then_some(now))

@@ -14,7 +14,7 @@ use crate::instance::Instance;
 use crate::options::CallOptions;
 use crate::retry::{self, Budget};
 use crate::scope::RequestScope;
-use crate::settings::{Rule, Settings};
+use crate::settings::Settings;
 use crate::snapshot::Snapshot;
 use crate::statistics::{Counters, Event};
 use crate::transport::{SharedConnection, Transport};
@@ -33,12 +33,11 @@ use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 /// The number of the attempt, from 1. A service that sees 2 or more can tell retries from new requests.
 const ATTEMPT: &str = "x-muster-attempt";
-/// How long Ribbon's `RetryRule` looks for an instance.
-const RETRY_RULE_WAIT: Duration = Duration::from_millis(500);
 
 type Answer = Result<Response<Body>, CallError>;
 
@@ -57,6 +56,7 @@ struct Shared {
     balancer: Arc<Balancer>,
     /// Other settings make another service with the same balancer. Calls in progress keep theirs.
     service: ArcSwap<Service>,
+    _following: JoinSet<()>,
 }
 
 /// A [`ServiceClient`] that can be used as long as somebody else keeps it.
@@ -112,6 +112,7 @@ impl ServiceClient {
         let balancer = Arc::new(Balancer::new(&name, endpoints, settings.clone(), clock));
         let service = Service::new(name, settings, clock, balancer.clone(), Arc::default(), transport);
         let shared = Shared {
+            _following: balancer.follow(),
             balancer,
             service: ArcSwap::from_pointee(service),
         };
@@ -177,7 +178,7 @@ impl ServiceClient {
     /// The other library is responsible for timeouts and retries. The circuit breaker does not judge such calls.
     ///
     /// # Errors
-    /// [`CallError::NoInstance`].
+    /// [`CallError::NoInstance`], [`CallError::NoList`].
     pub async fn begin(&self, headers: &mut HeaderMap) -> Result<ForeignCall, CallError> {
         let service = self.shared.service.load_full();
         let scope = RequestScope::current();
@@ -187,7 +188,7 @@ impl ServiceClient {
             .chain(scope.as_ref().and_then(RequestScope::until))
             .min();
         let deadline = service.deadline(CallOptions::new(), headers, scope.as_ref());
-        let instance = service.instance(&[], &deadline).await?;
+        let instance = service.balancer.choose_or_wait(&[], deadline.at).await?;
         if let Some(scope) = scope {
             scope.trace(headers);
         }
@@ -372,7 +373,7 @@ impl Service {
         let mut tried = Vec::new();
         self.budget.lock().count_call(self.clock.now());
         loop {
-            let instance = self.instance(&tried, deadline).await?;
+            let instance = self.balancer.choose_or_wait(&tried, deadline.at).await?;
             tried.push(instance.clone());
             let answer = match (self.settings.hedge_after, &copy) {
                 (Some(after), Some(body)) if is_idempotent => {
@@ -390,7 +391,7 @@ impl Service {
             if attempt >= rules.attempts || !retry::is_useful(&answer, is_idempotent) {
                 return answer;
             }
-            let mut pause = retry::pause(rules, attempt, rand::random());
+            let mut pause = retry::pause(rules, attempt, crate::random::pair()[0]);
             if !self.balancer.has_other(&tried) {
                 pause = pause.max(retry::retry_after(&answer));
             }
@@ -447,30 +448,6 @@ impl Service {
                 }
                 drop(answer);
                 first.await
-            }
-        }
-    }
-
-    /// Returns the instance for the next attempt. Waits for a moment if the registry has just ceased to list any, or has not
-    /// sent its first list yet.
-    async fn instance(&self, tried: &[Arc<Instance>], deadline: &Deadline) -> Result<Arc<Instance>, CallError> {
-        if let Some(instance) = self.balancer.choose(tried) {
-            return Ok(instance);
-        }
-        let mut endpoints = self.balancer.endpoints();
-        let mut wait = self.settings.instance_wait.saturating_sub(self.balancer.age_of_list());
-        if self.settings.rule == Rule::Retry {
-            wait = wait.max(RETRY_RULE_WAIT);
-        }
-        let until = after(wait).min(deadline.at);
-        loop {
-            if let Some(instance) = self.balancer.choose(tried) {
-                return Ok(instance);
-            }
-            if !matches!(timeout_at(until, endpoints.changed()).await, Ok(Some(_))) {
-                return Err(CallError::NoInstance {
-                    service: self.name.clone(),
-                });
             }
         }
     }

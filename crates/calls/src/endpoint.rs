@@ -36,45 +36,82 @@ impl Endpoint {
     }
 }
 
+/// How far the source of a list has got with the first one. That decides what a call does while the list is empty.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum FirstList {
+    /// It is on its way. Calls wait for it until their timeout.
+    Expected,
+    /// It is there, or nobody answers. Calls wait as [`Settings::instance_wait`](crate::Settings::instance_wait) says.
+    Settled,
+    /// The registry does not give it, for this reason. Calls fail at once with [`CallError::NoList`](crate::CallError::NoList).
+    Refused(String),
+}
+
 /// The newest list of the instances of a service. Clones see the same changes.
 #[derive(Clone, Debug)]
-pub struct Endpoints(watch::Receiver<Arc<[Endpoint]>>);
+pub struct Endpoints {
+    lists: watch::Receiver<Arc<[Endpoint]>>,
+    first: Option<watch::Receiver<FirstList>>,
+}
 
 impl Endpoints {
     /// Follows the lists that are sent to `lists`. When the sender is gone, the last list stays.
     pub fn new(lists: watch::Receiver<Arc<[Endpoint]>>) -> Self {
-        Self(lists)
+        Self { lists, first: None }
+    }
+
+    /// Lets the source of the lists say how far it has got with the first one. It must send a list before [`FirstList::Settled`].
+    #[must_use]
+    pub fn with_first_list(mut self, first: watch::Receiver<FirstList>) -> Self {
+        self.first = Some(first);
+        self
     }
 
     /// Returns a list that never changes.
     pub fn fixed(list: impl Into<Arc<[Endpoint]>>) -> Self {
-        Self(watch::channel(list.into()).1)
+        Self::new(watch::channel(list.into()).1)
     }
 
     /// Returns the newest list.
     pub fn current(&self) -> Arc<[Endpoint]> {
-        self.0.borrow().clone()
+        self.lists.borrow().clone()
     }
 
     /// Waits for a list that this value has not returned from `changed` yet.
     ///
     /// Returns `None` when no more lists can come.
     pub async fn changed(&mut self) -> Option<Arc<[Endpoint]>> {
-        self.0.changed().await.ok()?;
+        self.lists.changed().await.ok()?;
         Some(self.take())
+    }
+
+    /// Returns how far the source has got, for [`Endpoints::has_news`].
+    pub(crate) fn first_list(&mut self) -> FirstList {
+        let first = self.first.as_mut().map(|first| first.borrow_and_update().clone());
+        first.unwrap_or(FirstList::Settled)
+    }
+
+    /// Waits for another list, or for another value of [`Endpoints::first_list`]. Returns `false` when no more lists can come.
+    pub(crate) async fn has_news(&mut self) -> bool {
+        let progress = async { self.first.as_mut()?.changed().await.ok() };
+        tokio::select! {
+            list = self.lists.changed() => list.is_ok(),
+            Some(()) = progress => true,
+        }
     }
 
     /// Says whether there may be a list that [`Endpoints::take`] has not returned. Does not lock.
     pub(crate) fn is_newer(&self) -> bool {
-        self.0.has_changed().unwrap_or(true)
+        self.lists.has_changed().unwrap_or(true)
     }
 
     /// Says whether the list can change no more.
     pub(crate) fn is_final(&self) -> bool {
-        self.0.has_changed().is_err()
+        self.lists.has_changed().is_err()
     }
 
     pub(crate) fn take(&mut self) -> Arc<[Endpoint]> {
-        self.0.borrow_and_update().clone()
+        self.lists.borrow_and_update().clone()
     }
 }

@@ -46,6 +46,9 @@ pub enum CallError {
     /// The answer does not have the expected content. Only typed clients use this variant.
     #[error("cannot decode the answer: {reason}")]
     Decode { reason: String },
+    /// The registry does not give the list of the instances, for example because the password is wrong.
+    #[error("the registry does not give the instances of service {service}: {reason}")]
+    NoList { service: String, reason: String },
 }
 
 impl From<http::Error> for CallError {

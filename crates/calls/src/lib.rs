@@ -58,7 +58,7 @@
 //! # How it is built
 //!
 //! The rules are plain functions of their arguments, among them the time and random numbers: `plan` has the shares and the
-//! choice, `health` the ejection of instances, `breaker` and `retry` what their names say. `client` puts them into the order
+//! choice, `health` and `outliers` the ejection of instances, `breaker` and `retry` what their names say. `client` puts them into the order
 //! above. `balancer` keeps the newest list and what was learnt about each instance.
 
 #![warn(missing_docs)]
@@ -75,10 +75,14 @@ mod fallback;
 mod flight;
 mod foreign;
 mod health;
+#[cfg(test)]
+mod histories;
 mod instance;
 mod latency;
 mod options;
+mod outliers;
 mod plan;
+mod random;
 mod retry;
 mod scope;
 mod services;
@@ -95,7 +99,7 @@ mod window;
 pub use body::Body;
 pub use breaker::CircuitState;
 pub use client::{ServiceClient, WeakServiceClient};
-pub use endpoint::{Endpoint, Endpoints};
+pub use endpoint::{Endpoint, Endpoints, FirstList};
 pub use error::CallError;
 pub use fallback::Fallback;
 pub use foreign::ForeignCall;

@@ -47,7 +47,7 @@ impl Listed {
         }
     }
 
-    fn zone(&self) -> &str {
+    pub(crate) fn zone(&self) -> &str {
         self.endpoint.metadata.get("zone").unwrap_or(&self.endpoint.cluster)
     }
 

@@ -25,8 +25,8 @@ pub struct Settings {
     pub hedge_after: Option<Duration>,
     /// The time for opening a connection. Default: 1 s.
     pub connect_timeout: Duration,
-    /// How long calls wait for an instance after the list has become empty, or for the first list. Later they fail at once.
-    /// Default: 500 ms, as in Ribbon's `RetryRule`.
+    /// How long calls wait for an instance after the list has become empty. Later they fail at once. While the first list is on its way
+    /// from the registry, they wait until their timeout. Default: 500 ms, as in Ribbon's `RetryRule`.
     pub instance_wait: Duration,
     /// How many calls can be in flight. One more fails at once. Default: 1,024, as in Envoy.
     pub calls_max: usize,
@@ -139,7 +139,8 @@ impl Rule {
 
 /// When an instance gets no calls for a while because its answers are bad.
 ///
-/// It must be worse than the others: if all instances fail, none is ejected, and the [`Breaker`] protects the service.
+/// It must be worse than the others: if all instances fail, none is ejected, and the [`Breaker`] protects the service. The more often
+/// the others fail, the more failures it takes, so that no instance is ejected by chance.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Ejection {
@@ -149,7 +150,8 @@ pub struct Ejection {
     /// An instance is ejected if its share of failures is higher than that of the other instances by at least this much. Default:
     /// 0.3.
     pub failure_share: f64,
-    /// With fewer calls in 30 s than this, only failures in a row count. Default: 20.
+    /// The share of failures is that of this many latest calls, or that of the latest 100. With fewer calls in 30 s, only failures in a
+    /// row count. Default: 20.
     pub calls_min: u32,
     /// The time without calls. It doubles when the instance is still bad afterwards. Default: 10 s, as in Ribbon.
     pub time: Duration,

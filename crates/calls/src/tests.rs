@@ -2,7 +2,7 @@
 
 use crate::transport::Transport;
 use crate::{
-    Body, BreakerWindow, CallError, CallOptions, CircuitState, Counts, Endpoint, Endpoints, Event, Fallback,
+    Body, BreakerWindow, CallError, CallOptions, CircuitState, Counts, Endpoint, Endpoints, Event, Fallback, FirstList,
     RequestScope, Rule, ScopeLayer, ServiceClient, Services, Settings,
 };
 use futures_util::future::BoxFuture;
@@ -102,8 +102,9 @@ async fn one_slow_instance_delays_few_calls() {
     let (in_turn, _) = with_a_slow_instance(Rule::RoundRobin).await;
     let (by_latency, slow) = with_a_slow_instance(Rule::Latency).await;
     assert!(in_turn >= 5 * by_latency, "{in_turn:?} {by_latency:?}");
-    // The slow instance gets up to three calls at the start, before its response time is known, and then one every 30 s.
-    assert!(slow <= 10, "{slow} of 10,000 calls went to the slow instance");
+    // The slow instance gets up to three calls at the start, before its response time is known. The time between further ones grows
+    // to 30 s.
+    assert!(slow <= 15, "{slow} of 10,000 calls went to the slow instance");
 }
 
 #[tokio::test(start_paused = true)]
@@ -426,6 +427,52 @@ async fn a_call_waits_for_the_first_instance() {
         assert!((ms(waited_ms)..=ms(waited_ms + 1)).contains(&begun.elapsed()));
     }
     assert_eq!(client.snapshot().circuit, CircuitState::Closed);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_call_waits_for_a_first_list_that_is_on_its_way_and_tells_why_there_is_none() {
+    let (lists, receiver) = watch::channel(Arc::from([]));
+    let first = watch::Sender::new(FirstList::Expected);
+    let endpoints = Endpoints::new(receiver).with_first_list(first.subscribe());
+    let service = tower::service_fn(async |_: Request<Body>| status(200));
+    let client = ServiceClient::with_transport("shop", endpoints, Settings::default(), service);
+    let call_until = async |ports: &[u16], end: FirstList| {
+        first.send_replace(FirstList::Expected);
+        let source = async {
+            sleep(ms(3_000)).await;
+            if !ports.is_empty() {
+                lists.send_replace(instances(ports.iter().copied()).into());
+            }
+            first.send_replace(end);
+        };
+        let begun = Instant::now();
+        let (answer, ()) = tokio::join!(client.get("/"), source);
+        assert_eq!(begun.elapsed().as_secs(), 3);
+        answer
+    };
+    let error = call_until(&[], FirstList::Settled).await.unwrap_err();
+    assert!(matches!(error, CallError::NoInstance { .. }), "{error:?}");
+    let error = call_until(&[], FirstList::Refused("wrong password".to_owned()))
+        .await
+        .unwrap_err();
+    assert_eq!(
+        error.to_string(),
+        "the registry does not give the instances of service shop: wrong password"
+    );
+    assert_eq!(call_until(&[1], FirstList::Settled).await.unwrap().status(), 200);
+}
+
+#[tokio::test]
+async fn a_dropped_client_stops_watching_its_list() {
+    let (lists, receiver) = watch::channel(Arc::from([]));
+    drop(ServiceClient::new(
+        "shop",
+        Endpoints::new(receiver),
+        Settings::default(),
+    ));
+    tokio::time::timeout(Duration::from_secs(60), lists.closed())
+        .await
+        .unwrap();
 }
 
 #[tokio::test(start_paused = true)]

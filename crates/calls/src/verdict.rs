@@ -37,9 +37,12 @@ impl Verdict {
             },
             Err(CallError::DeadlineExceeded { .. }) if took < FAIR_TIME => Self::Hurried,
             Err(CallError::Timeout { .. } | CallError::DeadlineExceeded { .. }) => Self::Timeout,
-            Err(CallError::InvalidRequest { .. } | CallError::Body { .. } | CallError::NoInstance { .. }) => {
-                Self::Unsent
-            }
+            Err(
+                CallError::InvalidRequest { .. }
+                | CallError::Body { .. }
+                | CallError::NoInstance { .. }
+                | CallError::NoList { .. },
+            ) => Self::Unsent,
             Err(_) => Self::Failure,
         }
     }

@@ -1,16 +1,20 @@
 use super::*;
 use crate::instance::TRIAL_MAX;
-use crate::latency::Latency;
+use crate::latency::{Latency, Usual};
 use std::collections::BTreeMap;
 
 const NOW: Duration = Duration::from_secs(1_000);
 
 fn listed(weight: f64, zone: &str) -> Listed {
+    listed_with(weight, zone, &Usual::default())
+}
+
+fn listed_with(weight: f64, zone: &str, usual: &Usual) -> Listed {
     let mut endpoint = Endpoint::new("10.0.0.1", 80);
     endpoint.weight = weight;
     endpoint.metadata = Arc::new(BTreeMap::from([("zone".to_owned(), zone.to_owned())]));
     Listed {
-        instance: Arc::new(Instance::new(&endpoint, Latency::new(0.0, NOW)).unwrap()),
+        instance: Arc::new(Instance::new(&endpoint, Latency::new(usual, NOW)).unwrap()),
         endpoint,
         new_since: None,
     }
@@ -177,8 +181,10 @@ fn of_two_instances_the_much_quicker_one_gets_the_call() {
 
 #[test]
 fn one_call_at_a_time_finds_out_whether_a_slow_instance_has_become_quicker() {
-    let two = [listed(1.0, "a"), listed(1.0, "a")];
+    let usual = Usual::default();
+    let two = [listed_with(1.0, "a", &usual), listed_with(1.0, "a", &usual)];
     two[0].instance.latency.record(NOW, Duration::from_millis(200));
+    (0..100).for_each(|_| two[1].instance.latency.record(NOW, Duration::from_millis(2)));
     let plan = Plan::new(&two, Lost::default(), &Settings::default(), NOW);
     let later = NOW + Duration::from_secs(40);
     let gets_the_call = |now| Arc::ptr_eq(plan.choose(|| now, [0.1, 0.5], 0, 0).unwrap(), &two[0].instance);
