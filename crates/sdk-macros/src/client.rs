@@ -1,6 +1,6 @@
 //! Generates the client for a trait.
 
-use crate::method::{self, Argument, Method, Place, Settings, all, at};
+use crate::method::{self, Argument, Fallback, Method, Place, Settings, all, at};
 use crate::path::{self, Part};
 use proc_macro2::{Span, TokenStream};
 use quote::{format_ident, quote, quote_spanned};
@@ -139,26 +139,30 @@ fn implement(method: &Method, api: &Ident) -> TokenStream {
     });
     let places = arguments.iter().filter_map(Argument::in_place);
     let more = more(settings);
-    let request = quote! {
+    // The macro's own name, which hides no argument.
+    let request = Ident::new("request", Span::mixed_site());
+    let built = quote! {
         ::muster_sdk::typed::Request::new(::muster_sdk::typed::Method::#verb) #(#path)* #(#places)* #more
     };
     // If the result cannot be read, this is where the error points.
     let place = at(answer.span());
     let call = match &settings.fallback {
-        None => quote_spanned!(place=> ::muster_sdk::typed::call::<_, #answer>(&self.service, #request)),
+        None => quote_spanned!(place=> #answer.call(&self.service, #request)),
         Some(fallback) => {
             let name = &signature.ident;
             let names = arguments.iter().map(|argument| &argument.name);
-            let instead = quote_spanned!(at(fallback.span())=> #api::#name(&#fallback, #(#names),*));
-            quote_spanned! {place=>
-                ::muster_sdk::typed::call_or::<_, #answer, _>(&self.service, #request, async { #instead.await })
-            }
+            let instead = match fallback {
+                Fallback::Value(value) => quote_spanned!(at(value.span())=> #api::#name(&#value, #(#names),*)),
+                Fallback::Function(function) => quote_spanned!(at(function.span())=> #function(#(#names),*)),
+            };
+            quote_spanned!(place=> #answer.call_or(&self.service, #request, async { #instead.await }))
         }
     };
     let body = quote_spanned!(place=> #call.await.map_err(::core::convert::From::from));
     quote! {
         #(#conditions)*
         #signature {
+            let #request = #built;
             #body
         }
     }
@@ -186,9 +190,8 @@ impl Argument {
         let (name, value) = (&self.name, self.reference());
         Some(match self.place.as_ref()? {
             Place::Query(key) => quote!(.query(#key, #value)),
-            Place::Header(key) if self.is_option => quote!(.header(#key, #name.as_ref())),
             Place::Header(key) => {
-                let value = quote_spanned!(at(name.span())=> ::core::option::Option::Some(#value));
+                let value = quote_spanned!(at(name.span())=> ::muster_sdk::typed::Header::new(#value).value());
                 quote!(.header(#key, #value))
             }
             Place::Body(encode) => quote!(.#encode(#value)),

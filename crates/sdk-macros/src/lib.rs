@@ -67,12 +67,13 @@ use proc_macro::TokenStream;
 /// | `#[idempotent]` | the call may be sent again after a failure, although its HTTP method does not promise that |
 /// | `#[cache]` | equal calls in one `RequestScope` are sent once |
 /// | `#[fallback = "NoUsers"]` | a value that implements the trait. It answers if the service cannot |
+/// | `#[fallback_fn = "no_user"]` | the same for one method: an `async fn` with its arguments, except `&self`, and its result |
 ///
 /// # Attributes of arguments
 ///
 /// | attribute | the argument is |
 /// | --- | --- |
-/// | `#[query]`, `#[query = "page-size"]` | a parameter of the query. `None` leaves it out, and a list repeats it |
+/// | `#[query]`, `#[query = "page-size"]` | a parameter of the query. `None` leaves it out, and a list repeats it. A struct or a map gives one parameter for each field |
 /// | `#[header]`, `#[header = "X-Tenant"]` | a header. `None` leaves it out |
 /// | `#[json]` | the body, as JSON |
 /// | `#[form]` | the body, as a form |
@@ -85,13 +86,17 @@ use proc_macro::TokenStream;
 /// | type | meaning |
 /// | --- | --- |
 /// | `()` | only the status counts |
-/// | `String` | text |
+/// | `String` | text. An alias of it, such as `UserId`, also takes a string in JSON |
 /// | `Bytes` | bytes |
+/// | `Vec<u8>` | bytes, or the numbers of a list in JSON |
 /// | `http::Response<Body>` | the whole answer, whatever its status is. The body is a stream |
-/// | `Option<T>` | `None` if the status is 404 or 204 |
+/// | `Option<T>` | `None` if the status is 404 or 204, or the JSON is `null` |
 /// | any other | JSON |
 ///
-/// Any status other than 2xx is an error.
+/// Aliases count as the types that they stand for. `Vec<u8>` and aliases of `String` take JSON only if `Content-Type` names no other format.
+///
+/// Any status other than 2xx is an error. So is an answer of more than 16 MiB (`CallError::BodyTooLarge`): read it as a stream, from
+/// `http::Response<Body>`.
 #[proc_macro_attribute]
 pub fn service_client(arguments: TokenStream, item: TokenStream) -> TokenStream {
     client::expand(arguments.into(), item.into()).into()

@@ -2,7 +2,7 @@
 
 use crate::path::{self, Part};
 use proc_macro2::{Span, TokenStream};
-use quote::{format_ident, quote_spanned};
+use quote::quote_spanned;
 use syn::ext::IdentExt;
 use syn::spanned::Spanned;
 use syn::{
@@ -13,7 +13,7 @@ use syn::{
 /// The attributes that choose the HTTP method.
 const VERBS: [&str; 7] = ["get", "head", "post", "put", "patch", "delete", "options"];
 /// The other attributes of methods.
-const SETTINGS: [&str; 4] = ["timeout", "idempotent", "cache", "fallback"];
+const SETTINGS: [&str; 5] = ["timeout", "idempotent", "cache", "fallback", "fallback_fn"];
 /// The attributes of arguments.
 const PLACES: [&str; 5] = ["query", "header", "json", "form", "body"];
 
@@ -28,7 +28,7 @@ pub(crate) struct Method {
     pub(crate) path: Vec<Part>,
     pub(crate) arguments: Vec<Argument>,
     pub(crate) settings: Settings,
-    /// The type in `muster_sdk::typed` that reads the answer.
+    /// An expression for the `muster_sdk::typed::Reader` of the answer.
     pub(crate) answer: TokenStream,
 }
 
@@ -38,13 +38,20 @@ pub(crate) struct Settings {
     pub(crate) timeout_ms: Option<u64>,
     pub(crate) is_idempotent: bool,
     pub(crate) is_cached: bool,
-    pub(crate) fallback: Option<Path>,
+    pub(crate) fallback: Option<Fallback>,
+}
+
+/// What answers if the service cannot.
+pub(crate) enum Fallback {
+    /// A value that implements the trait.
+    Value(Path),
+    /// A function with the arguments of the method.
+    Function(Path),
 }
 
 /// An argument of a method.
 pub(crate) struct Argument {
     pub(crate) name: Ident,
-    pub(crate) is_option: bool,
     /// `None` if the argument is only part of the path.
     pub(crate) place: Option<Place>,
 }
@@ -168,7 +175,11 @@ impl Settings {
             };
             match name.to_string().as_str() {
                 "timeout" => settings.timeout_ms = Some(milliseconds(&text(attribute)?)?),
-                "fallback" => settings.fallback = Some(text(attribute)?.parse()?),
+                "fallback" | "fallback_fn" if settings.fallback.is_some() => {
+                    return Err(Error::new_spanned(attribute, "a method has one fallback"));
+                }
+                "fallback" => settings.fallback = Some(Fallback::Value(text(attribute)?.parse()?)),
+                "fallback_fn" => settings.fallback = Some(Fallback::Function(text(attribute)?.parse()?)),
                 "idempotent" => settings.is_idempotent = attribute.meta.require_path_only().map(|_| true)?,
                 "cache" => settings.is_cached = attribute.meta.require_path_only().map(|_| true)?,
                 _ => {}
@@ -203,11 +214,7 @@ impl Argument {
             );
             return Err(Error::new(name.span(), message));
         }
-        Ok(Self {
-            name,
-            is_option: inside(&input.ty, "Option").is_some(),
-            place,
-        })
+        Ok(Self { name, place })
     }
 }
 
@@ -250,44 +257,24 @@ fn one_body(arguments: &[Argument]) -> syn::Result<()> {
     }
 }
 
-/// Chooses how the answer is read, by the type that a method returns.
+/// Lets the compiler choose how the answer is read, by the type that a method returns.
 fn answer(signature: &Signature) -> syn::Result<TokenStream> {
-    let result = match &signature.output {
-        ReturnType::Type(_, output) => inside(output, "Result"),
-        ReturnType::Default => None,
+    let message = "a method of a client returns `Result<T, CallError>`";
+    let ReturnType::Type(_, output) = &signature.output else {
+        return Err(Error::new(signature.ident.span(), message));
     };
-    let Some(result) = result else {
-        let message = "a method of a client returns `Result<T, CallError>`";
-        return Err(match &signature.output {
-            ReturnType::Type(_, output) => Error::new_spanned(output, message),
-            ReturnType::Default => Error::new(signature.ident.span(), message),
-        });
-    };
-    Ok(match inside(result, "Option") {
-        Some(value) => {
-            let reader = reader(value);
-            quote_spanned!(at(value.span())=> ::muster_sdk::typed::Optional<#reader>)
-        }
-        None => reader(result),
-    })
+    if inside(output, "Option").is_some() {
+        return Err(Error::new_spanned(output, message));
+    }
+    // `String` is the body as it is. An alias of it, such as `UserId`, also stands for a string in JSON.
+    let value = inside(output, "Result").map(|value| inside(value, "Option").unwrap_or(value));
+    let is_alias = value.is_some_and(|value| !is_named(value, "String"));
+    Ok(quote_spanned!(at(output.span())=> ::muster_sdk::typed::returning::<#output, #is_alias>().reader()))
 }
 
-/// The type in `muster_sdk::typed` that reads an answer as `value`.
-fn reader(value: &Type) -> TokenStream {
-    let last = match value {
-        Type::Path(path) => path.path.segments.last(),
-        _ => None,
-    };
-    let name = match (value, last) {
-        (Type::Tuple(tuple), _) if tuple.elems.is_empty() => "Nothing",
-        (_, Some(last)) if last.ident == "String" => "Text",
-        (_, Some(last)) if last.ident == "Bytes" => "Binary",
-        // Without an argument, it is a type of the application.
-        _ if inside(value, "Response").is_some() => "Whole",
-        _ => return quote_spanned!(at(value.span())=> ::muster_sdk::typed::Json<#value>),
-    };
-    let name = format_ident!("{name}");
-    quote_spanned!(at(value.span())=> ::muster_sdk::typed::#name)
+/// Whether a type is written as `name`, whatever path stands before it.
+fn is_named(value: &Type, name: &str) -> bool {
+    matches!(value, Type::Path(path) if path.path.segments.last().is_some_and(|last| last.ident == name))
 }
 
 /// The first type argument of `name<…>`, whatever path stands before the name.

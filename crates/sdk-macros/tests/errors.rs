@@ -6,7 +6,12 @@ use std::path::Path;
 use std::process::Command;
 
 /// Methods with a mistake, the source that the error points at, and its message.
-const METHODS: [(&str, &str, &str); 15] = [
+const METHODS: [(&str, &str, &str); 16] = [
+    (
+        r#"#[get("/")] #[fallback = "A"] #[fallback_fn = "b"] async fn get(&self) -> Result<(), E>;"#,
+        r#"#[fallback_fn = "b"]"#,
+        "a method has one fallback",
+    ),
     (
         r#"#[get("/{idd}")] async fn get(&self, id: u64) -> Result<(), E>;"#,
         r#""/{idd}""#,

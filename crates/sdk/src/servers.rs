@@ -7,6 +7,7 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
 use hyper::header::HeaderValue;
+use hyper::http::uri::Authority;
 use hyper::{Method, Request, StatusCode};
 use hyper_util::client::legacy::Client as HyperClient;
 use hyper_util::rt::TokioExecutor;
@@ -319,8 +320,8 @@ pub(crate) fn address_of(text: &str) -> Result<Address, Error> {
     let address = rest.trim_end_matches('/');
     let bad = || Error::BadServer(text.to_owned());
     let (host, port) = address.rsplit_once(':').ok_or_else(bad)?;
-    let legal_host = !host.is_empty() && !host.contains(['/', '?', '#', '@', ' ']);
-    if !legal_host || port.parse::<u16>().is_err() {
+    let legal_host = !host.is_empty() && !host.contains(['@', ',', ';']);
+    if !legal_host || port.parse::<u16>().is_err() || address.parse::<Authority>().is_err() {
         return Err(bad());
     }
     Ok(Address {
@@ -345,7 +346,18 @@ mod tests {
         );
         assert_eq!(address_of("[::1]:8848").unwrap(), address("[::1]:8848", false));
         assert_eq!(address_of("https://h:8848").unwrap(), address("h:8848", true));
-        for wrong in ["", "localhost", "h:port", "h:99999", "https://h/x:1", ":8848"] {
+        for wrong in [
+            "",
+            "localhost",
+            "h:port",
+            "h:99999",
+            "https://h/x:1",
+            ":8848",
+            "a:1,b:2",
+            "a,b:2",
+            "a b:1",
+            "::1:8848",
+        ] {
             assert!(address_of(wrong).is_err(), "{wrong}");
         }
         let said = address_of("http://ann:secret@h:8848").unwrap_err().to_string();

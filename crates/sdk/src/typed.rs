@@ -3,28 +3,26 @@
 //! Only generated code uses this module, so it can change with the attribute.
 #![allow(missing_docs, reason = "not a part of the API")]
 
-use bytes::{Bytes, BytesMut};
+mod answer;
+mod choice;
+
+use bytes::Bytes;
 use form_urlencoded::Serializer;
 use http::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
-use http::{Response, StatusCode, Uri};
+use http::{Response, Uri};
 use muster_calls::{Body, CallError, CallOptions, Endpoint, Endpoints, Fallback, ServiceClient, Settings};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
-use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use std::fmt::Display;
-use std::marker::PhantomData;
 use std::time::Duration;
 use tower::{Service, ServiceExt};
 
+pub use answer::{
+    Answer, Binary, BinaryOrJson, Json, Nothing, Optional, OptionalJson, OptionalTextOrJson, Text, TextOrJson, Whole,
+};
+pub use choice::{AnyHeader, AnyOption, AnyValue, Header, Reader, Returned, Special, returning};
 pub use http::Method;
-
-/// The longest answer that is decoded. Applications read longer ones as a stream, from `http::Response`.
-const ANSWER_BYTES_MAX: usize = 16 << 20;
-/// How much is read of the body of an error, and of a body that is not needed.
-const SHORT_BYTES_MAX: usize = 16 << 10;
-/// How long these are waited for.
-const SHORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What a variable in a path may contain as it is (RFC 3986, unreserved characters).
 const UNRESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -114,12 +112,15 @@ impl Request {
         self
     }
 
-    /// Appends a parameter: nothing for `None`, and one for each element of a list.
+    /// Appends a parameter: nothing for `None`, one for each element of a list, and one for each field of a struct.
     pub fn query(mut self, name: &str, value: &impl Serialize) -> Self {
         let mut pairs = Serializer::new(String::new());
         let appended = serde_json::to_value(value)
             .map_err(|error| error.to_string())
-            .and_then(|value| append(&mut pairs, name, &value));
+            .and_then(|value| match &value {
+                Value::Object(fields) => append_fields(&mut pairs, fields),
+                value => append(&mut pairs, name, value),
+            });
         let pairs = pairs.finish();
         if let Err(reason) = appended {
             return self.refuse(format!("parameter `{name}`: {reason}"));
@@ -209,10 +210,15 @@ fn form(value: &impl Serialize) -> Result<String, String> {
     let value = serde_json::to_value(value).map_err(|error| error.to_string())?;
     let fields = value.as_object().ok_or("it has no fields")?;
     let mut pairs = Serializer::new(String::new());
-    for (name, value) in fields {
-        append(&mut pairs, name, value).map_err(|reason| format!("{name}: {reason}"))?;
-    }
+    append_fields(&mut pairs, fields)?;
     Ok(pairs.finish())
+}
+
+fn append_fields(pairs: &mut Serializer<'_, String>, fields: &Map<String, Value>) -> Result<(), String> {
+    for (name, value) in fields {
+        append(pairs, name, value).map_err(|reason| format!("{name}: {reason}"))?;
+    }
+    Ok(())
 }
 
 fn append(pairs: &mut Serializer<'_, String>, name: &str, value: &Value) -> Result<(), String> {
@@ -251,130 +257,21 @@ pub async fn call_or<S: Transport, A: Answer, E>(
     fallback.or_else(answer, instead).await
 }
 
+impl<A: Answer> Reader<A> {
+    pub async fn call<S: Transport>(self, service: &S, request: Request) -> Result<A::Output, CallError> {
+        call::<S, A>(service, request).await
+    }
+
+    pub async fn call_or<S: Transport, E>(
+        self,
+        service: &S,
+        request: Request,
+        instead: impl Future<Output = Result<A::Output, E>>,
+    ) -> Result<A::Output, CallError> {
+        call_or::<S, A, E>(service, request, instead).await
+    }
+}
+
 async fn exchange<S: Transport, A: Answer>(service: &S, request: http::Request<Body>) -> Result<A::Output, CallError> {
     A::read(service.send(request).await?).await
-}
-
-/// How an answer is read.
-pub trait Answer {
-    type Output;
-    /// The header `Accept` of the request.
-    const ACCEPT: &'static str = "*/*";
-
-    fn read(answer: Response<Body>) -> impl Future<Output = Result<Self::Output, CallError>> + Send;
-}
-
-pub struct Json<T>(PhantomData<T>);
-
-impl<T: DeserializeOwned> Answer for Json<T> {
-    type Output = T;
-    const ACCEPT: &'static str = "application/json";
-
-    async fn read(answer: Response<Body>) -> Result<T, CallError> {
-        serde_json::from_slice(&content(answer).await?).map_err(undecodable)
-    }
-}
-
-pub struct Text;
-
-impl Answer for Text {
-    type Output = String;
-
-    async fn read(answer: Response<Body>) -> Result<String, CallError> {
-        String::from_utf8(content(answer).await?.into()).map_err(undecodable)
-    }
-}
-
-pub struct Binary;
-
-impl Answer for Binary {
-    type Output = Bytes;
-
-    async fn read(answer: Response<Body>) -> Result<Bytes, CallError> {
-        content(answer).await
-    }
-}
-
-/// Reads only the status.
-pub struct Nothing;
-
-impl Answer for Nothing {
-    type Output = ();
-
-    async fn read(answer: Response<Body>) -> Result<(), CallError> {
-        skip(successful(answer).await?).await;
-        Ok(())
-    }
-}
-
-/// Returns the answer as it is, whatever its status is.
-pub struct Whole;
-
-impl Answer for Whole {
-    type Output = Response<Body>;
-
-    async fn read(answer: Response<Body>) -> Result<Response<Body>, CallError> {
-        Ok(answer)
-    }
-}
-
-/// Returns `None` for an answer that says that there is nothing.
-pub struct Optional<A>(PhantomData<A>);
-
-impl<A: Answer> Answer for Optional<A> {
-    type Output = Option<A::Output>;
-    const ACCEPT: &'static str = A::ACCEPT;
-
-    async fn read(answer: Response<Body>) -> Result<Self::Output, CallError> {
-        match answer.status() {
-            StatusCode::NOT_FOUND | StatusCode::NO_CONTENT => {
-                skip(answer.into_body()).await;
-                Ok(None)
-            }
-            _ => A::read(answer).await.map(Some),
-        }
-    }
-}
-
-async fn content(answer: Response<Body>) -> Result<Bytes, CallError> {
-    successful(answer).await?.collect(ANSWER_BYTES_MAX).await
-}
-
-/// Returns the body of an answer with a status of 2xx.
-async fn successful(answer: Response<Body>) -> Result<Body, CallError> {
-    let status = answer.status();
-    if status.is_success() {
-        return Ok(answer.into_body());
-    }
-    let body = beginning(answer.into_body()).await;
-    Err(CallError::Status { status, body })
-}
-
-/// Reads a body that nobody needs, because the connection can be used again only after that. A long one costs more than a new
-/// connection.
-async fn skip(body: Body) {
-    beginning(body).await;
-}
-
-/// Returns the first [`SHORT_BYTES_MAX`] of a body, or what has arrived in [`SHORT_TIMEOUT`] and before the timeout of the call.
-async fn beginning(mut body: Body) -> Bytes {
-    let limit = body.time_left().map_or(SHORT_TIMEOUT, |left| left.min(SHORT_TIMEOUT));
-    let mut read = BytesMut::new();
-    let reading = async {
-        while read.len() < SHORT_BYTES_MAX
-            && let Some(Ok(chunk)) = body.chunk().await
-        {
-            let left = SHORT_BYTES_MAX - read.len();
-            read.extend_from_slice(&chunk[..chunk.len().min(left)]);
-        }
-    };
-    // The status is known. So a call does not fail because its body is late.
-    let _ = tokio::time::timeout(limit, reading).await;
-    read.freeze()
-}
-
-fn undecodable(error: impl Display) -> CallError {
-    CallError::Decode {
-        reason: error.to_string(),
-    }
 }

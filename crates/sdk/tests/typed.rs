@@ -168,7 +168,7 @@ async fn answer(request: Request<Body>) -> Result<Response<Body>, CallError> {
 #[service_client(name = "answers")]
 trait AnswersApi: Sync {
     #[get("/{status}")]
-    async fn json(&self, status: u16) -> Result<Vec<u8>, CallError>;
+    async fn json(&self, status: u16) -> Result<Vec<u16>, CallError>;
     #[get("/{status}")]
     async fn text(&self, status: u16) -> Result<String, CallError>;
     #[get("/{status}")]
@@ -221,11 +221,132 @@ async fn an_error_keeps_the_status_and_the_beginning_of_the_body() {
     assert_eq!((status, body.len()), (StatusCode::INTERNAL_SERVER_ERROR, 16 << 10));
 }
 
+type Maybe = Option<Vec<u16>>;
+type Name = String;
+type MaybeName = Option<Name>;
+type Answered<T> = Result<T, CallError>;
+type Done = Answered<()>;
+type Tenant = Option<&'static str>;
+
+mod own {
+    /// It has the name of a type that is not JSON.
+    #[derive(Debug, PartialEq, serde::Deserialize)]
+    pub(crate) struct Bytes(pub(crate) u64);
+}
+
+#[service_client(name = "types")]
+trait TypesApi {
+    #[get]
+    async fn maybe(&self) -> Result<Maybe, CallError>;
+    #[get]
+    async fn name(&self) -> Result<Name, CallError>;
+    #[get]
+    async fn maybe_name(&self) -> Result<MaybeName, CallError>;
+    #[get]
+    async fn text(&self) -> Answered<String>;
+    #[get]
+    async fn done(&self) -> Done;
+    #[get]
+    async fn content(&self) -> Answered<Vec<u8>>;
+    #[get]
+    async fn size(&self) -> Answered<own::Bytes>;
+    #[get]
+    async fn any<T: serde::de::DeserializeOwned + Send>(&self) -> Result<Option<T>, CallError>;
+    #[get]
+    async fn search(&self, #[query] item: &Item, #[query] page: u8, #[header] x_tenant: Tenant) -> Answered<Seen>;
+    #[get]
+    async fn not_sync(&self, #[header] request: impl std::fmt::Display + Send) -> Done;
+    #[get("/{id}")]
+    #[fallback_fn = "nobody"]
+    async fn or_nobody(&self, id: u64, #[query] title: &str) -> Answered<String>;
+}
+
+async fn nobody(id: u64, title: &str) -> Answered<String> {
+    Ok(format!("{title} {id}"))
+}
+
+/// Returns a client of a service that always gives this answer.
+fn answering(status: u16, kind: &'static str, body: impl Into<Bytes>) -> impl TypesApi {
+    let body = body.into();
+    TypesApiClient::with_service(service_fn(move |_: Request<Body>| {
+        let answer = Response::builder().status(status).header("content-type", kind);
+        std::future::ready(answer.body(Body::from(body.clone())))
+    }))
+}
+
+const JSON: &str = "application/json";
+
+#[tokio::test]
+async fn types_count_and_not_their_names() {
+    assert_eq!(answering(404, JSON, "").maybe().await.unwrap(), None);
+    assert_eq!(answering(200, JSON, "null").maybe().await.unwrap(), None);
+    assert_eq!(answering(200, JSON, "[7]").maybe().await.unwrap(), Some(vec![7]));
+    assert_eq!(answering(404, JSON, "").any::<u8>().await.unwrap(), None);
+    assert_eq!(answering(200, JSON, "7").size().await.unwrap(), own::Bytes(7));
+    answering(204, JSON, "").done().await.unwrap();
+    answering(204, JSON, "").not_sync(7).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_string_is_the_body_and_an_alias_of_it_also_takes_json() {
+    let quoted = answering(200, JSON, r#""ann""#);
+    assert_eq!(quoted.text().await.unwrap(), r#""ann""#);
+    assert_eq!(quoted.name().await.unwrap(), "ann");
+    assert_eq!(answering(200, "text/plain", "ann").name().await.unwrap(), "ann");
+    for (status, body, expected) in [(404, "", None), (200, "null", None), (200, "ann", Some("ann"))] {
+        assert_eq!(
+            answering(status, JSON, body).maybe_name().await.unwrap().as_deref(),
+            expected
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_vector_of_bytes_is_the_body_unless_that_is_a_list_in_json() {
+    let content = async |kind, body: &'static [u8]| answering(200, kind, body).content().await.unwrap();
+    assert_eq!(content("image/png", b"\x89PNG").await, b"\x89PNG");
+    assert_eq!(content("application/octet-stream", b"[1]").await, b"[1]");
+    assert_eq!(content(JSON, b"{}").await, b"{}");
+    assert_eq!(content(JSON, b"[1]").await, [1]);
+}
+
+#[tokio::test]
+async fn an_answer_has_16_mib_at_most() {
+    let content = async |bytes| answering(200, "image/png", vec![0; bytes]).content().await;
+    assert_eq!(content(16 << 20).await.unwrap().len(), 16 << 20);
+    assert!(matches!(
+        content((16 << 20) + 1).await,
+        Err(CallError::BodyTooLarge { .. })
+    ));
+}
+
+#[tokio::test]
+async fn the_fields_of_a_struct_become_parameters() {
+    let item = Item {
+        tags: vec!["x", "y"],
+        ..ITEM
+    };
+    let seen = TypesApiClient::with_service(service_fn(echo))
+        .search(&item, 2, None)
+        .await
+        .unwrap();
+    assert_eq!(
+        (seen.line.as_str(), seen.tenant),
+        ("GET /?name=a+%26+b&tags=x&tags=y&page=2", None)
+    );
+}
+
+#[tokio::test]
+async fn a_function_is_the_fallback_of_one_method() {
+    assert_eq!(answering(200, JSON, "ann").or_nobody(7, "guest").await.unwrap(), "ann");
+    assert_eq!(answering(500, JSON, "").or_nobody(7, "guest").await.unwrap(), "guest 7");
+}
+
 /// The trait without a service: for tests, and as a fallback.
 struct Unknown;
 
 impl AnswersApi for Unknown {
-    async fn json(&self, _status: u16) -> Result<Vec<u8>, CallError> {
+    async fn json(&self, _status: u16) -> Result<Vec<u16>, CallError> {
         Ok(Vec::new())
     }
     async fn text(&self, _status: u16) -> Result<String, CallError> {

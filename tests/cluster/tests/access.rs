@@ -1,6 +1,7 @@
 //! Access control on all nodes of a cluster.
 
 use anyhow::ensure;
+use muster_sdk::calls::CallError;
 use muster_sdk::{Instance, Naming};
 use muster_testkit::login::{act_as, log_in, token};
 use muster_testkit::{Cluster, GrpcClient, Listed, Spec, Subscriber, cluster_prepared, eventually};
@@ -299,7 +300,13 @@ async fn a_client_of_the_library_logs_in_with_a_password_or_as_an_oauth2_client(
         registration.deregister().await.unwrap();
     }
     for stranger in [builder(), builder().password("shop", "wrong")] {
-        let refused = stranger.build().unwrap().query("shop").await.unwrap_err();
+        let naming = stranger.build().unwrap();
+        let refused = naming.query("shop").await.unwrap_err();
         assert!(refused.is_denied(), "{refused}");
+        let failed = naming.service("shop").get("/").await.unwrap_err();
+        assert!(
+            matches!(&failed, CallError::NoList { reason, .. } if reason.contains("answered 40")),
+            "{failed}"
+        );
     }
 }

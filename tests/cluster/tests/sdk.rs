@@ -1,8 +1,11 @@
 //! The client library for Rust with real nodes that fail and stop.
 
 use anyhow::{Context, ensure};
+use muster_sdk::calls::Settings;
 use muster_sdk::{Drained, Endpoint, Endpoints, Error, Instance, Naming, NamingBuilder};
-use muster_testkit::{Cluster, GrpcClient, SDK_OFFSET, V1, cluster, cluster_prepared, eventually, free_port, login};
+use muster_testkit::{
+    Cluster, GrpcClient, SDK_OFFSET, Signal, V1, cluster, cluster_prepared, eventually, free_port, login,
+};
 use papers::Authority;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -164,6 +167,25 @@ async fn registration_and_subscription_go_on_when_the_server_of_the_client_is_ki
     let other = GrpcClient::connect(&cluster.grpc_address(running[0])).await.unwrap();
     other.register(SERVICE, "127.0.0.1", 2).await.unwrap();
     shows(&endpoints, &[1, 2]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_first_call_of_a_program_has_an_instance_while_a_node_hangs() {
+    let mut cluster = cluster(3).await.unwrap();
+    let provider = naming_builder().servers([cluster.address(1)]).build().unwrap();
+    let _registration = provider.register(SERVICE, Instance::local(1)).await.unwrap();
+    lists(&cluster.v1(2), &[1]).await;
+    cluster.node_mut(3).signal(Signal::Stop).unwrap();
+    let mut settings = Settings::default();
+    // Less than the time after which a client gives up on a node.
+    settings.timeout = Duration::from_millis(2_900);
+    // A third of the clients begin with the node that hangs.
+    for _ in 0..15 {
+        let orders = client(&cluster).service_with(SERVICE, settings.clone());
+        let call = orders.begin(&mut Default::default()).await.unwrap();
+        assert_eq!(call.address().port_u16(), Some(1));
+    }
+    cluster.node_mut(3).signal(Signal::Continue).unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

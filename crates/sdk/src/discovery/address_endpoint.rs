@@ -61,6 +61,9 @@ pub(super) async fn follow(shared: &Shared) {
             Err(reason) => tracing::warn!(reason, "cannot read the addresses of the registry"),
         }
         let has_none = shared.addresses.borrow().is_empty();
+        if has_none {
+            shared.do_without_servers().await;
+        }
         sleep(if has_none { FIRST_PAUSE } else { READ_EVERY }).await;
     }
 }

@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, mpsc, watch};
 
 const PUBLIC: &str = "public";
 
@@ -93,6 +93,7 @@ impl Naming {
 
 impl NamingBuilder {
     /// Sets the servers: `host:port`, or `https://host:port` for TLS. The port is that for HTTP; gRPC is at this port + 1000.
+    /// One text can have several servers with commas between them, as for Nacos's clients.
     pub fn servers(mut self, servers: impl IntoIterator<Item = impl Into<String>>) -> Self {
         self.servers = servers.into_iter().map(Into::into).collect();
         self
@@ -237,6 +238,7 @@ impl NamingBuilder {
             authority,
             identity: self.identity,
         });
+        let (expected, to_restore) = mpsc::unbounded_channel();
         let shared = Arc::new(Shared {
             disk: self.cache_dir.map(|folder| Disk::new(folder, self.namespace.clone())),
             client: Client {
@@ -256,6 +258,7 @@ impl NamingBuilder {
             addresses: watch::Sender::new(addresses),
             publications: Mutex::new(Publications::default()),
             subscriptions: Mutex::new(Subscriptions::new(self.keeps_last)),
+            expected,
             configs: Mutex::default(),
             link: watch::Sender::new(None),
             wake: Notify::new(),
@@ -273,6 +276,7 @@ impl NamingBuilder {
                 () = worker.run() => {}
                 () = address_endpoint::follow(&shared) => {}
                 () = stored_lists::keep(&shared) => {}
+                () = stored_lists::stand_in(&shared, to_restore) => {}
             }
         });
         Ok(Naming { handle })
@@ -282,17 +286,39 @@ impl NamingBuilder {
         if self.servers.is_empty() && self.endpoint.is_none() {
             return Err(Error::BadServer(String::new()));
         }
-        let address = |text: &String| {
-            let address = Address::parse(text).filter(|address| address.grpc_url().is_some());
-            address.ok_or_else(|| Error::BadServer(text.clone()))
-        };
-        self.servers.iter().map(address).collect()
+        let mut addresses = Vec::new();
+        for list in &self.servers {
+            for text in list.split(',') {
+                let address = Address::parse(text).filter(|address| address.grpc_url().is_some());
+                // The error has the whole text, so that it can hide a password with a comma.
+                addresses.push(address.ok_or_else(|| Error::BadServer(list.clone()))?);
+            }
+        }
+        Ok(addresses)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn one_text_can_have_several_servers() {
+        let addresses = |text: &str| Naming::builder().servers([text]).addresses();
+        let urls: Vec<_> = addresses("a:8848, https://b:8858")
+            .unwrap()
+            .iter()
+            .map(Address::url)
+            .collect();
+        assert_eq!(urls, ["http://a:8848", "https://b:8858"]);
+        for wrong in ["a:8848,b", "a:8848;b:8858", "ann:99,secret@a:8848"] {
+            let error = addresses(wrong).unwrap_err().to_string();
+            assert!(
+                error.contains("is not a server address") && !error.contains("99"),
+                "{error}"
+            );
+        }
+    }
 
     #[test]
     fn an_empty_namespace_is_the_public_one() {

@@ -10,6 +10,7 @@ use futures_util::stream::{self, BoxStream, StreamExt};
 use muster_calls::{Endpoint, Endpoints, ServiceClient, Services, Settings};
 use std::fmt;
 use std::sync::Arc;
+use tokio::time::Instant;
 
 /// A client of the registry. Clones are cheap and share one connection.
 ///
@@ -123,7 +124,7 @@ impl Naming {
         Ok(first.chain(further).boxed())
     }
 
-    /// Returns a client that calls the instances of a service. It has no instances until the first list is there.
+    /// Returns a client that calls the instances of a service. Its first calls wait for the first list.
     ///
     /// Create one for each service, and keep it or its clones. A new one has no connections yet, and knows nothing about the instances.
     pub fn service(&self, service: impl Into<Service>) -> ServiceClient {
@@ -164,9 +165,14 @@ impl Naming {
 
     /// Returns the list of a service. It is empty until the first one is there.
     fn endpoints(&self, service: &Service) -> Endpoints {
-        let (lists, _) = self.handle.subscriptions.lock().watch(service);
+        let mut subscriptions = self.handle.subscriptions.lock();
+        let endpoints = subscriptions.for_calls(service);
+        if self.handle.disk.is_some() && subscriptions.is_expected(service) {
+            // It fails only if the runtime has ended.
+            let _ = self.handle.expected.send((service.clone(), Instant::now()));
+        }
         self.handle.wake.notify_one();
-        Endpoints::new(lists)
+        endpoints
     }
 
     /// Returns the server that the client is connected to, as `host:port`. `None` while there is none.

@@ -9,6 +9,7 @@ mod client;
 mod configs;
 mod configuration;
 mod delta;
+mod dialer;
 mod disk;
 mod drain;
 mod due;

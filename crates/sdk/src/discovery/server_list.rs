@@ -50,6 +50,10 @@ impl ServerList {
         }
     }
 
+    pub(super) fn count(&self) -> usize {
+        self.0.len()
+    }
+
     pub(super) fn contains(&self, address: &Address) -> bool {
         self.0.iter().any(|server| server.address == *address)
     }
@@ -85,10 +89,14 @@ impl ServerList {
         exact.or(only).map(|server| server.address.clone())
     }
 
-    /// Chooses a server other than `except`. A server that has failed recently is chosen only if all others have, too: the one
+    /// Chooses a server that is not in `except`. A server that has failed recently is chosen only if all others have, too: the one
     /// that failed least recently. `random` is from 0 to 1.
-    pub(super) fn choose(&self, except: Option<&Address>, now: Instant, random: f64) -> Option<Address> {
-        let others: Vec<_> = self.0.iter().filter(|server| Some(&server.address) != except).collect();
+    pub(super) fn choose(&self, except: &[Address], now: Instant, random: f64) -> Option<Address> {
+        let others: Vec<_> = self
+            .0
+            .iter()
+            .filter(|server| !except.contains(&server.address))
+            .collect();
         let good: Vec<_> = others.iter().filter(|server| !server.is_avoided(now)).collect();
         let chosen = match good.len() {
             0 => others.into_iter().min_by_key(|server| server.avoided_until),
@@ -151,27 +159,27 @@ mod tests {
                 list.failed(&a, now);
             }
             let before = now + Duration::from_secs(seconds) - Duration::from_millis(1);
-            assert_eq!(list.choose(None, before, 0.0), Some(b.clone()));
+            assert_eq!(list.choose(&[], before, 0.0), Some(b.clone()));
             assert_eq!(
-                list.choose(None, now + Duration::from_secs(seconds), 0.0),
+                list.choose(&[], now + Duration::from_secs(seconds), 0.0),
                 Some(a.clone())
             );
         }
         list.failed(&b, now);
-        assert_eq!(list.choose(None, now, 0.0), Some(b.clone()), "it failed less often");
-        assert_eq!(list.choose(Some(&b), now, 0.0), Some(a.clone()));
+        assert_eq!(list.choose(&[], now, 0.0), Some(b.clone()), "it failed less often");
+        assert_eq!(list.choose(&[b], now, 0.0), Some(a.clone()));
         list.succeeded(&a);
-        assert_eq!(list.choose(None, now, 0.99), Some(a));
+        assert_eq!(list.choose(&[], now, 0.99), Some(a));
     }
 
     #[test]
     fn clients_begin_at_different_servers() {
         let list = list(&["a:1", "b:1", "c:1"]);
         let chosen: Vec<_> = [0.0, 0.4, 0.9, 1.0]
-            .map(|random| list.choose(None, Instant::now(), random).unwrap().text)
+            .map(|random| list.choose(&[], Instant::now(), random).unwrap().text)
             .to_vec();
         assert_eq!(chosen, ["a:1", "b:1", "c:1", "a:1"]);
-        assert_eq!(ServerList::new(&[]).choose(None, Instant::now(), 0.0), None);
+        assert_eq!(ServerList::new(&[]).choose(&[], Instant::now(), 0.0), None);
     }
 
     #[test]
@@ -200,7 +208,7 @@ mod tests {
         let (mut list, now) = (list(&["a:1", "b:1"]), Instant::now());
         list.failed(&address("a:1"), now);
         list.replace(&[address("c:1"), address("a:1")]);
-        assert_eq!(list.choose(None, now, 0.0), Some(address("c:1")));
+        assert_eq!(list.choose(&[], now, 0.0), Some(address("c:1")));
         assert!(!list.contains(&address("b:1")));
     }
 

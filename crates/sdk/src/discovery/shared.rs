@@ -4,6 +4,7 @@ use super::disk::Disk;
 use super::instance::Instance;
 use super::login::{Login, http_client};
 use super::publications::{Outcome, Publications};
+use super::service::Service;
 use super::session::{Caller, Client, Failure};
 use super::subscriptions::Subscriptions;
 use super::watched_configs::WatchedConfigs;
@@ -17,8 +18,8 @@ use serde_json::Value;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{Notify, watch};
-use tokio::time::timeout;
+use tokio::sync::{Notify, mpsc, watch};
+use tokio::time::{Instant, timeout};
 
 /// The key of the metadata that names the zone of an instance, as in Eureka.
 const ZONE: &str = "zone";
@@ -44,6 +45,8 @@ pub(super) struct Shared {
     pub(super) disk: Option<Disk>,
     pub(super) publications: Mutex<Publications>,
     pub(super) subscriptions: Mutex<Subscriptions>,
+    /// The services whose first list calls wait for, and since when. Each stays for a moment only.
+    pub(super) expected: mpsc::UnboundedSender<(Service, Instant)>,
     pub(super) configs: Mutex<WatchedConfigs>,
     /// For requests that callers send themselves. `None` while there is no connection.
     pub(super) link: watch::Sender<Option<(Caller, Address)>>,
@@ -118,13 +121,25 @@ impl Shared {
 
     /// Shows the stored lists of services that have none from a server.
     pub(super) async fn restore_lists(&self) {
-        let Some(disk) = &self.disk else { return };
         let lacking = self.subscriptions.lock().lacking();
         for service in lacking {
-            if let Some(list) = disk.load(&service).await {
-                self.subscriptions.lock().restore(&service, &list);
-            }
+            self.restore_list(&service).await;
         }
+    }
+
+    /// Shows the stored list of a service, unless it has one from a server.
+    pub(super) async fn restore_list(&self, service: &Service) {
+        if let Some(disk) = &self.disk
+            && let Some(list) = disk.load(service).await
+        {
+            self.subscriptions.lock().restore(service, &list);
+        }
+    }
+
+    /// Notes that no server can be reached. Calls use the stored lists, and wait for no others.
+    pub(super) async fn do_without_servers(&self) {
+        self.restore_lists().await;
+        self.subscriptions.lock().expect_nothing();
     }
 }
 

@@ -8,12 +8,15 @@ use super::due::Due;
 use super::publications::Outcome;
 use super::service::Service;
 use super::session::Failure;
-use muster_calls::Endpoint;
+use muster_calls::{Endpoint, Endpoints, FirstList};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
+
+#[cfg(test)]
+mod tests;
 
 /// The pause after a request without an answer.
 const AFTER_FAILURE: Duration = Duration::from_secs(1);
@@ -23,6 +26,8 @@ const AFTER_REFUSAL: Duration = Duration::from_secs(5);
 const CATCH_UP: Duration = Duration::from_secs(1);
 /// How long a service stays subscribed that nobody watches.
 const IDLE: Duration = Duration::from_secs(60);
+/// After this many failed requests for the first list, calls no longer wait for it.
+const FAILURES_MAX: u32 = 3;
 
 /// The instances of a service.
 pub(super) type List = Arc<[Endpoint]>;
@@ -49,6 +54,10 @@ struct Subscription {
     shown: watch::Sender<List>,
     /// Whether `shown` is a real list, and not the empty one from before the first answer.
     is_known: bool,
+    /// Tells calls whether to wait while the list is not known.
+    first: watch::Sender<FirstList>,
+    /// The number of failed requests.
+    failures: u32,
     newest: Option<Received>,
     /// The session and the time of a list that was older than the newest one, so that the server is asked again.
     suspect: Option<(u64, u64)>,
@@ -71,6 +80,8 @@ impl Subscription {
         Self {
             shown: watch::Sender::new(Arc::new([])),
             is_known: false,
+            first: watch::Sender::new(FirstList::Expected),
+            failures: 0,
             newest: None,
             suspect: None,
             is_subscribed: false,
@@ -118,7 +129,23 @@ impl Subscription {
             *shown = list.clone();
             is_new
         });
+        if is_first {
+            self.first.send_replace(FirstList::Settled);
+        }
         self.tell(&Ok(()));
+    }
+
+    /// Tells calls why the first list does not come, unless the next request may well bring it.
+    fn note_failure(&mut self, failure: &Failure) {
+        self.failures = self.failures.saturating_add(1);
+        let first = match failure {
+            _ if self.is_known => return,
+            Failure::Refused { code, message } => FirstList::Refused(format!("it answered {code}: {message}")),
+            _ if self.failures < FAILURES_MAX => return,
+            Failure::Busy(reason) => FirstList::Refused(reason.clone()),
+            Failure::NoAnswer(_) | Failure::Unregistered(_) => FirstList::Settled,
+        };
+        self.first.send_replace(first);
     }
 
     fn tell(&mut self, outcome: &Result<(), Failure>) {
@@ -166,6 +193,27 @@ impl Subscriptions {
         }
         self.due.add(service.clone());
         (subscription.shown.subscribe(), outcome)
+    }
+
+    /// Watches a service for calls, which do not wait for an outcome. The list is empty until the first one is there.
+    pub(super) fn for_calls(&mut self, service: &Service) -> Endpoints {
+        let (lists, _) = self.watch(service);
+        Endpoints::new(lists).with_first_list(self.services[service].first.subscribe())
+    }
+
+    /// Whether calls wait for the first list of a service.
+    pub(super) fn is_expected(&self, service: &Service) -> bool {
+        let subscription = self.services.get(service);
+        subscription.is_some_and(|one| *one.first.borrow() == FirstList::Expected)
+    }
+
+    /// Tells calls not to wait for first lists, because no server can be reached.
+    pub(super) fn expect_nothing(&mut self) {
+        for subscription in self.services.values() {
+            if *subscription.first.borrow() == FirstList::Expected {
+                subscription.first.send_replace(FirstList::Settled);
+            }
+        }
     }
 
     /// Whether somebody watches a service.
@@ -221,6 +269,9 @@ impl Subscriptions {
             return;
         };
         subscription.is_in_flight = false;
+        if let Err(failure) = &answer {
+            subscription.note_failure(failure);
+        }
         match answer {
             Ok(_) if !request.begins => {
                 subscription.is_subscribed = false;
@@ -327,151 +378,5 @@ impl Subscriptions {
             Some((service, list))
         };
         changed.into_iter().filter_map(list).collect()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn received(session: u64, stamp_ms: u64, ports: &[u16]) -> Received {
-        Received {
-            list: ports.iter().map(|port| Endpoint::new("10.0.0.1", *port)).collect(),
-            stamp_ms,
-            session,
-        }
-    }
-
-    fn ports(shown: &watch::Receiver<List>) -> Vec<u16> {
-        shown.borrow().iter().map(|one| one.port).collect()
-    }
-
-    /// Subscriptions to one service whose first list was `first`.
-    fn subscribed(keeps_last: bool, first: Received) -> (Subscriptions, Service, watch::Receiver<List>, Instant) {
-        let (mut all, service, now) = (Subscriptions::new(keeps_last), Service::new("s"), Instant::now());
-        let (shown, mut outcome) = all.watch(&service);
-        let request = all.next(now).unwrap();
-        assert!(request.begins && outcome.try_recv().is_err());
-        all.settle(request, Ok(first), now);
-        assert!(outcome.try_recv().unwrap().is_ok());
-        assert_eq!(all.next(now), None);
-        (all, service, shown, now)
-    }
-
-    #[test]
-    fn one_request_serves_all_who_ask_for_the_same_service() {
-        let (mut all, service, now) = (Subscriptions::default(), Service::new("s"), Instant::now());
-        let (first, _outcome) = all.watch(&service);
-        let request = all.next(now).unwrap();
-        let (second, _outcome) = all.watch(&service);
-        assert_eq!(all.next(now), None);
-        all.settle(request, Ok(received(1, 5, &[80])), now);
-        let (third, mut outcome) = all.watch(&service);
-        assert!(outcome.try_recv().unwrap().is_ok());
-        assert_eq!(all.next(now), None);
-        assert_eq!([ports(&first), ports(&second), ports(&third)], [[80], [80], [80]]);
-    }
-
-    #[test]
-    fn an_older_list_of_the_same_server_is_ignored() {
-        let (mut all, service, mut shown, now) = subscribed(false, received(1, 5, &[80]));
-        all.receive(&service, received(1, 7, &[81]), false, now);
-        all.receive(&service, received(1, 6, &[80]), false, now);
-        assert_eq!(ports(&shown), [81]);
-        shown.mark_unchanged();
-        all.receive(&service, received(1, 8, &[81]), false, now);
-        assert!(!shown.has_changed().unwrap(), "the same list is not a change");
-    }
-
-    #[test]
-    fn a_new_server_with_an_older_list_has_a_second_to_catch_up() {
-        let (mut all, service, shown, now) = subscribed(false, received(1, 5, &[80, 81]));
-        all.begin();
-        let request = all.next(now).unwrap();
-        all.settle(request, Ok(received(2, 3, &[80])), now);
-        all.receive(&service, received(2, 3, &[80]), false, now);
-        assert_eq!((ports(&shown), all.next(now)), (vec![80, 81], None));
-        let now = now + CATCH_UP;
-        let request = all.next(now).unwrap();
-        all.settle(request, Ok(received(2, 3, &[80])), now);
-        assert_eq!(
-            ports(&shown),
-            [80],
-            "the clock of the new server is behind, but its list is correct"
-        );
-        all.receive(&service, received(2, 4, &[82]), false, now);
-        assert_eq!(ports(&shown), [82]);
-    }
-
-    #[test]
-    fn an_empty_list_replaces_another_one_unless_the_last_one_is_kept() {
-        for (keeps_last, expected) in [(false, vec![]), (true, vec![80])] {
-            let (mut all, service, shown, now) = subscribed(keeps_last, received(1, 5, &[80]));
-            all.receive(&service, received(1, 6, &[]), false, now);
-            assert_eq!(ports(&shown), expected);
-            all.receive(&service, received(1, 7, &[81]), false, now);
-            assert_eq!(ports(&shown), [81]);
-        }
-    }
-
-    #[test]
-    fn a_subscription_ends_a_minute_after_its_last_watcher() {
-        let (mut all, service, shown, now) = subscribed(false, received(1, 5, &[80]));
-        all.prune(now + IDLE);
-        assert_eq!(all.next(now + IDLE), None);
-        drop(shown);
-        all.prune(now);
-        assert_eq!((all.next(now), all.is_watched()), (None, false));
-        let now = now + IDLE;
-        all.prune(now);
-        let request = all.next(now).unwrap();
-        assert!(!request.begins);
-        let (shown, _outcome) = all.watch(&service);
-        all.settle(request, Ok(received(1, 6, &[])), now);
-        assert!(all.next(now).unwrap().begins, "there is a watcher again");
-        assert_eq!(ports(&shown), [80]);
-    }
-
-    #[test]
-    fn callers_that_have_given_up_leave_nothing_behind() {
-        let (mut all, service) = (Subscriptions::default(), Service::new("s"));
-        for _ in 0..1_000 {
-            drop(all.watch(&service));
-        }
-        assert!(all.services[&service].waiting.len() < 10);
-    }
-
-    #[test]
-    fn the_newest_list_is_shown_and_stored_when_the_stored_ones_are_switched_off() {
-        for (keeps_last, expected) in [(false, vec![]), (true, vec![70])] {
-            let (mut all, service, shown, now) = subscribed(keeps_last, received(1, 5, &[80]));
-            assert_eq!(all.take_changed().len(), 1);
-            all.fail_over(true);
-            all.restore(&service, &received(0, 0, &[70]).list);
-            all.receive(&service, received(1, 6, &[]), false, now);
-            assert_eq!(all.take_changed().len(), 0);
-            all.fail_over(false);
-            assert_eq!(ports(&shown), expected);
-            assert_eq!(all.take_changed().len(), usize::from(!keeps_last));
-        }
-    }
-
-    #[test]
-    fn a_stored_list_is_shown_until_a_server_answers_or_while_it_is_switched_on() {
-        let (mut all, service, now) = (Subscriptions::default(), Service::new("s"), Instant::now());
-        let (shown, mut outcome) = all.watch(&service);
-        assert_eq!(all.lacking(), std::slice::from_ref(&service));
-        all.restore(&service, &received(0, 0, &[70]).list);
-        assert!(outcome.try_recv().unwrap().is_ok());
-        assert_eq!((ports(&shown), all.lacking()), (vec![70], vec![]));
-        all.receive(&service, received(1, 1, &[80]), false, now);
-        all.restore(&service, &received(0, 0, &[70]).list);
-        assert_eq!(ports(&shown), [80]);
-        all.fail_over(true);
-        all.restore(&service, &received(0, 0, &[70]).list);
-        all.receive(&service, received(1, 2, &[81]), false, now);
-        assert_eq!(ports(&shown), [70]);
-        all.fail_over(false);
-        assert_eq!(ports(&shown), [81]);
     }
 }

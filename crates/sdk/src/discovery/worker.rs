@@ -11,9 +11,9 @@
 
 use super::configuration::Configuration;
 use super::delta::Delta;
+use super::dialer::Dialer;
 use super::instance::endpoints;
 use super::publications::Publish;
-use super::server_list::ServerList;
 use super::service::Service;
 use super::session::{Failure, Session};
 use super::shared::{Handle, Shared};
@@ -29,8 +29,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
-use tokio::sync::watch;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
+use tokio::time::{Instant, MissedTickBehavior, interval};
 
 /// Requests that a server processes at the same time.
 const CALLS_MAX: usize = 32;
@@ -89,15 +88,9 @@ struct Subscribed {
 
 pub(super) struct Worker {
     shared: Arc<Shared>,
-    handles: Weak<Handle>,
-    addresses: watch::Receiver<Vec<Address>>,
-    servers: ServerList,
-    /// The number of sessions so far.
-    sessions: u64,
+    dialer: Dialer,
     /// When the newest session began.
     began: Instant,
-    /// The number of failed attempts to connect since a session has lasted.
-    attempts: usize,
     calls: FuturesUnordered<BoxFuture<'static, CompletedCall>>,
     /// The session before, until the new server knows everything, and at the latest until this time.
     former: Option<(Session, Instant)>,
@@ -109,16 +102,10 @@ pub(super) struct Worker {
 
 impl Worker {
     pub(super) fn new(shared: Arc<Shared>, handles: Weak<Handle>) -> Self {
-        let mut addresses = shared.addresses.subscribe();
-        let servers = ServerList::new(&addresses.borrow_and_update());
         Self {
+            dialer: Dialer::new(shared.clone(), handles),
             shared,
-            handles,
-            addresses,
-            servers,
-            sessions: 0,
             began: Instant::now(),
-            attempts: 0,
             calls: FuturesUnordered::new(),
             former: None,
             silent: 0,
@@ -129,7 +116,7 @@ impl Worker {
 
     /// Runs until nobody uses the client.
     pub(super) async fn run(mut self) {
-        let Some(mut session) = self.connect().await else {
+        let Some(mut session) = self.dialer.connect().await else {
             return;
         };
         self.begin(&session);
@@ -138,7 +125,7 @@ impl Worker {
                 End::Unused => return,
                 End::Move(to) => {
                     self.slow_down().await;
-                    self.open_other(&session.server, to).await
+                    self.dialer.open_other(&session.server, to).await
                 }
                 End::Lost(reason) => {
                     tracing::warn!(
@@ -146,11 +133,13 @@ impl Worker {
                         reason,
                         "lost the connection to the registry"
                     );
-                    self.servers.failed(&session.server, Instant::now());
+                    self.dialer.servers.failed(&session.server, Instant::now());
                     self.shared.connection.lock().server = None;
                     self.shared.link.send_replace(None);
                     self.slow_down().await;
-                    let Some(next) = self.connect().await else { return };
+                    let Some(next) = self.dialer.connect().await else {
+                        return;
+                    };
                     Some(next)
                 }
             };
@@ -163,72 +152,12 @@ impl Worker {
         }
     }
 
-    /// Connects to any server. Returns `None` when nobody uses the client any more.
-    async fn connect(&mut self) -> Option<Session> {
-        while !self.is_unused() {
-            self.learn_addresses();
-            let server = self.servers.choose(None, Instant::now(), rand::random());
-            if let Some(server) = server
-                && let Some(session) = self.open(server).await
-            {
-                return Some(session);
-            }
-            self.note_failed_attempt().await;
-        }
-        None
-    }
-
     /// Pauses if servers accept connections and end them soon after. Otherwise they would be asked again without a pause.
     async fn slow_down(&mut self) {
         if self.began.elapsed() < LASTING {
-            self.note_failed_attempt().await;
+            self.dialer.note_failed_attempts(1).await;
         } else {
-            self.attempts = 0;
-        }
-    }
-
-    /// Counts a failed attempt, and pauses each time when every server was tried.
-    async fn note_failed_attempt(&mut self) {
-        self.attempts += 1;
-        let pause = self.servers.pause(self.attempts, rand::random());
-        if !pause.is_zero() {
-            self.rest(pause).await;
-        }
-    }
-
-    /// Waits while no server can be reached. Meanwhile, callers that watch a service get the list from the disk.
-    async fn rest(&mut self, pause: Duration) {
-        let end = Instant::now() + pause;
-        while !self.is_unused() && !self.addresses.has_changed().unwrap_or(false) {
-            self.shared.restore_lists().await;
-            tokio::select! {
-                () = sleep_until(end) => return,
-                () = self.shared.wake.notified() => {}
-            }
-        }
-    }
-
-    async fn open_other(&mut self, current: &Address, to: Option<Address>) -> Option<Session> {
-        let any = || self.servers.choose(Some(current), Instant::now(), rand::random());
-        let server = to.filter(|to| to != current).or_else(any)?;
-        self.open(server).await
-    }
-
-    async fn open(&mut self, server: Address) -> Option<Session> {
-        self.sessions += 1;
-        let Shared { connector, client, .. } = &*self.shared;
-        match Session::open(self.sessions, server.clone(), connector, client).await {
-            Ok(session) => {
-                tracing::info!(server = server.text, "connected to the registry");
-                self.servers.succeeded(&server);
-                Some(session)
-            }
-            Err(reason) => {
-                tracing::debug!(server = server.text, reason, "cannot connect to the registry");
-                self.servers.failed(&server, Instant::now());
-                self.shared.connection.lock().trouble = format!("{}: {reason}", server.text);
-                None
-            }
+            self.dialer.attempts = 0;
         }
     }
 
@@ -261,7 +190,7 @@ impl Worker {
                     Err(reason) => Some(End::Lost(reason)),
                 },
                 Some(answer) = self.calls.next() => self.settle(answer),
-                () = self.shared.wake.notified() => self.is_unused().then_some(End::Unused),
+                () = self.shared.wake.notified() => self.dialer.is_unused().then_some(End::Unused),
                 _ = ticks.tick() => self.look_after(session),
             };
             if let Some(end) = end {
@@ -405,7 +334,7 @@ impl Worker {
             }
             "ConnectResetRequest" => {
                 let port = message.server_port.and_then(|port| port.parse().ok());
-                let named = message.server_ip.and_then(|host| self.servers.find(&host, port));
+                let named = message.server_ip.and_then(|host| self.dialer.servers.find(&host, port));
                 end = Some(End::Move(named));
             }
             "ConfigChangeNotifyRequest" => {
@@ -424,7 +353,7 @@ impl Worker {
     /// Does what depends on time.
     fn look_after(&mut self, session: &Session) -> Option<End> {
         let now = Instant::now();
-        if self.is_unused() {
+        if self.dialer.is_unused() {
             return Some(End::Unused);
         }
         self.shared.subscriptions.lock().prune(now);
@@ -438,20 +367,9 @@ impl Worker {
             self.calls
                 .push(Box::pin(async move { CompletedCall::Check(caller.check().await) }));
         }
-        self.learn_addresses();
-        let should_leave = self.servers.should_leave(&session.server, now);
+        self.dialer.learn_addresses();
+        let should_leave = self.dialer.servers.should_leave(&session.server, now);
         should_leave.then_some(End::Move(None))
-    }
-
-    /// Takes over the newest addresses.
-    fn learn_addresses(&mut self) {
-        if self.addresses.has_changed().unwrap_or(false) {
-            self.servers.replace(&self.addresses.borrow_and_update());
-        }
-    }
-
-    fn is_unused(&self) -> bool {
-        self.handles.strong_count() == 0 && !self.shared.subscriptions.lock().is_watched()
     }
 }
 
