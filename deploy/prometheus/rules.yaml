@@ -101,6 +101,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "a certificate of {{ $labels.instance }} ends in less than 14 days"
+      - alert: MusterLinkFails
+        expr: muster_link_delay_seconds > 30 or muster_link_differences > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "muster and Nacos differ; run muster migrate status"
       - alert: MusterPanic
         expr: increase(muster_panics_total[10m]) > 0
         labels: { severity: warning }

@@ -295,3 +295,23 @@ tests:
           - exp_labels: { severity: warning, job: registry, instance: a }
             exp_annotations:
               summary: "a cannot write its checkpoint; check the free disk space"
+
+  - name: a link that lags or leaves a difference fires
+    interval: 15s
+    input_series:
+      - series: muster_link_delay_seconds{job="registry", instance="a"}
+        values: 0x4 40+15x40
+      - series: muster_link_differences{job="registry", instance="b"}
+        values: 0x4 1x40
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: MusterLinkFails
+      - eval_time: 4m
+        alertname: MusterLinkFails
+        exp_alerts:
+          - exp_labels: { severity: warning, job: registry, instance: a }
+            exp_annotations:
+              summary: "muster and Nacos differ; run muster migrate status"
+          - exp_labels: { severity: warning, job: registry, instance: b }
+            exp_annotations:
+              summary: "muster and Nacos differ; run muster migrate status"

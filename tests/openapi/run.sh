@@ -34,6 +34,9 @@ leave_out=(
   # adds members that do not exist, with which the node has no majority any more; a removal of the last one is refused
   --exclude-operation-id admin_member_add
   --exclude-operation-id admin_member_remove
+  # connect to invented addresses
+  --exclude-operation-id admin_migration_plan
+  --exclude-operation-id admin_migration_start
   # waits for a member that does not exist
   --exclude-operation-id admin_transfer_leader
   # overriddenServerStatus closes the node, check has it connect to invented addresses

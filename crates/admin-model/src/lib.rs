@@ -8,5 +8,6 @@ pub mod answers;
 pub mod configs;
 mod confirmations;
 pub mod envelopes;
+pub mod migration;
 
 pub use confirmations::Confirmations;

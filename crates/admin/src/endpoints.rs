@@ -2,7 +2,9 @@
 
 use crate::failure::{DIALECT, ErrorBody};
 use crate::state::AdminState;
-use crate::{access, changes, cluster, configs, edits, events, instance, node, services, snapshot, subscribers};
+use crate::{
+    access, changes, cluster, configs, edits, events, instance, migration, node, services, snapshot, subscribers,
+};
 use muster_admin_model::answers::Readiness;
 use muster_http::api::{Api, Login};
 use muster_http::describe::schema_of;
@@ -12,6 +14,7 @@ use muster_http::endpoint::Handler::Always;
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, BodyKind, Endpoint, PUBLIC, READ, WRITE, handler};
 use muster_http::schema::{just, object, see, text};
 use muster_http::text_errors;
+use muster_link::Link;
 use muster_operations::members::MEMBER_CHANGE_WAIT;
 use muster_runtime::SourceShare;
 use muster_wire::Parameter;
@@ -24,7 +27,7 @@ const PEER_ADDRESS: Parameter = Parameter::text("peer_address", "host:port for o
 const TO: Parameter = Parameter::integer("to", "id of the new leader; the most up-to-date other voter if absent");
 
 /// The admin API, the OpenAPI document, health and metrics.
-pub fn apis(share: &SourceShare) -> Vec<Api> {
+pub fn apis(share: &SourceShare, link: Arc<Link>) -> Vec<Api> {
     let admin = Api::new(ADMIN, DIALECT, Login::Bearer)
         .with_state(Arc::new(AdminState::new(share)))
         .with_schemas(|| {
@@ -45,6 +48,9 @@ pub fn apis(share: &SourceShare) -> Vec<Api> {
         admin.documented("muster"),
         access.documented("muster"),
         Api::new(configs::ENDPOINTS, DIALECT, Login::Bearer).documented("muster"),
+        Api::new(migration::ENDPOINTS, DIALECT, Login::Bearer)
+            .with_state(link)
+            .documented("muster"),
         document.documented("muster"),
         actuator.documented("muster"),
         node.documented("node"),

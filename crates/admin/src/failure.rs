@@ -62,7 +62,9 @@ fn refuse(failure: Failure) -> Reply {
             error(status, kind, &failed.to_string())
         }
         Failure::Denied(reason) => error(StatusCode::FORBIDDEN, "refused", &reason),
-        Failure::Naming(full @ Error::NotEmpty { .. }) => error(StatusCode::CONFLICT, "refused", &full.to_string()),
+        Failure::Naming(refused @ (Error::NotEmpty { .. } | Error::Copy { .. })) => {
+            error(StatusCode::CONFLICT, "refused", &refused.to_string())
+        }
         Failure::Naming(full @ Error::Full(_)) => error(StatusCode::SERVICE_UNAVAILABLE, "full", &full.to_string()),
         Failure::Naming(wrong @ (Error::MetadataTooLong { .. } | Error::Timings)) => {
             error(StatusCode::BAD_REQUEST, "bad_request", &wrong.to_string())

@@ -10,6 +10,7 @@ mod events;
 mod extract;
 mod failure;
 mod instance;
+mod migration;
 mod node;
 mod services;
 mod snapshot;

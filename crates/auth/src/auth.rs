@@ -337,6 +337,14 @@ impl Auth {
         self.verified(token).ok().map(|verified| Arc::clone(&verified.caller))
     }
 
+    /// Whether a key of this cluster has signed the token. Its user need not exist.
+    pub fn has_signed(&self, token: &str) -> bool {
+        self.inner
+            .keyring
+            .verify(token, self.inner.clock.trusted_ms())
+            .is_some()
+    }
+
     /// Returns what a principal may do as of now. `None` if the user was deleted or has a new password, or if the token was revoked.
     pub fn permissions(&self, principal: &Principal) -> Option<Arc<Permissions>> {
         match principal {

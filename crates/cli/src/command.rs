@@ -2,6 +2,7 @@
 
 use crate::config::ConfigCommand;
 use crate::connection::Connection;
+use crate::migrate::MigrateCommand;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use muster_model::{ClusterName, Host, InstanceKey, Member, Metadata, Weight};
@@ -69,6 +70,13 @@ pub enum Command {
         #[command(flatten)]
         connection: Connection,
     },
+    /// Replace a running Nacos: link with it, move its clients, and go back
+    Migrate {
+        #[command(flatten)]
+        connection: Connection,
+        #[command(subcommand)]
+        command: MigrateCommand,
+    },
     /// Log in. Later commands for the same cluster use the login
     Login {
         /// The name of the user
@@ -131,6 +139,7 @@ impl Command {
             | Command::Cluster { connection, .. }
             | Command::Export { connection }
             | Command::Import { connection, .. }
+            | Command::Migrate { connection, .. }
             | Command::Login { connection, .. }
             | Command::User { connection, .. }
             | Command::Role { connection, .. }

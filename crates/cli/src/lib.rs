@@ -16,6 +16,7 @@ mod edit;
 mod import;
 mod instance;
 mod lines;
+mod migrate;
 mod oauth_clients;
 mod output;
 mod password;
@@ -35,6 +36,7 @@ pub use command::{
 };
 pub use config::ConfigCommand;
 pub use connection::{Connection, move_options};
+pub use migrate::{ClientArgs, MigrateCommand, SourceArgs};
 pub use output::Format;
 
 use output::Output;
@@ -82,6 +84,7 @@ async fn execute(command: Command, connection: &Connection, output: &mut Output)
             dry_run,
             ..
         } => transfer::import(file.as_deref(), from_line, dry_run, &client, output).await,
+        Command::Migrate { command, .. } => migrate::run(command, &client, output).await,
         Command::Login { user, .. } => accounts::login(&user, connection, &client, output).await,
         Command::User { command, .. } => accounts::user(command, &client, output).await,
         Command::Role { command, .. } => accounts::role(command, &client, output).await,

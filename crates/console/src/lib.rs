@@ -33,6 +33,7 @@ mod many;
 mod map;
 mod members;
 mod metadata;
+mod migration;
 mod namespaces;
 mod new_service;
 mod nodes;

@@ -4,6 +4,22 @@ use crate::Texts;
 
 /// Parts of the server's sentences, and what they mean in Chinese. The first one that fits counts.
 const REASONS: &[(&str, &str)] = &[
+    // The link with Nacos
+    (
+        "its client uses Nacos",
+        "该实例是从 Nacos 同步的副本，请在 Nacos 中修改",
+    ),
+    ("leads to muster", "该地址指向 muster，而不是 Nacos"),
+    ("cannot reach http", "无法连接 Nacos"),
+    ("refuses the login of", "Nacos 拒绝登录，请检查密码"),
+    ("Nacos does not list", "Nacos 中缺少该实例的副本"),
+    ("Nacos still lists a copy", "Nacos 中仍有已下线实例的副本"),
+    ("Nacos does not show the change yet", "变更尚未在 Nacos 中生效"),
+    (
+        "it left Nacos while the link was down",
+        "同步中断期间已从 Nacos 消失，请在 muster 中删除或在 Nacos 中重新添加",
+    ),
+    ("muster refuses", "muster 不接受该内容"),
     // Logins and permissions
     ("unknown user or wrong password", "用户名或密码错误"),
     ("too many failed logins", "登录失败次数过多，请稍后再试"),

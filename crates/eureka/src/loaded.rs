@@ -2,6 +2,7 @@
 
 use crate::calls::Eureka;
 use crate::servers::Server;
+use muster_admin_model::migration::EurekaPeer;
 use muster_http::failure::Failure;
 use muster_http::state::AppState;
 use muster_model::ServiceKey;
@@ -29,6 +30,12 @@ impl Loaded {
 
     pub(crate) fn get(&self) -> Option<&Eureka> {
         self.0.get().map(|eureka| &**eureka)
+    }
+
+    /// Returns how the replication with each Eureka server goes on this node.
+    pub fn peers(&self) -> Vec<EurekaPeer> {
+        let servers = self.get().and_then(|eureka| eureka.servers.get());
+        servers.into_iter().flatten().map(|server| server.peer()).collect()
     }
 
     /// Replicates with Eureka servers until shutdown. Call it once, when the node has loaded its state.

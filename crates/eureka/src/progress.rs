@@ -1,5 +1,6 @@
 //! How the replication with an Eureka server goes, for operators.
 
+use muster_admin_model::migration::EurekaPeer;
 use parking_lot::Mutex;
 use std::fmt;
 
@@ -31,6 +32,22 @@ impl Progress {
             url,
             state: Mutex::new(ReplicationState::Idle),
         }
+    }
+
+    pub(crate) fn peer(&self) -> EurekaPeer {
+        let mut peer = EurekaPeer {
+            url: self.url.clone(),
+            ..EurekaPeer::default()
+        };
+        match self.state.lock().clone() {
+            ReplicationState::Idle => {}
+            ReplicationState::Replicating { received, sent } => {
+                (peer.received, peer.sent) = (Some(received), Some(sent))
+            }
+            ReplicationState::Replaced => peer.is_replaced = true,
+            ReplicationState::Failed(error) => peer.error = Some(error),
+        }
+        peer
     }
 
     /// Sets the state, and logs it if it is another one than before.

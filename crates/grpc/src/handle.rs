@@ -6,6 +6,7 @@ use crate::outbox::QueueError;
 use crate::registry::{Backend, ConnectionRegistry};
 use bytes::Bytes;
 use muster_auth::Auth;
+use muster_model::ConnectionId;
 use muster_naming::Naming;
 use muster_net::connections::{ConnectionInfo, ConnectionList};
 use muster_push::{Delivery, Push, SendOutcome, Sink, SubscriptionKey, Target};
@@ -138,6 +139,15 @@ impl ConnectionList for Connections {
 
     fn count(&self) -> usize {
         self.0.len()
+    }
+
+    fn redirect(&self, id: ConnectionId) {
+        self.0.get(id).inspect(|connection| connection.redirect(None));
+    }
+
+    fn close(&self, id: ConnectionId) {
+        let close = |connection: &Arc<Connection>| connection.close(EndReason::Closed, CLOSE_TIMEOUT);
+        self.0.get(id).inspect(close);
     }
 }
 

@@ -13,6 +13,7 @@ use hyper::Response;
 use hyper::body::Incoming;
 use muster_naming::Context;
 use muster_net::catch_panic::{Panicked, catch_panic};
+use muster_net::link;
 use muster_net::metrics::Outcome;
 use muster_net::timeout::timeout;
 use muster_telemetry::TraceContext;
@@ -142,6 +143,9 @@ async fn handle(
         // Nacos's text, with the leading space.
         let message = format!(" invoke {} from sdk is forbidden", metadata.r#type);
         return error(code::BAD_GATEWAY, &message);
+    }
+    if metadata.r#type == link::REQUEST {
+        return error(link::MISDIRECTED.into(), link::REFUSAL);
     }
     let Some(backend) = registry.ready_backend() else {
         return match is_health_check && connection.is_registered() {

@@ -16,6 +16,7 @@ use hyper::http::request::Parts;
 use hyper::{Method, StatusCode, Version};
 use muster_auth::LastToken;
 use muster_net::limiter::{ConnectionLimiter, OpenConnection};
+use muster_net::link;
 use muster_net::request_bytes::RequestBytes;
 use muster_net::request_rate::RequestRate;
 use muster_runtime::{Clock, Full, Quota};
@@ -91,6 +92,9 @@ impl ClientConnection {
     ) -> Result<Bytes, NotAdmitted> {
         if !has_one_host(head) {
             return Err(refused(StatusCode::BAD_REQUEST, "host", HOST));
+        }
+        if head.headers.contains_key(link::HEADER) {
+            return Err(refused(StatusCode::MISDIRECTED_REQUEST, "host", link::REFUSAL));
         }
         let may_send = origins::may_send(head, endpoint, is_page, config);
         // Probes of load balancers and supervisors are answered whatever other clients do.

@@ -42,6 +42,17 @@ impl Naming {
             self.refuse_other_kind(service, Kind::Ephemeral)?;
             self.model().room_for(service)?;
         }
+        let mut edited = None;
+        for (at, instance) in instances.iter().enumerate() {
+            if let Some(instance) = self.with_edits_of_copy(service, instance) {
+                edited.get_or_insert_with(|| instances.clone())[at] = instance;
+            }
+        }
+        // The edits come first, so that no subscriber sees a disabled instance. They outlast the client's own list.
+        if let Some(edited) = edited {
+            let changed = self.ephemeral().publish(connection, service, edited)?;
+            self.remember_request(context, ChangeCause::Request, changed);
+        }
         let changed = self.ephemeral().publish(connection, service, instances)?;
         self.remember_request(context, ChangeCause::Request, changed);
         Ok(())

@@ -32,6 +32,8 @@ pub enum Error {
     ServiceNotEmpty(ServiceKey),
     #[error("instance {key} of {service} not found")]
     InstanceNotFound { service: ServiceKey, key: InstanceKey },
+    #[error("instance {key} of {service} is a copy: its client uses Nacos, so change it there")]
+    Copy { service: ServiceKey, key: InstanceKey },
     /// A snapshot is only restored into an empty cluster.
     #[error("the cluster already has {services} services")]
     NotEmpty { services: usize },

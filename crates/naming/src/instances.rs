@@ -98,6 +98,7 @@ impl Naming {
         kind: Kind,
     ) -> Result<Option<ChangeId>, Error> {
         self.check_write(context, Resource::Service(service))?;
+        self.refuse_copy(service, key)?;
         let mut change = self.audit(context, "deregister instance", described(service, key));
         let answer = self.remove(context, service, key, kind).await;
         let removed = REQUESTS.deregister.count(answer)?;
@@ -283,6 +284,7 @@ impl Naming {
     ) -> Result<Option<ChangeId>, Error> {
         self.refuse_other_kind(service, Kind::Ephemeral)?;
         self.model().room_for(service)?;
+        let instance = self.with_edits_of_copy(service, &instance).unwrap_or(instance);
         let registered = self.ephemeral().register(service, instance)?;
         self.remember_request(context, ChangeCause::Request, registered);
         Ok(registered)
@@ -318,6 +320,7 @@ impl Naming {
         edit: InstanceEdit,
     ) -> Result<Option<ChangeId>, Error> {
         self.check_write(context, Resource::Service(service))?;
+        self.refuse_copy(service, &instance.key)?;
         let found = match instance.kind {
             // Registering it needs no leader, so looking for it must not either.
             Kind::Ephemeral => self.find(service, &instance.key, None),
@@ -338,6 +341,7 @@ impl Naming {
         edit: InstanceEdit,
     ) -> Result<Option<ChangeId>, Error> {
         self.check_write(context, Resource::Service(service))?;
+        self.refuse_copy(service, key)?;
         match self.find_committed(context, service, key, kind).await? {
             Some(found) => self.patch_found(context, service, found, edit).await,
             None if !self.model().snapshot(service).exists => Err(Error::ServiceNotFound(service.clone())),

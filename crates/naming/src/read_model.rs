@@ -4,6 +4,7 @@
 
 use crate::change_history::ChangeHistory;
 use crate::change_readers::ChangeReaders;
+use crate::copies::Copies;
 use crate::empty_services::EmptyServices;
 use crate::events::ServiceEvents;
 use crate::fold::{self, Content};
@@ -36,6 +37,7 @@ impl Changes {
             hybrid,
             slots: papaya::HashMap::new(),
             components: OnceLock::new(),
+            copies: Copies::default(),
             unfolded: Mutex::default(),
             batches: Mutex::default(),
             listing: Listing::default(),
@@ -113,6 +115,7 @@ pub(crate) struct ReadModel {
     pub(crate) hybrid: HybridClock,
     slots: papaya::HashMap<ServiceKey, Arc<Slot>>,
     components: OnceLock<Components>,
+    pub(crate) copies: Copies,
     /// Slots that have changed and wait for [`ReadModel::fold_some`]. Each is in it at most once.
     unfolded: Mutex<Vec<Arc<Slot>>>,
     /// Held while a batch is folded. A listing takes it to wait for slots that another thread has taken from `unfolded`.
@@ -398,7 +401,8 @@ impl ReadModel {
             return slot.published();
         };
         let record = components.persistent.service(&slot.key);
-        let mut content = Content::join(components.ephemeral.instances(&slot.key), record.as_deref());
+        let ephemeral = self.copies.join(&slot.key, components.ephemeral.instances(&slot.key));
+        let mut content = Content::join(ephemeral, record.as_deref());
         let last = slot.published();
         self.keep_if_empty(&slot.key, &mut content, last.exists, folding.trace.is_some());
         let keeps_time = || !self.has_wrong_time(&last, self.hybrid.now_ms());

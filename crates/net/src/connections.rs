@@ -30,4 +30,10 @@ pub trait ConnectionList: Send + Sync {
 
     /// The number of open connections, registered or not.
     fn count(&self) -> usize;
+
+    /// Asks a client to connect again.
+    fn redirect(&self, id: ConnectionId);
+
+    /// Closes a connection. Its instances leave, as if the client had closed it.
+    fn close(&self, id: ConnectionId);
 }

@@ -15,6 +15,7 @@ pub mod catch_panic;
 pub mod client_stream;
 pub mod connections;
 pub mod limiter;
+pub mod link;
 pub mod listener;
 pub mod metrics;
 pub mod readiness;

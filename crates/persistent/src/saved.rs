@@ -46,6 +46,11 @@ impl SavedState {
     fn of(mut state: ReplicatedState) -> Self {
         // The level belongs to the cluster that the state comes from, not to the one that it is restored into.
         state.key_values.remove(level::KEY);
+        // So does a link with Nacos. A second cluster with the same link would write its configurations to Nacos, too.
+        let of_link = state.key_values.starting_with("link/").map(|(key, _)| key.clone());
+        for key in of_link.collect::<Vec<_>>() {
+            state.key_values.remove(&key);
+        }
         Self(state)
     }
 

@@ -62,6 +62,7 @@ pub mod typed;
 mod accounts;
 mod admin;
 mod admin_configs;
+mod admin_migration;
 mod beat;
 mod changes;
 mod client;
@@ -88,7 +89,7 @@ pub use muster_sdk_macros::service_client;
 pub use traces::{Traces, TracesBuilder};
 
 pub use discovery::{ConfigWatch, Configs, Drained, Instance, Naming, NamingBuilder, Registration, Service};
-pub use muster_admin_model::{Confirmations, answers, configs};
+pub use muster_admin_model::{Confirmations, answers, configs, migration};
 pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};
 
@@ -104,5 +105,8 @@ pub use oauth_clients::{ChosenSecret, OAuthClientExtras, OAuthClientSettings};
 pub use servers::AGENT;
 pub use watch::Watch;
 
+#[cfg(feature = "operator")]
+#[doc(hidden)]
+pub use discovery::raw::{RawCaller, RawSession};
 #[cfg(feature = "operator")]
 pub use {connect::Connector, muster_outbound::basic_authorization, servers::innermost};

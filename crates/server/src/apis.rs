@@ -10,6 +10,7 @@ pub struct Apis {
     pub all: Vec<Api>,
     pub nacos: Arc<muster_nacos_http::State>,
     pub eureka: Arc<muster_eureka::Loaded>,
+    pub link: Arc<muster_link::Link>,
 }
 
 impl Apis {
@@ -18,12 +19,22 @@ impl Apis {
         let collector = collector.map(|config| Arc::new(Collector::new(config)));
         let nacos = Arc::new(muster_nacos_http::State::new(share));
         let eureka = Arc::new(muster_eureka::Loaded::default());
+        let link = Arc::new(muster_link::Link::default());
         let mut all = muster_nacos_http::apis(&nacos);
-        all.extend(muster_admin::apis(share));
+        all.extend(muster_admin::apis(share, link.clone()));
         all.extend(muster_oauth::apis());
-        all.push(muster_console::api(collector.clone(), muster_eureka::registered_by));
+        all.push(muster_console::api(
+            collector.clone(),
+            muster_eureka::registered_by,
+            link.clone(),
+        ));
         all.push(muster_eureka::api(eureka.clone()));
         all.push(muster_collector::api(collector, share));
-        Self { all, nacos, eureka }
+        Self {
+            all,
+            nacos,
+            eureka,
+            link,
+        }
     }
 }

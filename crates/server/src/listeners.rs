@@ -21,6 +21,7 @@ pub(crate) struct Listeners {
     pub(crate) grpc_address: SocketAddr,
     pub(crate) http: HttpHandle,
     pub(crate) eureka: Arc<muster_eureka::Loaded>,
+    pub(crate) link: Arc<muster_link::Link>,
     pub(crate) connections: Connections,
     /// Stops only these servers, long before the other tasks.
     pub(crate) stop: Shutdown,
@@ -54,6 +55,7 @@ impl Listeners {
             grpc_address: grpc.local_addr(),
             http: http.handle(),
             eureka: apis.eureka,
+            link: apis.link,
             connections: grpc.connections(),
             stop: Shutdown::new(),
             http_stopped: Shutdown::new(),

@@ -143,6 +143,7 @@ struct Node {
     tasks: Tasks,
     listeners: Listeners,
     core: Core,
+    transport: Arc<dyn Transport>,
     deadlines: Deadlines,
     leave_file: PathBuf,
     _peer_threads: Arc<Threads>,
@@ -183,7 +184,7 @@ impl Node {
         let world = World {
             disk: Arc::new(RealDisk),
             tables: Arc::new(SledTables),
-            transport,
+            transport: transport.clone(),
             clock: clock.clone(),
             sink: Arc::new(SinkRouter::new(
                 Arc::new(udp.clone()),
@@ -200,6 +201,7 @@ impl Node {
             tasks,
             listeners,
             core,
+            transport,
             deadlines,
             leave_file,
             _peer_threads: Arc::new(peer_threads),
@@ -219,8 +221,12 @@ impl Node {
     /// Waits until the node has loaded its state, and then answers clients. `begun` is the time when it has started.
     async fn open(self, begun: Instant, leader_wait: Duration, webhook: Option<Webhook>, eureka_servers: Vec<Server>) {
         let (core, http, tasks) = (&self.core, &self.listeners.http, &self.tasks);
+        let loading = async {
+            core.loaded(leader_wait).await;
+            self.listeners.link.open(self.link_parts(), tasks).await;
+        };
         tokio::select! {
-            () = systemd::start_until(core.loaded(leader_wait)) => {}
+            () = systemd::start_until(loading) => {}
             () = tasks.shutdown().begun() => return,
             // The node is stopping and must not become ready.
             () = self.listeners.stop.begun() => return,
@@ -240,6 +246,20 @@ impl Node {
         tracing::info!(took_ms = took.as_millis() as u64, "ready");
         let offering = async move { auth.offer_bootstrap_token().await };
         tasks.spawn_until_shutdown("bootstrap token", TaskKind::Contained, offering);
+    }
+
+    fn link_parts(&self) -> muster_link::Parts {
+        let (core, eureka) = (self.core.clone(), self.listeners.eureka.clone());
+        muster_link::Parts {
+            naming: core.naming,
+            configs: core.configs,
+            auth: core.auth,
+            persistent: core.persistent,
+            connections: Arc::new(self.listeners.connections.clone()),
+            transport: self.transport.clone(),
+            eureka: Box::new(move || eureka.peers()),
+            clock: self.clock.clone(),
+        }
     }
 
     fn log_start(&self, settings: &Settings, udp: &UdpPush) {

@@ -36,6 +36,8 @@ pub enum Route {
     Webhook = 50,
     /// What the called node has of the traces that services have sent.
     Traces = 70,
+    /// The copies, the state and the clients of the link with Nacos.
+    Link = 60,
 }
 
 /// A group of routes that share one connection. Separate lanes keep a heartbeat from waiting behind a snapshot.
@@ -52,7 +54,7 @@ pub enum Lane {
 }
 
 impl Route {
-    pub const ALL: [Route; 20] = [
+    pub const ALL: [Route; 21] = [
         Route::RaftAppend,
         Route::RaftVote,
         Route::RaftPreVote,
@@ -73,6 +75,7 @@ impl Route {
         Route::ConfigListeners,
         Route::Webhook,
         Route::Traces,
+        Route::Link,
     ];
 
     pub fn from_number(number: u32) -> Option<Self> {
@@ -95,7 +98,7 @@ impl Route {
             | Route::FailedCheck
             | Route::ConfigListeners
             | Route::Webhook => Lane::Data,
-            Route::RaftSnapshot | Route::EphemeralSnapshot | Route::Traces => Lane::Bulk,
+            Route::RaftSnapshot | Route::EphemeralSnapshot | Route::Link | Route::Traces => Lane::Bulk,
         }
     }
 }

@@ -4,8 +4,8 @@ use super::state::{RegisteredBy, State};
 use super::visit::packed;
 use super::welcome::welcome;
 use super::{
-    access, address, changes, checks, compare, connect, drain, export, failure, instance, many, map, namespaces,
-    new_service, nodes, secrets, service, services, session, switches, tokens, traces, undo,
+    access, address, changes, checks, compare, connect, drain, export, failure, instance, many, map, migration,
+    namespaces, new_service, nodes, secrets, service, services, session, switches, tokens, traces, undo,
 };
 use crate::assets::{EDITOR, EDITOR_PATH};
 use crate::{Asset, SCRIPT, SCRIPT_PATH, STYLE, STYLE_PATH, configs};
@@ -17,6 +17,7 @@ use muster_http::api::{Api, Login};
 use muster_http::endpoint::Handler::Always;
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, BodyKind, Endpoint, PUBLIC, READ, WRITE, handler};
 use muster_http::reply::Reply;
+use muster_link::Link;
 use muster_operations::members::MEMBER_CHANGE_WAIT;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,9 +28,9 @@ const UPLOAD_BYTES_MAX: usize = 16 << 20;
 const IMPORT_WAIT: Duration = Duration::from_secs(60);
 
 /// The pages of the console. Those about traces need a `collector`.
-pub fn api(collector: Option<Arc<Collector>>, registered_by: RegisteredBy) -> Api {
+pub fn api(collector: Option<Arc<Collector>>, registered_by: RegisteredBy, link: Arc<Link>) -> Api {
     Api::new(ENDPOINTS, failure::DIALECT, Login::Session)
-        .with_state(Arc::new(State::new(collector, registered_by)))
+        .with_state(Arc::new(State::new(collector, registered_by, link)))
         .claims(&["/ui"])
         .finishes(|call, handled| Ok(packed(&call.headers, failure::shown(call, handled)?)))
         .fallback(welcome)
@@ -152,6 +153,9 @@ static ENDPOINTS: &[Endpoint] = &[
     Endpoint::post("/ui/remove-node", ADMIN_WRITE, handler!(nodes::remove))
         .named("ui_node_remove", "Removes a member from the cluster")
         .within(MEMBER_CHANGE_WAIT),
+    Endpoint::get("/ui/migration", ADMIN_READ, handler!(migration::show))
+        .named("ui_migration", "Shows how far the migration from Nacos or Eureka is")
+        .within(Duration::from_secs(30)),
     Endpoint::get("/ui/switches", ADMIN_READ, handler!(switches::show))
         .named("ui_switches", "Shows the switches of the cluster"),
     Endpoint::get("/ui/switch", ADMIN_WRITE, handler!(switches::ask))

@@ -25,6 +25,7 @@ mod graph;
 mod instance;
 mod many;
 mod map;
+mod migration;
 mod namespaces;
 mod new_service;
 mod nodes;

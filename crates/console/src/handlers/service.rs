@@ -158,6 +158,9 @@ fn is_found(instance: &Instance, search: &str) -> bool {
 
 /// The protocol with which an ephemeral instance was registered. `None` for persistent ones.
 fn registered_by(call: &Call<'_>, instance: &Instance, lease: Option<&LeaseStatus>) -> Option<&'static str> {
+    if muster_naming::CopyOf::instance(instance).is_some() {
+        return Some("Nacos");
+    }
     (State::of(call).registered_by)(instance).or_else(|| {
         let is_connected = lease?.connected_to.is_some();
         Some(if is_connected { "gRPC" } else { "HTTP" })

@@ -6,6 +6,7 @@ use muster_collector::Collector;
 use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
+use muster_link::Link;
 use muster_model::Instance;
 use muster_operations::shared_answers::SharedAnswers;
 use std::sync::Arc;
@@ -23,14 +24,16 @@ pub(super) struct State {
     pub(super) lists: SharedAnswers<ServicesQuery, ServicesPage>,
     /// `None` if it is off.
     pub(super) collector: Option<Arc<Collector>>,
+    pub(super) link: Arc<Link>,
 }
 
 impl State {
-    pub(super) fn new(collector: Option<Arc<Collector>>, registered_by: RegisteredBy) -> Self {
+    pub(super) fn new(collector: Option<Arc<Collector>>, registered_by: RegisteredBy, link: Arc<Link>) -> Self {
         Self {
             registered_by,
             lists: SharedAnswers::new(LISTS_KEPT),
             collector,
+            link,
         }
     }
 

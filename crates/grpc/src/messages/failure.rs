@@ -133,9 +133,11 @@ fn naming_failure(error: &Error) -> Report {
         Error::ServiceExists(_) | Error::ServiceNotEmpty(_) | Error::NamespaceExists(_) => {
             typed(CONFLICT, error.to_string())
         }
-        Error::CheckerWorks { .. } | Error::BadSwitch { .. } | Error::BadNamespace(_) | Error::NotEmpty { .. } => {
-            typed(BAD_REQUEST, error.to_string())
-        }
+        Error::CheckerWorks { .. }
+        | Error::Copy { .. }
+        | Error::BadSwitch { .. }
+        | Error::BadNamespace(_)
+        | Error::NotEmpty { .. } => typed(BAD_REQUEST, error.to_string()),
         // It is still full after a retry.
         Error::Full(_) => typed(OVER_THRESHOLD, error.to_string()),
         // A leader is elected within two seconds, and a write with an unknown outcome can be repeated.

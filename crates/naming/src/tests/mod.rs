@@ -3,6 +3,7 @@
 mod access;
 mod beats;
 mod connections;
+mod copies;
 mod events;
 mod first_instance;
 mod operator;

@@ -17,6 +17,8 @@ mod followed_settings;
 mod instance;
 mod login;
 mod publications;
+#[cfg(feature = "operator")]
+pub(crate) mod raw;
 mod registration;
 mod server_list;
 mod service;

@@ -1,0 +1,68 @@
+//! The command line of `muster migrate`.
+
+use clap::{Args, Subcommand};
+
+#[derive(Clone, Debug, Subcommand)]
+pub enum MigrateCommand {
+    /// Read Nacos, and show what a link would do. This changes nothing
+    Plan(SourceArgs),
+    /// Link the cluster with Nacos, and wait until everything is copied. Run it again to copy new accounts or to change the link
+    Start {
+        #[command(flatten)]
+        source: SourceArgs,
+        /// How long the instances of Nacos stay listed while it does not answer [default: 60]
+        #[arg(long, value_name = "MINUTES")]
+        keep_minutes: Option<u32>,
+    },
+    /// Show whether both sides agree, who still uses Nacos, and whether it is safe to switch it off
+    Status {
+        /// Also list the services and configurations that are equal
+        #[arg(long)]
+        all: bool,
+    },
+    /// Make gRPC clients of Nacos connect again, after their address leads to muster
+    Move {
+        #[command(flatten)]
+        clients: ClientArgs,
+        /// Move them although muster lacks configurations of Nacos
+        #[arg(long)]
+        force: bool,
+    },
+    /// Make gRPC clients of muster connect again, after their address leads to Nacos
+    Back(ClientArgs),
+    /// Remove the link, and the copies on both sides
+    Finish {
+        /// Do so although clients still use Nacos, or the sides differ
+        #[arg(long)]
+        force: bool,
+    },
+}
+
+/// The Nacos cluster.
+#[derive(Clone, Debug, Args)]
+pub struct SourceArgs {
+    /// All servers of Nacos, separated by commas: host:port or https://host:port. These addresses must not lead to muster later
+    #[arg(long, value_name = "ADDRESS")]
+    pub from: String,
+    /// An administrator of Nacos, if it has logins. The command asks for the password, or reads it from standard input
+    #[arg(long)]
+    pub user: Option<String>,
+    /// The context path of Nacos [default: /nacos]
+    #[arg(long, value_name = "PATH")]
+    pub from_prefix: Option<String>,
+}
+
+/// Which clients move. Several options must all fit.
+#[derive(Clone, Debug, Default, Args)]
+#[group(required = true, multiple = true)]
+pub struct ClientArgs {
+    /// The clients of this application
+    #[arg(long)]
+    pub app: Option<String>,
+    /// The clients at this IP address
+    #[arg(long)]
+    pub host: Option<String>,
+    /// This percentage of the clients. 100 means all
+    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(1..=100))]
+    pub share: Option<u8>,
+}

@@ -1,0 +1,29 @@
+//! `muster migrate`: replaces a running Nacos.
+
+mod command;
+mod moves;
+mod print;
+mod start;
+
+pub use command::{ClientArgs, MigrateCommand, SourceArgs};
+
+use crate::output::Output;
+use muster_sdk::Client;
+use muster_sdk::migration::Side;
+
+pub(crate) async fn run(command: MigrateCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    match command {
+        MigrateCommand::Plan(source) => start::plan(source, client, output).await,
+        MigrateCommand::Start { source, keep_minutes } => start::start(source, keep_minutes, client, output).await,
+        MigrateCommand::Status { all } => {
+            let status = client.migration_status().await?;
+            output.show(&status, |status, output| print::status(status, all, output))
+        }
+        MigrateCommand::Move { clients, force } => moves::run(Side::Muster, &clients, force, client, output).await,
+        MigrateCommand::Back(clients) => moves::run(Side::Nacos, &clients, false, client, output).await,
+        MigrateCommand::Finish { force } => {
+            client.finish_migration(force).await?;
+            output.done("the link is removed")
+        }
+    }
+}

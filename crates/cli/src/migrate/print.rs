@@ -1,0 +1,187 @@
+//! Prints plans and the state of a migration.
+
+use crate::output::{Output, Table, or_dash};
+use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
+use muster_sdk::migration::{Agreement, EurekaPeer, MigrationClient, MigrationPlan, MigrationStatus, NacosLink};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The hosts that a row of clients names.
+const HOSTS_MAX: usize = 4;
+
+/// Returns a bar that shows only on a terminal, until it is dropped.
+pub(super) fn progress(doing: &'static str, total: usize) -> ProgressBar {
+    let style = ProgressStyle::with_template("{msg} {bar:40} {pos}/{len}").expect("the template is valid");
+    let bar = ProgressBar::new(total as u64).with_style(style).with_message(doing);
+    bar.with_finish(ProgressFinish::AndClear)
+}
+
+/// Prints one row for each application and library.
+pub(super) fn clients(clients: &[MigrationClient], output: &mut Output) -> anyhow::Result<()> {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for client in clients {
+        let library = if client.is_connection { &client.library } else { "HTTP" };
+        groups
+            .entry((&client.app, library))
+            .or_default()
+            .push(client.host.as_str());
+    }
+    let mut table = Table::new(&["APPLICATION", "LIBRARY", "CLIENTS", "HOSTS"]);
+    for ((app, library), hosts) in groups {
+        let count = hosts.len().to_string();
+        let mut hosts: Vec<_> = BTreeSet::from_iter(hosts).into_iter().collect();
+        if hosts.len() > HOSTS_MAX {
+            hosts.splice(HOSTS_MAX.., ["..."]);
+        }
+        let app = or_dash(Some(app).filter(|app| !app.is_empty()));
+        table.row(vec![app, library.to_owned(), count, hosts.join(",")]);
+    }
+    if !clients.is_empty() {
+        output.table(&table)?;
+        output.line("")?;
+    }
+    Ok(())
+}
+
+pub(super) fn plan(plan: &MigrationPlan, output: &mut Output) -> anyhow::Result<()> {
+    output.line(&format!("Nacos {}", plan.version))?;
+    output.line("")?;
+    let mut table = Table::new(&["NAMESPACE", "SERVICES", "INSTANCES", "CONFIGURATIONS"]);
+    for it in &plan.namespaces {
+        table.row(vec![
+            it.id.clone(),
+            it.services.to_string(),
+            it.instances.to_string(),
+            it.configs.to_string(),
+        ]);
+    }
+    output.table(&table)?;
+    output.line("")?;
+    clients(&plan.clients, output)?;
+    output.line(&match plan.shares_tokens {
+        None => "accounts: not read without --user".to_owned(),
+        Some(shares) => {
+            let tokens = if shares {
+                "tokens work on both sides"
+            } else {
+                "tokens do not work on both sides"
+            };
+            format!(
+                "accounts: {} users, {} permissions; {tokens}",
+                plan.users, plan.permissions
+            )
+        }
+    })?;
+    for note in &plan.notes {
+        output.line(&format!("note: {note}"))?;
+    }
+    Ok(())
+}
+
+/// Prints the services and configurations that need a look, or `all`.
+pub(super) fn differences(link: &NacosLink, all: bool, output: &mut Output) -> anyhow::Result<()> {
+    let services: Vec<_> = link
+        .services
+        .iter()
+        .filter(|it| all || it.state == Agreement::Differs)
+        .collect();
+    let mut table = Table::new(&["SERVICE", "STATE", "AT NACOS", "AT MUSTER", "PERSISTENT", "NOTE"]);
+    for it in &services {
+        let [nacos, muster, persistent] = [it.at_nacos, it.at_muster, it.persistent].map(|count| count.to_string());
+        table.row(vec![
+            it.name.clone(),
+            it.state.as_str().to_owned(),
+            nacos,
+            muster,
+            persistent,
+            or_dash(it.note.as_ref()),
+        ]);
+    }
+    if !services.is_empty() {
+        output.table(&table)?;
+        output.line("")?;
+    }
+    let configs = link.configs.iter();
+    let configs: Vec<_> = configs
+        .filter(|it| all || it.state == Agreement::Differs || it.lost_version.is_some())
+        .collect();
+    let mut table = Table::new(&["CONFIGURATION", "STATE", "NOTE"]);
+    for it in &configs {
+        let lost = it
+            .lost_version
+            .map(|version| format!("both sides changed it; muster's version {version} is in the history"));
+        table.row(vec![
+            it.name.clone(),
+            it.state.as_str().to_owned(),
+            or_dash(it.note.clone().or(lost)),
+        ]);
+    }
+    if !configs.is_empty() {
+        output.table(&table)?;
+        output.line("")?;
+    }
+    Ok(())
+}
+
+pub(super) fn status(status: &MigrationStatus, all: bool, output: &mut Output) -> anyhow::Result<()> {
+    if !status.eureka.is_empty() {
+        eureka(&status.eureka, output)?;
+    }
+    let Some(link) = &status.nacos else {
+        return Ok(output.line("there is no link with Nacos")?);
+    };
+    let (servers, member) = (link.servers.join(","), link.member);
+    output.line(&match &link.error {
+        Some(error) => format!(
+            "Nacos at {servers} has not been read for {} s: {error}",
+            link.delay_ms / 1_000
+        ),
+        None => format!(
+            "Nacos {} at {servers}, read by member {member}, delay {} ms",
+            link.version, link.delay_ms
+        ),
+    })?;
+    let equal = link.services.iter().filter(|it| it.state == Agreement::Equal).count();
+    output.line(&format!("services: {equal} of {} equal", link.services.len()))?;
+    let equal = link.configs.iter().filter(|it| it.state == Agreement::Equal).count();
+    output.line(&format!("configurations: {equal} of {} equal", link.configs.len()))?;
+    let (nacos, muster) = link
+        .services
+        .iter()
+        .fold((0, 0), |sum, it| (sum.0 + it.at_nacos, sum.1 + it.at_muster));
+    output.line(&format!("ephemeral instances: {nacos} at Nacos, {muster} at muster"))?;
+    output.line("")?;
+    differences(link, all, output)?;
+    if !link.clients_at_nacos.is_empty() {
+        output.line("Clients at Nacos:")?;
+        clients(&link.clients_at_nacos, output)?;
+    }
+    output.line(if link.missing.is_empty() {
+        "safe to switch Nacos off"
+    } else {
+        "Nacos is still needed:"
+    })?;
+    for missing in &link.missing {
+        output.line(&format!("- {missing}"))?;
+    }
+    Ok(())
+}
+
+fn eureka(peers: &[EurekaPeer], output: &mut Output) -> anyhow::Result<()> {
+    let mut table = Table::new(&["EUREKA SERVER", "AT EUREKA", "AT MUSTER", "STATE"]);
+    for peer in peers {
+        let state = match (&peer.error, peer.is_replaced, peer.received) {
+            (Some(error), ..) => error,
+            (_, true, _) => "replaced by muster; remove it from eureka.peers",
+            (_, _, Some(_)) => "replicating",
+            _ => "not replicating yet",
+        };
+        table.row(vec![
+            peer.url.clone(),
+            or_dash(peer.received),
+            or_dash(peer.sent),
+            state.to_owned(),
+        ]);
+    }
+    output.table(&table)?;
+    Ok(output.line("")?)
+}

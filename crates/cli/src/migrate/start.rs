@@ -1,0 +1,84 @@
+//! `muster migrate plan` and `muster migrate start`.
+
+use super::command::SourceArgs;
+use super::print;
+use crate::output::{self, Output};
+use crate::password;
+use anyhow::{bail, ensure};
+use muster_sdk::Client;
+use muster_sdk::migration::{Agreement, MissingKind, NacosLink, NacosSource};
+use std::time::Duration;
+
+const ASK_EVERY: Duration = Duration::from_millis(500);
+/// The answers in a row without progress after which the command stops waiting.
+const STALLED_MAX: usize = 120;
+
+fn source(given: SourceArgs, keep_minutes: Option<u32>) -> anyhow::Result<NacosSource> {
+    let ask = |user| password::read(&format!("Password of {user} at Nacos"));
+    Ok(NacosSource {
+        password: given.user.as_ref().map(ask).transpose()?,
+        from: given.from,
+        user: given.user,
+        prefix: given.from_prefix,
+        keep_minutes,
+    })
+}
+
+pub(super) async fn plan(given: SourceArgs, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    let plan = client.migration_plan(&source(given, None)?).await?;
+    output.show(&plan, print::plan)?;
+    ensure!(
+        plan.obstacles.is_empty(),
+        "the link cannot start: {}",
+        plan.obstacles.join("; ")
+    );
+    Ok(())
+}
+
+pub(super) async fn start(
+    given: SourceArgs,
+    keep_minutes: Option<u32>,
+    client: &Client,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let plan = client.start_migration(&source(given, keep_minutes)?).await?;
+    plan.notes.iter().for_each(output::note);
+    let link = copied(client).await?;
+    output.show(&link, |link, output| {
+        print::differences(link, false, output)?;
+        let (version, services, configs) = (&link.version, link.services.len(), link.configs.len());
+        Ok(output.line(&format!(
+            "linked with Nacos {version}: {services} services, {configs} configurations"
+        ))?)
+    })
+}
+
+/// Waits until the link has compared everything once.
+async fn copied(client: &Client) -> anyhow::Result<NacosLink> {
+    let (bar, mut stalled, mut reason) = (print::progress("copying", 0), 0, String::new());
+    while stalled < STALLED_MAX {
+        stalled += 1;
+        // The member that reads Nacos may not know the link yet.
+        match client.migration_status().await.map(|status| status.nacos) {
+            Ok(Some(link)) if link.missing.iter().all(|missing| missing.kind != MissingKind::Unread) => {
+                return Ok(link);
+            }
+            Ok(Some(link)) => {
+                let states = link
+                    .services
+                    .iter()
+                    .map(|it| it.state)
+                    .chain(link.configs.iter().map(|it| it.state));
+                let read = states.filter(|state| *state != Agreement::Unread).count() as u64;
+                stalled = if read > bar.position() { 0 } else { stalled };
+                bar.set_length((link.services.len() + link.configs.len()) as u64);
+                bar.set_position(read);
+                reason = link.error.map(|error| format!(": {error}")).unwrap_or_default();
+            }
+            Ok(None) => {}
+            Err(error) => reason = format!(": {error}"),
+        }
+        tokio::time::sleep(ASK_EVERY).await;
+    }
+    bail!("the link exists and keeps trying, but has not copied everything{reason}")
+}

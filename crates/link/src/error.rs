@@ -1,0 +1,33 @@
+//! Errors of the link.
+
+use serde::{Deserialize, Serialize};
+
+/// Why a request to the link, or one of the link to Nacos, has failed.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Deserialize, Serialize)]
+pub enum Error {
+    /// A parameter is wrong.
+    #[error("{0}")]
+    Invalid(String),
+    #[error("there is no link with Nacos; `muster migrate start` creates one")]
+    NoLink,
+    /// Nacos has not answered, or not as Nacos does.
+    #[error("{0}")]
+    Unreachable(String),
+    #[error("{0} leads to muster; name addresses that stay with the Nacos servers")]
+    IsMuster(String),
+    /// Nacos has refused the login, or the user lacks a permission.
+    #[error("{0}")]
+    Denied(String),
+    /// Nacos has refused the request.
+    #[error("Nacos answers {status}: {text}")]
+    Refused { status: u16, text: String },
+    /// This cluster refuses it, or cannot do it now.
+    #[error("{0}")]
+    Failed(String),
+}
+
+impl Error {
+    pub(crate) fn failed(error: impl ToString) -> Self {
+        Self::Failed(error.to_string())
+    }
+}

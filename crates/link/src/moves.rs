@@ -1,0 +1,216 @@
+//! Makes gRPC clients change sides. A client loses its instances with its connection, and registers them again up to 3 s later. So
+//! both sides get copies of them first.
+
+use crate::copies::Sent;
+use crate::holds::{HOLD, Reason};
+use crate::nacos::Nacos;
+use crate::nacos::clients::Published;
+use crate::peers::{self, Question};
+use crate::queue::each;
+use crate::reader::Reader;
+use crate::{Error, stored};
+use futures_util::future::join_all;
+use muster_admin_model::migration::{MigrationClient, MovedClients};
+use muster_model::{InstanceKey, ServiceKey};
+use std::time::Duration;
+use tokio::time::sleep;
+
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// The time for Nacos to list the copies.
+const COPIED_WITHIN: Duration = Duration::from_secs(8);
+/// The time in which the other servers of either side learn of the copies. Those of Nacos tell each other after a second.
+const SPREAD: Duration = Duration::from_millis(1_500);
+/// The time for clients to connect and register again.
+const ARRIVED_WITHIN: Duration = Duration::from_secs(8);
+
+type Address = (ServiceKey, InstanceKey);
+
+/// Waits until `is_done`, but not longer than `within`.
+async fn until(reader: &Reader, within: Duration, is_done: impl Fn() -> bool) {
+    let deadline = reader.node.now() + within;
+    while !is_done() && reader.node.now() < deadline {
+        sleep(LOOK_EVERY).await;
+    }
+}
+
+/// Returns the gRPC connections of all servers of Nacos.
+async fn connections(reader: &Reader) -> Result<Vec<(Nacos, MigrationClient)>, Error> {
+    let mut all = Vec::new();
+    for nth in 0..reader.source.record().servers.len() {
+        let nacos = reader.source.connect(nth).await?;
+        all.extend(
+            nacos
+                .connections()
+                .await?
+                .into_iter()
+                .map(|client| (nacos.clone(), client)),
+        );
+    }
+    Ok(all)
+}
+
+/// Holds the instances that are registered at Nacos. Returns their addresses, also those that the link has not read yet.
+fn hold_listed(reader: &Reader, published: &[Published]) -> Vec<Address> {
+    let mut addresses = Vec::new();
+    for (service, key) in published {
+        reader.with_service(service, |state| {
+            let listed = state
+                .holds
+                .listed()
+                .filter(|it| key.as_ref().is_none_or(|key| it.key == *key));
+            let listed: Vec<_> = listed.cloned().collect();
+            let keys = listed.iter().map(|it| &it.key).chain(key);
+            addresses.extend(keys.map(|key| (service.clone(), key.clone())));
+            for instance in listed {
+                state.holds.hold(instance, Reason::ToMuster, reader.node.now(), HOLD);
+            }
+            reader.show(service, &mut state.holds);
+        });
+    }
+    addresses
+}
+
+/// Returns what a client has registered. If Nacos does not tell, that may be every instance of its host.
+async fn published_by(reader: &Reader, nacos: &Nacos, client: &MigrationClient) -> Result<Vec<Published>, Error> {
+    if nacos.lists_clients() {
+        return nacos.published_by(&client.id).await;
+    }
+    let mut published = Vec::new();
+    for (service, state) in reader.services.lock().iter() {
+        let of_host = state.holds.listed().filter(|it| it.key.host.to_string() == client.host);
+        published.extend(of_host.map(|it| (service.clone(), Some(it.key.clone()))));
+    }
+    Ok(published)
+}
+
+pub(crate) async fn to_muster(reader: &Reader, ids: &[String]) -> Result<MovedClients, Error> {
+    let before = connections(reader).await?;
+    let chosen: Vec<_> = before.iter().filter(|(_, client)| ids.contains(&client.id)).collect();
+    let asking: Vec<_> = chosen
+        .iter()
+        .map(|(nacos, client)| published_by(reader, nacos, client))
+        .collect();
+    let mut published = Vec::new();
+    for list in each(asking).await {
+        published.extend(list?);
+    }
+    let is_copied = |(service, key): &Address| reader.with_service(service, |state| state.copied.contains(key));
+    until(reader, COPIED_WITHIN, || {
+        hold_listed(reader, &published).iter().all(is_copied)
+    })
+    .await;
+    if let Some((service, key)) = hold_listed(reader, &published)
+        .iter()
+        .find(|address| !is_copied(address))
+    {
+        let service = stored::name_of(service);
+        return Err(Error::Failed(format!(
+            "no client was asked to move, because {key} of {service} has no copy; see `muster migrate status`"
+        )));
+    }
+    sleep(SPREAD).await;
+    let addresses = hold_listed(reader, &published);
+    let view = reader.node.parts.naming.membership().view();
+    let own = view.members.iter().find(|seen| seen.member.id == view.local);
+    let own = own.map_or("", |seen| &seen.member.client_address);
+    let sending: Vec<_> = chosen
+        .iter()
+        .map(|(nacos, client)| nacos.send_away(&client.id, own))
+        .collect();
+    // Those that Nacos has not reached are reported as ignored.
+    let denied = join_all(sending)
+        .await
+        .into_iter()
+        .find(|sent| matches!(sent, Err(Error::Denied(_))));
+    denied.transpose()?;
+    let ephemeral = reader.node.parts.naming.ephemeral();
+    let has_arrived = |(service, key): &Address| ephemeral.instance(service, key).is_some();
+    sleep(SPREAD).await;
+    until(reader, ARRIVED_WITHIN, || addresses.iter().all(has_arrived)).await;
+    let clients = |all: Vec<(Nacos, MigrationClient)>| all.into_iter().map(|(_, client)| client).collect::<Vec<_>>();
+    let after = connections(reader).await?;
+    Ok(outcome(ids, &clients(before), clients(after)))
+}
+
+pub(crate) async fn to_nacos(reader: &Reader, ids: &[String]) -> Result<MovedClients, Error> {
+    let node = &reader.node;
+    if reader.health.lock().version.starts_with("1.") {
+        return Err(Error::failed("Nacos 1 has no gRPC, so these clients cannot use it"));
+    }
+    let before = peers::all_clients(node).await?;
+    let mut published: Vec<Sent> = peers::ask_others(node, Question::Published(ids.to_vec())).await?;
+    published.extend(peers::published(node, ids));
+    let mut addresses = Vec::new();
+    for (service, instances) in published.iter().filter_map(Sent::parse) {
+        reader.with_service(&service, |state| {
+            for instance in instances {
+                addresses.push((service.clone(), instance.key.clone()));
+                state.holds.hold((*instance).clone(), Reason::ToNacos, node.now(), HOLD);
+            }
+            reader.show(&service, &mut state.holds);
+        });
+    }
+    sleep(SPREAD).await;
+    let others = peers::ask_others::<String>(node, Question::Dismiss(ids.to_vec()));
+    tokio::join!(others, peers::dismiss(node, ids)).0?;
+    let has_arrived = |(service, key): &Address| !reader.with_service(service, |state| state.holds.holds(key));
+    sleep(SPREAD).await;
+    until(reader, ARRIVED_WITHIN, || addresses.iter().all(has_arrived)).await;
+    Ok(outcome(ids, &before, peers::all_clients(node).await?))
+}
+
+/// Compares the connections of the side that the clients `ids` were asked to leave.
+fn outcome(ids: &[String], before: &[MigrationClient], after: Vec<MigrationClient>) -> MovedClients {
+    let mut left: Vec<_> = before.iter().filter(|client| ids.contains(&client.id)).collect();
+    let (ignored, others): (Vec<_>, Vec<_>) = after.into_iter().partition(|client| ids.contains(&client.id));
+    left.retain(|client| !ignored.contains(client));
+    let mut returned = Vec::new();
+    for new in others.into_iter().filter(|client| !before.contains(client)) {
+        let is_same =
+            |old: &&MigrationClient| (&old.host, &old.app, &old.library) == (&new.host, &new.app, &new.library);
+        if let Some(at) = left.iter().position(is_same) {
+            left.swap_remove(at);
+            returned.push(new);
+        }
+    }
+    MovedClients {
+        moved: left.len(),
+        ignored,
+        returned,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn client(id: &str, app: &str) -> MigrationClient {
+        MigrationClient {
+            id: id.to_owned(),
+            app: app.to_owned(),
+            ..MigrationClient::default()
+        }
+    }
+
+    #[test]
+    fn a_client_that_stays_or_connects_to_the_same_side_again_has_not_moved() {
+        let before = [
+            client("1", "moves"),
+            client("2", "stays"),
+            client("3", "returns"),
+            client("4", "moves"),
+        ];
+        let after = vec![
+            client("2", "stays"),
+            client("4", "moves"),
+            client("5", "returns"),
+            client("6", "new"),
+        ];
+        let moved = outcome(&["1", "2", "3"].map(str::to_owned), &before, after);
+        assert_eq!(moved.moved, 1);
+        assert_eq!(
+            (moved.ignored, moved.returned),
+            (vec![client("2", "stays")], vec![client("5", "returns")])
+        );
+    }
+}

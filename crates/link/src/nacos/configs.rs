@@ -1,0 +1,240 @@
+//! Reads and writes configurations at Nacos.
+
+use super::instances::borrowed;
+use super::server::{Nacos, Page, found, text};
+use super::session::{Caller, Message};
+use crate::{Error, metrics};
+use hyper::Method;
+use md5::{Digest, Md5};
+use muster_admin_model::migration::Side;
+use muster_config::Entry;
+use muster_model::{ConfigDraft, ConfigKey, NameError, NamespaceId};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+/// Before Nacos 3, a page has the contents.
+const PAGE_ROWS: usize = 500;
+/// More than muster can store.
+const PAGES_MAX: usize = 2_000;
+/// Nacos's APIs for operators decrypt the contents of these.
+const ENCRYPTED: &str = "cipher-";
+
+pub(crate) fn md5(text: &str) -> String {
+    format!("{:032x}", u128::from_be_bytes(Md5::digest(text).into()))
+}
+
+/// A configuration in the list of all.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Row {
+    #[serde(alias = "namespaceId")]
+    tenant: Option<String>,
+    #[serde(alias = "groupName")]
+    group: String,
+    data_id: String,
+    pub(crate) md5: Option<String>,
+    #[serde(rename = "content")]
+    text: Option<String>,
+    /// 0 from Nacos 3 on, whose list has no contents.
+    #[serde(skip)]
+    pub(crate) bytes: usize,
+}
+
+impl Row {
+    pub(crate) fn key(&self) -> Result<ConfigKey, NameError> {
+        ConfigKey::parse(self.namespace(), &self.group, &self.data_id)
+    }
+
+    pub(crate) fn namespace(&self) -> &str {
+        self.tenant.as_deref().filter(|id| !id.is_empty()).unwrap_or("public")
+    }
+
+    pub(crate) fn name(&self) -> String {
+        format!("{}/{}/{}", self.namespace(), self.group, self.data_id)
+    }
+}
+
+impl Message {
+    /// The configuration that has changed.
+    pub(crate) fn config(&self) -> Option<ConfigKey> {
+        let namespace = self.tenant.as_deref().unwrap_or_default();
+        ConfigKey::parse(namespace, self.group.as_deref()?, self.data_id.as_deref()?).ok()
+    }
+}
+
+fn draft(json: &Value) -> ConfigDraft {
+    let detail = |name: &str| Some(text(&json[name]).to_owned());
+    ConfigDraft {
+        content: text(&json["content"]).to_owned(),
+        format: detail("type"),
+        app: detail("appName"),
+        description: detail("desc"),
+        tags: detail("configTags"),
+        usage: json["use"].as_str().map(str::to_owned),
+        effect: json["effect"].as_str().map(str::to_owned),
+        schema: json["schema"].as_str().map(str::to_owned),
+        data_key: detail("encryptedDataKey"),
+        author: Some("Nacos".to_owned()),
+    }
+}
+
+/// The details of a configuration, as parameters of a publication. Without its type, Nacos would reset it.
+fn details(entry: &Entry) -> impl Iterator<Item = (&'static str, &str)> {
+    let details = [
+        ("type", &entry.format),
+        ("appName", &entry.app),
+        ("desc", &entry.description),
+        ("config_tags", &entry.tags),
+        ("use", &entry.usage),
+        ("effect", &entry.effect),
+        ("schema", &entry.schema),
+        ("encryptedDataKey", &entry.data_key),
+    ];
+    details
+        .into_iter()
+        .filter(|(_, value)| !value.is_empty())
+        .map(|(name, value)| (name, value.as_str()))
+}
+
+impl Nacos {
+    /// Before Nacos 3, the default namespace of configurations has no name.
+    fn tenant<'k>(&self, key: &'k ConfigKey) -> &'k str {
+        if self.is_v3() || key.namespace != NamespaceId::public() {
+            key.namespace.as_str()
+        } else {
+            ""
+        }
+    }
+
+    fn config_names(&self, namespace: &str, group: &str, id: &str) -> Vec<(&'static str, String)> {
+        let names = if self.is_v3() {
+            ["namespaceId", "groupName", "dataId"]
+        } else {
+            ["tenant", "group", "dataId"]
+        };
+        names
+            .into_iter()
+            .zip([namespace, group, id].map(str::to_owned))
+            .collect()
+    }
+
+    fn config_key(&self, key: &ConfigKey) -> Vec<(&'static str, String)> {
+        self.config_names(self.tenant(key), key.group.as_str(), key.id.as_str())
+    }
+
+    async fn config_page(&self, number: usize, rows: usize) -> Result<Page<Row>, Error> {
+        let mut form = self.config_names("*", "", "");
+        form.extend([
+            ("search", "blur".to_owned()),
+            ("pageNo", number.to_string()),
+            ("pageSize", rows.to_string()),
+        ]);
+        self.get(
+            self.path("/v1/cs/configs", "/v3/admin/cs/config/list"),
+            &borrowed(&form),
+        )
+        .await
+    }
+
+    pub(crate) async fn count_configs(&self) -> Result<usize, Error> {
+        Ok(self.config_page(1, 1).await?.total_count)
+    }
+
+    /// Lists the configurations of all namespaces. While they change, one can be missing or occur twice.
+    pub(crate) async fn configs(&self) -> Result<Vec<Row>, Error> {
+        let mut rows = Vec::new();
+        for number in 1..=PAGES_MAX {
+            let page = self.config_page(number, PAGE_ROWS).await?;
+            for mut row in page.page_items {
+                if let Some(content) = row.text.take() {
+                    (row.md5, row.bytes) = (Some(md5(&content)), content.len());
+                }
+                rows.push(row);
+            }
+            if number * PAGE_ROWS >= page.total_count {
+                break;
+            }
+        }
+        Ok(rows)
+    }
+
+    /// Reads a configuration from Nacos's database. An encrypted one is returned as clients get it.
+    pub(crate) async fn config(&self, key: &ConfigKey, grpc: Option<&Caller>) -> Result<Option<ConfigDraft>, Error> {
+        let mut form = self.config_key(key);
+        form.push(("show", "all".to_owned()));
+        let path = self.path("/v1/cs/configs", "/v3/admin/cs/config");
+        let json = found(self.get::<Value>(path, &borrowed(&form)).await)?;
+        let Some(mut draft) = json.filter(Value::is_object).as_ref().map(draft) else {
+            return Ok(None);
+        };
+        if let Some(grpc) = grpc.filter(|_| key.id.as_str().starts_with(ENCRYPTED)) {
+            let answer = grpc.call("ConfigQueryRequest", &grpc.config_request(key)).await?;
+            let json: Value = serde_json::from_slice(&answer).map_err(Error::failed)?;
+            draft.content = text(&json["content"]).to_owned();
+            draft.data_key = Some(text(&json["encryptedDataKey"]).to_owned());
+        }
+        Ok(Some(draft))
+    }
+
+    /// Returns the beta release of a configuration, with the addresses of its clients.
+    pub(crate) async fn beta(&self, key: &ConfigKey) -> Result<Option<(ConfigDraft, String)>, Error> {
+        let mut form = self.config_key(key);
+        form.push(("beta", "true".to_owned()));
+        let path = self.path("/v1/cs/configs", "/v3/admin/cs/config/beta");
+        let json = found(self.data::<Value>(path, &borrowed(&form)).await)?;
+        Ok(json.filter(Value::is_object).map(|json| {
+            let rule: Value = serde_json::from_str(text(&json["grayRule"])).unwrap_or_default();
+            let addresses = json["betaIps"].as_str().unwrap_or(text(&rule["expr"]));
+            (draft(&json), addresses.to_owned())
+        }))
+    }
+
+    /// Publishes a configuration. Over gRPC, only if its content has the MD5 `replaced`. Nacos can report a success without writing.
+    pub(crate) async fn publish_config(
+        &self,
+        key: &ConfigKey,
+        entry: &Entry,
+        replaced: Option<&str>,
+        grpc: Option<&Caller>,
+    ) -> Result<(), Error> {
+        if let Some(grpc) = grpc {
+            let mut body = grpc.config_request(key);
+            body["additionMap"] = details(entry).collect();
+            (body["content"], body["casMd5"]) = (entry.content.as_str().into(), replaced.into());
+            grpc.call("ConfigPublishRequest", &body).await?;
+        } else {
+            let names = self.config_key(key);
+            let mut form = borrowed(&names);
+            form.push(("content", entry.content.as_str()));
+            for detail in details(entry) {
+                form.push(detail);
+            }
+            self.call(Method::POST, "/v1/cs/configs", &form).await?;
+        }
+        metrics::written(Side::Nacos);
+        Ok(())
+    }
+
+    pub(crate) async fn remove_config(&self, key: &ConfigKey) -> Result<(), Error> {
+        let path = self.path("/v1/cs/configs", "/v3/admin/cs/config");
+        self.call(Method::DELETE, path, &borrowed(&self.config_key(key)))
+            .await?;
+        metrics::written(Side::Nacos);
+        Ok(())
+    }
+}
+
+impl Caller {
+    fn config_request(&self, key: &ConfigKey) -> Value {
+        let tenant = self.nacos().tenant(key);
+        json!({"module": "config", "tenant": tenant, "group": key.group.as_str(), "dataId": key.id.as_str()})
+    }
+
+    /// Starts or ends pushes about a configuration.
+    pub(crate) async fn listen(&self, key: &ConfigKey, is_on: bool) -> Result<(), Error> {
+        let tenant = self.nacos().tenant(key);
+        let context = json!({"tenant": tenant, "group": key.group.as_str(), "dataId": key.id.as_str(), "md5": ""});
+        let body = json!({"module": "config", "listen": is_on, "configListenContexts": [context]});
+        self.call("ConfigBatchListenRequest", &body).await.map(drop)
+    }
+}

@@ -1,0 +1,13 @@
+//! The APIs of Nacos 1.x, 2.x and 3.x.
+
+mod catalog;
+pub(crate) mod clients;
+pub(crate) mod configs;
+pub(crate) mod instances;
+mod server;
+pub(crate) mod services;
+mod session;
+
+pub(crate) use catalog::Catalog;
+pub(crate) use server::{Nacos, Source};
+pub(crate) use session::{Caller, Message, Session};

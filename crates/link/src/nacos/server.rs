@@ -1,0 +1,323 @@
+//! HTTP requests to a Nacos server, and the login.
+
+use crate::Error;
+use crate::record::Record;
+use bytes::Bytes;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::header::{CONTENT_TYPE, USER_AGENT};
+use hyper::{Method, Request};
+use muster_net::link;
+use muster_outbound::{Client, Options, explain};
+use muster_runtime::{Clock, blocking};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+const TIMEOUT: Duration = Duration::from_secs(15);
+/// Room for the instances of a namespace with 500,000 of them.
+const ANSWER_BYTES_MAX: usize = 256 << 20;
+/// Longer answers are parsed on another thread.
+const INLINE_BYTES_MAX: usize = 256 << 10;
+/// A token that is refused although it is younger than this is not replaced: a permission is missing, not a login.
+const RENEWED_MIN: Duration = Duration::from_secs(10);
+
+pub(super) type Form<'a> = [(&'a str, &'a str)];
+
+/// Pages of Nacos have no stable order, so everything is asked for at once.
+pub(super) const ONE_PAGE: [(&str, &str); 2] = [("pageNo", "1"), ("pageSize", "1000000")];
+
+struct Token {
+    text: Arc<str>,
+    issued: Instant,
+    life: Duration,
+}
+
+/// The servers of a Nacos cluster, and the login that they share.
+pub(crate) struct Source {
+    record: parking_lot::Mutex<Record>,
+    http: Client,
+    /// Locked during a login, so that requests at the same time cause one.
+    token: tokio::sync::Mutex<Option<Token>>,
+    clock: Clock,
+}
+
+/// One server of Nacos. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Nacos {
+    pub(super) source: Arc<Source>,
+    pub(crate) url: Arc<str>,
+    pub(crate) version: Arc<str>,
+    /// The number of servers in its cluster.
+    pub(crate) members: usize,
+    release: [u32; 3],
+}
+
+/// The envelope of the APIs v2 and v3.
+#[derive(Deserialize)]
+struct Envelope<T> {
+    data: T,
+}
+
+impl Source {
+    pub(crate) fn new(record: Record, clock: Clock) -> Result<Arc<Self>, Error> {
+        Ok(Arc::new(Self {
+            record: record.into(),
+            http: Client::new(Options::direct(None)).map_err(Error::failed)?,
+            token: None.into(),
+            clock,
+        }))
+    }
+
+    pub(crate) fn record(&self) -> Record {
+        self.record.lock().clone()
+    }
+
+    /// Uses another login or other settings from now on.
+    pub(crate) async fn update(&self, record: Record) {
+        *self.record.lock() = record;
+        *self.token.lock().await = None;
+    }
+
+    /// Connects to a server. `nth` can be larger than their number.
+    pub(crate) async fn connect(self: &Arc<Self>, nth: usize) -> Result<Nacos, Error> {
+        let servers = self.record().servers;
+        let mut nacos = Nacos {
+            source: self.clone(),
+            url: servers[nth % servers.len()].as_str().into(),
+            version: "".into(),
+            members: 0,
+            release: [0; 3],
+        };
+        let members: Result<Vec<Value>, _> = match nacos.data("/v1/core/cluster/nodes", &[]).await {
+            Err(Error::Refused { .. }) => nacos.data("/v3/admin/core/cluster/node/list", &[]).await,
+            answer => answer,
+        };
+        let members = members.map_err(|error| match error {
+            Error::Refused { .. } => not_nacos(&nacos.url),
+            error => error,
+        })?;
+        let versions = members
+            .iter()
+            .filter_map(|member| member["extendInfo"]["version"].as_str());
+        // During an upgrade of Nacos, the oldest server decides.
+        let oldest = versions.filter_map(|text| Some((release(text)?, text))).min();
+        let (release, version) = oldest.ok_or_else(|| not_nacos(&nacos.url))?;
+        (nacos.release, nacos.version, nacos.members) = (release, version.into(), members.len());
+        Ok(nacos)
+    }
+
+    /// Returns a token, or `None` for a link without a login. `refused` is replaced, unless it is new.
+    async fn token(&self, url: &str, refused: Option<&str>) -> Result<Option<Arc<str>>, Error> {
+        let Some((user, password)) = self.record.lock().login.clone() else {
+            return Ok(None);
+        };
+        let mut token = self.token.lock().await;
+        let is_good = |token: &&Token| {
+            let age = self.clock.now() - token.issued;
+            age < token.life / 2 && (refused != Some(&*token.text) || age < RENEWED_MIN)
+        };
+        if let Some(token) = token.as_ref().filter(is_good) {
+            return Ok(Some(token.text.clone()));
+        }
+        let form = [("username", &*user), ("password", &*password)];
+        let mut answer = self.send(url, Method::POST, "/v3/auth/user/login", &form, None).await?;
+        if matches!(answer.0, 404 | 501) {
+            // Nacos 2.2 can answer a wrong password with a status that is not valid.
+            let sent = self.send(url, Method::POST, "/v1/auth/login", &form, None).await;
+            answer = sent.unwrap_or((403, Bytes::new()));
+        }
+        let issued: Value = serde_json::from_slice(&answer.1).unwrap_or_default();
+        let Some(text) = issued["accessToken"].as_str() else {
+            return Err(Error::Denied(match answer.0 {
+                404 | 501 => format!("{url} has no login; check the address and the prefix, or leave out the user"),
+                _ => format!("{url} refuses the login of {user}; check the password"),
+            }));
+        };
+        let issued = token.insert(Token {
+            text: text.into(),
+            issued: self.clock.now(),
+            life: Duration::from_secs(issued["tokenTtl"].as_u64().unwrap_or(300)),
+        });
+        Ok(Some(issued.text.clone()))
+    }
+
+    async fn send(
+        &self,
+        url: &str,
+        method: Method,
+        path: &str,
+        form: &Form<'_>,
+        token: Option<&str>,
+    ) -> Result<(u16, Bytes), Error> {
+        let form = form_urlencoded::Serializer::new(String::new())
+            .extend_pairs(form)
+            .finish();
+        let target = format!("{url}{}{path}", self.record.lock().prefix);
+        let (target, body) = match method {
+            Method::GET | Method::DELETE => (format!("{target}?{form}"), String::new()),
+            _ => (target, form),
+        };
+        let mut request = Request::builder()
+            .method(method)
+            .uri(target)
+            .header(link::HEADER, "1")
+            .header(USER_AGENT, muster_sdk::AGENT)
+            .header(CONTENT_TYPE, "application/x-www-form-urlencoded;charset=UTF-8");
+        if let Some(token) = token {
+            request = request.header("accessToken", token);
+        }
+        let request = request.body(Full::from(body)).map_err(Error::failed)?;
+        let exchange = async {
+            let response = self.http.request(request).await.map_err(|error| explain(&error))?;
+            let status = response.status().as_u16();
+            let body = Limited::new(response.into_body(), ANSWER_BYTES_MAX).collect().await;
+            Ok((status, body.map_err(|error| error.to_string())?.to_bytes()))
+        };
+        let answer = tokio::time::timeout(TIMEOUT, exchange).await;
+        match answer.unwrap_or_else(|_| Err(format!("no answer within {TIMEOUT:?}"))) {
+            Ok((link::MISDIRECTED, _)) => Err(Error::IsMuster(url.to_owned())),
+            Ok(answer) => Ok(answer),
+            Err(reason) => Err(Error::Unreachable(format!("cannot reach {url}: {reason}"))),
+        }
+    }
+}
+
+impl Nacos {
+    /// Whether it has this version or a later one.
+    pub(crate) fn is_from(&self, release: [u32; 3]) -> bool {
+        self.release >= release
+    }
+
+    pub(crate) fn has_grpc(&self) -> bool {
+        self.is_from([2, 0, 0])
+    }
+
+    /// Whether one connection can register several instances of a service.
+    pub(crate) fn has_batches(&self) -> bool {
+        self.is_from([2, 1, 1])
+    }
+
+    pub(super) fn is_v3(&self) -> bool {
+        self.is_from([3, 0, 0])
+    }
+
+    /// Returns the path for the version of this server.
+    pub(super) fn path(&self, before_3: &'static str, from_3: &'static str) -> &'static str {
+        if self.is_v3() { from_3 } else { before_3 }
+    }
+
+    pub(crate) async fn token(&self, refused: Option<&str>) -> Result<Option<Arc<str>>, Error> {
+        self.source.token(&self.url, refused).await
+    }
+
+    pub(super) async fn call(&self, method: Method, path: &str, form: &Form<'_>) -> Result<Bytes, Error> {
+        let (source, url) = (&self.source, &self.url);
+        let token = self.token(None).await?;
+        let mut answer = source.send(url, method.clone(), path, form, token.as_deref()).await?;
+        if matches!(answer.0, 401 | 403) {
+            let renewed = self.token(token.as_deref()).await?;
+            if renewed != token {
+                answer = source.send(url, method, path, form, renewed.as_deref()).await?;
+            }
+        }
+        match answer {
+            (200, body) => Ok(body),
+            (401 | 403, _) if token.is_none() => Err(Error::Denied(format!("{url} needs a login; name a user"))),
+            (401 | 403, _) => Err(Error::Denied(format!(
+                "{url} refuses {path}; the user must be an administrator"
+            ))),
+            (status, body) => Err(Error::Refused {
+                status,
+                text: reason(&body),
+            }),
+        }
+    }
+
+    /// Reads an answer without an envelope. An empty one counts as `null`.
+    pub(super) async fn plain<T: DeserializeOwned + Send + 'static>(
+        &self,
+        path: &str,
+        form: &Form<'_>,
+    ) -> Result<T, Error> {
+        let body = self.call(Method::GET, path, form).await?;
+        let is_long = body.len() > INLINE_BYTES_MAX;
+        let parse = move || serde_json::from_slice(if body.is_empty() { b"null" } else { &body }).ok();
+        let parsed = if is_long {
+            blocking(parse).await.map_err(Error::failed)?
+        } else {
+            parse()
+        };
+        parsed.ok_or_else(|| not_nacos(&self.url))
+    }
+
+    /// Reads an answer with an envelope.
+    pub(super) async fn data<T: DeserializeOwned + Send + 'static>(
+        &self,
+        path: &str,
+        form: &Form<'_>,
+    ) -> Result<T, Error> {
+        Ok(self.plain::<Envelope<T>>(path, form).await?.data)
+    }
+
+    /// Reads an answer that has an envelope only in Nacos 3.
+    pub(super) async fn get<T: DeserializeOwned + Send + 'static>(
+        &self,
+        path: &str,
+        form: &Form<'_>,
+    ) -> Result<T, Error> {
+        match self.is_v3() {
+            true => self.data(path, form).await,
+            false => self.plain(path, form).await,
+        }
+    }
+}
+
+/// A page of a list.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Page<T> {
+    pub(super) total_count: usize,
+    pub(super) page_items: Vec<T>,
+}
+
+/// Returns `None` if Nacos says that the thing does not exist. A proxy that has lost its servers can answer 404, too.
+pub(super) fn found<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
+    const WORDS: [&str; 3] = ["not found", "not exist", "not in beta"];
+    let is_of_nacos = |text: &str| WORDS.iter().any(|word| text.contains(word)) && !text.starts_with(['4', '<']);
+    match answer {
+        Err(Error::Refused {
+            status: 400 | 404,
+            text,
+        }) if is_of_nacos(&text) => Ok(None),
+        answer => answer.map(Some),
+    }
+}
+
+pub(super) fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+fn not_nacos(url: &str) -> Error {
+    Error::Unreachable(format!(
+        "{url} does not answer as Nacos 1.4 or later does; check the address and the prefix"
+    ))
+}
+
+fn reason(body: &[u8]) -> String {
+    let json: Value = serde_json::from_slice(body).unwrap_or_default();
+    let whole = String::from_utf8_lossy(body);
+    let text = json["data"].as_str().or(json["message"].as_str()).unwrap_or(&whole);
+    text.trim().chars().take(700).collect()
+}
+
+/// Reads a version such as `2.2.4` or `3.1.0-bugfix`.
+fn release(version: &str) -> Option<[u32; 3]> {
+    let mut numbers = version.split(['.', '-']).map(|number| number.parse().ok());
+    Some([
+        numbers.next()??,
+        numbers.next()??,
+        numbers.next().flatten().unwrap_or(0),
+    ])
+}

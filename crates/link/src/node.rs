@@ -1,0 +1,98 @@
+//! What the parts of the link share on one node.
+
+use crate::copies::Copies;
+use muster_admin_model::migration::EurekaPeer;
+use muster_auth::Auth;
+use muster_membership::View;
+use muster_model::{Instance, Kind, MemberId, ServiceKey, ServiceSnapshot};
+use muster_naming::{Context, CopyOf, Naming};
+use muster_net::connections::ConnectionList;
+use muster_persistent::Persistent;
+use muster_runtime::Clock;
+use muster_transport::Transport;
+use parking_lot::Mutex;
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::watch;
+
+/// The time for a write to the replicated state.
+const WRITE_WITHIN: Duration = Duration::from_secs(5);
+
+/// The parts of a node that the link uses.
+pub struct Parts {
+    pub naming: Naming,
+    pub configs: muster_config::Store,
+    pub auth: Auth,
+    pub persistent: Persistent,
+    pub connections: Arc<dyn ConnectionList>,
+    pub transport: Arc<dyn Transport>,
+    /// Returns the Eureka servers that the cluster replaces, as this node knows them.
+    pub eureka: Box<dyn Fn() -> Vec<EurekaPeer> + Send + Sync>,
+    pub clock: Clock,
+}
+
+pub(crate) struct Node {
+    pub(crate) parts: Parts,
+    pub(crate) copies: Copies,
+    /// Whether the copies are complete.
+    pub(crate) is_loaded: watch::Sender<bool>,
+    /// Why Nacos has refused the latest copies of a service from this node.
+    pub(crate) refusals: Mutex<HashMap<ServiceKey, String>>,
+}
+
+impl Node {
+    pub(crate) fn new(parts: Parts) -> Self {
+        Self {
+            copies: Copies::new(parts.naming.clone()),
+            is_loaded: watch::Sender::new(false),
+            refusals: Mutex::default(),
+            parts,
+        }
+    }
+
+    pub(crate) fn now(&self) -> Instant {
+        self.parts.clock.now()
+    }
+
+    pub(crate) fn deadline(&self) -> Instant {
+        self.now() + WRITE_WITHIN
+    }
+
+    pub(crate) fn context(&self) -> Context {
+        Context::unrestricted(self.now(), self.deadline())
+    }
+
+    fn view(&self) -> Arc<View> {
+        self.parts.naming.membership().view()
+    }
+
+    pub(crate) fn id(&self) -> MemberId {
+        self.view().local
+    }
+
+    /// The members that serve clients, by id.
+    pub(crate) fn serving(&self) -> Vec<MemberId> {
+        let view = self.view();
+        let serving = view.members.iter().filter(|seen| seen.alive && seen.ready);
+        serving.map(|seen| seen.member.id).collect()
+    }
+
+    /// The member that reads Nacos. A node that is cut off, or starts alone, reads for itself.
+    pub(crate) fn reader(&self) -> MemberId {
+        self.serving().first().copied().unwrap_or(self.id())
+    }
+
+    /// Whether this node may change what either side stores. The same node replicates with Eureka servers.
+    pub(crate) fn may_write(&self) -> bool {
+        let view = self.view();
+        view.quorum && view.is_first_serving()
+    }
+}
+
+/// Returns the instances of which Nacos gets a copy: the ephemeral ones of muster's clients, and those of clients that move.
+pub(crate) fn exported(snapshot: &ServiceSnapshot) -> Vec<Arc<Instance>> {
+    let is_exported =
+        |it: &&Arc<Instance>| it.kind == Kind::Ephemeral && CopyOf::instance(it) != Some(CopyOf::Registration);
+    snapshot.instances.iter().filter(is_exported).cloned().collect()
+}

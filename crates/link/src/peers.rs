@@ -1,0 +1,116 @@
+//! Questions between the members, and the answers about the clients of one node.
+
+use crate::Error;
+use crate::copies::{Cursor, Sent};
+use crate::nacos::clients::app_name;
+use crate::node::Node;
+use futures_util::future::join_all;
+use muster_admin_model::migration::{MigrationClient, Side};
+use muster_model::MemberId;
+use muster_net::connections::ConnectionInfo;
+use muster_transport::Route;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+use tokio::time::sleep;
+
+/// Clients in Java connect again within this time. The others are not asked twice.
+const REDIRECT_WAIT: Duration = Duration::from_secs(2);
+
+/// A question to another member, in JSON. The answer is a `Result` with an [`Error`].
+#[derive(Clone, Deserialize, Serialize)]
+pub(crate) enum Question {
+    /// Waits a moment if nothing has changed.
+    Copies(Cursor),
+    /// For the reader.
+    Status,
+    Move(Side, Vec<String>),
+    /// About the gRPC connections of the member.
+    Clients,
+    Published(Vec<String>),
+    Dismiss(Vec<String>),
+}
+
+impl Question {
+    fn timeout(&self) -> Duration {
+        Duration::from_secs(match self {
+            Question::Move(..) => 90,
+            Question::Status => 20,
+            Question::Copies(_) | Question::Clients | Question::Published(_) | Question::Dismiss(_) => 5,
+        })
+    }
+}
+
+pub(crate) async fn ask<T: DeserializeOwned>(node: &Node, member: MemberId, question: &Question) -> Result<T, Error> {
+    let body = serde_json::to_vec(question).map_err(Error::failed)?;
+    let answer = node
+        .parts
+        .transport
+        .call(member, Route::Link, body.into(), question.timeout())
+        .await;
+    let answer = answer.map_err(|error| Error::Failed(format!("member {} does not answer: {error}", member.0)))?;
+    serde_json::from_slice(&answer).map_err(Error::failed)?
+}
+
+/// Asks the other members that serve clients, and joins their lists.
+pub(crate) async fn ask_others<T: DeserializeOwned>(node: &Node, question: Question) -> Result<Vec<T>, Error> {
+    let others = node.serving().into_iter().filter(|member| *member != node.id());
+    let asking: Vec<_> = others.map(|member| ask::<Vec<T>>(node, member, &question)).collect();
+    let lists: Result<Vec<_>, _> = join_all(asking).await.into_iter().collect();
+    Ok(lists?.into_iter().flatten().collect())
+}
+
+fn id_of(node: &Node, connection: &ConnectionInfo) -> String {
+    format!("{}/{}", node.id().0, connection.name)
+}
+
+fn chosen(node: &Node, ids: &[String]) -> Vec<ConnectionInfo> {
+    let mut connections = node.parts.connections.list();
+    connections.retain(|connection| ids.contains(&id_of(node, connection)));
+    connections
+}
+
+pub(crate) fn clients(node: &Node) -> Vec<MigrationClient> {
+    let client = |connection: ConnectionInfo| MigrationClient {
+        id: id_of(node, &connection),
+        host: connection.client_ip,
+        app: app_name(&connection.app),
+        library: connection.version,
+        is_connection: true,
+    };
+    node.parts.connections.list().into_iter().map(client).collect()
+}
+
+/// Returns the gRPC connections of all members.
+pub(crate) async fn all_clients(node: &Node) -> Result<Vec<MigrationClient>, Error> {
+    let mut all = ask_others(node, Question::Clients).await?;
+    all.extend(clients(node));
+    Ok(all)
+}
+
+/// Returns the instances of some clients of this node, with the edits of operators.
+pub(crate) fn published(node: &Node, ids: &[String]) -> Vec<Sent> {
+    let ephemeral = node.parts.naming.ephemeral();
+    let lists = chosen(node, ids)
+        .into_iter()
+        .flat_map(|connection| ephemeral.published_by(connection.id));
+    let sent = lists.map(|(service, instances)| {
+        let listed: Vec<_> = instances
+            .iter()
+            .filter_map(|it| ephemeral.instance(&service, &it.key))
+            .collect();
+        Sent::new(&service, &listed)
+    });
+    sent.collect()
+}
+
+/// Makes some clients of this node connect again. Returns their ids.
+pub(crate) async fn dismiss(node: &Node, ids: &[String]) -> Vec<String> {
+    let (connections, chosen) = (&node.parts.connections, chosen(node, ids));
+    if !chosen.is_empty() {
+        chosen.iter().for_each(|connection| connections.redirect(connection.id));
+        sleep(REDIRECT_WAIT).await;
+        chosen.iter().for_each(|connection| connections.close(connection.id));
+    }
+    chosen.iter().map(|connection| id_of(node, connection)).collect()
+}

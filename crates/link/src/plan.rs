@@ -1,0 +1,198 @@
+//! Reads a Nacos cluster, and says what a link with it would do. It changes nothing on either side.
+
+use crate::nacos::clients::Accounts;
+use crate::nacos::{Catalog, Nacos, Session, Source};
+use crate::node::Node;
+use crate::{Error, status};
+use muster_admin_model::migration::{MigrationPlan, NacosNamespace};
+use muster_auth::{Mode, Request};
+use muster_model::ServiceKey;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The most notes about single services and configurations.
+const REFUSALS_MAX: usize = 100;
+
+/// Returns the plan, and the accounts of Nacos.
+pub(crate) async fn survey(
+    node: &Node,
+    source: &Arc<Source>,
+    request: &Request,
+) -> Result<(MigrationPlan, Accounts), Error> {
+    let record = source.record();
+    let nacos = source.connect(0).await?;
+    for nth in 0..record.servers.len() {
+        let server = source.connect(nth).await?;
+        server.connections().await?;
+        if server.has_grpc() {
+            Session::open(&server).await?;
+        }
+    }
+    let mut plan = MigrationPlan {
+        version: nacos.version.to_string(),
+        clients: status::clients_at_nacos(source).await.0,
+        ..MigrationPlan::default()
+    };
+    if nacos.members > record.servers.len() {
+        let (members, named) = (nacos.members, record.servers.len());
+        plan.notes.push(format!(
+            "Nacos has {members} servers, and the link knows {named}; name all, so that it can list and move all clients"
+        ));
+    }
+    if !nacos.lists_clients() {
+        plan.notes.push(
+            "Nacos before 2.2 does not list clients that use HTTP; the link sees only their instances".to_owned(),
+        );
+    }
+    let (mut namespaces, mut refusals) = (BTreeMap::new(), Vec::new());
+    survey_services(node, &nacos, &mut namespaces, &mut refusals).await?;
+    survey_configs(node, &nacos, &mut namespaces, &mut refusals).await?;
+    plan.namespaces = namespaces
+        .into_iter()
+        .map(|(id, counts)| NacosNamespace { id, ..counts })
+        .collect();
+    let mut accounts = Accounts::default();
+    if let Some(token) = nacos.token(None).await? {
+        accounts = nacos.accounts().await?;
+        survey_accounts(node, request, &token, &accounts, &mut plan);
+    } else if node.parts.auth.mode() == Mode::Enforced {
+        plan.notes.push(
+            "muster refuses clients without a login; the setting access.mode = \"observe\" lets them in".to_owned(),
+        );
+    }
+    if refusals.len() > REFUSALS_MAX {
+        let more = refusals.split_off(REFUSALS_MAX).len();
+        refusals.push(format!("and {more} more"));
+    }
+    plan.notes.extend(refusals);
+    Ok((plan, accounts))
+}
+
+async fn survey_services(
+    node: &Node,
+    nacos: &Nacos,
+    namespaces: &mut BTreeMap<String, NacosNamespace>,
+    refusals: &mut Vec<String>,
+) -> Result<(), Error> {
+    let mut catalog = Catalog::default();
+    match nacos.names().await? {
+        Some(names) => catalog.namespaces.extend(names.into_keys()),
+        None => catalog.search(nacos).await?,
+    }
+    catalog
+        .namespaces
+        .extend(nacos.namespaces().await?.into_iter().map(|(id, _)| id));
+    for namespace in catalog.namespaces {
+        let services = nacos.services(&namespace, true).await?;
+        let counts = namespaces.entry(namespace.clone()).or_default();
+        for service in services {
+            counts.services += 1;
+            counts.instances += service.instances().count();
+            let key = ServiceKey::parse(&namespace, &service.group_name, &service.service_name);
+            let checked = key
+                .map_err(|error| format!("muster refuses the name: {error}"))
+                .and_then(|key| {
+                    service.instances().try_for_each(|(cluster, listed)| {
+                        let mut listed = listed.clone();
+                        listed.cluster_name = Some(cluster.clone());
+                        let instance = listed.parse()?;
+                        let checked = node.parts.naming.check_registration(&key, &instance);
+                        checked.map_err(|error| match error {
+                            muster_naming::Error::MetadataTooLong { .. } => {
+                                format!(
+                                    "{} cannot register: {error}; raise naming.metadata_chars_max",
+                                    instance.key
+                                )
+                            }
+                            error => format!("{} cannot register: {error}", instance.key),
+                        })
+                    })
+                });
+            let name = format!("{namespace}/{}@@{}", service.group_name, service.service_name);
+            refusals.extend(checked.err().map(|why| format!("service {name}: {why}")));
+        }
+    }
+    Ok(())
+}
+
+async fn survey_configs(
+    node: &Node,
+    nacos: &Nacos,
+    namespaces: &mut BTreeMap<String, NacosNamespace>,
+    refusals: &mut Vec<String>,
+) -> Result<(), Error> {
+    let (store, context, mut names) = (&node.parts.configs, node.context(), BTreeSet::new());
+    let limits = store.limits();
+    for row in nacos.configs().await? {
+        if !names.insert(row.name()) {
+            continue;
+        }
+        namespaces.entry(row.namespace().to_owned()).or_default().configs += 1;
+        let is_other = |key| matches!(store.query(&context, key), Ok(Some(own)) if Some(&own.md5) != row.md5.as_ref());
+        let why = match &row.key() {
+            Err(error) => format!("muster refuses the name: {error}"),
+            Ok(_) if row.bytes > limits.content_bytes_max => {
+                format!("it has {} bytes; raise config_store.content_bytes_max", row.bytes)
+            }
+            Ok(key) if is_other(key) => "muster has another content, which Nacos's replaces".to_owned(),
+            Ok(_) => continue,
+        };
+        refusals.push(format!("configuration {}: {why}", row.name()));
+    }
+    if names.len() > limits.entries_max {
+        refusals.insert(
+            0,
+            format!(
+                "Nacos has {} configurations; raise config_store.entries_max",
+                names.len()
+            ),
+        );
+    }
+    for (id, counts) in namespaces
+        .iter()
+        .filter(|(_, counts)| counts.configs > limits.namespace_entries_max)
+    {
+        refusals.insert(
+            0,
+            format!(
+                "{id} has {} configurations; raise config_store.namespace_entries_max",
+                counts.configs
+            ),
+        );
+    }
+    Ok(())
+}
+
+fn survey_accounts(node: &Node, request: &Request, token: &str, accounts: &Accounts, plan: &mut MigrationPlan) {
+    let auth = &node.parts.auth;
+    (plan.users, plan.permissions) = (accounts.users.len(), accounts.grants.len());
+    plan.shares_tokens = Some(auth.has_signed(token));
+    if !auth.has_signed(token) {
+        // Clients in Java before 2.5 keep a refused token for hours.
+        let text =
+            "tokens do not work on both sides; put Nacos's token.secret.key into access.token_secret_file".to_owned();
+        match auth.mode() {
+            Mode::Enforced => plan.obstacles.push(text),
+            Mode::Open | Mode::Observe => plan.notes.push(text),
+        }
+    }
+    let own = request
+        .caller
+        .permissions
+        .is_admin()
+        .then(|| auth.users(request).ok())
+        .flatten();
+    let own: BTreeSet<_> = own.into_iter().flatten().map(|user| user.name).collect();
+    let both: Vec<_> = accounts
+        .users
+        .iter()
+        .map(|user| &*user.name)
+        .filter(|name| own.contains(*name))
+        .collect();
+    if !both.is_empty() {
+        plan.notes.push(format!(
+            "these users exist in muster, and keep the password and the roles that they have there: {}",
+            both.join(", ")
+        ));
+    }
+}

@@ -1,0 +1,74 @@
+//! Work that is done for a few keys at a time.
+
+use futures_util::stream::{self, FuturesUnordered, StreamExt};
+use parking_lot::Mutex;
+use std::collections::{HashSet, VecDeque};
+use std::hash::Hash;
+use std::time::Instant;
+use tokio::sync::Notify;
+
+/// The requests of one kind that Nacos gets at the same time.
+const AT_ONCE: usize = 8;
+
+/// Runs futures, a few at a time. Returns their results in the same order.
+pub(crate) async fn each<F: Future>(futures: Vec<F>) -> Vec<F::Output> {
+    stream::iter(futures).buffered(AT_ONCE).collect().await
+}
+
+/// Keys that wait, each at most once, with the time at which they were added.
+pub(crate) struct Queue<K> {
+    waiting: Mutex<(VecDeque<(K, Instant)>, HashSet<K>)>,
+    added: Notify,
+}
+
+impl<K> Default for Queue<K> {
+    fn default() -> Self {
+        Self {
+            waiting: Mutex::default(),
+            added: Notify::new(),
+        }
+    }
+}
+
+impl<K: Clone + Eq + Hash> Queue<K> {
+    pub(crate) fn add(&self, key: K, now: Instant) {
+        let (order, keys) = &mut *self.waiting.lock();
+        if keys.insert(key.clone()) {
+            order.push_back((key, now));
+            self.added.notify_one();
+        }
+    }
+
+    pub(crate) fn oldest(&self) -> Option<Instant> {
+        self.waiting.lock().0.front().map(|(_, since)| *since)
+    }
+
+    fn take(&self, running: &HashSet<K>) -> Option<K> {
+        let (order, keys) = &mut *self.waiting.lock();
+        let at = order.iter().position(|(key, _)| !running.contains(key))?;
+        let (key, _) = order.remove(at)?;
+        keys.remove(&key);
+        Some(key)
+    }
+
+    /// Calls `work` for each key, but never twice at the same time for the same one. Does not return.
+    pub(crate) async fn work<F: Future<Output = ()>, T>(&self, work: impl Fn(K) -> F) -> T {
+        let (mut running, mut futures) = (HashSet::new(), FuturesUnordered::new());
+        loop {
+            while running.len() < AT_ONCE
+                && let Some(key) = self.take(&running)
+            {
+                running.insert(key.clone());
+                let future = work(key.clone());
+                futures.push(async move {
+                    future.await;
+                    key
+                });
+            }
+            tokio::select! {
+                Some(key) = futures.next() => drop(running.remove(&key)),
+                () = self.added.notified() => {}
+            }
+        }
+    }
+}

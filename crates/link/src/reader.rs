@@ -1,0 +1,226 @@
+//! What the node that reads Nacos knows. It outlasts the connections to Nacos.
+
+use crate::Error;
+use crate::common::Memory;
+use crate::edits::Edits;
+use crate::holds::{HOLD, Holds, Reason};
+use crate::nacos::{Caller, Nacos, Source};
+use crate::node::Node;
+use crate::queue::Queue;
+use muster_admin_model::migration::{Agreement, MigrationClient};
+use muster_model::{ConfigKey, Instance, InstanceKey, ServiceKey};
+use muster_naming::CopyOf;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// Two sides that are not equal for this time differ. Before, a change is on its way.
+const DIFFERS_AFTER: Duration = Duration::from_secs(10);
+const COPYING_READ_EVERY: Duration = Duration::from_secs(1);
+const DIFFERING_READ_EVERY: Duration = Duration::from_secs(10);
+
+/// Whether both sides agree about a service or a configuration.
+#[derive(Default)]
+pub(crate) struct Outcome {
+    pub(crate) state: Agreement,
+    pub(crate) note: Option<String>,
+    unequal_since: Option<Instant>,
+    read_at: Option<Instant>,
+}
+
+impl Outcome {
+    /// Records the result of a comparison: what differs, if anything.
+    pub(crate) fn set(&mut self, difference: Option<String>, now: Instant) {
+        self.unequal_since = difference.as_ref().map(|_| self.unequal_since.unwrap_or(now));
+        self.state = match self.unequal_since {
+            None => Agreement::Equal,
+            Some(since) if now < since + DIFFERS_AFTER => Agreement::Copying,
+            Some(_) => Agreement::Differs,
+        };
+        (self.note, self.read_at) = (difference, Some(now));
+    }
+
+    /// Whether to compare again, although nothing is known to have changed.
+    pub(crate) fn is_due(&self, now: Instant) -> bool {
+        let after = |pause| self.read_at.is_none_or(|at| now >= at + pause);
+        match self.state {
+            Agreement::Equal => false,
+            Agreement::Unread | Agreement::Copying => after(COPYING_READ_EVERY),
+            Agreement::Differs => after(DIFFERING_READ_EVERY),
+        }
+    }
+}
+
+/// A copy that was registered over HTTP.
+#[derive(Clone)]
+pub(crate) struct Written {
+    pub(crate) instance: Arc<Instance>,
+    pub(crate) renewed_at: Instant,
+    /// It was deregistered at `renewed_at`, and Nacos may still list it.
+    pub(crate) is_removed: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct Service {
+    pub(crate) holds: Holds,
+    pub(crate) outcome: Outcome,
+    /// The instances of muster, except the copies that Nacos does not get.
+    pub(crate) own: Vec<Arc<Instance>>,
+    /// When `own` has changed, or the link has edited a copy.
+    pub(crate) changed_at: Option<Instant>,
+    /// The copies that Nacos lists.
+    pub(crate) copied: BTreeSet<InstanceKey>,
+    /// Whether muster lacks something that Nacos has.
+    pub(crate) lacks: bool,
+    pub(crate) edits: HashMap<InstanceKey, Edits>,
+    pub(crate) written: BTreeMap<InstanceKey, Written>,
+    /// Of the persistent instances, by address.
+    pub(crate) memories: HashMap<String, Memory>,
+    pub(crate) is_subscribed: bool,
+    pub(crate) fingerprint: Option<u64>,
+}
+
+#[derive(Default)]
+pub(crate) struct Config {
+    pub(crate) outcome: Outcome,
+    pub(crate) memory: Memory,
+    /// At Nacos.
+    pub(crate) md5: Option<String>,
+    pub(crate) is_listened: bool,
+}
+
+pub(crate) struct Health {
+    pub(crate) version: String,
+    /// Since when Nacos has not been read, and why.
+    pub(crate) failure: Option<(Instant, Option<Error>)>,
+    /// Whether the names of all services, and of all configurations, are known.
+    pub(crate) has_listed: [bool; 2],
+}
+
+/// The clients at Nacos, and the number of servers that have not named theirs.
+pub(crate) type Clients = (Vec<MigrationClient>, usize);
+
+pub(crate) struct Reader {
+    pub(crate) node: Arc<Node>,
+    pub(crate) source: Arc<Source>,
+    pub(crate) services: Mutex<HashMap<ServiceKey, Service>>,
+    pub(crate) configs: Mutex<HashMap<ConfigKey, Config>>,
+    pub(crate) due_services: Queue<ServiceKey>,
+    pub(crate) due_configs: Queue<ConfigKey>,
+    /// The services, and the configurations, whose names muster refuses, with the reason.
+    pub(crate) refused: [Mutex<BTreeMap<String, String>>; 2],
+    pub(crate) health: Mutex<Health>,
+    /// Open pages ask every second.
+    pub(crate) clients: tokio::sync::Mutex<Option<(Instant, Clients)>>,
+}
+
+/// The index of the services in the pairs above, and that of the configurations.
+pub(crate) const SERVICES: usize = 0;
+pub(crate) const CONFIGS: usize = 1;
+
+/// The reader while it is connected to one server.
+#[derive(Clone, Copy)]
+pub(crate) struct Connected<'a> {
+    pub(crate) reader: &'a Reader,
+    pub(crate) node: &'a Node,
+    pub(crate) nacos: &'a Nacos,
+    pub(crate) grpc: Option<&'a Caller>,
+}
+
+impl Reader {
+    /// Begins with the copies that this node has from the reader before it.
+    pub(crate) fn new(node: Arc<Node>, source: Arc<Source>) -> Self {
+        let (now, keep) = (node.now(), source.record().keep());
+        let mut services = HashMap::<_, Service>::new();
+        for (key, copies) in node.copies.all() {
+            let holds = &mut services.entry(key).or_default().holds;
+            for copy in copies {
+                match CopyOf::instance(&copy) {
+                    Some(CopyOf::MovingClient) => holds.hold((*copy).clone(), Reason::ToMuster, now, HOLD),
+                    _ => holds.hold((*copy).clone(), Reason::Unconfirmed, now, keep),
+                }
+            }
+        }
+        let health = Health {
+            version: String::new(),
+            failure: Some((now, None)),
+            has_listed: [false; 2],
+        };
+        Self {
+            node,
+            source,
+            services: services.into(),
+            configs: Mutex::default(),
+            due_services: Queue::default(),
+            due_configs: Queue::default(),
+            refused: Default::default(),
+            health: health.into(),
+            clients: None.into(),
+        }
+    }
+
+    pub(crate) fn with_service<T>(&self, key: &ServiceKey, use_it: impl FnOnce(&mut Service) -> T) -> T {
+        use_it(self.services.lock().entry(key.clone()).or_default())
+    }
+
+    pub(crate) fn with_config<T>(&self, key: &ConfigKey, use_it: impl FnOnce(&mut Config) -> T) -> T {
+        use_it(self.configs.lock().entry(key.clone()).or_default())
+    }
+
+    /// Ends the holds of a service that are over, and lists its copies.
+    pub(crate) fn show(&self, key: &ServiceKey, holds: &mut Holds) {
+        let ephemeral = self.node.parts.naming.ephemeral();
+        let is_here = |instance: &InstanceKey| ephemeral.lease(key, instance).is_some_and(|lease| !lease.is_silent);
+        holds.settle(self.node.now(), is_here);
+        self.node.copies.set(key, holds.copies());
+    }
+
+    /// Records that a server has answered. Everything is read again, because pushes were missed.
+    pub(crate) fn found(&self, nacos: &Nacos) {
+        tracing::info!(server = &*nacos.url, version = &*nacos.version, "reading Nacos");
+        let now = self.node.now();
+        for service in self.services.lock().values_mut() {
+            service.holds.found(now);
+            *service = Service {
+                holds: std::mem::take(&mut service.holds),
+                written: std::mem::take(&mut service.written),
+                ..Service::default()
+            };
+        }
+        self.configs
+            .lock()
+            .values_mut()
+            .for_each(|config| *config = Config::default());
+        *self.health.lock() = Health {
+            version: nacos.version.to_string(),
+            failure: None,
+            has_listed: [false; 2],
+        };
+    }
+
+    pub(crate) fn lost(&self, error: Error) {
+        let (now, keep) = (self.node.now(), self.source.record().keep());
+        self.services
+            .lock()
+            .values_mut()
+            .for_each(|service| service.holds.lost(now, keep));
+        let mut health = self.health.lock();
+        let (_, known) = health.failure.get_or_insert((now, None));
+        if known.is_none() {
+            tracing::warn!(%error, "cannot read Nacos; its instances stay listed");
+        }
+        *known = Some(error);
+    }
+
+    /// How long the oldest change has waited.
+    pub(crate) fn delay(&self) -> Duration {
+        let failed = self.health.lock().failure.as_ref().map(|(since, _)| *since);
+        let times = [failed, self.due_services.oldest(), self.due_configs.oldest()];
+        times
+            .into_iter()
+            .flatten()
+            .min()
+            .map_or(Duration::ZERO, |since| self.node.now() - since)
+    }
+}

@@ -1,0 +1,135 @@
+//! The settings of the link in the replicated key-value table.
+
+use crate::Error;
+use hyper::Uri;
+use muster_admin_model::migration::NacosSource;
+use muster_persistent::Persistent;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+
+pub(crate) const KEY: &str = "link/nacos";
+const FORMAT: u32 = 1;
+const SERVERS_MAX: usize = 16;
+const TEXT_BYTES_MAX: usize = 512;
+const KEEP_MINUTES: u32 = 60;
+
+/// It has no `Debug`, because it contains a password.
+#[derive(Clone, PartialEq, Eq, Deserialize, Serialize)]
+pub(crate) struct Record {
+    format: u32,
+    /// Tells the copies of this link from those of other clusters.
+    pub(crate) id: String,
+    /// URLs without a path.
+    pub(crate) servers: Vec<String>,
+    pub(crate) prefix: String,
+    /// Name and password.
+    pub(crate) login: Option<(String, String)>,
+    keep_minutes: u32,
+}
+
+impl Record {
+    pub(crate) fn parse(source: NacosSource) -> Result<Self, Error> {
+        let invalid = |text: &str| Error::Invalid(text.to_owned());
+        let servers: Option<Vec<_>> = source.from.split(',').map(url_of).collect();
+        // The error does not quote the address, which may contain a password.
+        let mut servers =
+            servers.ok_or_else(|| invalid("the address of a Nacos server is host:port or https://host:port"))?;
+        servers.sort();
+        servers.dedup();
+        if servers.len() > SERVERS_MAX {
+            return Err(Error::Invalid(format!("a link has at most {SERVERS_MAX} servers")));
+        }
+        let texts = [&source.user, &source.password, &source.prefix].into_iter().flatten();
+        if texts.chain(&servers).any(|text| text.len() > TEXT_BYTES_MAX) {
+            return Err(Error::Invalid(format!(
+                "a parameter has more than {TEXT_BYTES_MAX} bytes"
+            )));
+        }
+        let prefix = source.prefix.as_deref().unwrap_or("/nacos").trim_end_matches('/');
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "/-_.".contains(c);
+        if !(prefix.is_empty() || prefix.starts_with('/') && prefix.chars().all(is_plain)) {
+            return Err(invalid("the prefix is a path such as /nacos"));
+        }
+        if source.user.is_some() != source.password.is_some() {
+            return Err(invalid("a login needs a user and a password"));
+        }
+        Ok(Self {
+            format: FORMAT,
+            id: format!("{:08x}", rand::random::<u32>()),
+            servers,
+            prefix: prefix.to_owned(),
+            login: source.user.zip(source.password),
+            keep_minutes: source.keep_minutes.unwrap_or(KEEP_MINUTES),
+        })
+    }
+
+    /// Returns the link of the cluster, with its revision.
+    pub(crate) fn stored(persistent: &Persistent) -> Option<(Self, u64)> {
+        let stored = persistent.value(KEY)?;
+        let record = Self::decode(&stored.value);
+        if record.is_none() {
+            tracing::error!("the link with Nacos has an unknown format; run `muster migrate start` again");
+        }
+        Some((record?, stored.revision))
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let record: Self = serde_json::from_slice(bytes).ok()?;
+        (record.format == FORMAT && !record.servers.is_empty()).then_some(record)
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("it has only texts and numbers")
+    }
+
+    /// How long copies stay while Nacos does not answer.
+    pub(crate) fn keep(&self) -> Duration {
+        Duration::from_secs(u64::from(self.keep_minutes) * 60)
+    }
+}
+
+fn url_of(address: &str) -> Option<String> {
+    let (scheme, rest) = address.trim().split_once("://").unwrap_or(("http", address.trim()));
+    let url = format!("{scheme}://{}", rest.trim_end_matches('/'));
+    let uri: Uri = url.parse().ok()?;
+    let plain = format!(
+        "{scheme}://{}:{}",
+        uri.host().filter(|host| !host.is_empty())?,
+        uri.port_u16()?
+    );
+    (matches!(scheme, "http" | "https") && url == plain).then_some(url)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parse(from: &str) -> Result<Vec<String>, Error> {
+        let source = NacosSource {
+            from: from.to_owned(),
+            ..NacosSource::default()
+        };
+        Record::parse(source).map(|record| record.servers)
+    }
+
+    #[test]
+    fn an_address_is_a_host_and_a_port_and_nothing_else() {
+        let servers = parse("a:8848, https://[::1]:443/").unwrap();
+        assert_eq!(servers, ["http://a:8848", "https://[::1]:443"]);
+        for wrong in ["", "a", ":1", "a:1/x", "a:1?x", "ftp://a:1", "u:secret@a:1", "a:1,"] {
+            let error = parse(wrong).unwrap_err();
+            assert!(
+                matches!(&error, Error::Invalid(text) if !text.contains("secret")),
+                "{wrong}"
+            );
+        }
+    }
+
+    #[test]
+    fn the_first_format_stays_readable_and_a_later_one_is_not_read() {
+        let first =
+            r#"{"format":1,"id":"1f","servers":["http://a:1"],"prefix":"/nacos","login":["u","p"],"keep_minutes":60}"#;
+        assert_eq!(Record::decode(first.as_bytes()).unwrap().encode(), first.as_bytes());
+        assert!(Record::decode(first.replace(":1,", ":2,").as_bytes()).is_none());
+    }
+}

@@ -1,0 +1,185 @@
+//! Compares one service of both sides, and makes them equal.
+
+use crate::copies::COPIES_MAX;
+use crate::edits::{Step, edit_of};
+use crate::nacos::instances::Listed;
+use crate::reader::Connected;
+use crate::{Error, beats, metrics, stored};
+use hyper::Method;
+use muster_admin_model::migration::Side;
+use muster_model::{Instance, InstanceKey, Kind, ServiceKey};
+use muster_naming::CopyOf;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The time in which Nacos lists a change: it waits 500 ms, and its servers tell each other after a second.
+const QUIET_AFTER: Duration = Duration::from_secs(3);
+
+/// The instances that Nacos lists for a service.
+#[derive(Default)]
+struct Sorted {
+    originals: Vec<Instance>,
+    copies: BTreeMap<InstanceKey, Vec<Instance>>,
+    persistent: Vec<Instance>,
+    /// Why muster refuses one of them.
+    refusal: Option<String>,
+}
+
+pub(crate) async fn compare(link: Connected<'_>, service: ServiceKey) {
+    let compared = try_to_compare(link, &service).await;
+    let now = link.node.now();
+    let is_unused = link.reader.with_service(&service, |state| {
+        let (exists, difference) = compared.unwrap_or_else(|error| {
+            state.lacks = true;
+            (true, Some(error.to_string()))
+        });
+        let is_used = exists || difference.is_some() || state.holds.holds_any() || !state.written.is_empty();
+        state.outcome.set(difference, now);
+        !is_used && state.own.is_empty()
+    });
+    if is_unused {
+        link.reader.services.lock().remove(&service);
+        if let Some(grpc) = link.grpc {
+            // A subscription that stays does no harm.
+            let _ = grpc.subscribe(&service, false).await;
+        }
+    }
+}
+
+/// Returns whether Nacos has the service, and what differs.
+async fn try_to_compare(link: Connected<'_>, service: &ServiceKey) -> Result<(bool, Option<String>), Error> {
+    let Connected {
+        reader, node, nacos, ..
+    } = link;
+    if let Some(grpc) = link.grpc
+        && !reader.with_service(service, |state| state.is_subscribed)
+    {
+        grpc.subscribe(service, true).await?;
+        reader.with_service(service, |state| state.is_subscribed = true);
+    }
+    let mut unwritten = None;
+    if !nacos.has_batches() {
+        unwritten = beats::write(link, service).await.err().map(|error| error.to_string());
+    }
+    let read = nacos.service(service).await?;
+    let sorted = sort(link, service, read.as_ref().map_or(&[][..], |read| &read.instances));
+    let Sorted {
+        mut originals,
+        copies,
+        persistent,
+        mut refusal,
+    } = sorted;
+    reader.with_service(service, |state| {
+        let room = COPIES_MAX.saturating_sub(node.copies.len()) + state.holds.listed().count();
+        if originals.len() > room {
+            originals.truncate(room);
+            refusal = Some(format!("the limit of {COPIES_MAX} copies is reached"));
+        }
+        state.holds.read(originals);
+        state.copied = copies.keys().cloned().collect();
+        reader.show(service, &mut state.holds);
+    });
+    let lacking = match node.may_write() {
+        true => {
+            let settings = stored::settings(link, service, read.as_ref().map(|read| &read.settings)).await;
+            settings.and(stored::instances(link, service, persistent).await).err()
+        }
+        false => Some(Error::failed("the cluster is not ready for writes")),
+    };
+    let lacking = refusal.or(lacking.map(|error| error.to_string()));
+    reader.with_service(service, |state| state.lacks = lacking.is_some());
+    let of_copies = compare_copies(link, service, &copies).await;
+    let of_copies = of_copies.unwrap_or_else(|error| Some(error.to_string()));
+    Ok((read.is_some(), lacking.or(unwritten).or(of_copies)))
+}
+
+fn sort(link: Connected<'_>, service: &ServiceKey, listed: &[Listed]) -> Sorted {
+    let (id, naming) = (link.reader.source.record().id, &link.node.parts.naming);
+    let written = link.reader.with_service(service, |state| state.written.clone());
+    let mut sorted = Sorted::default();
+    for listed in listed {
+        let checked = listed.parse().and_then(|instance| {
+            let checked = naming.check_registration(service, &CopyOf::Registration.copy(&instance));
+            checked.map_err(|error| format!("muster refuses {}: {error}", instance.key))?;
+            Ok(instance)
+        });
+        // Nacos 1 has one record for an address, and an edit removes the mark.
+        let is_written = |key| written.contains_key(key) && (listed.is_marked() || !link.nacos.has_grpc());
+        match &checked {
+            Err(why) => sorted.refusal = Some(why.clone()),
+            Ok(it) if it.kind == Kind::Persistent => sorted.persistent.push(it.clone()),
+            Ok(it) if listed.is_copy_by(&id) || is_written(&it.key) => {
+                sorted.copies.entry(it.key.clone()).or_default().push(it.clone());
+            }
+            Ok(it) => sorted.originals.push(it.clone()),
+        }
+    }
+    sorted
+}
+
+/// Exchanges the edits of muster's instances. Returns how their copies differ.
+async fn compare_copies(
+    link: Connected<'_>,
+    service: &ServiceKey,
+    copies: &BTreeMap<InstanceKey, Vec<Instance>>,
+) -> Result<Option<String>, Error> {
+    let Connected {
+        reader, node, nacos, ..
+    } = link;
+    let wanted = beats::wanted(link, service);
+    let is_wanted = |key: &InstanceKey| wanted.binary_search_by(|it| it.key.cmp(key)).is_ok();
+    let is_quiet = reader.with_service(service, |state| {
+        state.edits.retain(|key, _| is_wanted(key));
+        let is_known = state.own.iter().filter(|it| is_wanted(&it.key)).eq(&wanted);
+        is_known && state.changed_at.is_some_and(|at| node.now() >= at + QUIET_AFTER)
+    });
+    let stale = copies.keys().find(|key| !is_wanted(key));
+    let mut difference = stale.map(|key| format!("Nacos still lists a copy of {key}, which has left muster"));
+    for original in &wanted {
+        let (key, listed) = (&original.key, copies.get(&original.key).map_or(&[][..], Vec::as_slice));
+        if !listed.iter().any(|copy| is_same(original, copy)) {
+            difference = Some(match (listed.is_empty(), node.refusals.lock().get(service)) {
+                (true, Some(refusal)) => format!("Nacos does not list {key}. {refusal}"),
+                (true, None) => format!("Nacos does not list {key}"),
+                (false, _) => format!("Nacos lists {key} with other values"),
+            });
+        }
+        if CopyOf::instance(original).is_some() || !node.may_write() {
+            continue;
+        }
+        let step = reader.with_service(service, |state| {
+            state
+                .edits
+                .entry(key.clone())
+                .or_default()
+                .step(original, listed, is_quiet)
+        });
+        let edited = match step {
+            Step::Wait => continue,
+            Step::EditAtNacos => {
+                let edit = match nacos.has_grpc() {
+                    true => Listed::of(&edit_of(original)),
+                    false => Listed::copy(original, &reader.source.record().id),
+                };
+                nacos.write_instance(Method::PUT, service, &edit).await?;
+                (**original).clone()
+            }
+            Step::EditInMuster(copy) => {
+                let taken = node.parts.naming.take_edit_of_copy(&node.context(), service, &copy);
+                taken.map_err(Error::failed)?;
+                metrics::written(Side::Muster);
+                copy
+            }
+        };
+        reader.with_service(service, |state| {
+            state.edits.entry(key.clone()).or_default().edited(&edited);
+            state.changed_at = Some(node.now());
+        });
+    }
+    Ok(difference)
+}
+
+fn is_same(original: &Arc<Instance>, copy: &Instance) -> bool {
+    CopyOf::Registration.copy(original) == CopyOf::Registration.copy(copy)
+}

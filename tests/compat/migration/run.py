@@ -1,0 +1,53 @@
+#!/usr/bin/env python3
+"""Replaces real Nacos servers by muster while real clients use them, and goes back."""
+
+import argparse
+import contextlib
+import shutil
+import time
+from pathlib import Path
+
+import programs
+import scale
+from scenario import Migration
+from sides import COMPAT, Registries
+
+VERSIONS = ["2.2.4", "3.1.0", "1.4.1"]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("muster", type=Path, help="the program")
+    parser.add_argument("versions", nargs="*", help=f"of Nacos: {', '.join(VERSIONS)}; all by default")
+    parser.add_argument("--short", action="store_true", help="one node, one version, clients in Java, and no faults")
+    parser.add_argument("--scale", action="store_true", help="only measure a link with 20,000 instances")
+    given = parser.parse_args()
+    is_small = given.short or given.scale
+    kinds = ["java1", "java2"] + ([] if is_small else ["go", "python"])
+    for version in given.versions or VERSIONS[: 1 if is_small else None]:
+        folder = COMPAT / ".cache/migration" / version
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir(parents=True)
+        print(f"Nacos {version}; the logs are in {folder}", flush=True)
+        commands = programs.build(kinds, folder)
+        with contextlib.ExitStack() as stack:
+            sides = Registries(given.muster.resolve(), version, 1 if is_small else 3, folder, stack)
+            if given.scale:
+                scale.measure(sides, commands, stack)
+            else:
+                play(Migration(sides, commands, 50 if given.short else 1_000, stack), given.short)
+
+
+def play(migration: Migration, is_short: bool) -> None:
+    for step in migration.steps(is_short):
+        begun, name = time.monotonic(), step.__name__.replace("_", " ")
+        try:
+            figures = step()
+        except AssertionError:
+            print(f"FAILED {name}\n{migration.sides.run('migrate', 'status').stdout}", flush=True)
+            raise
+        print(f"ok {time.monotonic() - begun:3.0f} s  {name}" + (f": {figures}" if figures else ""), flush=True)
+
+
+if __name__ == "__main__":
+    main()

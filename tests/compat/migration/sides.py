@@ -1,0 +1,217 @@
+"""The two registries, and the address of the clients, which leads to one of them."""
+
+import base64
+import contextlib
+import json
+import os
+import socket
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlencode
+
+sys.path.append(str(Path(__file__).resolve().parent.parent / "compare"))
+import servers  # noqa: E402 - it is in the folder above
+
+COMPAT = servers.COMPAT
+GRPC_OFFSET = 1000
+# An instance without a client stays for an hour.
+LONG_LEASE = {"preserved.heart.beat.timeout": "3600000", "preserved.ip.delete.timeout": "3600000"}
+
+
+def eventually(what: str, is_true: Callable[[], Any], within_s: float = 40) -> float:
+    """Waits until a condition holds, and returns the seconds that it took."""
+    begun = time.monotonic()
+    while not is_true():
+        if time.monotonic() > begun + within_s:
+            raise AssertionError(f"not within {within_s} s: {what}")
+        time.sleep(0.05)
+    return time.monotonic() - begun
+
+
+class Side:
+    """Nacos's HTTP API at one port."""
+
+    def __init__(self, port: int, is_v3: bool = False) -> None:
+        self.port, self.is_v3, self.token = port, is_v3, ""
+
+    def send(self, method: str, path: str, /, **form: Any) -> servers.Answer:
+        text = urlencode({name: json.dumps(value) if isinstance(value, dict | bool) else value for name, value in form.items()})
+        headers = {"Content-Type": "application/x-www-form-urlencoded", "accessToken": self.token}
+        if method in ("GET", "DELETE"):
+            return servers.send(self.port, method, f"/nacos{path}?{text}", headers)
+        return servers.send(self.port, method, f"/nacos{path}", headers, text)
+
+    def call(self, method: str, path: str, /, **form: Any) -> str:
+        answer = self.send(method, path, **form)
+        assert answer.status == 200, (self.port, method, path, answer)
+        return answer.text
+
+    def log_in(self, user: str, password: str) -> str:
+        path = "/v3/auth/user/login" if self.is_v3 else "/v1/auth/login"
+        return json.loads(self.call("POST", path, username=user, password=password))["accessToken"]
+
+    def instance(self, method: str, service: str, port: int, **more: Any) -> None:
+        """Registers an instance with POST, edits it with PUT, or deregisters it with DELETE."""
+        if method == "POST" and more.get("ephemeral", True):
+            more["metadata"] = LONG_LEASE | more.get("metadata", {})
+        path = "/v3/admin/ns/instance" if self.is_v3 and method == "PUT" else "/v1/ns/instance"
+        self.call(method, path, serviceName=service, ip="127.0.0.1", port=port, **more)
+
+    def listed(self, service: str, namespace: str = "public") -> dict[int, dict[str, Any]]:
+        """Returns all instances of the default cluster by port, also the disabled ones."""
+        group, _, name = service.rpartition("@@")
+        names = {"namespaceId": namespace, "groupName": group or "DEFAULT_GROUP", "clusterName": "DEFAULT", "pageNo": 1, "pageSize": 999}
+        if self.is_v3:
+            answer = self.send("GET", "/v3/admin/ns/instance/list", serviceName=name, **names)
+        else:
+            answer = self.send("GET", "/v1/ns/catalog/instances", serviceName=f"{names['groupName']}@@{name}", **names)
+        instances = json.loads(answer.text)["data" if self.is_v3 else "list"] if answer.status == 200 else []
+        return {instance["port"]: instance for instance in instances}
+
+    def publish(self, name: str, content: str, **more: Any) -> None:
+        self.call("POST", "/v1/cs/configs", dataId=name, group="G", content=content, **more)
+
+    def config(self, name: str) -> str | None:
+        answer = self.send("GET", "/v1/cs/configs", dataId=name, group="G")
+        return answer.text if answer.status == 200 else None
+
+
+class Server:
+    """A process that can be killed and started again."""
+
+    def __init__(self, command: list[Any], port: int, ready_path: str, folder: Path) -> None:
+        self.command, self.port, self.ready_path, self.folder = command, port, ready_path, folder
+        folder.mkdir(parents=True)
+        self.start()
+
+    def start(self) -> None:
+        with (self.folder / "output.log").open("a") as log:
+            self.process = subprocess.Popen(self.command, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def wait(self) -> None:
+        eventually(f"{self.folder} is ready", lambda: servers.is_ready(self.port, self.ready_path), servers.READY_WITHIN_S)
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def cpu_s(self) -> float:
+        fields = Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+class Registries:
+    """One Nacos server and a cluster of muster. Both enforce logins with the same key, except with Nacos 1, whose build has none."""
+
+    def __init__(self, program: Path, version: str, nodes: int, folder: Path, stack: contextlib.ExitStack) -> None:
+        self.program, self.version, self.folder, self.has_logins = program, version, folder, not version.startswith("1.")
+        servers.install(f"nacos-{version}")
+        port = servers.free_port()
+        command = [COMPAT / "nacos/server.sh", version, str(port), folder / "nacos", *servers.JAVA_OPTIONS]
+        settings = [f"enabled={json.dumps(self.has_logins)}", "admin.enabled=true", "caching.enabled=false"]
+        command += [f"-Dnacos.core.auth.{setting}" for setting in settings] + ["-Dnacos.core.api.compatibility.admin.enabled=false"]
+        self.server = Server(command, port, "/nacos/v1/ns/instance/list?serviceName=ready", folder / "nacos")
+        stack.callback(self.server.kill)
+        self.nacos, self.address = Side(port, version.startswith("3.")), f"127.0.0.1:{port}"
+        self.nodes = self.start_nodes(nodes, stack)
+        # The last node never reads Nacos, unless it is alone.
+        self.muster = Side(self.nodes[-1].port, is_v3=True)
+        for server in [*self.nodes, self.server]:
+            server.wait()
+        if self.has_logins:
+            servers.create_admin(program, self.nodes[0].port, self.nodes[0].folder / "data/bootstrap-token")
+            self.muster.token = self.muster.log_in("nacos", servers.ADMIN_PASSWORD)
+            if self.nacos.is_v3:
+                self.nacos.call("POST", "/v3/auth/user/admin", password=servers.ADMIN_PASSWORD)
+            self.nacos.token = self.nacos.log_in("nacos", servers.ADMIN_PASSWORD)
+
+    def start_nodes(self, count: int, stack: contextlib.ExitStack) -> list[Server]:
+        key = self.folder / "token.key"
+        key.write_bytes(base64.b64encode(servers.TOKEN_KEY))
+        ports, nodes = [servers.free_port() for _ in range(count)], []
+        members = ",".join(f"{number}@127.0.0.1:{port}" for number, port in enumerate(ports, 1))
+        settings = ["naming.metadata_chars_max=4096"] + ["access.mode=enforced", f"access.token_secret_file={key}"] * self.has_logins
+        for number, port in enumerate(ports, 1):
+            command = [self.program, "server", "--id", str(number), "--listen", f"127.0.0.1:{port}", "--members", members]
+            command += ["--data-dir", "data", *(f"--set={setting}" for setting in settings)]
+            nodes.append(Server(command, port, "/health/ready", self.folder / f"node-{number}"))
+            stack.callback(nodes[-1].kill)
+        return nodes
+
+    def create_user(self, name: str, password: str) -> None:
+        """Creates a user at Nacos who may use all services and configurations."""
+        if self.has_logins:
+            path = "/v3/auth/{}" if self.nacos.is_v3 else "/v1/auth/{}s"
+            self.nacos.call("POST", path.format("user"), username=name, password=password)
+            self.nacos.call("POST", path.format("role"), username=name, role="apps")
+            self.nacos.call("POST", path.format("permission"), role="apps", resource="*:*:*", action="rw")
+
+    def run(self, *words: str, password: str = servers.ADMIN_PASSWORD) -> subprocess.CompletedProcess[str]:
+        """Runs a command of muster. Its output is in `stdout`, also that about errors."""
+        command = [self.program, *words, "--server", f"127.0.0.1:{self.muster.port}"] + ["--token", self.muster.token] * self.has_logins
+        return subprocess.run(command, input=password, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+
+    def migrate(self, *words: str) -> str:
+        done = self.run("migrate", *words)
+        assert done.returncode == 0, (words, done.stdout)
+        return done.stdout
+
+    def source(self, address: str | None = None) -> list[str]:
+        return ["--from", address or self.address] + ["--user", "nacos"] * self.has_logins
+
+    def link(self) -> dict[str, Any]:
+        """Returns the state of the link, or nothing while no node knows it."""
+        answer = servers.send(self.muster.port, "GET", "/nacos/v3/admin/muster/migration", self.bearer())
+        return (json.loads(answer.text)["nacos"] or {}) if answer.status == 200 else {}
+
+    def bearer(self) -> dict[str, str]:
+        return {"Authorization": f"Bearer {self.muster.token}"} if self.has_logins else {}
+
+    def writes(self) -> float:
+        """Returns the number of changes that all nodes have made for the link."""
+        lines = [line for node in self.nodes for line in servers.send(node.port, "GET", "/metrics", self.bearer()).text.splitlines()]
+        return sum(float(line.split()[1]) for line in lines if line.startswith("muster_link_writes_total"))
+
+
+class Front:
+    """A load balancer. When it gets another target, it closes the connections for HTTP and keeps those for gRPC."""
+
+    def __init__(self, target: int) -> None:
+        self.port, self.target = servers.free_port(), target
+        self.address = f"127.0.0.1:{self.port}"
+        self.open: dict[int, set[socket.socket]] = {0: set(), GRPC_OFFSET: set()}
+        for offset in self.open:
+            listener = socket.create_server(("127.0.0.1", self.port + offset))
+            threading.Thread(target=self.accept, args=(listener, offset), daemon=True).start()
+
+    def accept(self, listener: socket.socket, offset: int) -> None:
+        while True:
+            client, _ = listener.accept()
+            try:
+                server = socket.create_connection(("127.0.0.1", self.target + offset))
+            except OSError:
+                client.close()
+                continue
+            for one, other in ((client, server), (server, client)):
+                one.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self.open[offset].add(one)
+                threading.Thread(target=self.relay, args=(one, other, offset), daemon=True).start()
+
+    def relay(self, one: socket.socket, other: socket.socket, offset: int) -> None:
+        with contextlib.suppress(OSError):
+            while data := one.recv(65536):
+                other.sendall(data)
+        with contextlib.suppress(OSError):
+            other.shutdown(socket.SHUT_RDWR)
+        self.open[offset].discard(one)
+
+    def lead_to(self, target: int, closes_grpc: bool = False) -> None:
+        self.target = target
+        for connection in [*self.open[0], *(self.open[GRPC_OFFSET] if closes_grpc else ())]:
+            with contextlib.suppress(OSError):
+                connection.shutdown(socket.SHUT_RDWR)
