@@ -17,6 +17,7 @@ const LAYERS: &[(&str, u8)] = &[
     ("eureka", 10),
     ("collector", 10),
     ("http", 9),
+    ("dns", 9),
     ("link", 8),
     ("operations", 8),
     ("grpc", 8),

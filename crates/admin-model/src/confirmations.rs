@@ -83,7 +83,9 @@ impl Confirmations {
         if member.shows {
             self.gone_ms.remove(&id);
             self.unconfirmed.extend(keys(member));
-            return vec![format!("member {id} still shows the instance to clients")];
+            return vec![format!(
+                "member {id} still shows the instance to clients, or its DNS answers with the instance have not expired"
+            )];
         }
         let gone_ms = *self.gone_ms.entry(id).or_insert(member.newest_ms);
         let mut missing = Vec::new();

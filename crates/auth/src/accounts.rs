@@ -40,7 +40,7 @@ pub struct ImportedUser {
 #[derive(Clone)]
 pub(crate) struct Accounts {
     pub(crate) persistent: Persistent,
-    /// The roles that tokens of external issuers can have.
+    /// The roles that the settings give to tokens of external issuers and to the DNS server.
     pub(crate) external_roles: Arc<[String]>,
 }
 

@@ -8,6 +8,7 @@ use crate::hashing::Hashing;
 use crate::issuers::{Issuer, IssuerConfig};
 use crate::keyring::Keyring;
 use crate::password::random;
+use crate::provider::Provider;
 use crate::records::{UserRecord, concerns_rights};
 use crate::signing_keys::SigningKeys;
 use crate::token::Claims;
@@ -62,6 +63,8 @@ pub struct Config {
     pub jwt_type: JwtType,
     /// Other servers whose tokens are accepted.
     pub issuers: Vec<IssuerConfig>,
+    /// The role of the DNS server. It can get permissions although no user has it.
+    pub dns_role: Option<String>,
     /// The addresses that many clients share. A client there is not locked out because others have failed to log in.
     pub gateways: Networks,
     /// The file that gets a line for each event.
@@ -81,6 +84,7 @@ impl Default for Config {
             password_grant: false,
             jwt_type: JwtType::default(),
             issuers: Vec::new(),
+            dns_role: None,
             gateways: Networks::default(),
             audit_file: None,
             bootstrap_file: None,
@@ -133,6 +137,8 @@ pub(crate) struct Inner {
     pub(crate) oauth_keys: SigningKeys,
     pub(crate) seal_keys: SigningKeys,
     issuers: Vec<Arc<Issuer>>,
+    /// The issuers at which people sign in to the console.
+    pub(crate) providers: Vec<Provider>,
     pub(crate) hashing: Hashing,
     pub(crate) attempts: Attempts,
     pub(crate) assertions: Accepted,
@@ -160,16 +166,24 @@ impl Auth {
     pub fn start(config: Config, persistent: Persistent, clock: Clock, tasks: &Tasks) -> io::Result<Self> {
         metrics::init();
         let rules = config.issuers.iter().flat_map(|issuer| &issuer.roles);
+        let issuers: Vec<_> = config.issuers.iter().cloned().map(Issuer::new).collect();
         let inner = Inner {
             audit: Audit::open(config.audit_file.as_deref(), tasks)?,
             accounts: Accounts {
                 persistent: persistent.clone(),
-                external_roles: rules.map(|rule| rule.role.clone()).collect(),
+                external_roles: rules
+                    .map(|rule| rule.role.clone())
+                    .chain(config.dns_role.clone())
+                    .collect(),
             },
             keyring: Keyring::new(persistent.clone(), config.token_secrets.clone(), config.token_ttl),
             oauth_keys: access_token::keys(persistent.clone()),
             seal_keys: sealed::keys(persistent.clone()),
-            issuers: config.issuers.iter().cloned().map(Issuer::new).collect(),
+            providers: issuers
+                .iter()
+                .filter_map(|issuer| Provider::new(issuer, &config.gateways))
+                .collect(),
+            issuers,
             attempts: Attempts::new(config.gateways.clone()),
             assertions: Accepted::default(),
             config,
@@ -360,7 +374,11 @@ impl Auth {
                 (!has_ended).then(|| self.permissions_of(&record.roles))
             }
             Principal::Bearer(bearer) => self.rights_of(bearer).ok(),
-            Principal::External(external) => Some(self.permissions_of(&external.roles)),
+            Principal::External(external) => {
+                let mut session = external.session.iter();
+                let has_ended = session.any(|session| self.inner.accounts.is_logged_out(&session.token_id));
+                (!has_ended).then(|| self.permissions_of(&external.roles))
+            }
             Principal::Anonymous | Principal::Client(_) => Some(Arc::new(Permissions::none())),
         }
     }
@@ -388,7 +406,7 @@ impl Auth {
         self.record_in(List::Sessions, event);
     }
 
-    fn record_in(&self, list: List, mut event: AuditEvent) {
+    pub(crate) fn record_in(&self, list: List, mut event: AuditEvent) {
         metrics::EVENTS.with_label_values(&[event.outcome.as_str()]).inc();
         // Otherwise equal refusals with a new token each would be different ones.
         event.principal = event.principal.with_any_token();
@@ -411,7 +429,8 @@ impl Auth {
         })
     }
 
-    pub(crate) fn permissions_of(&self, roles: &[String]) -> Arc<Permissions> {
+    /// Returns what somebody with these roles may do.
+    pub fn permissions_of(&self, roles: &[String]) -> Arc<Permissions> {
         let now = *self.inner.changes.borrow();
         let mut known = self.inner.permissions.lock();
         if known.0 != now {
@@ -450,6 +469,7 @@ impl Auth {
                 let record = self.user_of(&claims)?;
                 (self.caller_of(&claims.sub, &record, &token_id), claims.exp)
             }
+            None if token.starts_with(sealed::SESSION.start) => self.provider_session(token)?,
             None => match self.external(token) {
                 Some(external) => external?,
                 None => self.bearer_of(token)?,

@@ -29,14 +29,23 @@ pub(crate) async fn read(place: &str, authority: Option<&Path>) -> Result<Bytes,
     let request = Request::get(place)
         .header(ACCEPT, "application/json")
         .body(Full::default())?;
+    match send(request, authority).await? {
+        (StatusCode::OK, body) => Ok(body),
+        (status, _) => Err(format!("the server answers {status}").into()),
+    }
+}
+
+/// Sends a request to an issuer, and returns the status and the body of the response.
+pub(crate) async fn send(
+    request: Request<Full<Bytes>>,
+    authority: Option<&Path>,
+) -> Result<(StatusCode, Bytes), Error> {
     let authority = authority.map(Path::to_owned);
     let client = blocking(move || Client::new(Options::external(authority.as_deref()))).await??;
     let response = client.request(request).await.map_err(|error| explain(&error))?;
-    if response.status() != StatusCode::OK {
-        return Err(format!("the server answers {}", response.status()).into());
-    }
+    let status = response.status();
     let body = Limited::new(response.into_body(), DOCUMENT_BYTES_MAX);
-    Ok(body.collect().await?.to_bytes())
+    Ok((status, body.collect().await?.to_bytes()))
 }
 
 #[cfg(test)]

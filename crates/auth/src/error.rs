@@ -28,6 +28,30 @@ pub enum LoginError {
     NoKey(AccountError),
 }
 
+/// Why a person cannot sign in to the console at an identity provider. Anybody may read the texts.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum ProviderError {
+    #[error("there is no such identity provider")]
+    Unknown,
+    /// The cookie of the attempt is missing, or belongs to another one.
+    #[error("this browser has not begun this login, or it took too long; try again")]
+    NotBegun,
+    /// The log has the reason.
+    #[error("the identity provider does not answer as expected; see the log of this node")]
+    Unavailable,
+    /// With the error code of OAuth2.
+    #[error("the identity provider has refused the login: {0}")]
+    Refused(String),
+    #[error("the ID token of the identity provider is refused: {0}")]
+    Token(String),
+    #[error("your account has no role here; ask an administrator")]
+    NoRole,
+    #[error("too many role rules apply to your account; ask an administrator")]
+    TooManyRules,
+    #[error(transparent)]
+    Login(#[from] LoginError),
+}
+
 /// What is wrong with a token of an external issuer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum TokenFault {

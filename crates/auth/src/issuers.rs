@@ -7,6 +7,7 @@ use crate::TokenFault;
 use crate::document;
 use crate::jwk::{self, Header, IssuerKey};
 use crate::jwt::Parts;
+use crate::password::sha256;
 use bytes::Bytes;
 use muster_model::External;
 use muster_runtime::Clock;
@@ -48,6 +49,34 @@ pub struct IssuerConfig {
     pub keys: Option<String>,
     /// A PEM file with the certificates that sign the one of its server. `None`: the public authorities.
     pub authority: Option<PathBuf>,
+    /// Lets people sign in to the console at this issuer.
+    pub console: Option<ConsoleClient>,
+}
+
+/// The console as an OAuth2 client of an issuer.
+#[derive(Clone, PartialEq, Eq)]
+pub struct ConsoleClient {
+    /// How the form to sign in calls the issuer.
+    pub name: String,
+    pub id: String,
+    /// `None` for a public client.
+    pub secret: Option<String>,
+    /// The URL of the folder of the console in browsers, with a slash at its end.
+    pub console_url: String,
+    pub scopes: Vec<String>,
+    /// Where codes are exchanged. `None`: where the metadata of the issuer say.
+    pub token_url: Option<String>,
+    /// How long a login lasts.
+    pub session_ttl: Duration,
+}
+
+/// Without the secret.
+impl std::fmt::Debug for ConsoleClient {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("ConsoleClient")
+            .field("id", &self.id)
+            .finish_non_exhaustive()
+    }
 }
 
 /// Gives a role to tokens with a claim.
@@ -68,7 +97,13 @@ impl RoleRule {
         is_complete.then_some(Self { claim, value, role })
     }
 
-    fn applies(&self, claims: &Value) -> bool {
+    /// Identifies the rule in the token of a login. Cookies have little room.
+    pub(crate) fn id(&self) -> String {
+        let Self { claim, value, role } = self;
+        sha256(&format!("{claim}={value}->{role}"))[..16].to_owned()
+    }
+
+    pub(crate) fn applies(&self, claims: &Value) -> bool {
         match claims.get(&self.claim) {
             // A list of words in one text. Other texts can be chosen by users, such as their full names.
             Some(Value::String(text)) if ["scope", "scp"].contains(&self.claim.as_str()) => {
@@ -109,9 +144,17 @@ pub(crate) fn seconds(claim: &Value) -> Option<u64> {
 
 /// What an issuer says about itself (RFC 8414).
 #[derive(Deserialize)]
-struct Metadata {
+pub(crate) struct Metadata {
     issuer: String,
     jwks_uri: String,
+    /// All other members.
+    #[serde(flatten)]
+    pub(crate) rest: Value,
+}
+
+/// Whether two URLs have the same scheme, host and port.
+pub(crate) fn is_same_server(one: &str, other: &str) -> bool {
+    one.split('/').take(3).eq(other.split('/').take(3))
 }
 
 #[derive(Default)]
@@ -132,7 +175,7 @@ struct Asked {
 
 /// An external issuer with its public keys.
 pub(crate) struct Issuer {
-    config: IssuerConfig,
+    pub(crate) config: IssuerConfig,
     keys: Mutex<Keys>,
     /// Counts how often the keys were read, also without success.
     reads: watch::Sender<u64>,
@@ -155,9 +198,25 @@ impl Issuer {
         &self.config.url
     }
 
+    #[cfg(test)]
+    pub(crate) fn has_keys(&self) -> bool {
+        !self.keys.lock().known.is_empty()
+    }
+
     /// Checks a token that names this issuer. Returns whom it was issued for, and when it expires, in seconds since the epoch.
     /// That time can be in the past.
     pub(crate) fn check(&self, token: &Parts<'_>, claims: &Value, now: u64) -> Result<(External, u64), TokenFault> {
+        self.check_for(&self.config.audiences, token, claims, now)
+    }
+
+    /// The same for a token that must be for one of these audiences.
+    pub(crate) fn check_for(
+        &self,
+        audiences: &[String],
+        token: &Parts<'_>,
+        claims: &Value,
+        now: u64,
+    ) -> Result<(External, u64), TokenFault> {
         let header: Header = token.parse_header().ok_or(TokenFault::Kind)?;
         let is_known = |kind: &str| TYPES.iter().any(|known| known.eq_ignore_ascii_case(kind));
         let is_access_token = header.typ.as_deref().is_none_or(is_known);
@@ -170,7 +229,7 @@ impl Issuer {
         // The access tokens of Amazon Cognito name only the client that they were issued to.
         let named = claims.get("aud").unwrap_or(&claims["client_id"]);
         let is_for = |audience: &String| contains(named, audience);
-        if !self.config.audiences.iter().any(is_for) {
+        if !audiences.iter().any(is_for) {
             return Err(TokenFault::Audience);
         }
         // Duende IdentityServer and others leave it out if a client gets a token for itself.
@@ -189,13 +248,15 @@ impl Issuer {
         let external = External {
             issuer: self.url().into(),
             subject: subject.into(),
-            roles: self.roles(claims).into(),
+            roles: self.roles(|rule| rule.applies(claims)).into(),
+            session: None,
         };
         Ok((external, expires))
     }
 
-    fn roles(&self, claims: &Value) -> Vec<String> {
-        let rules = self.config.roles.iter().filter(|rule| rule.applies(claims));
+    /// The roles that some of the rules give.
+    pub(crate) fn roles(&self, applies: impl Fn(&RoleRule) -> bool) -> Vec<String> {
+        let rules = self.config.roles.iter().filter(|rule| applies(rule));
         let mut roles: Vec<_> = rules.map(|rule| rule.role.clone()).collect();
         roles.sort_unstable();
         roles.dedup();
@@ -297,22 +358,22 @@ impl Issuer {
 
     /// Returns the URL of the keys from the metadata of the issuer.
     async fn find_keys(&self) -> Result<String, document::Error> {
-        let url = self.url().trim_end_matches('/');
-        let place = format!("{url}/.well-known/openid-configuration");
+        let keys = self.metadata().await?.jwks_uri;
+        // Otherwise the issuer could make nodes connect to servers in their network.
+        if !is_same_server(&keys, self.url()) {
+            return Err(format!("the keys are on another server; if you trust it, set `keys` to {keys}").into());
+        }
+        Ok(keys)
+    }
+
+    pub(crate) async fn metadata(&self) -> Result<Metadata, document::Error> {
+        let place = format!("{}/.well-known/openid-configuration", self.url().trim_end_matches('/'));
         let document = self.read(&place).await?;
         let metadata: Metadata = serde_json::from_slice(&document).map_err(|error| format!("{place}: {error}"))?;
         if metadata.issuer != self.url() {
             return Err(format!("{place}: belongs to the issuer {}", metadata.issuer).into());
         }
-        // Scheme, nothing, and host with port. Otherwise the issuer could make nodes connect to servers in their network.
-        let is_same_server = metadata.jwks_uri.split('/').take(3).eq(url.split('/').take(3));
-        if !is_same_server {
-            let elsewhere = metadata.jwks_uri;
-            return Err(
-                format!("{place}: the keys are on another server; if you trust it, set `keys` to {elsewhere}").into(),
-            );
-        }
-        Ok(metadata.jwks_uri)
+        Ok(metadata)
     }
 
     async fn read(&self, place: &str) -> Result<Bytes, document::Error> {
@@ -337,6 +398,7 @@ mod tests {
             roles: Vec::new(),
             keys: None,
             authority: None,
+            console: None,
         })
     }
 

@@ -13,7 +13,8 @@
 //!   are the only ones that are stored, unless a client wants all of them to be.
 //! - A change is replicated by Raft, and every member then sees it after some milliseconds. [`Auth::changes`] reports it, so that open
 //!   streams can be checked again.
-//! - Tokens of external issuers are accepted, too. [`IssuerConfig`] says which, and which roles they have.
+//! - Tokens of external issuers are accepted, too. [`IssuerConfig`] says which, and which roles they have. People sign in to the console
+//!   there with [`Auth::begin_provider_login`].
 //! - Hashing passwords is slow on purpose. It runs on few threads of low priority, and [`LoginError::TooManyAttempts`] stops whoever
 //!   guesses.
 //! - [`Auth::record`] keeps changes and refusals for operators.
@@ -49,6 +50,9 @@ mod metrics;
 mod oauth;
 mod password;
 mod proto;
+mod provider;
+mod provider_login;
+mod provider_session;
 mod records;
 mod redirects;
 mod roles;
@@ -68,14 +72,15 @@ pub use audit::{AuditEntry, AuditEvent, Outcome};
 pub use auth::{Auth, Config, Credentials, Mode};
 pub use authorizations::Authorization;
 pub use clients::{ChosenSecret, OAuthClient, OAuthClientEdit};
-pub use error::{AccountError, LoginError, OAuthError, TokenFault};
+pub use error::{AccountError, LoginError, OAuthError, ProviderError, TokenFault};
 pub use first_admin::FIRST_ADMIN;
 pub use grant_types::{AUTHORIZATION_CODE, CLIENT_CREDENTIALS, GRANT_TYPES, PASSWORD, REFRESH_TOKEN};
-pub use issuers::{IssuerConfig, RoleRule};
+pub use issuers::{ConsoleClient, IssuerConfig, RoleRule};
 pub use last_token::LastToken;
 pub use login::{NO_TOKEN, Session};
 pub use manage::Request;
 pub use oauth::{AccessToken, AuthenticatedClient, TokenRequest};
+pub use provider_login::{Callback, ProviderRedirect};
 pub use records::{ADMIN_ROLE, NAME_BYTES_MAX, PASSWORD_BYTES_MAX};
 pub use secret::{TokenSecret, TokenSecretError};
 pub use user_tokens::{AuthorizationRequest, CodeExchange};

@@ -36,6 +36,11 @@ pub(crate) const ACCESS: Kind = Kind {
     start: "muster_access",
     key_kept: Duration::from_secs(*TOKEN_SECONDS.end()),
 };
+/// The login of a person to the console at an external issuer.
+pub(crate) const SESSION: Kind = Kind {
+    start: "muster_session",
+    key_kept: ACCESS.key_kept,
+};
 pub(crate) const REFRESH: Kind = Kind {
     start: "muster_refresh",
     key_kept: Duration::from_secs(REPLACED_KEY_SECONDS),

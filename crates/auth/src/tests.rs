@@ -2,6 +2,7 @@
 
 mod issuers;
 mod oauth;
+mod providers;
 
 use crate::{
     ADMIN_ROLE, AccountError, Auth, Config, Credentials, FIRST_ADMIN, Grant, ImportedUser, LoginError, Mode, NO_TOKEN,

@@ -15,6 +15,8 @@ pub struct SignIn {
     /// The page to show afterwards.
     pub to: String,
     pub user: String,
+    /// The name of each identity provider, and the link that leads there.
+    pub providers: Vec<(String, String)>,
     /// Whether anybody has an account.
     pub has_users: bool,
     /// Why the last attempt did not work.
@@ -25,7 +27,7 @@ impl SignIn {
     pub fn render(&self, frame: &Frame) -> Markup {
         let texts = frame.texts();
         // Who has signed in already comes here from a page that only others may see.
-        let denied = matches!(frame.visitor, Visitor::User(_)).then(|| texts.denied().to_owned());
+        let denied = frame.visitor.name().map(|_| texts.denied().to_owned());
         let refused = self.refused.as_deref().map(|reason| texts.reason_of(reason)).or(denied);
         frame.around(
             texts.sign_in(),
@@ -33,6 +35,8 @@ impl SignIn {
                 form.ask.card.sign-in method="post" action="sign-in" data-reload {
                     h1 { (texts.sign_in_title()) }
                     @if let Some(refused) = refused { p.note.ill role="alert" { (refused) } }
+                    @for (name, link) in &self.providers { a.btn.main href=(link) { (texts.sign_in_with(name)) } }
+                    @if !self.providers.is_empty() { p.or { (texts.or_local_user()) } }
                     @if !self.has_users {
                         p { (texts.no_users()) }
                         pre { (CREATE_ADMIN) }
@@ -40,12 +44,12 @@ impl SignIn {
                     input type="hidden" name="to" value=(self.to);
                     label { b { (texts.user()) }
                         input name="username" value=(self.user) autocomplete="username" autocapitalize="none" spellcheck="false"
-                            required autofocus[self.user.is_empty()];
+                            required autofocus[self.user.is_empty() && self.providers.is_empty()];
                     }
                     label { b { (texts.password()) }
                         input type="password" name="password" autocomplete="current-password" required autofocus[!self.user.is_empty()];
                     }
-                    button.main { (texts.sign_in()) }
+                    button.main[self.providers.is_empty()] { (texts.sign_in()) }
                 }
             },
         )

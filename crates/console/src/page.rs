@@ -129,6 +129,18 @@ pub enum Visitor {
     Anybody,
     SignedOut,
     User(String),
+    /// A person who has signed in at an identity provider, and has no password here.
+    External(String),
+}
+
+impl Visitor {
+    /// `None` unless the visitor has signed in.
+    pub(crate) fn name(&self) -> Option<&str> {
+        match self {
+            Visitor::User(name) | Visitor::External(name) => Some(name),
+            Visitor::Anybody | Visitor::SignedOut => None,
+        }
+    }
 }
 
 /// What surrounds the content of a page.
@@ -187,7 +199,7 @@ impl Frame {
                         button #live .quiet.well type="button" hidden { (texts.live()) }
                         button.quiet type="button" popovertarget="options" title=(texts.options()) {
                             @match &self.visitor {
-                                Visitor::User(name) => (name),
+                                Visitor::User(name) | Visitor::External(name) => (name),
                                 _ => { (icon("options", 14)) span.hidden { (texts.options()) } }
                             }
                         }
@@ -231,9 +243,11 @@ impl Frame {
                 @if self.visitor == Visitor::Anybody {
                     p.leave { a.btn.quiet href=(link("sign-in", &[("to", &self.here)])) { (texts.sign_in()) } }
                 }
-                @if matches!(self.visitor, Visitor::User(_)) {
+                @if self.visitor.name().is_some() {
                     form.leave method="post" action="sign-out" data-reload {
-                        a.btn.quiet href="password" data-dialog { (texts.change_password()) "…" } " "
+                        @if matches!(self.visitor, Visitor::User(_)) {
+                            a.btn.quiet href="password" data-dialog { (texts.change_password()) "…" } " "
+                        }
                         button.quiet { (texts.sign_out()) }
                     }
                 }

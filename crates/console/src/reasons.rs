@@ -23,6 +23,19 @@ const REASONS: &[(&str, &str)] = &[
     // Logins and permissions
     ("unknown user or wrong password", "用户名或密码错误"),
     ("too many failed logins", "登录失败次数过多，请稍后再试"),
+    ("there is no such identity provider", "没有该身份提供方"),
+    (
+        "this browser has not begun this login",
+        "此次登录不是由本浏览器发起的，或已超时，请重试",
+    ),
+    (
+        "the identity provider does not answer",
+        "身份提供方没有正常响应，请查看节点日志",
+    ),
+    ("the identity provider has refused", "身份提供方拒绝了登录"),
+    ("the ID token of the identity provider", "身份提供方的 ID 令牌无效"),
+    ("your account has no role", "您的账号没有角色，请联系管理员"),
+    ("too many role rules", "适用于您账号的角色规则过多，请联系管理员"),
     ("has no permission", "没有权限"),
     ("sign in first", "请先登录"),
     ("only administrators may do this", "仅管理员可以执行该操作"),

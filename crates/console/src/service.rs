@@ -82,6 +82,8 @@ impl SettingsView {
 pub struct ServicePage {
     pub service: ServiceRow,
     pub exists: bool,
+    /// `None` unless DNS answers for the service.
+    pub dns_name: Option<String>,
     pub tab: Tab,
     /// Whether the visitor may change the service.
     pub may_write: bool,
@@ -197,6 +199,7 @@ impl ServicePage {
                     @else if !says_all { (texts.state_means(service.state)) " " }
                     (self.cause(texts))
                 }
+                @if let Some(name) = &self.dns_name { span { (texts.dns_name()) " " code.long { (name) } } }
             }
         }
     }

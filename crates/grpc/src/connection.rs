@@ -20,8 +20,8 @@ use muster_wire::grpc::{
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
@@ -46,6 +46,8 @@ const SPARE_ACKS: u32 = 16;
 pub(crate) struct Connection {
     pub(crate) id: ConnectionId,
     pub(crate) peer: SocketAddr,
+    /// The address of the HTTP server, if the client has connected there.
+    pub(crate) main_port: OnceLock<SocketAddr>,
     /// The id that the client knows: `<millis>_<ip>_<port>`.
     pub(crate) name: Box<str>,
     pub(crate) limits: Limits,
@@ -158,6 +160,7 @@ impl Connection {
         Self {
             id,
             peer,
+            main_port: OnceLock::new(),
             name: format!("{since_ms}_{}_{}", peer.ip(), peer.port()).into(),
             limits,
             last_token: LastToken::default(),
@@ -436,6 +439,8 @@ impl Connection {
 
     /// Asks the client to connect to another node. `server` is that node's main address, if one can be named.
     pub(crate) fn redirect(&self, server: Option<SocketAddr>) {
+        // A client of the main port is usually behind a load balancer. And Go's would add 1000 to the port of a named server.
+        let server = server.filter(|_| self.main_port.get().is_none());
         let members = connect_reset_members(server, &self.name);
         self.send_to_all_streams(CONNECT_RESET_REQUEST, &members);
     }

@@ -23,6 +23,7 @@ use muster_push::Push;
 use muster_runtime::{Clock, Full, Permit, Quota, Tasks};
 use parking_lot::{Mutex, RwLock};
 use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -319,7 +320,8 @@ impl ConnectionRegistry {
         if connections.is_empty() || !is_connected || !self.pace.lock().is_due(begun) {
             return None;
         }
-        let looked = muster_runtime::blocking(move || silence::silent(local)).await;
+        let all = connections.to_vec();
+        let looked = muster_runtime::blocking(move || silent_peers(local, &all)).await;
         self.pace.lock().looked(begun, self.clock.now());
         let silent = match looked {
             Ok(Ok(silent)) => silent,
@@ -336,6 +338,22 @@ impl ConnectionRegistry {
         let together = machines(connections, |connection| connection.is_silent_in(&silent));
         (!are_many(&together, connections.len())).then_some(silent)
     }
+}
+
+/// Asks the kernel about each port that one of the connections leads to. `local` is the address of the listener.
+fn silent_peers(local: SocketAddr, connections: &[Arc<Connection>]) -> std::io::Result<HashMap<SocketAddr, Duration>> {
+    let mut by_port = HashMap::new();
+    let mut silent = HashMap::new();
+    for connection in connections {
+        let port = connection.main_port.get().copied().unwrap_or(local);
+        // The main port also has idle HTTP connections, and one of them can come from the address of a gRPC client.
+        let at_port = match by_port.entry(port) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => new.insert(silence::silent(port)?),
+        };
+        silent.extend(at_port.remove_entry(&connection.peer));
+    }
+    Ok(silent)
 }
 
 /// The addresses of some of the clients.

@@ -6,11 +6,12 @@ use crate::lifecycle::EndReason;
 use crate::registry::ConnectionRegistry;
 use crate::{http2, messages, metrics};
 use muster_net::listener::{ACCEPT_PAUSE, listen};
+use muster_net::main_port::ServeGrpc;
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::time::MissedTickBehavior;
 
 /// Time between two checks of all connections.
@@ -57,6 +58,13 @@ impl GrpcServer {
         Connections(self.registry.clone())
     }
 
+    /// Returns the function that takes over connections from the listener at `main_port`. They have the same limits and the same TLS as
+    /// those to the address of this server.
+    pub fn share_port(&self, main_port: SocketAddr) -> ServeGrpc {
+        let (registry, tasks) = (self.registry.clone(), self.tasks.clone());
+        Arc::new(move |socket, peer| admit(socket, peer, Some(main_port), &registry, &tasks))
+    }
+
     /// Serves until shutdown, then closes all connections. Running calls have `drain` to end.
     pub async fn run(self, shutdown: Shutdown, drain: Duration) {
         let (registry, tasks) = (self.registry, self.tasks);
@@ -89,21 +97,32 @@ impl GrpcServer {
 async fn accept(listener: &TcpListener, registry: &Arc<ConnectionRegistry>, tasks: &Tasks) {
     loop {
         match listener.accept().await {
-            Ok((socket, peer)) => match registry.admit(peer) {
-                Some(guard) => {
-                    // Boxed, because a task's future is copied when it is spawned.
-                    let serving = Box::pin(http2::serve(registry.clone(), socket, guard));
-                    tasks.spawn("grpc connection", TaskKind::Contained, serving);
-                }
-                // The socket is closed at once, so the client connects to its next server.
-                None => EndReason::Refused.count(),
-            },
+            Ok((socket, peer)) => admit(socket, peer, None, registry, tasks),
             Err(error) => {
                 tracing::warn!(%error, "cannot accept a gRPC connection");
                 tokio::time::sleep(ACCEPT_PAUSE).await;
             }
         }
     }
+}
+
+fn admit(
+    socket: TcpStream,
+    peer: SocketAddr,
+    main_port: Option<SocketAddr>,
+    registry: &Arc<ConnectionRegistry>,
+    tasks: &Tasks,
+) {
+    let Some(guard) = registry.admit(peer) else {
+        // The socket is closed at once, so the client connects to its next server.
+        return EndReason::Refused.count();
+    };
+    if let Some(main_port) = main_port {
+        guard.connection.main_port.get_or_init(|| main_port);
+    }
+    // Boxed, because a task's future is copied when it is spawned.
+    let serving = Box::pin(http2::serve(registry.clone(), socket, guard));
+    tasks.spawn("grpc connection", TaskKind::Contained, serving);
 }
 
 async fn mark_silent_clients(registry: Arc<ConnectionRegistry>, local: SocketAddr, shutdown: Shutdown) {

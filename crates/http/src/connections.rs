@@ -9,10 +9,12 @@ use hyper_util::rt::TokioIo;
 use muster_net::client_stream::ClientStream;
 use muster_net::limiter::OpenConnection;
 use muster_net::listener::ACCEPT_PAUSE;
+use muster_net::main_port::{ServeGrpc, protocol_of};
 use muster_net::timer::SharedTimer;
-use muster_net::tls;
+use muster_net::tls::{self, Protocol};
 use muster_runtime::{Shutdown, TaskKind, Tasks};
 use std::convert::Infallible;
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,9 +38,10 @@ enum Stage {
     Closed,
 }
 
-/// Accepts connections until shutdown. Then open ones have `drain` to finish their requests.
+/// Accepts connections until shutdown. Then open ones have `drain` to finish their requests. `grpc` gets those that speak gRPC.
 pub(crate) async fn run(
     listener: TcpListener,
+    grpc: Option<ServeGrpc>,
     service: Arc<HttpService>,
     shutdown: Shutdown,
     drain: Duration,
@@ -53,7 +56,7 @@ pub(crate) async fn run(
         match accepted {
             Ok((stream, peer)) => {
                 let client = service.limits.open(peer);
-                let serving = serve(stream, client, service.clone(), watched.clone());
+                let serving = serve(stream, client, grpc.clone(), service.clone(), watched.clone());
                 tasks.spawn("http connection", TaskKind::Contained, serving);
             }
             Err(error) => {
@@ -73,6 +76,7 @@ pub(crate) async fn run(
 async fn serve(
     stream: TcpStream,
     client: Arc<ClientConnection>,
+    grpc: Option<ServeGrpc>,
     service: Arc<HttpService>,
     mut stage: watch::Receiver<Stage>,
 ) {
@@ -81,14 +85,31 @@ async fn serve(
     // In the task of the connection, so that a slow handshake delays no other connection.
     let accepted = tokio::select! {
         biased;
-        accepted = tls::accept(service.state.config.tls.as_ref(), stream) => accepted,
+        accepted = accept(stream, client.peer, grpc, service.state.config.tls.as_ref()) => accepted,
         _ = stage.changed() => Err(std::io::Error::other("the node is stopping")),
         () = client.open.replaced() => Err(std::io::Error::other("replaced by a newer connection")),
     };
     match accepted {
-        Ok(stream) => serve_requests(stream, &client, service, stage).await,
+        Ok(Some(stream)) => serve_requests(stream, &client, service, stage).await,
+        Ok(None) => {}
         Err(error) => tracing::debug!(peer = %client.peer, %error, "connection refused"),
     }
+}
+
+/// Returns `None` if the gRPC server has taken over the connection.
+async fn accept(
+    stream: TcpStream,
+    peer: SocketAddr,
+    grpc: Option<ServeGrpc>,
+    tls: Option<&tls::Tls>,
+) -> std::io::Result<Option<tls::Stream>> {
+    if let Some(serve_grpc) = grpc
+        && protocol_of(&stream, tls.is_none().then_some(HEAD_WAIT)).await? == Protocol::Grpc
+    {
+        serve_grpc(stream, peer);
+        return Ok(None);
+    }
+    tls::accept(tls, stream).await.map(Some)
 }
 
 async fn serve_requests(

@@ -11,6 +11,7 @@ use muster_config::Store;
 use muster_naming::Naming;
 use muster_net::connections::ConnectionList;
 use muster_net::listener::listen;
+use muster_net::main_port::ServeGrpc;
 use muster_operations::peers;
 use muster_operations::webhook::Webhook;
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
@@ -25,6 +26,7 @@ pub struct HttpServer {
     listener: TcpListener,
     also: Option<TcpListener>,
     local: SocketAddr,
+    grpc: Option<ServeGrpc>,
     service: Arc<HttpService>,
 }
 
@@ -49,8 +51,14 @@ impl HttpServer {
             listener,
             also,
             local,
+            grpc: None,
             service: Arc::new(HttpService::new(config, clock, apis)),
         })
+    }
+
+    /// Passes the connections to [`Config::listen`] that speak gRPC to another server.
+    pub fn share_port(&mut self, grpc: ServeGrpc) {
+        self.grpc = Some(grpc);
     }
 
     /// The address of [`Config::also_listen`].
@@ -65,10 +73,19 @@ impl HttpServer {
     /// Serves until shutdown. Then it accepts no more connections, and those that are open have `drain` to finish their
     /// requests.
     pub async fn run(self, shutdown: Shutdown, drain: Duration, tasks: Tasks) {
-        let run = |listener| connections::run(listener, self.service.clone(), shutdown.clone(), drain, tasks.clone());
+        let run = |listener, grpc| {
+            connections::run(
+                listener,
+                grpc,
+                self.service.clone(),
+                shutdown.clone(),
+                drain,
+                tasks.clone(),
+            )
+        };
         match self.also {
-            Some(also) => drop(tokio::join!(run(self.listener), run(also))),
-            None => run(self.listener).await,
+            Some(also) => drop(tokio::join!(run(self.listener, self.grpc), run(also, None))),
+            None => run(self.listener, self.grpc).await,
         }
     }
 

@@ -41,6 +41,17 @@ pub struct External {
     /// The roles in this cluster, which the settings derive from the token. Open streams keep them after the token has
     /// expired.
     pub roles: Arc<[String]>,
+    /// Set if the caller has signed in to the console, and does not send a token of that server.
+    pub session: Option<ExternalSession>,
+}
+
+/// The login of a person to the console at another server.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct ExternalSession {
+    /// The name that pages show. People can often choose it, so it identifies nobody.
+    pub name: Arc<str>,
+    /// The id by which the token of the login can be revoked.
+    pub token_id: Arc<str>,
 }
 
 /// The parts of an OAuth2 token that decide about permissions. Open streams keep them after the token has expired.
@@ -84,6 +95,7 @@ impl Principal {
             })),
             Principal::External(external) => Principal::External(Arc::new(External {
                 roles: Arc::default(),
+                session: None,
                 ..(*external).clone()
             })),
             other => other,
@@ -195,6 +207,7 @@ mod tests {
                 issuer: "https://login.example".into(),
                 subject: "shop".into(),
                 roles: roles.iter().map(|&role| role.to_owned()).collect(),
+                session: None,
             }))
         };
         let (before, after) = (with_roles(&["reader", "writer"]), with_roles(&["reader"]));
@@ -211,6 +224,7 @@ mod tests {
             issuer: "https://login.example".into(),
             subject: name,
             roles: Arc::default(),
+            session: None,
         }));
         assert_eq!(external.to_string(), "external:https://login.example#shop");
     }

@@ -189,6 +189,20 @@ mod tests {
     }
 
     #[test]
+    fn a_host_is_an_address_or_a_name_or_neither() {
+        let kind = |text: &str| Host::parse(text).map(|host| (host.ip().is_some(), host.is_dns_name()));
+        for address in ["10.0.0.1", "::1", "[::1]"] {
+            assert_eq!(kind(address), Ok((true, false)), "{address}");
+        }
+        for name in ["db", "db_1.internal", "db.internal."] {
+            assert_eq!(kind(name), Ok((false, true)), "{name}");
+        }
+        for neither in ["a/b", "a@b", "a:80", "a..b", ".", "[db]", &"a".repeat(64)] {
+            assert_eq!(kind(neither), Ok((false, false)), "{neither}");
+        }
+    }
+
+    #[test]
     fn timings_that_contradict_themselves_fall_back_to_the_defaults() {
         let mut instance = Instance::new(InstanceKey::new(Host::parse("h").unwrap(), 1), Kind::Ephemeral);
         instance.metadata = [("preserved.heart.beat.timeout".to_owned(), "1".to_owned())]

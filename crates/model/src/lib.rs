@@ -37,7 +37,7 @@ mod timings;
 mod token_scope;
 
 pub use access::{Access, Action};
-pub use caller::{Bearer, Caller, External, Login, Principal};
+pub use caller::{Bearer, Caller, External, ExternalSession, Login, Principal};
 pub use change::{ChangeId, Stamp, Trace};
 pub use change_sink::ChangeSink;
 pub use configuration::{ConfigDraft, ConfigKey};

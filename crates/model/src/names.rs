@@ -5,6 +5,7 @@
 
 use std::borrow::Borrow;
 use std::fmt;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 /// The type of a name.
@@ -171,6 +172,21 @@ name!(
     /// characters, `@@` and a leading `@` are not allowed.
     ServiceName
 );
+
+impl Host {
+    /// Returns the IP address, if the host is one. An IPv6 address can have brackets.
+    pub fn ip(&self) -> Option<IpAddr> {
+        let bare = self.0.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
+        bare.unwrap_or(&self.0).parse().ok()
+    }
+
+    /// Whether the host is a name that DNS can resolve. Clients can register other texts, such as `a/b`.
+    pub fn is_dns_name(&self) -> bool {
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
+        let is_label = |label: &str| (1..=63).contains(&label.len()) && label.bytes().all(is_allowed);
+        self.ip().is_none() && self.0.strip_suffix('.').unwrap_or(&self.0).split('.').all(is_label)
+    }
+}
 
 impl ServiceName {
     /// Parses a bare service name.

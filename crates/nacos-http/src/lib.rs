@@ -6,6 +6,7 @@
 mod auth;
 mod clients;
 mod configs;
+mod discovery;
 mod pages;
 mod result;
 mod shapes;
@@ -21,7 +22,14 @@ pub use state::State;
 
 /// All versions of the API.
 pub fn apis(state: &Arc<State>) -> Vec<Api> {
-    let all = [v1::apis(), v2::apis(), v3::apis(), auth::apis(), configs::apis()];
+    let all = [
+        v1::apis(),
+        v2::apis(),
+        v3::apis(),
+        auth::apis(),
+        configs::apis(),
+        discovery::apis(),
+    ];
     all.into_iter()
         .flatten()
         .map(|api| api.with_state(state.clone()))

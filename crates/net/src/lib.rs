@@ -2,6 +2,7 @@
 //!
 //! - [`tls`]: TLS and plaintext on one port, and certificates that are renewed while the node runs.
 //! - [`listener`]: how the TCP listeners are bound.
+//! - [`main_port`]: HTTP and gRPC on one port.
 //! - [`limiter`], [`client_stream`] and [`timer`]: limits on the number and on the idle time of connections.
 //! - [`request_bytes`]: a limit on the memory of requests that arrive slowly.
 //! - [`request_rate`]: a limit on the requests of one address in a second.
@@ -17,6 +18,7 @@ pub mod connections;
 pub mod limiter;
 pub mod link;
 pub mod listener;
+pub mod main_port;
 pub mod metrics;
 pub mod readiness;
 pub mod request_bytes;

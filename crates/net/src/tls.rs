@@ -19,6 +19,7 @@ mod renewed;
 mod tests;
 mod validity;
 
+pub(crate) use acceptor::{HANDSHAKE, HANDSHAKE_WAIT};
 pub use acceptor::{Stream, Tls, accept, socket};
 pub use cluster_key::{new_cluster_key, parse_cluster_key};
 pub use config::{Config, Protocol};

@@ -18,6 +18,15 @@ pub trait Polling: Send + Sync {
     fn has_clients_of(&self, service: &ServiceKey, now: Instant) -> bool;
 }
 
+/// The DNS server of this node.
+pub trait Dns: Send + Sync {
+    /// The name of a service. `None` if the server does not answer for it.
+    fn name_of(&self, service: &ServiceKey) -> Option<String>;
+
+    /// Whether resolvers may still use an answer of this node with one of these instances. Each address is `host:port`.
+    fn is_cached(&self, service: &ServiceKey, addresses: &[String], now: Instant) -> bool;
+}
+
 /// The state of operations on one node.
 pub struct Operations {
     pub drains: LatestDrains,
@@ -29,6 +38,7 @@ pub struct Operations {
     pub(crate) peer_counts: PeerCountsCache,
     pub(crate) peers: OnceLock<Arc<dyn Transport>>,
     polling: OnceLock<Arc<dyn Polling>>,
+    dns: OnceLock<Arc<dyn Dns>>,
     pub(crate) configs: OnceLock<Store>,
 }
 
@@ -44,6 +54,7 @@ impl Operations {
             peer_counts: PeerCountsCache::new(PEER_COUNTS_KEPT),
             peers: OnceLock::new(),
             polling: OnceLock::new(),
+            dns: OnceLock::new(),
             configs: OnceLock::new(),
         }
     }
@@ -51,6 +62,16 @@ impl Operations {
     /// Lets drains wait for these clients, too. Only the first call has an effect.
     pub fn wait_for(&self, polling: Arc<dyn Polling>) {
         let _ = self.polling.set(polling);
+    }
+
+    /// Lets drains wait until the answers of this server have expired. Only the first call has an effect.
+    pub fn join_dns(&self, dns: Arc<dyn Dns>) {
+        let _ = self.dns.set(dns);
+    }
+
+    /// `None` if DNS is off.
+    pub fn dns(&self) -> Option<&dyn Dns> {
+        self.dns.get().map(|dns| &**dns)
     }
 
     /// Lets other members ask who listens to configurations on this node. Only the first call has an effect.

@@ -5,7 +5,7 @@
 
 use crate::ask_members::ask_members;
 use crate::metrics::SUBSCRIBERS_MISSED;
-use crate::operations::{Operations, Polling};
+use crate::operations::Operations;
 use crate::proto::{PushRecord, SubscriberRecord as Record};
 pub use crate::proto::{SubscribersHead as Head, SubscribersQuery as Query};
 use bytes::{Bytes, BytesMut};
@@ -16,7 +16,7 @@ use muster_transport::Route;
 use prost::Message;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The most subscribers in one response. Further ones are left out, and a metric counts the response.
 const RECORDS_MAX: usize = 10_000;
@@ -205,8 +205,8 @@ pub fn local(push: &Push, query: &Query) -> Subscribers {
 }
 
 /// The subscribers on this node, and for an exact query what its newest list shows.
-fn local_state(naming: &Naming, polling: Option<&dyn Polling>, query: &Query, now: Instant) -> Result<OfMember, Error> {
-    let mut head = Head::default();
+fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Result<OfMember, Error> {
+    let (mut head, now) = (Head::default(), operations.clock.now());
     let service = query.service();
     if let Some(service) = &service {
         // The list first: what a subscriber has acknowledged can then only look older than it is.
@@ -214,7 +214,13 @@ fn local_state(naming: &Naming, polling: Option<&dyn Polling>, query: &Query, no
         let is_asked = |instance: &Instance| query.addresses.contains(&instance.key.to_string());
         head.newest_ms = snapshot.stamp_ms;
         head.shows = snapshot.instances.iter().any(|one| one.enabled && is_asked(one));
-        head.polled = polling.is_some_and(|polling| polling.has_clients_of(service, now));
+        // Resolvers confirm nothing. For them, an instance is shown until the last answer with it has expired.
+        head.shows |= operations
+            .dns()
+            .is_some_and(|dns| dns.is_cached(service, &query.addresses, now));
+        head.polled = operations
+            .polling()
+            .is_some_and(|polling| polling.has_clients_of(service, now));
     }
     let Some((service, since_ms)) = service.zip(query.since_ms) else {
         let subscribers = local(naming.push(), query);
@@ -238,7 +244,7 @@ pub async fn by_member(
 ) -> Result<BTreeMap<MemberId, Result<OfMember, String>>, Error> {
     let here = naming.membership().view().local;
     let query_here = query.for_member(here, since_ms);
-    let local = local_state(naming, operations.polling(), &query_here, operations.clock.now())?;
+    let local = local_state(operations, naming, &query_here)?;
     let mut all = ask(operations, naming, query, since_ms).await;
     all.insert(here, Ok(local));
     Ok(all)
@@ -383,7 +389,7 @@ impl Record {
 /// Answers another member that asks for the subscribers of this node.
 pub(crate) fn respond(operations: &Operations, naming: &Naming, body: Bytes) -> Result<Bytes, String> {
     let query = Query::read(body)?;
-    let told = local_state(naming, operations.polling(), &query, operations.clock.now());
+    let told = local_state(operations, naming, &query);
     Ok(encode(&told.map_err(|error| error.to_string())?))
 }
 
@@ -489,11 +495,8 @@ mod tests {
             bed.naming.subscribe(&bed.context(), key, info).unwrap();
         }
         let query = Query::of(&service("svc"));
-        let told = decode(
-            encode(&local_state(&bed.naming, None, &query, bed.context().received).unwrap()),
-            &query,
-        )
-        .unwrap();
+        let operations = Operations::new(bed.clock.clone(), String::new());
+        let told = decode(encode(&local_state(&operations, &bed.naming, &query).unwrap()), &query).unwrap();
         let (told, head) = (told.subscribers, told.head);
         let targets: Vec<_> = told.keys().map(|key| key.target.to_string()).collect();
         assert_eq!((targets, head.cut), (peers.map(str::to_owned).to_vec(), false));

@@ -1,9 +1,10 @@
-//! The listeners for clients: HTTP and gRPC.
+//! The listeners for clients: HTTP, gRPC and DNS.
 
 use crate::apis::Apis;
 use crate::limits::ConnectionLimits;
 use crate::settings::Settings;
 use anyhow::Context;
+use muster_dns::DnsServer;
 use muster_grpc::{Connections, GrpcServer};
 use muster_http::{HttpHandle, HttpServer};
 use muster_net::tls::{self, Protocol, Tls};
@@ -23,6 +24,8 @@ pub(crate) struct Listeners {
     pub(crate) eureka: Arc<muster_eureka::Loaded>,
     pub(crate) link: Arc<muster_link::Link>,
     pub(crate) connections: Connections,
+    /// `None` if DNS is off. It answers until the other tasks end, because resolvers do not learn that the node stops.
+    pub(crate) dns: Option<DnsServer>,
     /// Stops only these servers, long before the other tasks.
     pub(crate) stop: Shutdown,
     http_stopped: Shutdown,
@@ -43,13 +46,24 @@ impl Listeners {
         let grpc_tls = load(settings.tls.grpc_config(), Protocol::Grpc, tasks)?;
         let config = settings.http(limits.http, http_tls);
         let apis = Apis::new(&config.source_share, settings.collector());
-        let http =
+        let mut http =
             HttpServer::bind(config, clock.clone(), apis.all).with_context(|| format!("listen {}", settings.listen))?;
         let grpc_listen = settings.grpc_listen();
         let grpc = GrpcServer::bind(settings.grpc(limits.grpc, grpc_tls), clock.clone(), tasks)
             .await
             .with_context(|| format!("grpc.listen {grpc_listen}"))?;
+        if settings.grpc_on_main_port() {
+            http.share_port(grpc.share_port(http.local_addr()));
+        }
+        let dns = match settings.dns() {
+            Some(config) => {
+                let key = format!("dns.listen {}", config.listen);
+                Some(DnsServer::start(config, clock.clone(), tasks).await.context(key)?)
+            }
+            None => None,
+        };
         let listeners = Self {
+            dns,
             http_address: http.local_addr(),
             eureka_address: http.also_local_addr(),
             grpc_address: grpc.local_addr(),

@@ -45,4 +45,5 @@ pub(crate) static CONNECTIONS_MAX: LazyLock<[[IntGauge; 2]; 2]> = LazyLock::new(
 pub(crate) fn register() {
     LazyLock::force(&PANICS);
     muster_consensus::metrics::register();
+    muster_dns::metrics::register();
 }

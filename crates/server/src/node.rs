@@ -234,6 +234,9 @@ impl Node {
         let (naming, configs, auth) = (core.naming.clone(), core.configs.clone(), core.auth.clone());
         let connections = &self.listeners.connections;
         connections.open(naming.clone(), core.push.clone(), configs.clone(), auth.clone());
+        if let Some(dns) = &self.listeners.dns {
+            http.state().operations.join_dns(dns.open(naming.clone(), auth.clone()));
+        }
         http.open(naming, configs, auth.clone());
         core.open();
         http.post_changes(webhook, tasks);
@@ -267,6 +270,8 @@ impl Node {
             member = settings.id,
             listen = %self.listeners.http_address,
             grpc_listen = %self.listeners.grpc_address,
+            grpc_on_main_port = settings.grpc_on_main_port(),
+            dns_listen = self.listeners.dns.as_ref().map(|dns| tracing::field::display(dns.local_addr())),
             eureka_listen = self.listeners.eureka_address.map(tracing::field::display),
             peer_listen = %settings.peer_listen(),
             udp_listen = %udp.local_addr(),

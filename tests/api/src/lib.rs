@@ -13,6 +13,7 @@ mod config_pages;
 mod configs;
 mod connections;
 mod consoles;
+mod discovery;
 mod drains;
 mod endpoints;
 mod eureka;

@@ -110,6 +110,9 @@ fn the_document_describes_exactly_the_served_endpoints() {
 /// Adds the prefix to a path, unless the endpoint is at the root.
 pub(crate) fn at(endpoint: &Endpoint, path: &str) -> String {
     let path = path.replace("{key}", "public%23%23DEFAULT_GROUP@@orders");
+    let path = path
+        .replace("{namespaceId}", "public")
+        .replace("{serviceName}", "orders");
     api_of(endpoint).full_path("/nacos", &path)
 }
 

@@ -65,6 +65,7 @@ impl Issuer {
                 roles: vec![RoleRule::parse("groups=shop -> ann").unwrap()],
                 keys: Some(self.path().display().to_string()),
                 authority: None,
+                console: None,
             }],
             ..Config::default()
         }

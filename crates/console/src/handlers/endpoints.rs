@@ -5,7 +5,7 @@ use super::visit::packed;
 use super::welcome::welcome;
 use super::{
     access, address, changes, checks, compare, connect, drain, export, failure, instance, many, map, migration,
-    namespaces, new_service, nodes, secrets, service, services, session, switches, tokens, traces, undo,
+    namespaces, new_service, nodes, provider, secrets, service, services, session, switches, tokens, traces, undo,
 };
 use crate::assets::{EDITOR, EDITOR_PATH};
 use crate::{Asset, SCRIPT, SCRIPT_PATH, STYLE, STYLE_PATH, configs};
@@ -197,6 +197,15 @@ static ENDPOINTS: &[Endpoint] = &[
     Endpoint::post("/ui/sign-in", PUBLIC, handler!(session::sign_in))
         .named("ui_sign_in", "Signs a person in")
         .within(HASHING),
+    Endpoint::get("/ui/sign-in-with", PUBLIC, handler!(provider::begin))
+        .named("ui_sign_in_with", "Sends a person to an identity provider")
+        .within(provider::PROVIDER_WAIT),
+    Endpoint::get("/ui/sign-in-callback", PUBLIC, handler!(provider::finish))
+        .named(
+            "ui_sign_in_callback",
+            "Signs a person in who comes from an identity provider",
+        )
+        .within(provider::PROVIDER_WAIT),
     Endpoint::post("/ui/sign-out", PUBLIC, handler!(session::sign_out)).named("ui_sign_out", "Signs a person out"),
     Endpoint::get("/ui/password", AUTHENTICATED, handler!(session::ask_password))
         .named("ui_password_ask", "Shows the form for a new password of the visitor"),

@@ -5,6 +5,7 @@
 //!
 //! - [`visit`] knows the visitor, and makes responses of pages.
 //! - [`session`] signs people in. The token is in a cookie that counts below `/ui/` only.
+//! - [`provider`] signs them in at an identity provider.
 //! - [`failure`] turns failures into pages.
 
 mod access;
@@ -29,6 +30,7 @@ mod migration;
 mod namespaces;
 mod new_service;
 mod nodes;
+mod provider;
 mod secrets;
 mod service;
 mod services;

@@ -89,6 +89,7 @@ async fn view(call: &Call<'_>, tab: Tab) -> Result<ServicePage, Failure> {
     let mut view = ServicePage {
         service: row,
         exists: snapshot.exists,
+        dns_name: call.operations.dns().and_then(|dns| dns.name_of(&key)),
         tab,
         may_write: may(call, Access::Naming(Action::Write), Resource::Service(&key)),
         search: search.to_owned(),

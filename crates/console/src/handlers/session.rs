@@ -3,11 +3,12 @@
 use super::access::author;
 use super::failure::why_refused;
 use super::visit::{OPTIONS_COOKIE, frame, page, see_other, visitor};
+use crate::format::link;
 use crate::{SignIn, Texts, Theme, Visitor, change_password};
 use cookie::{Cookie, SameSite};
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
-use muster_auth::{Auth, Credentials, LoginError, NO_TOKEN, Session};
+use muster_auth::{AccountError, Auth, Credentials, LoginError, NO_TOKEN, Session};
 use muster_http::call::Call;
 use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
@@ -24,15 +25,26 @@ const OPTIONS_KEPT: Duration = Duration::from_secs(365 * 24 * 3_600);
 pub(super) async fn show_sign_in(call: Authorized) -> Result<Reply, Failure> {
     let to = call.form.optional("to").unwrap_or("services");
     let wants_other = call.form.optional("again").is_some();
-    if !wants_other && matches!(visitor(&call), Visitor::User(_)) {
+    if !wants_other && visitor(&call).name().is_some() {
         return Ok(see_other(to));
     }
     Ok(sign_in_page(&call, None))
 }
 
-fn sign_in_page(call: &Call<'_>, refused: Option<String>) -> Reply {
+pub(super) fn sign_in_page(call: &Call<'_>, refused: Option<String>) -> Reply {
     let text = |name| call.form.optional(name).unwrap_or_default().to_owned();
+    let providers = call
+        .state
+        .auth()
+        .into_iter()
+        .flat_map(Auth::providers)
+        .map(|(issuer, client)| {
+            // The address from the settings, because the provider sends the browser back there, and it needs its cookie.
+            let page = link("sign-in-with", &[("issuer", issuer), ("to", &text("to"))]);
+            (client.name.clone(), format!("{}{page}", client.console_url))
+        });
     let view = SignIn {
+        providers: providers.collect(),
         to: text("to"),
         user: text("username"),
         has_users: call.state.auth().is_none_or(Auth::has_users),
@@ -66,7 +78,7 @@ fn refused(call: &Call<'_>, error: &LoginError) -> Reply {
 /// Ends the login on all members, because somebody may have copied the cookie.
 pub(super) async fn sign_out(call: Authorized) -> Result<Reply, Failure> {
     let ended = match session_token(&call.headers) {
-        Some(token) => call.auth()?.log_out(token, call.context.deadline).await,
+        Some(token) => end_login(call.auth()?, &call, token).await,
         None => Ok(None),
     };
     let reply = match ended {
@@ -85,11 +97,18 @@ pub(super) async fn sign_out(call: Authorized) -> Result<Reply, Failure> {
     Ok(reply.with_header(header::SET_COOKIE, no_session(&call)))
 }
 
+/// Returns the local user whose login has ended.
+async fn end_login(auth: &Auth, call: &Call<'_>, token: &str) -> Result<Option<String>, AccountError> {
+    auth.end_provider_session(token, call.peer.ip(), call.context.deadline)
+        .await?;
+    auth.log_out(token, call.context.deadline).await
+}
+
 /// Shows the form for a new password to everybody who has signed in.
 pub(super) async fn ask_password(call: Authorized) -> Result<Reply, Failure> {
     match visitor(&call) {
         Visitor::User(_) => Ok(page(change_password(&frame(&call, None), None))),
-        Visitor::Anybody | Visitor::SignedOut => Err(signed_out()),
+        Visitor::Anybody | Visitor::SignedOut | Visitor::External(_) => Err(signed_out()),
     }
 }
 
@@ -137,14 +156,25 @@ fn no_session(call: &Call<'_>) -> HeaderValue {
 
 /// A cookie that no script can read, and that browsers send only with requests that the console itself starts.
 fn cookie(call: &Call<'_>, name: &str, value: &str, kept: Duration) -> HeaderValue {
-    let folder = format!("{}/ui/", call.state.config.prefix.trim_end_matches('/'));
     // The origin tells whether the browser uses TLS, also if a proxy ends it.
     let origin = call.header(header::ORIGIN.as_str()).unwrap_or_default();
+    cookie_with(call, name, value, kept, SameSite::Strict, origin.starts_with("https:"))
+}
+
+pub(super) fn cookie_with(
+    call: &Call<'_>,
+    name: &str,
+    value: &str,
+    kept: Duration,
+    same_site: SameSite,
+    has_tls: bool,
+) -> HeaderValue {
+    let folder = format!("{}/ui/", call.state.config.prefix.trim_end_matches('/'));
     let cookie = Cookie::build((name, value))
         .path(folder)
         .max_age(kept.try_into().unwrap_or_default())
         .http_only(true)
-        .same_site(SameSite::Strict)
-        .secure(origin.starts_with("https:"));
+        .same_site(same_site)
+        .secure(has_tls);
     HeaderValue::try_from(cookie.to_string()).unwrap_or(HeaderValue::from_static("invalid="))
 }

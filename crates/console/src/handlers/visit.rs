@@ -10,7 +10,7 @@ use muster_http::call::Call;
 use muster_http::endpoint::ADMIN_READ;
 use muster_http::reply::Reply;
 use muster_http::sender::{cookie, session_token};
-use muster_model::{Access, Caller, NamespaceId, Resource};
+use muster_model::{Access, Caller, NamespaceId, Principal, Resource};
 use muster_operations::subscribers::whole_ms;
 use std::hash::{DefaultHasher, Hasher};
 use std::sync::Arc;
@@ -92,6 +92,11 @@ fn signed_in(call: &Call<'_>) -> Option<Arc<Caller>> {
 
 pub(super) fn visitor(call: &Call<'_>) -> Visitor {
     let caller = signed_in(call);
+    if let Some(Principal::External(external)) = caller.as_ref().map(|caller| &caller.principal)
+        && let Some(session) = &external.session
+    {
+        return Visitor::External(session.name.to_string());
+    }
     match caller.as_ref().and_then(|caller| caller.principal.user()) {
         Some(name) => Visitor::User(name.to_owned()),
         None if call.state.config.access == Mode::Open => Visitor::Anybody,

@@ -15,9 +15,9 @@ use tokio_rustls::server::TlsStream;
 use tokio_util::either::Either;
 
 /// How long a handshake may take. It needs three round trips, and ten seconds also cover lost packets on a bad line.
-const HANDSHAKE_WAIT: Duration = Duration::from_secs(10);
+pub(crate) const HANDSHAKE_WAIT: Duration = Duration::from_secs(10);
 /// The first byte of a TLS handshake record.
-const HANDSHAKE: u8 = 0x16;
+pub(crate) const HANDSHAKE: u8 = 0x16;
 /// How much of a request in plaintext is read before it is refused.
 const PLAINTEXT_BYTES_MAX: usize = 8 * 1024;
 

@@ -22,7 +22,7 @@ pub struct Config {
     pub plaintext_too: bool,
 }
 
-/// The protocol inside TLS.
+/// The protocol of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Protocol {
     /// HTTP/1.1.
@@ -32,7 +32,7 @@ pub enum Protocol {
 }
 
 impl Protocol {
-    pub(super) fn alpn(self) -> &'static [u8] {
+    pub(crate) fn alpn(self) -> &'static [u8] {
         match self {
             Protocol::Http => b"http/1.1",
             Protocol::Grpc => b"h2",

@@ -76,6 +76,7 @@ impl Settings {
         self.check_features(&mut wrong);
         let Wrong(mut wrong) = wrong;
         wrong.extend(issuers::check(&self.access.issuers, self.access.issuer.as_deref()));
+        wrong.extend(self.dns.check());
         wrong.extend(self.tls.check());
         wrong.extend(self.check_peer());
         wrong
@@ -115,6 +116,13 @@ impl Settings {
             "eureka.listen",
             "must differ from the other addresses; Eureka clients can also use `listen`",
         );
+        wrong.refuse_if(
+            self.dns
+                .listen
+                .is_some_and(|own| others.iter().any(|other| collide(own, *other))),
+            "dns.listen",
+            "must differ from the other addresses",
+        );
         let is_server = |text: &String| is_url(text) && !text.contains('?');
         wrong.refuse_if(
             !self.eureka.peers.iter().all(is_server),
@@ -138,6 +146,7 @@ impl Settings {
         for (key, networks) in [
             ("sources.exempt", &self.sources.exempt),
             ("udp.allowed", &self.udp.allowed),
+            ("dns.allowed", &self.dns.allowed),
             ("naming.probe_networks", &self.naming.probe_networks),
             ("collector.open_networks", &self.collector.open_networks),
         ] {
@@ -375,6 +384,10 @@ mod tests {
             ["sources.exempt"]
         );
         assert_eq!(refused(|s| s.udp.allowed = vec!["host".to_owned()]), ["udp.allowed"]);
+        assert_eq!(refused(|s| s.dns.listen = Some(s.listen)), ["dns.listen"]);
+        for domain in ["", ".", "a..b", "a b"] {
+            assert_eq!(refused(|s| s.dns.domain = domain.to_owned()), ["dns.domain"]);
+        }
         let page = |s: &mut Settings| s.http.allowed_origins = vec!["https://a/".to_owned()];
         assert_eq!(refused(page), ["http.allowed_origins"]);
         let issuer = |s: &mut Settings| s.access.issuer = Some("registry.example".to_owned());

@@ -1,8 +1,10 @@
 //! The settings for external issuers of tokens.
 
 use super::section::section;
-use muster_auth::{IssuerConfig, RoleRule};
+use anyhow::Context;
+use muster_auth::{ConsoleClient, IssuerConfig, RoleRule};
 use std::path::PathBuf;
+use std::time::Duration;
 
 section! {
     /// An identity provider or another server whose access tokens are accepted. Each issuer has a section of its own.
@@ -20,19 +22,91 @@ section! {
         /// A PEM file with the authority that signs the certificate of the issuer. Default: the public authorities that this machine
         /// knows.
         authority: Option<PathBuf> = None,
+        /// The id of the console as a client of the issuer. With it, people can
+        /// [sign in to the console](access-control.md#sign-in-with-an-identity-provider) there.
+        client_id: Option<String> = None,
+        /// A file with the secret of that client. Unset: it is a public client.
+        client_secret_file: Option<PathBuf> = None,
+        /// The URL of the console in browsers, such as `https://registry.example/nacos/ui/`. The redirect URI of the client is this URL
+        /// followed by `sign-in-callback`.
+        console_url: Option<String> = None,
+        /// How the form to sign in calls the issuer. Default: its host.
+        name: Option<String> = None,
+        /// The scopes that the console asks for. Some issuers name groups only with a scope such as `groups`.
+        scopes: Vec<String> = vec!["openid".to_owned(), "profile".to_owned()],
+        /// The URL at which the console gets tokens. Default: the `token_endpoint` in the metadata of the issuer, which must be on the same
+        /// server.
+        token_url: Option<String> = None,
+        /// The time that a login to the console lasts. Changes of an account at the issuer count from the next login on.
+        session_seconds: u64 = 3_600,
     }
 }
 
 impl IssuerSettings {
     /// `check` has refused rules that cannot be parsed.
-    pub(super) fn config(&self) -> IssuerConfig {
-        IssuerConfig {
+    pub(super) fn config(&self) -> anyhow::Result<IssuerConfig> {
+        Ok(IssuerConfig {
             url: self.url.clone(),
             audiences: self.audiences.clone(),
             roles: self.roles.iter().filter_map(|rule| RoleRule::parse(rule)).collect(),
             keys: self.keys.clone(),
             authority: self.authority.clone(),
-        }
+            console: self.console()?,
+        })
+    }
+
+    fn console(&self) -> anyhow::Result<Option<ConsoleClient>> {
+        let (Some(id), Some(console_url)) = (&self.client_id, &self.console_url) else {
+            return Ok(None);
+        };
+        let secret = self
+            .client_secret_file
+            .as_deref()
+            .map(muster_text::read_secret)
+            .transpose();
+        let host = self.url.split('/').nth(2).unwrap_or_default();
+        Ok(Some(ConsoleClient {
+            name: self.name.as_deref().unwrap_or(host).to_owned(),
+            id: id.clone(),
+            secret: secret.context("access.issuers: client_secret_file")?,
+            console_url: format!("{}/", console_url.trim_end_matches('/')),
+            scopes: self.scopes.clone(),
+            token_url: self.token_url.clone(),
+            session_ttl: Duration::from_secs(self.session_seconds),
+        }))
+    }
+
+    /// What is wrong with the settings for the console.
+    fn console_problem(&self) -> Option<&'static str> {
+        let Some(id) = &self.client_id else {
+            let has_others = self.client_secret_file.is_some() || self.console_url.is_some();
+            return has_others.then_some("`client_secret_file` and `console_url` need `client_id`");
+        };
+        let is_console = |url: &str| is_url(url) && !url.contains('?') && url.trim_end_matches('/').ends_with("/ui");
+        let rules = [
+            (!id.is_empty(), "`client_id` must not be empty"),
+            (
+                self.console_url.as_deref().is_some_and(is_console),
+                "`client_id` needs a `console_url` such as https://registry.example/nacos/ui/",
+            ),
+            (
+                !self.roles.is_empty(),
+                "`client_id` needs `roles`, because nobody can sign in without a role",
+            ),
+            (
+                self.scopes.iter().any(|scope| scope == "openid"),
+                "`scopes` must contain openid",
+            ),
+            (
+                self.token_url.as_deref().is_none_or(is_url),
+                "`token_url` must be a URL",
+            ),
+            (
+                (60..=86_400).contains(&self.session_seconds),
+                "`session_seconds` must be from 60 to 86400",
+            ),
+        ];
+        rules.into_iter().find(|(is_right, _)| !is_right).map(|(_, why)| why)
     }
 
     fn problem(&self) -> Option<String> {
@@ -46,6 +120,9 @@ impl IssuerSettings {
         // `https:` and `ann:secret@host` are no folders.
         if !is_url(keys) && keys.split('/').next().is_some_and(|start| start.contains([':', '@'])) {
             return Some(format!("{}: `keys` must be a URL or a file", self.url));
+        }
+        if let Some(why) = self.console_problem() {
+            return Some(format!("{}: {why}", self.url));
         }
         let wrong = self.roles.iter().find(|rule| RoleRule::parse(rule).is_none())?;
         Some(format!(
@@ -139,6 +216,39 @@ mod tests {
         assert_eq!(with(|issuer| issuer.keys = Some("ann:secret@a/keys".to_owned())), 1);
         assert_eq!(check(&[good.clone(), good.clone()], None).len(), 1);
         assert_eq!(check(&[good], Some("https://a")).len(), 1);
+    }
+
+    #[test]
+    fn a_client_for_the_console_needs_its_url_and_roles_and_does_not_print_its_secret() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), "top-secret\n").unwrap();
+        let good = IssuerSettings {
+            client_id: Some("console".to_owned()),
+            client_secret_file: Some(file.path().to_owned()),
+            console_url: Some("https://b/nacos/ui".to_owned()),
+            roles: vec!["groups=a -> b".to_owned()],
+            ..issuer("https://a/realms/shop")
+        };
+        assert_eq!(good.problem(), None);
+        let config = good.config().unwrap();
+        assert!(!format!("{config:?}").contains("top-secret"));
+        let client = config.console.unwrap();
+        assert_eq!(
+            [client.name, client.console_url, client.secret.unwrap()],
+            ["a", "https://b/nacos/ui/", "top-secret"]
+        );
+        let changes: [fn(&mut IssuerSettings); 5] = [
+            |issuer| issuer.client_id = None,
+            |issuer| issuer.console_url = Some("https://b".to_owned()),
+            |issuer| issuer.roles.clear(),
+            |issuer| issuer.scopes.clear(),
+            |issuer| issuer.session_seconds = 0,
+        ];
+        for change in changes {
+            let mut issuer = good.clone();
+            change(&mut issuer);
+            assert!(issuer.problem().is_some(), "{issuer:?}");
+        }
     }
 
     #[test]

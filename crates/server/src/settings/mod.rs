@@ -5,6 +5,7 @@
 //! each crate.
 
 mod check;
+mod dns;
 mod issuers;
 mod layers;
 pub(crate) mod log_filter;

@@ -77,6 +77,15 @@ impl Settings {
         self.grpc.listen.unwrap_or_else(|| self.above_listen(GRPC_PORT_OFFSET))
     }
 
+    /// Whether gRPC is accepted on the main port. By default only if that lets nobody in who could not connect otherwise.
+    pub fn grpc_on_main_port(&self) -> bool {
+        let ip = self.grpc_listen().ip();
+        let is_as_reachable = ip == self.listen.ip() || (ip.is_unspecified() && ip.is_ipv4() == self.listen.is_ipv4());
+        self.grpc
+            .on_main_port
+            .unwrap_or(is_as_reachable && !self.tls.demands_less_of_grpc())
+    }
+
     fn above_listen(&self, offset: u16) -> SocketAddr {
         let port = match self.listen.port() {
             0 => 0,
@@ -137,6 +146,7 @@ impl Settings {
         listeners
             .iter()
             .chain(&self.eureka.listen)
+            .chain(&self.dns.listen)
             .any(|address| !address.ip().to_canonical().is_loopback())
     }
 
@@ -151,7 +161,7 @@ impl Settings {
     }
 
     /// # Errors
-    /// The file with keys for tokens cannot be read, or a key is unsafe.
+    /// The file with keys for tokens or with the secret of a client cannot be read, or a key is unsafe.
     pub fn auth(&self) -> anyhow::Result<muster_auth::Config> {
         let given = &self.access;
         let token_secrets = match &given.token_secret_file {
@@ -172,7 +182,12 @@ impl Settings {
                 true => muster_auth::JwtType::Plain,
                 false => muster_auth::JwtType::AccessToken,
             },
-            issuers: given.issuers.iter().map(IssuerSettings::config).collect(),
+            issuers: given
+                .issuers
+                .iter()
+                .map(IssuerSettings::config)
+                .collect::<Result<_, _>>()?,
+            dns_role: Some(self.dns.role.clone()).filter(|_| self.dns.listen.is_some()),
             gateways: self.source_share().exempt,
             audit_file: given.audit_file.clone(),
             bootstrap_file: Some(self.data_dir.join("bootstrap-token")),
@@ -267,6 +282,11 @@ impl Settings {
             write_timeout: ms(self.grpc.write_timeout_ms),
             tls,
         }
+    }
+
+    /// `None` if DNS is off.
+    pub fn dns(&self) -> Option<muster_dns::Config> {
+        self.dns.config(self.source_share())
     }
 
     pub fn udp(&self) -> muster_udp::Config {
@@ -477,6 +497,37 @@ mod tests {
         };
         with_eureka.eureka.listen = Some("0.0.0.0:8761".parse().unwrap());
         assert_eq!(with_eureka.access_mode(), Mode::Enforced);
+        let mut with_dns = Settings::default();
+        with_dns.dns.listen = Some("10.0.0.1:8600".parse().unwrap());
+        assert_eq!(with_dns.access_mode(), Mode::Enforced);
+    }
+
+    #[test]
+    fn by_default_the_main_port_takes_no_grpc_clients_that_one_of_the_ports_would_keep_out() {
+        use crate::settings::TlsMode::{Mutual, Off, Tls};
+        let shares = |change: &dyn Fn(&mut Settings)| {
+            let mut settings = Settings::default();
+            settings.listen.set_ip([10, 0, 0, 1].into());
+            change(&mut settings);
+            settings.grpc_on_main_port()
+        };
+        assert!(shares(&|_| {}) && !shares(&|s| s.grpc.on_main_port = Some(false)));
+        assert!(shares(&|s| s.grpc.listen = "0.0.0.0:7000".parse().ok()));
+        assert!(!shares(&|s| s.grpc.listen = "127.0.0.1:9848".parse().ok()));
+        for (http, grpc, expected) in [
+            (Off, Tls, true),
+            (Tls, Mutual, true),
+            (Tls, Off, false),
+            (Mutual, Tls, false),
+        ] {
+            assert_eq!(
+                shares(&|s| (s.tls.http, s.tls.grpc) = (Some(http), Some(grpc))),
+                expected
+            );
+        }
+        assert!(!shares(
+            &|s| (s.tls.certificate, s.tls.grpc_plaintext_too) = (Some("tls.crt".into()), true)
+        ));
     }
 
     #[test]

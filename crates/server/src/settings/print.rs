@@ -1,5 +1,6 @@
 //! Prints the settings: the current ones for `--print-config`, and the description of all for `docs/config.md`.
 
+use super::dns::DnsSettings;
 use super::issuers::IssuerSettings;
 use super::layers::Layers;
 use super::peer::PeerSettings;
@@ -20,6 +21,7 @@ fn sections() -> Vec<(&'static str, &'static [&'static str], &'static [Field])> 
         "http": HttpSettings,
         "grpc": GrpcSettings,
         "eureka": EurekaSettings,
+        "dns": DnsSettings,
         "tls": TlsSettings,
         "access": AccessSettings,
         "peer": PeerSettings,

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
 /// Whether a listener uses TLS.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum TlsMode {
     /// No.
@@ -119,6 +119,13 @@ impl TlsSettings {
             client_authority: self.client_authority.clone().filter(|_| mode == TlsMode::Mutual),
             plaintext_too,
         })
+    }
+
+    /// Whether gRPC clients can connect without TLS or without a certificate, although HTTP clients cannot.
+    pub(super) fn demands_less_of_grpc(&self) -> bool {
+        let least = |(_, mode, _, plaintext_too)| if plaintext_too { TlsMode::Off } else { mode };
+        let [http, grpc] = self.listeners().map(least);
+        grpc < http
     }
 
     /// The TLS configuration of the HTTP server. `None` if it does not use TLS.

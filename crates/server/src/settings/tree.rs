@@ -1,5 +1,6 @@
 //! Declares all settings, in sections.
 
+use super::dns::DnsSettings;
 use super::issuers::IssuerSettings;
 use super::member_list::MemberList;
 use super::peer::PeerSettings;
@@ -78,6 +79,7 @@ section! {
         http: HttpSettings = HttpSettings::default(),
         grpc: GrpcSettings = GrpcSettings::default(),
         eureka: EurekaSettings = EurekaSettings::default(),
+        dns: DnsSettings = DnsSettings::default(),
         tls: TlsSettings = TlsSettings::default(),
         access: AccessSettings = AccessSettings::default(),
         peer: PeerSettings = PeerSettings::default(),
@@ -145,6 +147,9 @@ section! {
         /// The address for gRPC clients. Default: the address of `listen` with its port + 1000, which is where clients
         /// connect. If you change it, set `nacos.server.grpc.port.offset` in the clients.
         listen: Option<SocketAddr> = None,
+        /// Accept gRPC at the address of `listen`, too, with the same TLS and limits. See [one port](clients.md#one-port). Default: yes,
+        /// unless `grpc.listen` names another IP address than `listen`, or `[tls]` demands less of gRPC clients than of HTTP clients.
+        on_main_port: Option<bool> = None,
         /// The most open connections. Each client has one. Further connections are closed at once.
         connections_max: usize = 50_000,
         /// The largest message of a client. A larger one ends the connection. Nacos:

@@ -40,7 +40,7 @@ async fn first_frame(stream: &mut (impl AsyncReadExt + AsyncWriteExt + Unpin)) -
     Ok(head[3])
 }
 
-async fn grpc_in_tls(process: &Process, authority: &Authority) -> std::io::Result<u8> {
+async fn grpc_in_tls(address: &str, authority: &Authority) -> std::io::Result<u8> {
     let mut roots = RootCertStore::empty();
     roots
         .add(CertificateDer::from_pem_file(authority.ca()).unwrap())
@@ -49,13 +49,13 @@ async fn grpc_in_tls(process: &Process, authority: &Authority) -> std::io::Resul
         .with_root_certificates(roots)
         .with_no_client_auth();
     config.alpn_protocols = vec![b"h2".to_vec()];
-    let stream = TcpStream::connect(&process.grpc).await?;
+    let stream = TcpStream::connect(address).await?;
     let name = ServerName::try_from("127.0.0.1").unwrap();
     first_frame(&mut TlsConnector::from(Arc::new(config)).connect(name, stream).await?).await
 }
 
-async fn grpc_in_plaintext(process: &Process) -> std::io::Result<u8> {
-    first_frame(&mut TcpStream::connect(&process.grpc).await?).await
+async fn grpc_in_plaintext(address: &str) -> std::io::Result<u8> {
+    first_frame(&mut TcpStream::connect(address).await?).await
 }
 
 #[tokio::test]
@@ -75,8 +75,35 @@ async fn with_a_certificate_http_and_grpc_accept_only_tls() {
         }) => assert_eq!(message, "this port speaks TLS: ask by https"),
         other => panic!("{other:?}"),
     }
-    assert_eq!(grpc_in_tls(&process, &authority).await.unwrap(), SETTINGS);
-    assert!(grpc_in_plaintext(&process).await.is_err());
+    for address in [&process.grpc, &process.http] {
+        assert_eq!(grpc_in_tls(address, &authority).await.unwrap(), SETTINGS);
+        assert!(grpc_in_plaintext(address).await.is_err());
+    }
+}
+
+#[tokio::test]
+async fn grpc_clients_need_their_certificate_on_the_main_port_too_although_http_clients_need_none() {
+    let authority = Authority::new();
+    let (certificate, key) = authority.issue("server");
+    let mut arguments = flags(&[
+        ("--tls-certificate", &certificate),
+        ("--tls-key", &key),
+        ("--tls-client-authority", &authority.ca()),
+    ]);
+    arguments.extend(["--set=tls.http=tls", "--set=tls.http_plaintext_too=true"].map(str::to_owned));
+    let process = Process::start(&arguments);
+    assert_eq!(process.started["grpc_on_main_port"], true);
+    client(process.http.clone(), None).cluster_status().await.unwrap();
+    assert!(grpc_in_tls(&process.http, &authority).await.is_err());
+    assert!(grpc_in_plaintext(&process.http).await.is_err());
+}
+
+#[tokio::test]
+async fn both_ports_share_the_limit_of_grpc_connections() {
+    let process = Process::start(&["--set=grpc.connections_max=1".to_owned()]);
+    let mut held = TcpStream::connect(&process.http).await.unwrap();
+    assert_eq!(first_frame(&mut held).await.unwrap(), SETTINGS);
+    assert!(grpc_in_plaintext(&process.grpc).await.is_err());
 }
 
 #[tokio::test]
@@ -99,7 +126,11 @@ async fn with_a_client_authority_http_clients_need_a_certificate_and_grpc_client
     };
     assert!(asking(None).cluster_status().await.is_err());
     asking(Some(authority.issue("client"))).cluster_status().await.unwrap();
-    assert_eq!(grpc_in_tls(&process, &authority).await.unwrap(), SETTINGS);
+    assert_eq!(grpc_in_tls(&process.grpc, &authority).await.unwrap(), SETTINGS);
+    assert!(
+        grpc_in_tls(&process.http, &authority).await.is_err(),
+        "the main port still needs a certificate"
+    );
 }
 
 #[test]
@@ -133,7 +164,7 @@ async fn a_port_can_accept_connections_with_and_without_tls_and_the_node_stops_i
     arguments.extend(["--set", "tls.http=off", "--set", "tls.grpc_plaintext_too=true"].map(str::to_owned));
     let process = Process::start(&arguments);
     client(process.http.clone(), None).cluster_status().await.unwrap();
-    assert_eq!(grpc_in_tls(&process, &authority).await.unwrap(), SETTINGS);
+    assert_eq!(grpc_in_tls(&process.grpc, &authority).await.unwrap(), SETTINGS);
     let mut held = TcpStream::connect(&process.grpc).await.unwrap();
     assert_eq!(first_frame(&mut held).await.unwrap(), SETTINGS);
     let silent = TcpStream::connect(&process.grpc).await.unwrap();

@@ -1,0 +1,128 @@
+//! The records of a service. They are encoded once for each of its lists, and without their names, which are those of the queries.
+
+use crate::config::Config;
+use crate::names;
+use hickory_proto::rr::rdata::{SOA, SRV};
+use hickory_proto::rr::{Name, RData, Record, RecordType};
+use hickory_proto::serialize::binary::{BinEncodable, BinEncoder, NameEncoding};
+use muster_model::{Instance, InstanceKey, ServiceSnapshot};
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+/// The weight of the instance with the largest one. Weights are whole numbers, and HAProxy divides them by 256.
+const WEIGHT_MAX: f64 = 25_600.0;
+
+/// A record without its name.
+pub(crate) struct Encoded {
+    pub(crate) bytes: Vec<u8>,
+    /// For an SRV record, the record with the address of its target.
+    pub(crate) additional: Option<Vec<u8>>,
+}
+
+#[derive(Default)]
+pub(crate) struct Records {
+    a: Vec<Encoded>,
+    aaaa: Vec<Encoded>,
+    srv: Vec<Encoded>,
+    /// The instances that they name.
+    pub(crate) instances: BTreeSet<InstanceKey>,
+}
+
+impl Records {
+    pub(crate) fn of_service(snapshot: &ServiceSnapshot, config: &Config) -> Self {
+        let (used, mut records) = (used(snapshot), Self::default());
+        let weight_max = used.iter().map(|instance| instance.weight.get()).fold(0.0, f64::max);
+        let (mut addresses, mut targets) = (BTreeSet::new(), BTreeSet::new());
+        for instance in used {
+            let (key, ip) = (&instance.key, instance.key.host.ip().map(|ip| ip.to_canonical()));
+            let target = match ip {
+                Some(ip) => config.domain.0.prepend_label(names::of_address(ip).as_bytes()),
+                None if key.host.is_dns_name() => {
+                    Name::from_labels(key.host.as_str().split_terminator('.').map(str::as_bytes))
+                }
+                None => continue,
+            };
+            let Ok(target) = target else { continue };
+            records.instances.insert(key.clone());
+            if let Some(ip) = ip.filter(|ip| addresses.insert(*ip)) {
+                records.add_address(ip, config);
+            }
+            if targets.insert((target.clone(), key.port)) {
+                let weight = (instance.weight.get() / weight_max * WEIGHT_MAX).ceil() as u16;
+                records.srv.push(Encoded {
+                    bytes: encode(RData::SRV(SRV::new(0, weight.max(1), key.port, target)), config),
+                    additional: ip.map(|ip| encode(ip.into(), config)),
+                });
+            }
+        }
+        records
+    }
+
+    pub(crate) fn of_address(ip: IpAddr, config: &Config) -> Self {
+        let mut records = Self::default();
+        records.add_address(ip, config);
+        records
+    }
+
+    fn add_address(&mut self, ip: IpAddr, config: &Config) {
+        let records = if ip.is_ipv4() { &mut self.a } else { &mut self.aaaa };
+        records.push(Encoded {
+            bytes: encode(ip.into(), config),
+            additional: None,
+        });
+    }
+
+    pub(crate) fn of_type(&self, kind: RecordType) -> &[Encoded] {
+        match kind {
+            // One set is enough for ANY (RFC 8482).
+            RecordType::A | RecordType::ANY => &self.a,
+            RecordType::AAAA => &self.aaaa,
+            RecordType::SRV => &self.srv,
+            _ => &[],
+        }
+    }
+}
+
+/// The instances that get requests. Unhealthy ones do only if the service has a protection threshold, and it is reached.
+fn used(snapshot: &ServiceSnapshot) -> Vec<&Instance> {
+    let mut used: Vec<&Instance> = snapshot
+        .instances
+        .iter()
+        .map(|one| &**one)
+        .filter(|one| one.enabled)
+        .collect();
+    let (settings, healthy) = (&snapshot.settings, used.iter().filter(|one| one.healthy).count());
+    let is_protected = settings.protect_threshold > 0.0 && settings.protects(healthy, used.len());
+    used.retain(|one| (one.healthy || is_protected) && one.weight.get() > 0.0);
+    used
+}
+
+/// The SOA record of the domain. It says how long resolvers may remember that a name or record is missing (RFC 2308). Its other times
+/// are for secondary servers, and there are none.
+pub(crate) fn start_of_authority(config: &Config) -> Encoded {
+    let domain = &config.domain.0;
+    let soa = SOA::new(
+        domain.clone(),
+        domain.clone(),
+        1,
+        3_600,
+        600,
+        86_400,
+        config.ttl_seconds,
+    );
+    Encoded {
+        bytes: encode(RData::SOA(soa), config),
+        additional: None,
+    }
+}
+
+fn encode(data: RData, config: &Config) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    let mut encoder = BinEncoder::new(&mut bytes);
+    // The record will be at another place, so it must not point to any.
+    encoder.set_name_encoding(NameEncoding::Uncompressed);
+    let record = Record::from_rdata(Name::root(), config.ttl_seconds, data);
+    record.emit(&mut encoder).expect("a record with valid names is short");
+    // The name of the root has one byte.
+    bytes[1..].to_vec()
+}
