@@ -6,7 +6,7 @@
 import { spawn } from 'node:child_process'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer as createWebsite } from 'node:http'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -14,6 +14,7 @@ import { join } from 'node:path'
 import { after, before, test as runTest } from 'node:test'
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
+import { startBalancer, startProvider } from './provider.mjs'
 
 const { MUSTER, CHROMIUM, SCREENSHOTS, FIGURES } = process.env
 const installed = createRequire(new URL('.cache/package.json', import.meta.url))
@@ -558,6 +559,78 @@ test('an administrator signs in, and gives somebody a role with a permission', a
   await tab.getByRole('link', { name: 'Events' }).click()
   await row(tab, 'create user anna').waitFor()
   await accessible(tab)
+})
+
+test('people sign in at an identity provider through any node, and a local administrator while it is down', async t => {
+  const own = await freePort(), secret = 'a+secret/of:the console', data = join(folder, 'provider')
+  // The login begins at the first node, comes back to the second, and is used at the third.
+  const balancer = await startBalancer(path => own + (path.includes('/sign-in-with') ? 0 : path.includes('/sign-in-callback') ? 10 : 20))
+  const ui = `${balancer.url}/nacos/ui/`, provider = await startProvider(secret, `${ui}sign-in-callback`)
+  writeFileSync(join(folder, 'secret'), secret)
+  const issuer = `url="${provider.url}",name="Acme",client_id="console",client_secret_file="${folder}/secret",console_url="${ui}",`
+    + 'scopes=["openid","profile","groups"],roles=["groups=platform -> ROLE_ADMIN"]'
+  const options = ['--base-port', own, '--data-dir', data, '--set', 'access.mode=enforced', '--set', `access.issuers=[{${issuer}}]`]
+  // Without the proxies of this machine.
+  const nodes = spawn(MUSTER, ['dev', ...options], { stdio: 'ignore', env: {} })
+  t.after(async () => {
+    for (const server of [balancer, provider]) server.stop()
+    if (nodes.kill('SIGINT')) await once(nodes, 'exit')
+  })
+  for (const node of [0, 10, 20]) await until('a node is ready', async () => (await fetch(`http://127.0.0.1:${own + node}/health/ready`)).ok)
+  const created = await fetch(`http://127.0.0.1:${own}/nacos/v3/auth/user/admin`, { method: 'POST', body: new URLSearchParams({ password: 'local' }) })
+  assert.equal(created.status, 200)
+
+  const visit = async path => {
+    const context = await browser.newContext({ locale: 'en-US' })
+    t.after(() => context.close())
+    context.setDefaultTimeout(LONG)
+    // The pages of the provider ask for a font.
+    await context.route(url => !url.hostname.startsWith('127.'), route => route.abort())
+    const tab = await context.newPage()
+    await tab.goto(ui + path, { waitUntil: 'commit' })
+    return tab
+  }
+  const signIn = async (tab, person) => {
+    await tab.getByRole('link', { name: 'Sign in with Acme' }).click()
+    await tab.getByPlaceholder('Enter any login').fill(person)
+    await tab.getByPlaceholder('and password').fill('any')
+    await tab.getByRole('button', { name: 'Sign-in' }).click()
+    await tab.getByRole('button', { name: 'Continue' }).click()
+  }
+
+  const tab = await visit('access?tab=roles')
+  await tab.getByRole('link', { name: 'Sign in with Acme' }).waitFor()
+  await accessible(tab)
+  if (SCREENSHOTS) await tab.screenshot({ path: join(SCREENSHOTS, 'sign-in-with-provider.png') })
+  const callback = tab.waitForRequest(/\/sign-in-callback\?/)
+  await signIn(tab, 'platform')
+  await tab.waitForURL(`${ui}access?tab=roles`)
+  const session = (await tab.context().cookies(ui)).find(({ name }) => name === 'muster_session')
+  const status = async () => (await fetch(`http://127.0.0.1:${own}/nacos/ui/nodes`, { headers: { cookie: `muster_session=${session.value}` } })).status
+  await until('the login counts at another node', async () => await status() === 200)
+  await tab.getByRole('button', { name: 'platform@acme' }).click()
+  await tab.getByRole('button', { name: 'Sign out' }).click()
+  await until('a copy of the cookie is refused', async () => await status() === 403)
+
+  const other = await visit((await callback).url().slice(ui.length))
+  await other.getByRole('alert').getByText('this browser has not begun this login').waitFor()
+  await signIn(other, 'guest')
+  await other.getByRole('alert').getByText('your account has no role here').waitFor()
+
+  const misled = await visit(`sign-in?to=${provider.url}/elsewhere`)
+  await signIn(misled, 'platform')
+  await misled.waitForURL(`${ui}services`)
+
+  provider.stop()
+  const local = await visit('sign-in?to=nodes')
+  await local.getByLabel('User', { exact: true }).fill('nacos')
+  await local.getByLabel('Password').fill('local')
+  await local.getByRole('button', { name: 'Sign in' }).click()
+  await local.waitForURL(`${ui}nodes`)
+  await misled.getByRole('link', { name: 'Nodes', exact: true }).click()
+  await misled.waitForURL(`${ui}nodes`)
+  const logs = readdirSync(data, { recursive: true }).filter(name => name.endsWith('.log')).map(name => readFileSync(join(data, name), 'utf8'))
+  assert.ok(logs.length >= 3 && logs.every(log => !log.includes('secret/of') && !log.includes('secret%2Fof')))
 })
 
 test('the pages for administrators are accessible in Chinese, too', async t => {

@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# Uses muster through the programs around it: `run.sh MUSTER [TEST ...]`, where MUSTER is the program. A TEST is a file without `.py`,
+# such as test_dns. Everything runs on loopback.
+#
+#   test_dns         dig, unbound, HAProxy and nginx find instances by their names
+#   test_prometheus  Prometheus finds and scrapes instances
+#   test_one_port    Nacos's clients for Java, Go and Python use one port of HAProxy while all nodes restart; needs a JDK, mvn and go
+set -euo pipefail
+MUSTER=$(realpath "${1:?run.sh MUSTER [TEST ...]}")
+shift
+cd "$(dirname "$0")"
+[ $# -gt 0 ] || set -- test_dns test_prometheus test_one_port
+./install.sh
+if [[ $* == *test_one_port* ]]; then
+  ../compat/install.sh java2 go2 python-3
+  clients=$PWD/../compat/.cache
+  javac --release 11 -cp "$clients/java2/3/lib/*" -d .cache/classes clients/Client.java
+  # With the versions that the compatibility tests pin.
+  (cd ../compat/go2 && GOPATH="$clients/go" GOFLAGS="-mod=readonly -modcacherw" GOTOOLCHAIN=local \
+    go build -o ../../infra/.cache/go-client ../../infra/clients/client.go)
+fi
+root=$PWD/.cache/root/usr
+LD_LIBRARY_PATH=$(echo "$root"/lib/*-linux-*)
+export MUSTER LD_LIBRARY_PATH PATH=$root/bin:$root/sbin:$PATH:/usr/sbin
+exec python3 -B -m unittest --verbose "$@"
