@@ -27,6 +27,7 @@ mod beside;
 mod config_speed;
 mod configs;
 mod deployment;
+mod dns;
 mod fan_out;
 mod fetch;
 mod grpc_push;
@@ -88,6 +89,8 @@ enum What {
     Logins(logins::Logins),
     /// Measure the memory of a node that collects very many spans, and the delay of beats meanwhile
     Spans(spans::Spans),
+    /// Compare DNS with a constant answer under dnsperf, and measure the time from a change to the answers
+    Dns(dns::Dns),
     /// Count the CPU instructions of calls with callgrind
     Instructions(instructions::Instructions),
     /// Answer every call with the same bytes
@@ -213,6 +216,7 @@ async fn main() -> Result<()> {
         What::Import(import) => import.run().await,
         What::Logins(logins) => logins.run().await,
         What::Spans(spans) => spans.run().await,
+        What::Dns(dns) => dns.run().await,
         What::Instructions(instructions) => instructions.run().await,
         What::Constant { http, grpc } => muster_benches::constant::serve(http, grpc).await,
     }
