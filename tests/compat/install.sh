@@ -116,7 +116,7 @@ install_zipkin_java() {
 }
 
 # What lies in a folder of its own and says itself how it is installed.
-for own in dubbo eureka hoxton java2 nacos spring; do
+for own in collector dubbo eureka hoxton java2 nacos spring; do
   # shellcheck source=/dev/null
   if [ -f "$own/install.sh" ]; then . "$own/install.sh"; fi
 done
@@ -147,6 +147,7 @@ install_one() {
     eureka-netflix-*) install_eureka_netflix "${1#eureka-netflix-}" ;;
     eureka-node) install_node eureka-node eureka ;;
     nacos-*) install_nacos "${1#nacos-}" ;;
+    collector) install_collector ;;
     zipkin) install_zipkin ;;
     zipkin-java) install_zipkin_java ;;
     eureka-python) install_python eureka-python eureka/requirements.txt ;;

@@ -83,7 +83,8 @@ async function sendSpans() {
   const spans = [
     { traceId: TRACE, id: '1', kind: 'SERVER', name: 'get /find', timestamp, duration: 90000, localEndpoint },
     { traceId: TRACE, id: '2', parentId: '1', kind: 'CLIENT', name: 'ask', timestamp: timestamp + 1000, duration: 80000, localEndpoint,
-      remoteEndpoint: { serviceName: 'search' }, tags: { error: 'timeout' } },
+      remoteEndpoint: { serviceName: 'search' }, tags: { error: 'timeout' },
+      annotations: [{ timestamp: timestamp + 81000, value: '"exception":{"stack":"Timeout\\n at find"}' }] },
     { traceId: '1', id: '1', kind: 'SERVER', name: 'get /', timestamp, duration: 7000, localEndpoint },
   ]
   const { status } = await fetch(`http://127.0.0.1:${port}/api/v2/spans`, { method: 'POST', body: JSON.stringify(spans) })
@@ -93,7 +94,7 @@ async function sendSpans() {
 before(async () => {
   port = await freePort()
   folder = mkdtempSync(join(tmpdir(), 'muster-console-'))
-  const options = ['--demo', '--base-port', port, '--data-dir', folder, '--set', 'collector.enabled=true']
+  const options = ['--demo', '--base-port', port, '--data-dir', folder]
   cluster = spawn(MUSTER, ['dev', ...options], { stdio: ['ignore', 'inherit', 'inherit'] })
   await until('the shop is registered', async () => (await (await api(0, '/v1/ns/instance/list?serviceName=web')).json()).hosts.length === 14)
   await until('the shop has its configurations', async () => (await api(0, '/v1/cs/configs?tenant=test&group=DEFAULT_GROUP&dataId=orders.yaml')).ok)
@@ -147,7 +148,7 @@ const PAGES = [
   'instances?name=search&address=10.4.5.12:8080&address=10.4.5.13:8080&act=disable',
   'instances?name=search&address=10.4.5.12:8080&act=weight', 'instances?name=search&address=10.4.5.12:8080&act=metadata', 'drain?name=search&address=10.4.5.12:8080',
   'services?q=10.4.5.12', 'address?host=10.4.5.12', 'new-service', 'check?name=search&cluster=DEFAULT', 'namespaces', 'namespace', 'connect', 'connect?name=search&with=go', 'nodes', 'add-node', 'remove-node?id=2', 'switches', 'switch?entry=check', 'compare', 'sign-in',
-  'map', 'map?name=search', 'traces', `trace?id=${TRACE}`, 'delete-service?name=search', 'delete-namespace?id=dev', 'leader?to=1',
+  'map', 'map?name=search', 'traces', 'statistics', 'statistics?service=web', `trace?id=${TRACE}`, 'delete-service?name=search', 'delete-namespace?id=dev', 'leader?to=1',
   'configs', 'configs?q=timeout', 'config?id=orders.yaml', 'config?id=orders.yaml&tab=history', 'config?id=orders.yaml&tab=clients',
   'edit-config?id=orders.yaml', 'config-diff?id=orders.yaml&to=2', 'config-act?id=orders.yaml&act=rollback&version=1', 'compare-configs?with=test',
   'import-configs',
@@ -502,13 +503,28 @@ test('after a link to other rows, the search and the options belong to them', as
 
 test('a trace is found by its error, and the map shows the call that has failed', async t => {
   const tab = await open(t, 'traces')
-  assert.equal(await tab.locator('tbody tr').count(), 2)
-  await tab.getByRole('searchbox').fill('error')
+  await tab.getByRole('searchbox').fill('error=timeout')
   await until('one trace is left', async () => await tab.locator('tbody tr').count() === 1)
   await tab.getByRole('link', { name: 'web get /find' }).click()
   await row(tab, 'ask').getByText('failed').waitFor()
+  await tab.getByText('exception').click()
+  await tab.getByText('at find').waitFor()
+  assert.deepEqual(await tab.locator('.axis text').allTextContents(), ['0', '20.0 ms', '40.0 ms', '60.0 ms', '80.0 ms'])
+  const [file] = await Promise.all([tab.waitForEvent('download'), tab.getByRole('link', { name: 'Download JSON' }).click()])
+  assert.equal(JSON.parse(readFileSync(await file.path(), 'utf8')).length, 2)
   await tab.goto(page('map?name=search'))
   await row(tab, 'failed: 1').waitFor()
+})
+
+test('the statistics of the demo lead to the traces of one operation', async t => {
+  const tab = await open(t, 'statistics')
+  await until('the demo has traces', async () => await tab.reload() && await row(tab, 'payments').count() === 1)
+  await tab.getByRole('link', { name: 'web', exact: true }).click()
+  await row(tab, 'post /checkout').getByRole('link', { name: '%' }).click()
+  await row(tab, 'failed').first().waitFor()
+  await tab.getByRole('searchbox').fill('')
+  await tab.getByLabel('Operation').selectOption('get /find')
+  await until('one trace is left', async () => await tab.locator('tbody tr').count() === 1)
 })
 
 // The first call creates the administrator.

@@ -9,9 +9,14 @@ use anyhow::Context;
 /// Each file in `proto/` with the file that is generated from it.
 const FILES: &[(&str, &str)] = &[
     ("client/nacos_grpc_service.proto", "crates/wire/src/grpc/proto.rs"),
+    (
+        "client/skywalking.proto",
+        "crates/collector/src/formats/skywalking_proto.rs",
+    ),
     ("disk/auth.proto", "crates/auth/src/proto.rs"),
     ("disk/naming.proto", "crates/naming/src/proto.rs"),
     ("disk/persistent.proto", "crates/persistent/src/proto.rs"),
+    ("peer/collector.proto", "crates/collector/src/proto.rs"),
     ("peer/consensus.proto", "crates/consensus/src/proto.rs"),
     ("peer/ephemeral.proto", "crates/ephemeral/src/proto.rs"),
     ("peer/membership.proto", "crates/membership/src/proto.rs"),
@@ -87,6 +92,11 @@ fn builder(name: &str) -> tonic_prost_build::Builder {
             .build_server(false)
             // Our own `Any`, whose value is not copied out of the received buffer.
             .extern_path(".google.protobuf.Any", "crate::grpc::Any"),
+        // Agents also send these messages as JSON.
+        "client/skywalking.proto" => builder
+            .message_attribute(".", "#[derive(serde::Deserialize)]")
+            .message_attribute(".", "#[serde(default, rename_all = \"camelCase\")]")
+            .field_attribute(".", "#[serde(deserialize_with = \"super::json::lenient\")]"),
         // Fields of the type `bytes` share the buffer that they were decoded from. In other files they are copied into a `Vec`.
         "disk/persistent.proto" | "peer/consensus.proto" | "peer/peer.proto" => builder.bytes("."),
         "peer/operations.proto" => builder.type_attribute("IdRecord", "#[derive(PartialOrd, Ord)]"),

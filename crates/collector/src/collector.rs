@@ -1,15 +1,23 @@
-//! [`Collector`] is the handle to the stored spans, which all requests share.
+//! [`Collector`] is the handle to the spans of this node, which all requests share.
 
-use crate::body::{Error, Sent};
+use crate::answers::answer;
+use crate::formats::{Error, Sent, zipkin_proto};
+use crate::journal::{Journal, JournalConfig, Records};
 use crate::metrics::{self, BYTES, SPANS};
-use crate::search::{Search, Window};
+use crate::proto::{Answer, Question};
 use crate::store::{Outcome, Store};
-use crate::trace::{Trace, started_us};
+use crate::worker::{Busy, Queue, Worker};
+use bytes::Bytes;
+use muster_net::turns::Turns;
 use muster_runtime::SourceShare;
-use muster_telemetry::TraceId;
-use parking_lot::Mutex;
-use std::collections::BTreeSet;
+use muster_transport::{HandlerError, Route, Transport};
+use prost::Message;
 use std::net::IpAddr;
+use std::sync::{Arc, OnceLock};
+use std::time::Instant;
+
+/// The most that a member gets in one answer. The outlines of all spans in the default memory fit.
+const ANSWER_BYTES_MAX: usize = 12 << 20;
 
 #[derive(Clone, Debug)]
 pub struct Config {
@@ -17,8 +25,10 @@ pub struct Config {
     pub bytes_max: usize,
     /// The part of it that one address can keep while others need it.
     pub source_share: SourceShare,
-    /// The tags whose values [`Collector::tag_values`] lists.
+    /// The tags whose values are listed for a search.
     pub tag_keys: Vec<String>,
+    /// `None` if spans are kept only in memory.
+    pub journal: Option<JournalConfig>,
 }
 
 impl Default for Config {
@@ -27,135 +37,109 @@ impl Default for Config {
             bytes_max: 64 << 20,
             source_share: SourceShare::default(),
             tag_keys: Vec::new(),
+            journal: None,
         }
     }
 }
 
-/// The stored spans. Questions about many traces take some time, so ask them from `long_work`.
-#[derive(Debug)]
+/// The spans of this node. A [`Reader`](crate::Reader) asks about those of all members.
 pub struct Collector {
-    tag_keys: Vec<String>,
-    store: Mutex<Store>,
+    pub(crate) tag_keys: Vec<String>,
+    pub(crate) worker: Worker<Kept>,
+    /// One reader at a time, because the answers of all members can be long.
+    pub(crate) readers: Turns,
+    pub(crate) peers: OnceLock<Arc<dyn Transport>>,
+}
+
+/// What the worker owns.
+pub(crate) struct Kept {
+    pub(crate) store: Store,
+    journal: Option<Journal>,
 }
 
 impl Collector {
+    /// Begins to load the spans from the disk. Requests wait until that is done.
     pub fn new(config: Config) -> Self {
         metrics::register();
         Self {
-            tag_keys: config.tag_keys,
-            store: Mutex::new(Store::new(config.bytes_max, config.source_share)),
+            tag_keys: config.tag_keys.clone(),
+            readers: Turns::new(&config.source_share),
+            worker: Worker::start(move || Kept::load(config)),
+            peers: OnceLock::new(),
         }
     }
 
-    /// Stores spans that `source` has sent. Returns the number of those that were not stored. A metric counts them, too.
-    ///
-    /// # Errors
-    /// [`Error`]: nothing was stored.
-    pub fn receive(&self, source: IpAddr, sent: &Sent<'_>) -> Result<usize, Error> {
-        let (spans, too_long) = sent.decode()?;
-        SPANS
-            .with_label_values(&[Outcome::TooLong.label()])
-            .inc_by(too_long as u64);
-        let mut dropped = too_long;
-        let mut store = self.store.lock();
-        for span in spans {
-            let outcome = store.add(source, span);
-            SPANS.with_label_values(&[outcome.label()]).inc();
-            dropped += usize::from(outcome != Outcome::Stored);
-        }
-        BYTES.set(store.bytes() as i64);
-        Ok(dropped)
+    /// Stores spans that `source` has sent. Returns the number of those that were not stored, or why none was.
+    pub(crate) async fn receive(&self, source: IpAddr, sent: Sent, now: Instant) -> Result<Result<usize, Error>, Busy> {
+        let storing = move |kept: &mut Kept| kept.receive(source, &sent, now);
+        self.worker.run(Queue::Spans, storing).await
     }
 
-    /// The services that have reported spans, sorted.
-    pub fn services(&self) -> Vec<String> {
-        self.store.lock().names().services()
-    }
-
-    /// The names of the spans of a service, sorted.
-    pub fn span_names(&self, service: &str) -> Vec<String> {
-        self.store.lock().names().spans_of(service)
-    }
-
-    /// The services on the other side of calls of a service, sorted.
-    pub fn remote_services(&self, service: &str) -> Vec<String> {
-        self.store.lock().names().remote_of(service)
-    }
-
-    /// The newest traces that fit.
-    pub fn search(&self, search: &Search) -> Vec<Trace> {
-        // The lock is held only while the traces are listed.
-        let traces = self.store.lock().traces(search.service.as_deref());
-        search.select(traces)
-    }
-
-    pub fn trace(&self, id: TraceId) -> Option<Trace> {
-        self.store.lock().trace(id)
-    }
-
-    /// The traces that began in a part of the past.
-    pub fn traces_in(&self, window: Window) -> Vec<Trace> {
-        let mut traces = self.store.lock().traces(None);
-        traces.retain(|trace| started_us(trace).is_some_and(|at_us| window.contains(at_us)));
-        traces
-    }
-
-    /// The tags whose values are listed for a search.
-    pub fn tag_keys(&self) -> &[String] {
-        &self.tag_keys
-    }
-
-    /// The values of one of these tags in all spans, sorted.
-    pub fn tag_values(&self, key: &str) -> Vec<String> {
-        if !self.tag_keys.iter().any(|known| known == key) {
-            return Vec::new();
-        }
-        let traces = self.store.lock().traces(None);
-        let spans = traces.iter().flat_map(|trace| trace.iter());
-        let values: BTreeSet<&String> = spans.filter_map(|span| span.tags.get(key)).collect();
-        values.into_iter().cloned().collect()
+    async fn respond(&self, body: Bytes) -> Result<Bytes, HandlerError> {
+        let about = Question::decode(body).ok().and_then(|question| question.about);
+        let about = about.ok_or_else(|| HandlerError::Failed("the question is not known".to_owned()))?;
+        let answering = move |kept: &mut Kept| answer(&kept.store, &about, ANSWER_BYTES_MAX).encode_to_vec().into();
+        let answered = self.worker.run(Queue::Questions, answering).await;
+        answered.map_err(|busy| HandlerError::Failed(busy.to_string()))
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// Answers the other members, and lets `collector` ask them. A node without a collector tells them that it has no spans, so that they
+/// can tell it from a node that does not answer.
+pub fn join(collector: Option<&Arc<Collector>>, transport: &Arc<dyn Transport>) {
+    // Weak, because the collector owns the transport, which owns the handler.
+    let weak = collector.map(Arc::downgrade);
+    let respond = move |_, body: Bytes| {
+        let collector = weak.as_ref().map(|weak| weak.upgrade().ok_or(HandlerError::NotReady));
+        async move {
+            match collector {
+                Some(collector) => collector?.respond(body).await,
+                None => Ok(Bytes::from(Answer::default().encode_to_vec())),
+            }
+        }
+    };
+    transport.serve(Route::Traces, Arc::new(respond));
+    if let Some(collector) = collector {
+        let _ = collector.peers.set(transport.clone());
+    }
+}
 
-    fn send(collector: &Collector, body: &str) -> Result<usize, Error> {
-        let sent = Sent {
-            bytes: body.as_bytes(),
-            is_gzip: false,
-            is_otlp: false,
-            is_protobuf: false,
-            bytes_max: 1_000,
+impl Kept {
+    fn load(config: Config) -> Self {
+        let mut store = Store::new(config.bytes_max, config.source_share);
+        let replay = |source, span| {
+            store.add(source, span);
         };
-        collector.receive([10, 0, 0, 1].into(), &sent)
+        let journal = config.journal.map(|config| Journal::open(config, replay));
+        BYTES.set(store.bytes() as i64);
+        Self { store, journal }
     }
 
-    #[test]
-    fn a_body_with_a_wrong_span_changes_nothing() {
-        let collector = Collector::new(Config::default());
-        let right = r#"{"traceId":"1","id":"1","name":"get","localEndpoint":{"serviceName":"shop"},"remoteEndpoint":{"serviceName":"db"}}"#;
-        assert!(send(&collector, &format!(r#"[{right},{{"traceId":"1"}}]"#)).is_err());
-        assert!(collector.services().is_empty());
-        assert_eq!(send(&collector, &format!("[{right}]")), Ok(0));
-        assert_eq!(collector.services(), ["shop"]);
-        assert_eq!(
-            (collector.span_names("shop"), collector.remote_services("shop")),
-            (vec!["get".to_owned()], vec!["db".to_owned()])
-        );
-        assert!(collector.span_names("db").is_empty());
-    }
-
-    #[test]
-    fn only_the_values_of_configured_tags_are_listed() {
-        let collector = Collector::new(Config {
-            tag_keys: vec!["zone".to_owned()],
-            ..Config::default()
-        });
-        let span = |zone: &str| format!(r#"{{"traceId":"1","id":"1","tags":{{"zone":"{zone}","user":"ann"}}}}"#);
-        send(&collector, &format!("[{},{},{}]", span("b"), span("a"), span("b"))).unwrap();
-        assert_eq!(collector.tag_values("zone"), ["a", "b"]);
-        assert!(collector.tag_values("user").is_empty());
+    fn receive(&mut self, source: IpAddr, sent: &Sent, now: Instant) -> Result<usize, Error> {
+        let batch = sent.decode()?;
+        let mut dropped = 0;
+        let mut count = |outcome: Outcome, spans: usize| {
+            SPANS.with_label_values(&[outcome.label()]).inc_by(spans as u64);
+            dropped += if outcome == Outcome::Stored { 0 } else { spans };
+        };
+        count(Outcome::Invalid, batch.invalid);
+        count(Outcome::TooLong, batch.too_long);
+        let (mut records, mut encoded) = (Records::of(source), Vec::new());
+        for span in batch.spans {
+            encoded.clear();
+            if self.journal.is_some() {
+                zipkin_proto::encode(&span, &mut encoded);
+            }
+            let outcome = self.store.add(source, span);
+            count(outcome, 1);
+            if outcome == Outcome::Stored {
+                records.add(&encoded);
+            }
+        }
+        BYTES.set(self.store.bytes() as i64);
+        if let Some(journal) = &mut self.journal {
+            journal.append(records, now);
+        }
+        Ok(dropped)
     }
 }

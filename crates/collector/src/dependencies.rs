@@ -1,6 +1,7 @@
 //! Finds out from traces which service calls which, by the rules of Zipkin.
 
-use crate::trace::{Trace, local_name, remote_name};
+use crate::statistics::percentiles;
+use crate::trace::{Trace, has_failed, local_name, remote_name};
 use crate::tree::{Node, tree};
 use muster_telemetry::zipkin::Kind;
 use serde::Serialize;
@@ -25,7 +26,7 @@ fn is_zero(count: &u64) -> bool {
 }
 
 /// Counts the calls between services in these traces. The result is sorted by the names.
-pub fn dependencies(traces: &[Trace]) -> Vec<Link> {
+pub(crate) fn dependencies(traces: &[Trace]) -> Vec<Link> {
     let mut counts: BTreeMap<(String, String), Counted> = BTreeMap::new();
     for trace in traces {
         let nodes = tree(trace);
@@ -43,7 +44,7 @@ pub fn dependencies(traces: &[Trace]) -> Vec<Link> {
         child,
         call_count: counted.calls,
         error_count: counted.errors,
-        p95_us: p95(counted.durations_us),
+        p95_us: percentiles(counted.durations_us, [95])[0],
     };
     counts.into_iter().map(link).collect()
 }
@@ -55,22 +56,12 @@ struct Counted {
     durations_us: Vec<u64>,
 }
 
-fn p95(mut durations: Vec<u64>) -> Option<u64> {
-    durations.sort_unstable();
-    let count = (durations.len() * 95).div_ceil(100);
-    durations.get(count.checked_sub(1)?).copied()
-}
-
 struct Call<'n> {
     parent: &'n str,
     child: &'n str,
     failed: bool,
     /// That of the caller, if it is known.
     duration_us: Option<u64>,
-}
-
-fn failed(node: &Node) -> bool {
-    node.span.tags.contains_key("error")
 }
 
 /// The calls in one trace. A call that both sides have reported counts once.
@@ -96,7 +87,7 @@ fn calls(nodes: &[Node]) -> Vec<Call<'_>> {
             Kind::Server | Kind::Consumer => (remote, local),
             Kind::Client | Kind::Producer => (local, remote),
         };
-        let (mut failed, mut duration_us) = (failed(node), node.span.duration_us);
+        let (mut failed, mut duration_us) = (has_failed(&node.span), node.span.duration_us);
         // A message has a broker between both sides, so its span names both.
         if let (Kind::Client | Kind::Server, Some(caller)) = (kind, caller)
             && let Some(name) = local_name(&nodes[caller].span)
@@ -116,7 +107,7 @@ fn calls(nodes: &[Node]) -> Vec<Call<'_>> {
                 });
             }
             if nodes[caller].span.kind == Some(Kind::Client) && node.parent == Some(caller) {
-                failed |= self::failed(&nodes[caller]);
+                failed |= has_failed(&nodes[caller].span);
                 duration_us = nodes[caller].span.duration_us.or(duration_us);
             }
         }

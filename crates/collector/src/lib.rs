@@ -1,33 +1,47 @@
 //! A small collector of traces. It keeps the spans that clients send, and answers questions about them.
 //!
-//! Everything is in the memory of one node. When it is full, the oldest traces are deleted. [`api()`] serves it with the APIs of
-//! Zipkin and OpenTelemetry.
+//! Each node keeps what it has received in a limited memory, and a copy on its disk. When the memory is full, the oldest traces are
+//! deleted. A trace can have parts on several nodes, so a [`Reader`] asks all members and joins their parts (ADR 025).
 //!
 //! ```text
-//! body ──> decode ──> store ──> traces ──> Search        which traces fit
-//!                       │                ├> tree          the spans of a trace under their parents
-//!                       └> names         └> dependencies  which service calls which
+//! api, grpc ──> formats ──> store ──> answers ──> Reader ──> Search        which traces fit
+//!                             │     (each member)        ├─> tree          the spans of a trace under their parents
+//!                             └> journal                 ├─> dependencies  which service calls which
+//!                                                        └─> statistics    rate, errors and durations
 //! ```
+//!
+//! One `worker` thread with a low priority does all this work, so that no number of spans delays the registry.
 //!
 //! Clients can shorten the id of a trace to its lower 64 bits. So spans belong to one trace if these bits are equal, and the upper
 //! ones are equal or absent.
 
+mod answers;
 mod api;
-mod body;
 mod collector;
 mod dependencies;
+mod formats;
+mod grpc;
+mod journal;
 mod metrics;
 mod names;
-mod protobuf;
+mod proto;
+mod reader;
 mod search;
+mod statistics;
 mod store;
 mod trace;
 mod tree;
+mod worker;
 
-pub use api::api;
-pub use body::{Error, Sent};
-pub use collector::{Collector, Config};
-pub use dependencies::{Link, dependencies};
+pub use api::apis;
+pub use collector::{Collector, Config, join};
+pub use dependencies::Link;
+pub use formats::{BODY_BYTES_MAX, Batch, Compression, Error, Format, Sent};
+pub use grpc::{GrpcConfig, GrpcPort};
+pub use journal::JournalConfig;
+pub use reader::{Missing, READ_WITHIN, Reader};
 pub use search::{Condition, Search, TooManyConditions, Window};
-pub use trace::{Trace, local_name, remote_name};
+pub use statistics::{Figures, Statistics};
+pub use trace::{Trace, has_failed, local_name, remote_name};
 pub use tree::{Node, tree};
+pub use worker::Busy;

@@ -2,7 +2,7 @@
 
 use crate::trace::{local_name, remote_name};
 use muster_telemetry::zipkin::Span;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The services that have reported the stored spans.
 #[derive(Debug, Default)]
@@ -10,8 +10,8 @@ pub(crate) struct Names(BTreeMap<Box<str>, OfService>);
 
 #[derive(Debug, Default)]
 struct OfService {
-    /// The numbers of its traces.
-    traces: BTreeSet<u64>,
+    /// The number of its spans.
+    count: usize,
     spans: Counted,
     remote: Counted,
 }
@@ -43,24 +43,24 @@ fn sorted<V>(names: &BTreeMap<Box<str>, V>) -> Vec<String> {
 }
 
 impl Names {
-    /// Adds the names in a span of the trace with this number.
-    pub(crate) fn add(&mut self, span: &Span, trace: u64) {
+    /// Adds the names in a span.
+    pub(crate) fn add(&mut self, span: &Span) {
         if let Some(service) = local_name(span) {
             let known = self.0.entry(service.into()).or_default();
-            known.traces.insert(trace);
+            known.count += 1;
             known.spans.add(span.name.as_deref());
             known.remote.add(remote_name(span));
         }
     }
 
     /// Removes the names in a span of a trace that is deleted.
-    pub(crate) fn remove(&mut self, span: &Span, trace: u64) {
+    pub(crate) fn remove(&mut self, span: &Span) {
         let Some(service) = local_name(span) else { return };
         if let Some(known) = self.0.get_mut(service) {
-            known.traces.remove(&trace);
+            known.count -= 1;
             known.spans.remove(span.name.as_deref());
             known.remote.remove(remote_name(span));
-            if known.traces.is_empty() {
+            if known.count == 0 {
                 self.0.remove(service);
             }
         }
@@ -81,13 +81,5 @@ impl Names {
         self.0
             .get(service)
             .map_or_else(Vec::new, |known| sorted(&known.remote.0))
-    }
-
-    /// The numbers of the traces in which a service has a span.
-    pub(crate) fn traces_of(&self, service: &str) -> impl Iterator<Item = u64> {
-        self.0
-            .get(service)
-            .into_iter()
-            .flat_map(|known| known.traces.iter().copied())
     }
 }

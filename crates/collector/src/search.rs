@@ -1,6 +1,11 @@
 //! Selects traces, by the rules of Zipkin's search.
+//!
+//! Different spans can meet the requirements, and they can be on different nodes. So each node says which requirements its part of a
+//! trace meets, and the node that asks chooses the traces that meet all.
 
-use crate::trace::{Trace, local_name, remote_name, started_us};
+use crate::proto::{Id, Match, Period, SearchQuestion, TagCondition};
+use crate::trace::{by_trace, local_name, remote_name, started_us};
+use muster_telemetry::TraceId;
 use muster_telemetry::zipkin::Span;
 use std::cmp::Reverse;
 use std::ops::RangeInclusive;
@@ -41,16 +46,20 @@ pub struct Search {
 
 /// A tag that a span must have, or the text of an annotation.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Condition {
-    name: String,
-    value: Option<String>,
-}
+pub struct Condition(TagCondition);
 
 impl Window {
-    /// Whether a time in microseconds is in it.
-    pub fn contains(self, at_us: u64) -> bool {
-        let first_ms = self.end_ms.saturating_sub(self.lookback_ms);
-        (first_ms.saturating_mul(1_000)..=self.end_ms.saturating_mul(1_000)).contains(&at_us)
+    pub(crate) fn period(self) -> Period {
+        Period {
+            first_us: self.end_ms.saturating_sub(self.lookback_ms).saturating_mul(1_000),
+            last_us: self.end_ms.saturating_mul(1_000),
+        }
+    }
+}
+
+impl Period {
+    pub(crate) fn contains(self, at_us: u64) -> bool {
+        (self.first_us..=self.last_us).contains(&at_us)
     }
 }
 
@@ -63,10 +72,10 @@ impl Condition {
         let parts = text.split(" and ").map(str::trim).filter(|part| !part.is_empty());
         let condition = |part: &str| {
             let (name, value) = part.split_once('=').unwrap_or((part, ""));
-            Self {
+            Self(TagCondition {
                 name: name.to_owned(),
                 value: Some(value.to_owned()).filter(|value| !value.is_empty()),
-            }
+            })
         };
         let all: Vec<_> = parts.map(condition).collect();
         if all.len() > CONDITIONS_MAX {
@@ -74,49 +83,90 @@ impl Condition {
         }
         Ok(all)
     }
+}
 
+impl TagCondition {
     fn is_true_for(&self, span: &Span) -> bool {
         let tag = span.tags.get(&self.name);
+        // An event with details is `"NAME":{…}`.
+        let is_named = |text: &str| {
+            let details = text.strip_prefix('"').and_then(|text| text.strip_prefix(&self.name));
+            text == self.name || details.is_some_and(|details| details.starts_with("\":"))
+        };
         match &self.value {
             Some(value) => tag == Some(value),
-            None => tag.is_some() || span.annotations.iter().any(|note| note.value == self.name),
+            None => tag.is_some() || span.annotations.iter().any(|note| is_named(&note.value)),
         }
     }
 }
 
-impl Search {
-    /// Returns the wanted ones of `traces`, the newest first.
-    pub fn select(&self, traces: Vec<Trace>) -> Vec<Trace> {
-        let started = traces
-            .into_iter()
-            .filter_map(|trace| Some((started_us(&trace)?, trace)));
-        let mut found: Vec<_> = started
-            .filter(|(at_us, trace)| self.window.contains(*at_us) && self.matches(trace))
-            .collect();
-        found.sort_by_key(|(at_us, _)| Reverse(*at_us));
-        found.truncate(self.limit);
-        found.into_iter().map(|(_, trace)| trace).collect()
-    }
-
-    fn matches(&self, trace: &[Arc<Span>]) -> bool {
+impl SearchQuestion {
+    /// Says what a part of a trace contributes. `None` if that is nothing.
+    pub(crate) fn check(&self, part: &[Arc<Span>]) -> Option<Match> {
         let service = self.service.as_deref();
         let any = |is_wanted: &dyn Fn(&Span) -> bool| {
-            let mut own = trace
+            let mut own = part
                 .iter()
                 .filter(|span| service.is_none() || local_name(span) == service);
             own.any(|span| is_wanted(span))
         };
         let (remote, name) = (self.remote_service.as_deref(), self.span_name.as_deref());
-        any(&|span| self.duration_us.contains(&span.duration_us.unwrap_or(0)))
-            && (remote.is_none() || any(&|span| remote_name(span) == remote))
-            && (name.is_none() || any(&|span| span.name.as_deref() == name))
-            && self.conditions.iter().all(|one| any(&|span| one.is_true_for(span)))
+        let fixed = [
+            any(&|span| (self.shortest_us..=self.longest_us).contains(&span.duration_us.unwrap_or(0))),
+            any(&|span| remote.is_none() || remote_name(span) == remote),
+            any(&|span| name.is_none() || span.name.as_deref() == name),
+        ];
+        let conditions = self.conditions.iter().take(CONDITIONS_MAX);
+        let all = fixed
+            .into_iter()
+            .chain(conditions.map(|one| any(&|span| one.is_true_for(span))));
+        let met = all.enumerate().map(|(bit, is_met)| u32::from(is_met) << bit).sum();
+        let has_root = part
+            .iter()
+            .any(|it| it.parent_id.is_none() && it.timestamp_us.is_some());
+        let found = Match {
+            id: Some(Id::of(part.first()?.trace_id)),
+            started_us: started_us(part),
+            has_root,
+            met,
+        };
+        (met != 0 || has_root).then_some(found)
+    }
+}
+
+impl Search {
+    pub(crate) fn question(&self) -> SearchQuestion {
+        SearchQuestion {
+            service: self.service.clone(),
+            remote_service: self.remote_service.clone(),
+            span_name: self.span_name.clone(),
+            conditions: self.conditions.iter().map(|it| it.0.clone()).collect(),
+            shortest_us: *self.duration_us.start(),
+            longest_us: *self.duration_us.end(),
+            period: Some(self.window.period()),
+        }
+    }
+
+    /// Returns the wanted traces, the newest first.
+    pub(crate) fn choose(&self, matches: Vec<Match>) -> Vec<TraceId> {
+        let all = (1 << (3 + self.conditions.len().min(CONDITIONS_MAX))) - 1;
+        let matches = matches.into_iter().filter_map(|it| Some((it.id?.read()?, it)));
+        let wanted = |(id, parts): (TraceId, Vec<Match>)| {
+            let met = parts.iter().fold(0, |met, part| met | part.met);
+            let starts = parts.iter().filter_map(|part| Some((!part.has_root, part.started_us?)));
+            let (_, at_us) = starts.min()?;
+            (met == all && self.window.period().contains(at_us)).then_some((Reverse(at_us), id))
+        };
+        let mut found: Vec<_> = by_trace(matches.collect()).into_iter().filter_map(wanted).collect();
+        found.sort_unstable();
+        found.into_iter().take(self.limit).map(|(_, id)| id).collect()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::trace::Trace;
     use crate::trace::testing::{at, trace};
     use serde_json::json;
 
@@ -140,14 +190,29 @@ mod tests {
         trace(json!([
             { "id": "1", "timestamp": 1_000, "duration": 900, "name": "post /order", "localEndpoint": at("shop"), "tags": { "http.method": "POST" } },
             { "id": "2", "parentId": "1", "timestamp": 1_100, "duration": 500, "name": "query", "localEndpoint": at("bank"),
-              "remoteEndpoint": at("db"), "tags": { "error": "timeout" }, "annotations": [{ "timestamp": 1_200, "value": "retry" }] },
+              "remoteEndpoint": at("db"), "tags": { "error": "timeout" }, "annotations": [{ "timestamp": 1_200, "value": "retry" },
+              { "timestamp": 1_300, "value": r#""exception":{"type":"Timeout"}"# }] },
         ]))
     }
 
     fn finds(change: impl FnOnce(&mut Search)) -> bool {
         let mut search = search();
         change(&mut search);
-        !search.select(vec![order()]).is_empty()
+        let (whole, apart) = (
+            order(),
+            order()
+                .iter()
+                .map(|span| Arc::new(vec![span.clone()]))
+                .collect::<Vec<_>>(),
+        );
+        let found = select(&search, &[whole]);
+        assert_eq!(found, select(&search, &apart), "with each span on another node");
+        !found.is_empty()
+    }
+
+    fn select(search: &Search, parts: &[Trace]) -> Vec<u64> {
+        let matches = parts.iter().filter_map(|part| search.question().check(part));
+        search.choose(matches.collect()).into_iter().map(TraceId::low).collect()
     }
 
     fn name(text: &str) -> Option<String> {
@@ -172,12 +237,13 @@ mod tests {
             "error=timeout",
             "http.method=POST and error",
             "retry",
+            "exception",
             "error=",
             " and ",
         ] {
             assert!(finds(found), "{found}");
         }
-        for absent in ["error=other", "http.method=GET and error", "retry=1", "http"] {
+        for absent in ["error=other", "http.method=GET and error", "retry=1", "http", "except"] {
             assert!(!finds(absent), "{absent}");
         }
         assert!(Condition::parse_all(&"a and ".repeat(CONDITIONS_MAX)).is_ok());
@@ -196,8 +262,8 @@ mod tests {
 
     #[test]
     fn the_newest_traces_of_the_time_are_returned() {
-        let of = |at_us: u64| trace(json!([{ "id": "1", "timestamp": at_us }]));
-        let all = vec![
+        let of = |at_us: u64| trace(json!([{ "traceId": format!("{at_us:x}"), "id": "1", "timestamp": at_us }]));
+        let all = [
             of(3_000),
             of(1_000),
             of(9_000),
@@ -211,11 +277,7 @@ mod tests {
                 limit,
                 ..search()
             };
-            let found = search.select(all.clone());
-            found
-                .iter()
-                .filter_map(|trace| trace[0].timestamp_us)
-                .collect::<Vec<_>>()
+            select(&search, &all)
         };
         assert_eq!(found(10, 10, 2), [9_000, 5_000]);
         assert_eq!(found(5, 2, 10), [5_000, 3_000]);

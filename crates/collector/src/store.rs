@@ -1,19 +1,17 @@
 //! The stored spans, in a limited memory.
 
 use crate::names::Names;
+use crate::proto::Id;
 use crate::trace::{Trace, local_name, remote_name};
 use muster_runtime::{Source, SourceShare};
 use muster_telemetry::TraceId;
-use muster_telemetry::zipkin::{SPAN_BYTES_MAX, Span};
+use muster_telemetry::zipkin::Span;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::net::IpAddr;
 use std::sync::Arc;
 
 /// One trace can use this part of the memory. Otherwise a trace without an end would take the place of all others.
 const TRACE_SHARE: usize = 16;
-/// The longest name of a service, in bytes. The calls of a service repeat its name, so that a long one would need much more memory than
-/// it has here.
-const NAME_BYTES_MAX: usize = 256;
 /// The deleted traces that are remembered. Their late spans would look like traces without a beginning.
 const DELETED_MAX: usize = 65_536;
 /// The memory that a span needs beside its own content: its part of maps and lists.
@@ -25,20 +23,29 @@ pub(crate) enum Outcome {
     Stored,
     /// Its trace has been deleted.
     Late,
-    /// It is longer than [`SPAN_BYTES_MAX`], or the name of a service is longer than [`NAME_BYTES_MAX`].
+    /// It has no ids.
+    Invalid,
+    /// The spans before it in its request use all the memory that one request can have.
     TooLong,
     /// Its trace uses all the memory that one trace can have.
     TraceFull,
 }
 
 impl Outcome {
-    pub(crate) const ALL: [Outcome; 4] = [Outcome::Stored, Outcome::Late, Outcome::TooLong, Outcome::TraceFull];
+    pub(crate) const ALL: [Outcome; 5] = [
+        Outcome::Stored,
+        Outcome::Late,
+        Outcome::Invalid,
+        Outcome::TooLong,
+        Outcome::TraceFull,
+    ];
 
     /// The value of the label `outcome` in metrics.
     pub(crate) fn label(self) -> &'static str {
         match self {
             Outcome::Stored => "stored",
             Outcome::Late => "late",
+            Outcome::Invalid => "invalid",
             Outcome::TooLong => "too_long",
             Outcome::TraceFull => "trace_full",
         }
@@ -52,8 +59,9 @@ pub(crate) struct Store {
     bytes: usize,
     /// By number. The oldest has the lowest one.
     traces: BTreeMap<u64, Stored>,
-    /// The number of each trace, by the lower half of its id.
-    numbers: HashMap<u64, u64>,
+    /// The number of each trace, by the lower and the upper half of its id. The lower one alone does not tell traces apart: SkyWalking's
+    /// agent for Python has the address of its machine there.
+    numbers: BTreeMap<Key, u64>,
     last_number: u64,
     /// What each source uses, except for those that may use everything.
     sources: HashMap<Source, OfSource>,
@@ -61,9 +69,16 @@ pub(crate) struct Store {
     deleted: Deleted,
 }
 
+type Key = (u64, u64);
+
+fn key(id: TraceId) -> Key {
+    let Id { high, low } = Id::of(id);
+    (low, high)
+}
+
 #[derive(Debug)]
 struct Stored {
-    id: u64,
+    id: Key,
     /// Who has sent the first span. `None` if this source may use everything.
     source: Option<Source>,
     bytes: usize,
@@ -76,15 +91,15 @@ struct OfSource {
     traces: BTreeSet<u64>,
 }
 
-/// The lower halves of the ids of traces that were deleted last.
+/// The ids of traces that were deleted last.
 #[derive(Debug, Default)]
 struct Deleted {
-    ids: HashSet<u64>,
-    order: VecDeque<u64>,
+    ids: HashSet<Key>,
+    order: VecDeque<Key>,
 }
 
 impl Deleted {
-    fn add(&mut self, id: u64) {
+    fn add(&mut self, id: Key) {
         if self.order.len() == DELETED_MAX
             && let Some(oldest) = self.order.pop_front()
         {
@@ -101,11 +116,6 @@ fn cost(span: &Span) -> usize {
     span.size() + names.into_iter().flatten().map(str::len).sum::<usize>() + SPAN_OVERHEAD_BYTES
 }
 
-fn is_too_long(span: &Span) -> bool {
-    let mut services = [local_name(span), remote_name(span)].into_iter().flatten();
-    span.size() > SPAN_BYTES_MAX || services.any(|name| name.len() > NAME_BYTES_MAX)
-}
-
 impl Store {
     pub(crate) fn new(bytes_max: usize, share: SourceShare) -> Self {
         Self {
@@ -113,7 +123,7 @@ impl Store {
             share,
             bytes: 0,
             traces: BTreeMap::new(),
-            numbers: HashMap::new(),
+            numbers: BTreeMap::new(),
             last_number: 0,
             sources: HashMap::new(),
             names: Names::default(),
@@ -123,10 +133,7 @@ impl Store {
 
     /// Stores a span that `source` has sent. Deletes the oldest traces if the memory is full.
     pub(crate) fn add(&mut self, source: IpAddr, span: Span) -> Outcome {
-        let (id, cost) = (span.trace_id.low(), cost(&span));
-        if is_too_long(&span) {
-            return Outcome::TooLong;
-        }
+        let (id, cost) = (key(span.trace_id), cost(&span));
         if self.deleted.ids.contains(&id) {
             return Outcome::Late;
         }
@@ -140,7 +147,7 @@ impl Store {
         if trace.bytes > 0 && trace.bytes + cost > trace_bytes_max {
             return Outcome::TraceFull;
         }
-        self.names.add(&span, number);
+        self.names.add(&span);
         trace.bytes += cost;
         Arc::make_mut(&mut trace.spans).push(Arc::new(span));
         self.bytes += cost;
@@ -153,7 +160,7 @@ impl Store {
     }
 
     /// Creates an empty trace and returns its number.
-    fn begin(&mut self, id: u64, source: IpAddr) -> u64 {
+    fn begin(&mut self, id: Key, source: IpAddr) -> u64 {
         self.last_number += 1;
         let number = self.last_number;
         let source = self.share.source(source);
@@ -192,7 +199,7 @@ impl Store {
         self.numbers.remove(&trace.id);
         self.deleted.add(trace.id);
         for span in trace.spans.iter() {
-            self.names.remove(span, number);
+            self.names.remove(span);
         }
         let Some(source) = trace.source else { return };
         if let Some(used) = self.sources.get_mut(&source) {
@@ -213,48 +220,37 @@ impl Store {
         &self.names
     }
 
-    /// All traces, or those in which a service has a span.
-    pub(crate) fn traces(&self, service: Option<&str>) -> Vec<Trace> {
-        match service {
-            None => self.traces.values().map(|trace| trace.spans.clone()).collect(),
-            Some(service) => {
-                let numbers = self.names.traces_of(service);
-                let found = numbers.filter_map(|number| self.traces.get(&number));
-                found.map(|trace| trace.spans.clone()).collect()
-            }
-        }
+    /// All traces, the oldest first. Spans with a short id are apart from those with the long one.
+    pub(crate) fn traces(&self) -> impl DoubleEndedIterator<Item = &Trace> {
+        self.traces.values().map(|trace| &trace.spans)
     }
 
-    /// The spans of one trace.
-    pub(crate) fn trace(&self, id: TraceId) -> Option<Trace> {
-        let trace = &self.traces.get(self.numbers.get(&id.low())?)?.spans;
-        let is_wanted = |span: &Arc<Span>| is_same(span.trace_id, id);
-        if trace.iter().all(is_wanted) {
-            return Some(trace.clone());
-        }
-        let found: Vec<_> = trace.iter().filter(|span| is_wanted(span)).cloned().collect();
-        (!found.is_empty()).then(|| Arc::new(found))
+    /// The spans of these traces, under both forms of their ids.
+    pub(crate) fn parts(&self, ids: impl Iterator<Item = TraceId>) -> impl Iterator<Item = &Trace> {
+        let ranges = ids.map(key).flat_map(|(low, high)| {
+            let long = if high == 0 {
+                (low, 1)..=(low, u64::MAX)
+            } else {
+                (low, high)..=(low, high)
+            };
+            [(low, 0)..=(low, 0), long]
+        });
+        // Without repetitions, so that the spans of a short id are looked up once.
+        let ranges: HashSet<_> = ranges.collect();
+        let found = ranges.into_iter().flat_map(|range| self.numbers.range(range));
+        let numbers: BTreeSet<u64> = found.map(|(_, number)| *number).collect();
+        numbers.into_iter().rev().map(|number| &self.traces[&number].spans)
     }
-}
-
-/// Whether two ids with the same lower half are of one trace. Clients can leave out the upper half.
-fn is_same(one: TraceId, other: TraceId) -> bool {
-    let is_short = |id: TraceId| id.value() == u128::from(id.low());
-    one == other || is_short(one) || is_short(other)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::trace::testing::{at, trace};
-    use serde_json::{Value, json};
+    use crate::trace::testing::{at, span};
+    use serde_json::json;
 
     const GREEDY: [u8; 4] = [10, 0, 0, 1];
     const OTHER: [u8; 4] = [10, 0, 0, 2];
-
-    fn span(fields: Value) -> Span {
-        (*trace(json!([fields]))[0]).clone()
-    }
 
     fn of_trace(id: u64) -> Span {
         span(json!({ "traceId": format!("{id:x}"), "id": "a", "name": "get", "localEndpoint": at("shop") }))
@@ -266,7 +262,7 @@ mod tests {
     }
 
     fn ids(store: &Store) -> Vec<u64> {
-        let ids = store.traces(None).into_iter().map(|trace| trace[0].trace_id.low());
+        let ids = store.traces().map(|trace| trace[0].trace_id.low());
         ids.collect()
     }
 
@@ -293,7 +289,7 @@ mod tests {
             assert_eq!(store.add(OTHER.into(), span.clone()), Outcome::Stored);
             assert!(store.bytes() <= store.bytes_max);
         }
-        let traces = store.traces(None);
+        let traces: Vec<_> = store.traces().collect();
         assert!(traces.len() > 50 && traces.iter().all(|trace| trace.len() == 10));
         let stored = traces.iter().flat_map(|trace| trace.iter());
         assert_eq!(store.bytes(), stored.map(|span| cost(span)).sum::<usize>());
@@ -309,7 +305,7 @@ mod tests {
             store.add(GREEDY.into(), of_trace(id));
         }
         assert_eq!(ids(&store)[..5], [1, 2, 3, 4, 972]);
-        assert_eq!(store.traces(None).len(), 32);
+        assert_eq!(store.traces().count(), 32);
         // Other sources can use the space above the share of the first one.
         for id in 2_000..2_028 {
             store.add(OTHER.into(), of_trace(id));
@@ -319,18 +315,12 @@ mod tests {
     }
 
     #[test]
-    fn a_trace_without_an_end_and_spans_that_are_too_long_leave_the_others_alone() {
+    fn a_trace_without_an_end_leaves_the_others_alone() {
         let mut store = store(32);
         store.add(OTHER.into(), of_trace(1));
         let outcomes: Vec<_> = (0..4).map(|_| store.add(OTHER.into(), of_trace(2))).collect();
         assert_eq!(outcomes[..2], [Outcome::Stored; 2]);
         assert_eq!(outcomes[2..], [Outcome::TraceFull; 2]);
-        for long in [
-            json!({ "traceId": "3", "id": "a", "tags": { "sql": "x".repeat(SPAN_BYTES_MAX) } }),
-            json!({ "traceId": "3", "id": "a", "remoteEndpoint": at(&"x".repeat(NAME_BYTES_MAX + 1)) }),
-        ] {
-            assert_eq!(store.add(OTHER.into(), span(long)), Outcome::TooLong);
-        }
         assert_eq!(ids(&store), [1, 2]);
     }
 
@@ -353,9 +343,19 @@ mod tests {
     #[test]
     fn only_the_last_deleted_traces_are_remembered() {
         let mut deleted = Deleted::default();
-        (0..=DELETED_MAX as u64).for_each(|id| deleted.add(id));
+        (0..=DELETED_MAX as u64).for_each(|id| deleted.add((id, 0)));
         assert_eq!((deleted.ids.len(), deleted.order.len()), (DELETED_MAX, DELETED_MAX));
-        assert!(!deleted.ids.contains(&0) && deleted.ids.contains(&1));
+        assert!(!deleted.ids.contains(&(0, 0)) && deleted.ids.contains(&(1, 0)));
+    }
+
+    #[test]
+    fn traces_whose_ids_differ_only_in_the_upper_half_are_deleted_one_by_one() {
+        let (mut store, mut span) = (store(32), of_trace(1));
+        for high in 1..=100 {
+            span.trace_id = Id { high, low: 7 }.read().unwrap();
+            assert_eq!(store.add(OTHER.into(), span.clone()), Outcome::Stored);
+        }
+        assert_eq!(store.traces().count(), 32);
     }
 
     #[test]
@@ -366,7 +366,12 @@ mod tests {
         for (trace, id) in [(long, "1"), (short, "2")] {
             store.add(OTHER.into(), span(json!({ "traceId": trace, "id": id })));
         }
-        let found = |store: &Store, id: &str| store.trace(id.parse().unwrap()).map_or(0, |trace| trace.len());
+        let found = |store: &Store, id: &str| {
+            store
+                .parts(id.parse().ok().into_iter())
+                .map(|part| part.len())
+                .sum::<usize>()
+        };
         assert_eq!((found(&store, long), found(&store, short)), (2, 2));
         // Another trace with the same lower half.
         store.add(OTHER.into(), span(json!({ "traceId": other, "id": "3" })));

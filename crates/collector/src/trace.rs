@@ -1,9 +1,12 @@
 //! A trace, and what its spans tell about it.
 
+use crate::proto::Id;
+use muster_telemetry::TraceId;
 use muster_telemetry::zipkin::{Endpoint, Span};
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-/// The spans of a trace, in the order in which they arrived. Readers share them with the store.
+/// The spans of a trace, or those of them that one node has. Each node keeps them in the order in which they arrived.
 pub type Trace = Arc<Vec<Arc<Span>>>;
 
 /// The service that has reported the span.
@@ -18,6 +21,49 @@ pub fn remote_name(span: &Span) -> Option<&str> {
 
 fn name(endpoint: Option<&Endpoint>) -> Option<&str> {
     endpoint?.service_name.as_deref()
+}
+
+pub fn has_failed(span: &Span) -> bool {
+    span.tags.contains_key("error")
+}
+
+impl Id {
+    pub(crate) fn of(id: TraceId) -> Self {
+        let (high, low) = ((id.value() >> 64) as u64, id.low());
+        Self { high, low }
+    }
+
+    pub(crate) fn read(self) -> Option<TraceId> {
+        TraceId::new((u128::from(self.high) << 64) | u128::from(self.low))
+    }
+}
+
+/// Whether a client has left out the upper half of the id.
+fn is_short(id: TraceId) -> bool {
+    Id::of(id).high == 0
+}
+
+/// Whether two ids are of one trace.
+pub(crate) fn is_same(one: TraceId, other: TraceId) -> bool {
+    one == other || (one.low() == other.low() && (is_short(one) || is_short(other)))
+}
+
+/// Groups things by their traces. Those with a short id join a trace whose long id has the same lower half.
+pub(crate) fn by_trace<T>(items: Vec<(TraceId, T)>) -> BTreeMap<TraceId, Vec<T>> {
+    let long = items.iter().map(|(id, _)| *id).filter(|id| !is_short(*id));
+    let long: HashMap<u64, TraceId> = long.map(|id| (id.low(), id)).collect();
+    let mut groups: BTreeMap<TraceId, Vec<T>> = BTreeMap::new();
+    for (id, item) in items {
+        let whole = long.get(&id.low()).filter(|_| is_short(id));
+        groups.entry(whole.copied().unwrap_or(id)).or_default().push(item);
+    }
+    groups
+}
+
+/// Makes traces of spans.
+pub(crate) fn grouped(spans: Vec<Span>) -> Vec<Trace> {
+    let spans = spans.into_iter().map(|span| (span.trace_id, Arc::new(span)));
+    by_trace(spans.collect()).into_values().map(Arc::new).collect()
 }
 
 /// When a trace began, in microseconds since the Unix epoch: the time of its first span if that is known, otherwise the earliest
@@ -41,6 +87,10 @@ pub(crate) mod testing {
             }
         }
         Arc::new(serde_json::from_value(spans).unwrap())
+    }
+
+    pub(crate) fn span(fields: Value) -> Span {
+        (*trace(json!([fields]))[0]).clone()
     }
 
     /// Returns the endpoint of a service.

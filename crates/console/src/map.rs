@@ -8,6 +8,7 @@ use crate::number::grouped;
 use crate::page::Frame;
 use crate::services::service_link;
 use crate::switcher::{NamespaceRow, options};
+use crate::traces::{MissingSpans, missing_spans};
 use maud::{Markup, html};
 use muster_model::{GroupName, NamespaceId, ServiceState};
 
@@ -119,6 +120,7 @@ pub struct MapPage {
     pub is_complete: bool,
     /// Members that did not say who subscribes there.
     pub silent: Vec<u64>,
+    pub missing: MissingSpans,
 }
 
 impl MapPage {
@@ -135,6 +137,7 @@ impl MapPage {
                     p.add.dim { (texts.map_is()) @if self.is_observed { " " (texts.map_is_observed()) } " " (texts.map_click()) }
                     @for member in &self.silent { p.note.warn { (texts.member_silent(*member)) } }
                     @if !self.is_complete && self.silent.is_empty() { p.note.warn { (texts.subscribers_missing()) } }
+                    (missing_spans(texts, &self.missing))
                     @if self.edges.is_empty() { div.card { div.none { h2 { (texts.no_relations()) } } } } @else {
                         div.card.map { (self.picture(texts)) }
                         @if self.left_out > 0 { p.centre.dim { (texts.left_out(&grouped(self.left_out))) } }

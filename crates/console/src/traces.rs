@@ -7,12 +7,32 @@ use crate::icons::icon;
 use crate::number::grouped;
 use crate::page::Frame;
 use maud::{Markup, html};
+use muster_collector::Missing;
+use muster_model::MemberId;
+use std::collections::BTreeMap;
+
+/// The members whose spans are not on a page.
+pub type MissingSpans = BTreeMap<MemberId, Missing>;
+
+pub(crate) fn missing_spans(texts: Texts, missing: &MissingSpans) -> Markup {
+    html! {
+        @for (MemberId(member), reason) in missing {
+            p.note.warn { @match reason {
+                Missing::NoAnswer => (texts.spans_of_silent(*member)),
+                Missing::OlderRelease => (texts.spans_of_older(*member)),
+                Missing::TooMany => (texts.spans_of_full(*member)),
+            } }
+        }
+    }
+}
 
 /// What the address of the page says.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct TracesQuery {
     /// Empty for all services.
     pub service: String,
+    /// The name of a span of that service. Empty for all.
+    pub operation: String,
     /// The id of a trace, or conditions for tags.
     pub search: String,
     pub shortest_ms: u64,
@@ -25,6 +45,44 @@ impl TracesQuery {
     /// The periods that can be chosen.
     pub const MINUTES: [u64; 4] = [15, 60, 360, 1_440];
     pub const MINUTES_USUAL: u64 = 60;
+
+    /// The fields of the form `find` for service and period.
+    pub(crate) fn choices(&self, texts: Texts, services: &[String]) -> Markup {
+        let period = |minutes: u64| match minutes {
+            60.. => texts.last_hours(minutes / 60),
+            _ => texts.last_minutes(minutes),
+        };
+        html! {
+            select name="minutes" form="find" aria-label=(texts.period()) {
+                @for minutes in Self::MINUTES {
+                    option value=(minutes) selected[minutes == self.minutes] { (period(minutes)) }
+                }
+            }
+            select name="service" form="find" aria-label=(texts.service()) {
+                (options(texts.all_services(), services, &self.service))
+            }
+        }
+    }
+
+    /// The links between the search and the statistics.
+    pub(crate) fn tabs(&self, texts: Texts, current: &str) -> Markup {
+        let minutes = self.minutes.to_string();
+        html! {
+            nav.tabs aria-label=(texts.traces()) {
+                @for (page, name) in [("traces", texts.search()), ("statistics", texts.statistics())] {
+                    a href=(link(page, &[("service", &self.service), ("minutes", &minutes)]))
+                        aria-current=[(page == current).then_some("page")] { (name) }
+                }
+            }
+        }
+    }
+}
+
+fn options(all: &str, names: &[String], chosen: &str) -> Markup {
+    html! {
+        option value="" { (all) }
+        @for name in names { option value=(name) selected[name == chosen] { (name) } }
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -51,7 +109,10 @@ pub struct TracesPage {
     pub query: TracesQuery,
     /// The services that have sent spans.
     pub services: Vec<String>,
+    /// The names of the spans of the chosen service.
+    pub operations: Vec<String>,
     pub rows: Vec<TraceRow>,
+    pub missing: MissingSpans,
     /// The address of this node, with `http://` or `https://`.
     pub address: String,
     pub now_ms: u64,
@@ -60,8 +121,8 @@ pub struct TracesPage {
 impl TracesPage {
     /// The traces that a page shows.
     pub const SIZE: usize = 100;
-    /// The services that can be chosen. Further ones can only be in the address of the page.
-    pub const SERVICES_MAX: usize = 1_000;
+    /// The services or operations that can be chosen. Further ones can only be in the address of the page.
+    pub const CHOICES_MAX: usize = 1_000;
 
     pub fn render(&self, frame: &Frame) -> Markup {
         let texts = frame.texts();
@@ -69,39 +130,33 @@ impl TracesPage {
             texts.traces(),
             &html! {
                 (self.head(texts))
-                section #list .first { div.card {
-                    @if !self.rows.is_empty() { (self.table(texts)) }
-                    @else if self.services.is_empty() {
-                        div.none {
-                            h2 { (texts.no_traces()) }
-                            p { (texts.how_to_send_traces()) }
-                            pre { (self.address) "/api/v2/spans" }
-                        }
-                    } @else { div.none { h2 { (texts.nothing_found()) } } }
-                } }
+                (self.query.tabs(texts, "traces"))
+                section #list {
+                    (missing_spans(texts, &self.missing))
+                    div.card {
+                        @if !self.rows.is_empty() { (self.table(texts)) }
+                        @else if self.services.is_empty() {
+                            div.none {
+                                h2 { (texts.no_traces()) }
+                                p { (texts.how_to_send_traces()) }
+                                pre { (self.address) }
+                            }
+                        } @else { div.none { h2 { (texts.nothing_found()) } } }
+                    }
+                    p.first.dim { (texts.traces_are_kept()) }
+                }
             },
         )
     }
 
     fn head(&self, texts: Texts) -> Markup {
         let query = &self.query;
-        let period = |minutes: u64| match minutes {
-            60.. => texts.last_hours(minutes / 60),
-            _ => texts.last_minutes(minutes),
-        };
         html! {
             div.head {
                 h1 { (texts.traces()) }
-                select name="service" form="find" aria-label=(texts.service()) {
-                    option value="" { (texts.all_services()) }
-                    @for service in &self.services {
-                        option value=(service) selected[*service == query.service] { (service) }
-                    }
-                }
-                select name="minutes" form="find" aria-label=(texts.period()) {
-                    @for minutes in TracesQuery::MINUTES {
-                        option value=(minutes) selected[minutes == query.minutes] { (period(minutes)) }
-                    }
+                (query.choices(texts, &self.services))
+                select name="operation" form="find" aria-label=(texts.operation()) disabled[query.service.is_empty()] {
+                    (options(texts.all_operations(), &self.operations, &query.operation))
                 }
                 select name="ms" form="find" aria-label=(texts.shortest()) {
                     @for ms in TracesQuery::SHORTEST_MS {

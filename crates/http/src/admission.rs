@@ -20,8 +20,11 @@ use muster_net::link;
 use muster_net::request_bytes::RequestBytes;
 use muster_net::request_rate::RequestRate;
 use muster_runtime::{Clock, Full, Quota};
+use std::future::poll_fn;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 /// How long a body may take to arrive.
@@ -39,6 +42,7 @@ pub(crate) struct ClientConnection {
     pub(crate) peer: SocketAddr,
     pub(crate) open: OpenConnection,
     pub(crate) request_bytes: Arc<RequestBytes>,
+    all_request_bytes: Arc<Quota>,
     request_rate: Arc<RequestRate>,
     pub(crate) last_token: LastToken,
 }
@@ -67,6 +71,7 @@ impl Limits {
             peer,
             open: self.connections.open(peer.ip()),
             request_bytes: Arc::new(RequestBytes::new(self.request_bytes.clone(), peer.ip())),
+            all_request_bytes: self.request_bytes.clone(),
             request_rate: self.request_rate.clone(),
             last_token: LastToken::default(),
         })
@@ -119,6 +124,10 @@ impl ClientConnection {
             .max(config.body_bytes_max);
         let body = match endpoint.map_or(BodyKind::Form, |endpoint| endpoint.body) {
             BodyKind::Form => self.read_form(head, body, bytes_max).await,
+            _ if endpoint.is_some_and(|endpoint| endpoint.takes_spans) => {
+                // Boxed, so that the other requests need no room for it.
+                Box::pin(self.read_spans(body, bytes_max, config)).await
+            }
             BodyKind::FormOrFile | BodyKind::Bytes => self.read_body(body, bytes_max).await,
             BodyKind::LongBytes => self.read_body(body, config.request_bytes_max).await,
         };
@@ -144,6 +153,23 @@ impl ClientConnection {
             return Ok(Bytes::new());
         }
         self.read_body(body, bytes_max).await
+    }
+
+    /// Reads a body with spans. These leave half of the memory for requests to the registry.
+    async fn read_spans(
+        &self,
+        body: impl Body<Data = Bytes> + Unpin,
+        bytes_max: usize,
+        config: &Config,
+    ) -> Result<Bytes, NotAdmitted> {
+        let mut reading = pin!(self.read_body(body, bytes_max));
+        poll_fn(
+            |context| match self.all_request_bytes.used() > config.request_bytes_max / 2 {
+                true => Poll::Ready(Err(no_room(Full::Total))),
+                false => reading.as_mut().poll(context),
+            },
+        )
+        .await
     }
 
     async fn read_body(&self, body: impl Body<Data = Bytes> + Unpin, bytes_max: usize) -> Result<Bytes, NotAdmitted> {

@@ -11,6 +11,7 @@ pub struct Apis {
     pub nacos: Arc<muster_nacos_http::State>,
     pub eureka: Arc<muster_eureka::Loaded>,
     pub link: Arc<muster_link::Link>,
+    pub collector: Option<Arc<Collector>>,
 }
 
 impl Apis {
@@ -29,12 +30,13 @@ impl Apis {
             link.clone(),
         ));
         all.push(muster_eureka::api(eureka.clone()));
-        all.push(muster_collector::api(collector, share));
+        all.extend(muster_collector::apis(collector.as_ref()));
         Self {
             all,
             nacos,
             eureka,
             link,
+            collector,
         }
     }
 }

@@ -4,6 +4,7 @@ use crate::apis::Apis;
 use crate::limits::ConnectionLimits;
 use crate::settings::Settings;
 use anyhow::Context;
+use muster_collector::{Collector, GrpcConfig, GrpcPort};
 use muster_dns::DnsServer;
 use muster_grpc::{Connections, GrpcServer};
 use muster_http::{HttpHandle, HttpServer};
@@ -12,6 +13,9 @@ use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
+
+/// The port of the collector takes this part of the connections for HTTP, so that all ports together keep to the limit of open files.
+const SPAN_CONNECTIONS_SHARE: usize = 4;
 
 /// The running HTTP and gRPC servers. Clones share them.
 #[derive(Clone)]
@@ -26,6 +30,8 @@ pub(crate) struct Listeners {
     pub(crate) connections: Connections,
     /// `None` if DNS is off. It answers until the other tasks end, because resolvers do not learn that the node stops.
     pub(crate) dns: Option<DnsServer>,
+    pub(crate) collector: Option<Arc<Collector>>,
+    pub(crate) span_port: Option<Arc<GrpcPort>>,
     /// Stops only these servers, long before the other tasks.
     pub(crate) stop: Shutdown,
     http_stopped: Shutdown,
@@ -44,7 +50,13 @@ impl Listeners {
     ) -> anyhow::Result<Self> {
         let http_tls = load(settings.tls.http_config(), Protocol::Http, tasks)?;
         let grpc_tls = load(settings.tls.grpc_config(), Protocol::Grpc, tasks)?;
-        let config = settings.http(limits.http, http_tls);
+        let span_config = settings.collector.grpc_listen.map(|listen| GrpcConfig {
+            listen,
+            connections_max: limits.http / SPAN_CONNECTIONS_SHARE,
+            tls: grpc_tls.clone(),
+        });
+        let span_connections = span_config.as_ref().map_or(0, |config| config.connections_max);
+        let config = settings.http(limits.http - span_connections, http_tls);
         let apis = Apis::new(&config.source_share, settings.collector());
         let mut http =
             HttpServer::bind(config, clock.clone(), apis.all).with_context(|| format!("listen {}", settings.listen))?;
@@ -62,7 +74,7 @@ impl Listeners {
             }
             None => None,
         };
-        let listeners = Self {
+        let mut listeners = Self {
             dns,
             http_address: http.local_addr(),
             eureka_address: http.also_local_addr(),
@@ -71,11 +83,18 @@ impl Listeners {
             eureka: apis.eureka,
             link: apis.link,
             connections: grpc.connections(),
+            collector: apis.collector,
+            span_port: None,
             stop: Shutdown::new(),
             http_stopped: Shutdown::new(),
             grpc_stopped: Shutdown::new(),
         };
         listeners.http.join_connections(Arc::new(listeners.connections.clone()));
+        if let (Some(config), Some(collector)) = (span_config, listeners.collector.clone()) {
+            let named = format!("collector.grpc_listen {}", config.listen);
+            let port = GrpcPort::start(config, collector, http.handle(), listeners.stop.clone(), tasks).await;
+            listeners.span_port = Some(Arc::new(port.context(named)?));
+        }
         let serving = http.run(listeners.stop.clone(), drain, tasks.clone());
         let stopped = listeners.http_stopped.clone();
         tasks.spawn("http", TaskKind::Critical, async move {

@@ -180,6 +180,7 @@ impl Node {
         let udp = UdpPush::bind(udp_settings).with_context(|| format!("udp.listen {udp_listen}"))?;
         let transport = bind_peers(settings, &peer_tasks).await?;
         listeners.http.join(transport.clone());
+        muster_collector::join(listeners.collector.as_ref(), &transport);
 
         let world = World {
             disk: Arc::new(RealDisk),
@@ -273,6 +274,7 @@ impl Node {
             grpc_on_main_port = settings.grpc_on_main_port(),
             dns_listen = self.listeners.dns.as_ref().map(|dns| tracing::field::display(dns.local_addr())),
             eureka_listen = self.listeners.eureka_address.map(tracing::field::display),
+            collector_listen = self.listeners.span_port.as_ref().map(|port| tracing::field::display(port.address)),
             peer_listen = %settings.peer_listen(),
             udp_listen = %udp.local_addr(),
             http_tls = settings.tls.http_config().is_some(),

@@ -2,7 +2,7 @@
 //!
 //! - [`TraceId`] and [`SpanId`] identify a trace and one of its spans.
 //! - [`TraceContext`] is what a request says about its trace. It reads the headers.
-//! - [`zipkin`] reads and writes spans in the format of Zipkin, version 2, and [`otlp`] in that of OpenTelemetry.
+//! - [`zipkin`] reads and writes spans in the format of Zipkin, version 2, and [`otlp`] writes them in that of OpenTelemetry.
 //! - [`start`] records muster's own spans and sends them to collectors. The client library does the same with those of its program.
 //! - [`propagate`] passes the context on to a called service.
 //!

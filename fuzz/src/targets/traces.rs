@@ -1,6 +1,8 @@
-//! Distributed tracing: the headers of a request that belongs to a trace, and spans in the formats of Zipkin and OpenTelemetry.
+//! Distributed tracing: the headers of a request that belongs to a trace, and spans in the formats of Zipkin, OpenTelemetry and
+//! SkyWalking.
 
-use muster_telemetry::{TraceContext, otlp, zipkin};
+use muster_collector::{Compression, Format, Sent};
+use muster_telemetry::{TraceContext, zipkin};
 
 pub(crate) fn traces(input: &[u8]) {
     if let Ok(text) = std::str::from_utf8(input) {
@@ -9,9 +11,17 @@ pub(crate) fn traces(input: &[u8]) {
     if let Ok(spans) = zipkin::decode(input) {
         assert_eq!(zipkin::decode(&zipkin::encode(&spans)), Ok(spans));
     }
-    let _ = otlp::decode(input.to_vec().into());
-    if let Ok(spans) = otlp::decode_json(input) {
-        let _ = otlp::decode(otlp::encode(spans.iter()).into());
+    for format in [Format::Zipkin, Format::OpenTelemetry, Format::Segment, Format::Segments] {
+        for is_protobuf in [false, true] {
+            let sent = Sent {
+                bytes: input.to_vec().into(),
+                compression: Compression::None,
+                format,
+                is_protobuf,
+            };
+            let spans = sent.decode().into_iter().flat_map(|batch| batch.spans);
+            assert!(spans.map(|span| span.size()).all(|size| size <= zipkin::SPAN_BYTES_MAX));
+        }
     }
 }
 

@@ -239,7 +239,9 @@ impl Rig {
         let rig = Self::start(clock, membership, Way::Shortcut, true, |_| {}).await;
         let id = MemberId(local);
         rig.bed.set_status(|status| status.members[0].member.id = id);
-        rig.handle.join(network.join(id));
+        let transport: Arc<dyn muster_transport::Transport> = network.join(id);
+        muster_collector::join(rig.apis.collector.as_ref(), &transport);
+        rig.handle.join(transport);
         rig.serve();
         rig
     }

@@ -42,6 +42,17 @@ async fn the_console_shows_a_trace_and_what_depends_on_what() {
     );
     assert!(trace.contains(r#"<rect x="125" width="500""#), "{trace}");
     assert_eq!(rig.call("GET", "/ui/trace?id=b").await.status, 404);
+    assert!(
+        trace.contains(r#"x="25%""#) && trace.contains(">2.00 ms</text>"),
+        "{trace}"
+    );
+    let file = rig.call("GET", "/ui/export-trace?id=00000000000000aa").await;
+    assert_eq!(file.json()[1]["duration"], 4_000);
+    let figures = rig.call("GET", "/ui/statistics?service=consumer").await.body;
+    assert!(
+        figures.contains("get /&lt;b&gt;") && figures.contains("100.0 %") && figures.contains("8.00 ms"),
+        "{figures}"
+    );
     let map = rig.call("GET", "/ui/map?name=provider").await.body;
     assert!(
         map.contains("calls without a subscription: 1") && map.contains(", 95 % within 4.00 ms"),

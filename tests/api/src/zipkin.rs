@@ -1,13 +1,19 @@
-//! Zipkin's API, with the bodies that clients have sent.
+//! The APIs of the collector, with the bodies that clients have sent.
 
 use super::access::{ask, bearer};
 use super::rig::{Answer, Rig};
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use muster_model::Networks;
+use muster_collector::{GrpcConfig, GrpcPort};
+use muster_model::{MemberId, Networks};
+use muster_transport::memory::Network;
+use muster_transport::{HandlerError, Route, Transport};
 use serde_json::{Value, json};
 use std::io::Write;
+use std::sync::Arc;
 use tokio::io::AsyncWriteExt;
+use tonic::Code;
+use tonic::transport::Endpoint;
 
 /// A call with Sleuth 2.2 on both sides. The spans of client and server have the same id.
 const SLEUTH_CONSUMER: &str = r#"[{"traceId":"3064d217faaace00","parentId":"82057d17f32866e6","id":"ea3f77d17f75bcdd","kind":"CLIENT","name":"get","timestamp":1797524540591296,"duration":194393,"localEndpoint":{"serviceName":"consumer"},"tags":{"http.method":"GET","http.path":"/hello"}},{"traceId":"3064d217faaace00","id":"3064d217faaace00","kind":"SERVER","name":"get /call","timestamp":1797524539937578,"duration":861075,"localEndpoint":{"serviceName":"consumer"},"remoteEndpoint":{"ipv4":"127.0.0.1","port":50466},"tags":{"http.method":"GET","http.path":"/call","mvc.controller.class":"Api","mvc.controller.method":"call"}},{"traceId":"3064d217faaace00","parentId":"3064d217faaace00","id":"82057d17f32866e6","name":"hystrix","timestamp":1797524540267679,"duration":531407,"localEndpoint":{"serviceName":"consumer"}}]"#;
@@ -106,7 +112,7 @@ async fn missing_traces_and_wrong_ids_have_the_statuses_of_zipkin() {
     ] {
         assert_eq!(get(&rig, path).await.status, 400, "{path}");
     }
-    // The spans have the short id, so they belong to both long ones.
+    // The spans have the short id, so they belong to both long ones. They are listed once.
     let some = "traceMany?traceIds=a,13064d217faaace00,23064d217faaace00";
     let some = get(&rig, some).await.json();
     assert_eq!(
@@ -179,17 +185,133 @@ async fn opentelemetry_sends_both_formats_to_its_usual_path() {
 #[tokio::test]
 async fn opentelemetry_gets_the_number_of_dropped_spans_and_the_reason_of_an_error() {
     let rig = Rig::open().await;
-    let long = OTLP.replace("NAME", &"x".repeat(257));
-    let answer = send_to(&rig, "/v1/traces", "", long.as_bytes()).await;
+    let without_id = OTLP.replace("ea3f77d17f75bcdd", "");
+    let answer = send_to(&rig, "/v1/traces", "", without_id.as_bytes()).await;
     assert_eq!(
         (answer.status, &answer.json()["partialSuccess"]["rejectedSpans"]),
-        (200, &json!(1))
+        (200, &json!("1"))
     );
     let wrong = send_to(&rig, "/v1/traces", "", b"[1]").await;
+    let reason = wrong.json()["message"].to_string();
     assert!(
-        wrong.status == 400 && wrong.body.contains("not a list of spans"),
+        wrong.status == 400 && reason.contains("not a list of spans"),
         "{wrong:?}"
     );
+    let headers = "Content-Type: application/x-protobuf\r\nContent-Encoding: zstd\r\n";
+    let wrong = send_to(&rig, "/v1/traces", headers, b"").await;
+    // Field 2 of `google.rpc.Status`.
+    wrong.is(415, "\x12\x2cthe content encoding must be gzip or deflate");
+}
+
+/// 512 spans, of which a fifth have a stack trace of 12 KB.
+fn default_batch() -> String {
+    let span = |id: usize| {
+        let stack = "at x\n".repeat(if id.is_multiple_of(5) { 2_400 } else { 0 });
+        json!({ "traceId": format!("{id:032x}"), "spanId": format!("{id:016x}"), "events": [{ "name": "exception",
+            "timeUnixNano": "1000", "attributes": [{ "key": "exception.stacktrace", "value": { "stringValue": stack } }] }] })
+    };
+    json!({ "resourceSpans": [{ "scopeSpans": [{ "spans": (1..=512).map(span).collect::<Vec<_>>() }] }] }).to_string()
+}
+
+#[tokio::test]
+async fn a_default_batch_of_opentelemetry_is_stored_whole() {
+    let rig = Rig::with(|config| config.request_bytes_max = 64 << 20).await;
+    rig.serve();
+    send_to(&rig, "/v1/traces", "", default_batch().as_bytes())
+        .await
+        .is(200, "{}");
+    assert!(get(&rig, "trace/1fe").await.body.contains("exception.stacktrace"));
+}
+
+#[tokio::test]
+async fn spans_leave_half_of_the_memory_for_requests_to_the_registry() {
+    let rig = Rig::with(|config| config.request_bytes_max = 40_000).await;
+    rig.serve();
+    let head = "POST /api/v2/spans HTTP/1.1\r\nHost: localhost\r\nContent-Length: 35000\r\n\r\n";
+    let answer = rig.raw(&[head.as_bytes(), &[b' '; 25_000]].concat()).await;
+    assert_eq!((answer.status, answer.header("retry-after")), (503, Some("1")));
+}
+
+#[tokio::test]
+async fn the_paths_also_exist_below_that_of_zipkins_console() {
+    let rig = Rig::open().await;
+    send_to(&rig, "/zipkin/api/v2/spans", "", SLEUTH_PROVIDER.as_bytes())
+        .await
+        .is(202, "");
+    let trace = rig.get_root("/zipkin/api/v2/trace/3064d217faaace00").await;
+    trace.is(200, SLEUTH_PROVIDER);
+}
+
+#[tokio::test]
+async fn a_segment_of_skywalking_is_found_by_the_id_of_its_agent() {
+    let rig = Rig::open().await;
+    let id = "a4ec6fc8ccab4bb4b682064698cc97e6.74.16218381104550009";
+    let segment = |service: &str| json!({ "traceId": id, "traceSegmentId": service, "service": service, "spans": [{ "parentSpanId": -1 }] });
+    for (path, body) in [
+        ("/v3/segment", segment("shop")),
+        ("/v3/segments", json!([segment("bank")])),
+        ("/v3/management/reportProperties", json!({ "service": "shop" })),
+    ] {
+        send_to(&rig, path, "", body.to_string().as_bytes()).await.is(200, "{}");
+    }
+    let page = rig.call("GET", &format!("/ui/traces?q={id}")).await.body;
+    assert!(page.contains("bank, shop"), "{page}");
+}
+
+/// Two members, each with the spans of one service.
+async fn split(network: &Network) -> [Rig; 2] {
+    let rigs = [
+        Rig::member_of_two(1, network).await,
+        Rig::member_of_two(2, network).await,
+    ];
+    for (rig, body) in rigs.iter().zip([SLEUTH_CONSUMER, SLEUTH_PROVIDER]) {
+        send(rig, "", body.as_bytes()).await.is(202, "");
+    }
+    rigs
+}
+
+#[tokio::test]
+async fn each_member_answers_for_a_trace_whose_parts_are_on_both() {
+    for rig in &split(&Network::new()).await {
+        let services = get(rig, "services").await;
+        services.is(200, r#"["consumer","provider"]"#);
+        assert_eq!(services.header("warning"), None);
+        let both =
+            format!("traces?endTs={AFTER_MS}&spanName=hystrix&annotationQuery=mvc.controller.class%3DProviderApp");
+        assert_eq!(get(rig, &both).await.json()[0].as_array().unwrap().len(), 4);
+        let dependencies = get(rig, &format!("dependencies?endTs={AFTER_MS}")).await;
+        dependencies.is(200, r#"[{"parent":"consumer","child":"provider","callCount":1}]"#);
+    }
+}
+
+#[tokio::test]
+async fn an_answer_names_a_member_that_is_down_or_older_but_not_one_without_a_collector() {
+    let network = Network::new();
+    let [one, _two] = split(&network).await;
+    let warning = async || {
+        let answer = get(&one, "services").await;
+        answer.is(200, r#"["consumer"]"#);
+        answer.header("warning").unwrap_or_default().to_owned()
+    };
+    network.leave(MemberId(2));
+    assert_eq!(
+        warning().await,
+        r#"299 - "spans may be missing: node 2 does not answer""#
+    );
+    for page in ["traces", "statistics", "map", "trace?id=3064d217faaace00"] {
+        let page = one.call("GET", &format!("/ui/{page}")).await.body;
+        assert!(page.contains("Node 2 did not answer: its spans are missing."), "{page}");
+    }
+    let two: Arc<dyn Transport> = network.join(MemberId(2));
+    let unknown = |_, _| {
+        std::future::ready(Err::<bytes::Bytes, _>(HandlerError::Failed(
+            "route 70 is not known".to_owned(),
+        )))
+    };
+    two.serve(Route::Traces, Arc::new(unknown));
+    assert!(warning().await.contains("node 2 runs an older release"));
+    muster_collector::join(None, &two);
+    assert_eq!(warning().await, "");
 }
 
 #[tokio::test]
@@ -216,7 +338,9 @@ async fn a_wrong_body_is_explained_and_changes_nothing() {
     }
     assert_eq!(get(&rig, "trace/1").await.status, 404);
     let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
-    encoder.write_all(&vec![b' '; 10_000_000]).unwrap();
+    encoder
+        .write_all(&vec![b' '; muster_collector::BODY_BYTES_MAX + 1])
+        .unwrap();
     let bomb = encoder.finish().unwrap();
     assert_eq!(send(&rig, "Content-Encoding: gzip\r\n", &bomb).await.status, 413);
 }
@@ -225,7 +349,7 @@ async fn a_wrong_body_is_explained_and_changes_nothing() {
 async fn without_a_collector_the_paths_do_not_exist() {
     let rig = Rig::without_collector().await;
     rig.serve();
-    for path in ["/api/v2/spans", "/v1/traces"] {
+    for path in ["/api/v2/spans", "/v1/traces", "/v3/segment"] {
         let answer = send_to(&rig, path, "", b"[]").await;
         assert!(
             answer.status == 404 && answer.body.contains("collector.enabled"),
@@ -280,4 +404,51 @@ async fn a_sender_that_stops_in_the_middle_stores_nothing() {
     stream.write_all(request.as_bytes()).await.unwrap();
     stream.shutdown().await.unwrap();
     get(&rig, "services").await.is(200, "[]");
+}
+
+/// Sends a message without fields, which is a valid one of each method.
+async fn call(port: &GrpcPort, method: &'static str, login: &str) -> Code {
+    let channel = Endpoint::try_from(format!("http://{}", port.address)).unwrap();
+    let mut client = tonic::client::Grpc::new(channel.connect().await.unwrap());
+    client.ready().await.unwrap();
+    let mut request = tonic::Request::new(());
+    request.metadata_mut().insert("authentication", login.parse().unwrap());
+    let codec = tonic_prost::ProstCodec::<(), ()>::default();
+    let answer = client.unary(request, method.parse().unwrap(), codec).await;
+    answer.map_or_else(|status| status.code(), |_| Code::Ok)
+}
+
+#[tokio::test]
+async fn each_call_at_the_port_for_grpc_needs_a_login() {
+    let rig = Rig::enforced().await;
+    let token = rig.token_of("ann", &[("public:*:*", "r")]).await;
+    let config = GrpcConfig {
+        listen: "127.0.0.1:0".parse().unwrap(),
+        connections_max: 100,
+        tls: None,
+    };
+    let (collector, stop) = (rig.apis.collector.clone().unwrap(), rig.tasks.shutdown().clone());
+    let port = GrpcPort::start(config, collector, rig.handle.clone(), stop, &rig.tasks)
+        .await
+        .unwrap();
+    for (method, allowed) in [
+        ("/opentelemetry.proto.collector.trace.v1.TraceService/Export", Code::Ok),
+        ("/skywalking.v3.TraceSegmentReportService/collect", Code::Ok),
+        ("/skywalking.v3.ManagementService/keepAlive", Code::Ok),
+        (
+            "/opentelemetry.proto.collector.logs.v1.LogsService/Export",
+            Code::Unimplemented,
+        ),
+    ] {
+        for login in ["", "no-token", "nobody:secret"] {
+            assert_eq!(
+                call(&port, method, login).await,
+                Code::Unauthenticated,
+                "{method} {login}"
+            );
+        }
+        for login in [&*token, "ann:secret"] {
+            assert_eq!(call(&port, method, login).await, allowed, "{method}");
+        }
+    }
 }

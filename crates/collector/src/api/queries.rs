@@ -1,50 +1,76 @@
 //! Answers questions about the stored traces.
 
-use super::state::ApiState;
-use crate::{Condition, Search, Trace, Window};
+use crate::collector::Collector;
+use crate::reader::Reader;
+use crate::search::{Condition, Search, Window};
 use hyper::StatusCode;
-use muster_http::extract::{Authorized, Json, State};
+use hyper::header::{self, HeaderValue};
+use muster_http::call::Call;
+use muster_http::extract::{Authorized, Json};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
+use muster_runtime::long_work;
 use muster_telemetry::TraceId;
 use muster_wire::{Form, Refusal};
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use serde::Serialize;
+use std::collections::BTreeSet;
 
 /// Zipkin's defaults.
 const LOOKBACK_MS: u64 = 86_400_000;
 const TRACES: u64 = 10;
 
-type Api = State<Arc<ApiState>>;
-
-pub(super) async fn services(State(api): Api) -> Json<Vec<String>> {
-    Json(api.collector.services())
+async fn reader<'c>(call: &'c Call<'_>) -> Result<Reader<'c>, Failure> {
+    Ok(Reader::new(call.api_state::<Collector>(), call).await?)
 }
 
-pub(super) async fn remote_services(call: Authorized, State(api): Api) -> Result<Json<Vec<String>>, Failure> {
-    Ok(Json(api.collector.remote_services(&service(&call.form)?)))
+fn json(reader: Reader<'_>, found: &impl Serialize) -> Reply {
+    with_warnings(reader, long_work(|| Reply::json(found)))
 }
 
-pub(super) async fn span_names(call: Authorized, State(api): Api) -> Result<Json<Vec<String>>, Failure> {
-    Ok(Json(api.collector.span_names(&service(&call.form)?)))
+/// Zipkin's answers have no place to say that they are incomplete, so headers do it.
+fn with_warnings(reader: Reader<'_>, reply: Reply) -> Reply {
+    reader.finish().into_iter().fold(reply, |reply, (member, reason)| {
+        let text = format!("299 - \"spans may be missing: node {member} {reason}\"");
+        reply.with_header(header::WARNING, HeaderValue::try_from(text).expect("it is plain text"))
+    })
+}
+
+pub(super) async fn services(call: Authorized) -> Result<Reply, Failure> {
+    let mut reader = reader(&call).await?;
+    let found = reader.services().await?;
+    Ok(json(reader, &found))
+}
+
+pub(super) async fn remote_services(call: Authorized) -> Result<Reply, Failure> {
+    let (service, mut reader) = (service(&call.form)?, reader(&call).await?);
+    let found = reader.remote_services(&service).await?;
+    Ok(json(reader, &found))
+}
+
+pub(super) async fn span_names(call: Authorized) -> Result<Reply, Failure> {
+    let (service, mut reader) = (service(&call.form)?, reader(&call).await?);
+    let found = reader.span_names(&service).await?;
+    Ok(json(reader, &found))
 }
 
 fn service(form: &Form<'_>) -> Result<String, Refusal> {
     Ok(form.required("serviceName")?.to_lowercase())
 }
 
-pub(super) async fn tag_keys(State(api): Api) -> Json<Vec<String>> {
-    Json(api.collector.tag_keys().to_vec())
+pub(super) async fn tag_keys(call: Authorized) -> Json<Vec<String>> {
+    Json(call.api_state::<Collector>().tag_keys.clone())
 }
 
-pub(super) async fn tag_values(call: Authorized, State(api): Api) -> Result<Json<Vec<String>>, Failure> {
-    let key = call.form.required("key")?;
-    Ok(Json(api.collector.tag_values(key)))
+pub(super) async fn tag_values(call: Authorized) -> Result<Reply, Failure> {
+    let (key, mut reader) = (call.form.required("key")?, reader(&call).await?);
+    let found = reader.tag_values(key).await?;
+    Ok(json(reader, &found))
 }
 
-pub(super) async fn traces(call: Authorized, State(api): Api) -> Result<Reply, Failure> {
-    let search = search(&call.form, call.state.clock.wall_ms())?;
-    Ok(Reply::json(&api.collector.search(&search)))
+pub(super) async fn traces(call: Authorized) -> Result<Reply, Failure> {
+    let (search, mut reader) = (search(&call.form, call.state.clock.wall_ms())?, reader(&call).await?);
+    let found = reader.search(search).await?;
+    Ok(json(reader, &found))
 }
 
 fn search(form: &Form<'_>, now_ms: u64) -> Result<Search, Refusal> {
@@ -83,10 +109,13 @@ fn number(form: &Form<'_>, name: &str) -> Result<Option<u64>, Refusal> {
     form.optional(name).map(parse).transpose()
 }
 
-pub(super) async fn trace(call: Authorized, State(api): Api) -> Result<Reply, Failure> {
-    let id = parse_id(call.form.required("id")?)?;
-    let missing = || Failure::text(StatusCode::NOT_FOUND, format!("{id} not found"));
-    Ok(Reply::json(&api.collector.trace(id).ok_or_else(missing)?))
+pub(super) async fn trace(call: Authorized) -> Result<Reply, Failure> {
+    let (id, mut reader) = (parse_id(call.form.required("id")?)?, reader(&call).await?);
+    let found = reader.trace(id).await?;
+    Ok(match found {
+        Some(trace) => json(reader, &trace),
+        None => with_warnings(reader, Reply::text(StatusCode::NOT_FOUND, format!("{id} not found"))),
+    })
 }
 
 fn parse_id(text: &str) -> Result<TraceId, Refusal> {
@@ -95,20 +124,23 @@ fn parse_id(text: &str) -> Result<TraceId, Refusal> {
 }
 
 /// Those of the wanted traces that exist. With a single id, clients have to use the other endpoint.
-pub(super) async fn some_traces(call: Authorized, State(api): Api) -> Result<Reply, Failure> {
-    let ids = call.form.required("traceIds")?.split(',').map(parse_id);
-    // By the lower half. Spans without the upper one belong to all of these ids, and would be repeated for each.
-    let ids = ids.map(|id| id.map(|id| (id.low(), id)));
-    let ids: BTreeMap<u64, TraceId> = ids.collect::<Result<_, _>>()?;
+pub(super) async fn some_traces(call: Authorized) -> Result<Reply, Failure> {
+    let ids: BTreeSet<TraceId> = call
+        .form
+        .required("traceIds")?
+        .split(',')
+        .map(parse_id)
+        .collect::<Result<_, _>>()?;
     if ids.len() < 2 {
         return Err(Refusal::Text("traceIds needs at least two different ids".to_owned()).into());
     }
-    let found: Vec<Trace> = ids.into_values().filter_map(|id| api.collector.trace(id)).collect();
-    Ok(Reply::json(&found))
+    let mut reader = reader(&call).await?;
+    let found = reader.traces(&Vec::from_iter(ids)).await?;
+    Ok(json(reader, &found))
 }
 
-pub(super) async fn dependencies(call: Authorized, State(api): Api) -> Result<Reply, Failure> {
-    let window = window(&call.form, call.state.clock.wall_ms())?;
-    let traces = api.collector.traces_in(window);
-    Ok(Reply::json(&crate::dependencies(&traces)))
+pub(super) async fn dependencies(call: Authorized) -> Result<Reply, Failure> {
+    let (window, mut reader) = (window(&call.form, call.state.clock.wall_ms())?, reader(&call).await?);
+    let found = reader.dependencies(window).await?;
+    Ok(json(reader, &found))
 }

@@ -1,86 +1,85 @@
 //! Receives spans and stores them in the collector.
 
-use super::state::ApiState;
-use crate::{Error, Sent};
+use crate::collector::Collector;
+use crate::formats::{Compression, Error, ExportResponse, Format, Sent};
 use hyper::StatusCode;
-use hyper::header::{self, HeaderName};
+use hyper::header::{self, HeaderMap};
 use muster_http::call::Call;
-use muster_http::code::Code;
-use muster_http::extract::{Authorized, State};
+use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use prost::Message;
 use serde::Serialize;
-use std::sync::Arc;
 
 const PROTOBUF: &str = "application/x-protobuf";
-const BUSY: &str = "this node receives too many spans at the same time";
-const NO_PLACE: &str = "these spans are too long, their trace is too large, or it has been deleted";
-
-/// OpenTelemetry's answer, `ExportTraceServiceResponse`.
-#[derive(Clone, PartialEq, Message, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Stored {
-    /// Set only if some spans were not stored.
-    #[prost(message, optional, tag = "1")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    partial_success: Option<PartialSuccess>,
-}
-
-#[derive(Clone, PartialEq, Message, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct PartialSuccess {
-    #[prost(int64, tag = "1")]
-    rejected_spans: i64,
-    #[prost(string, tag = "2")]
-    error_message: String,
-}
 
 /// Stores spans in Zipkin's formats. Zipkin answers 202 and no body.
-pub(super) async fn receive(call: Authorized, State(state): State<Arc<ApiState>>) -> Result<StatusCode, Failure> {
-    store(&call, &state, false).await?;
+pub(super) async fn receive(call: Authorized) -> Result<StatusCode, Failure> {
+    store(&call, Format::Zipkin).await?;
     Ok(StatusCode::ACCEPTED)
 }
 
-/// Stores spans in OpenTelemetry's format. The answer has the content type of the request.
-pub(super) async fn receive_otlp(call: Authorized, State(state): State<Arc<ApiState>>) -> Result<Reply, Failure> {
-    let rejected = store(&call, &state, true).await?;
-    let partial_success = (rejected > 0).then(|| PartialSuccess {
-        rejected_spans: rejected as i64,
-        error_message: NO_PLACE.to_owned(),
-    });
-    let answer = Stored { partial_success };
-    Ok(match has(&call, header::CONTENT_TYPE, PROTOBUF) {
-        true => Reply::of_type(PROTOBUF, answer.encode_to_vec().into()),
-        false => Reply::json(&answer),
-    })
+pub(super) async fn receive_otlp(call: Authorized) -> Result<Reply, Failure> {
+    let rejected = store(&call, Format::OpenTelemetry).await?;
+    Ok(in_format_of(&call.headers, &ExportResponse::rejecting(rejected)))
 }
 
-/// Whether a header begins with this text, in any case.
-fn has(call: &Call<'_>, name: HeaderName, start: &str) -> bool {
-    let value = call.header(name.as_str()).unwrap_or_default();
-    value
-        .get(..start.len())
-        .is_some_and(|found| found.eq_ignore_ascii_case(start))
+pub(super) async fn receive_segment(call: Authorized) -> Result<Reply, Failure> {
+    store(&call, Format::Segment).await?;
+    Ok(no_commands(call).await)
+}
+
+pub(super) async fn receive_segments(call: Authorized) -> Result<Reply, Failure> {
+    store(&call, Format::Segments).await?;
+    Ok(no_commands(call).await)
+}
+
+/// The answer to each request of SkyWalking's agents.
+pub(super) async fn no_commands(_: Authorized) -> Reply {
+    Reply::rendered_json("{}".into())
+}
+
+/// An answer of OpenTelemetry's protocol, which has the content type of the request.
+pub(super) fn in_format_of(request: &HeaderMap, answer: &(impl Message + Serialize)) -> Reply {
+    match is_protobuf(request) {
+        true => Reply::of_type(PROTOBUF, answer.encode_to_vec().into()),
+        false => Reply::json(answer),
+    }
+}
+
+fn is_protobuf(headers: &HeaderMap) -> bool {
+    let start = headers
+        .get(header::CONTENT_TYPE)
+        .and_then(|kind| kind.as_bytes().get(..PROTOBUF.len()));
+    start.is_some_and(|start| start.eq_ignore_ascii_case(PROTOBUF.as_bytes()))
+}
+
+fn compression(call: &Call<'_>) -> Result<Compression, Failure> {
+    match &*call.header("content-encoding").unwrap_or_default().to_ascii_lowercase() {
+        "" | "identity" | "none" => Ok(Compression::None),
+        "gzip" => Ok(Compression::Gzip),
+        "deflate" => Ok(Compression::Deflate),
+        _ => {
+            let text = "the content encoding must be gzip or deflate";
+            Err(Failure::text(StatusCode::UNSUPPORTED_MEDIA_TYPE, text))
+        }
+    }
 }
 
 /// Stores the spans in the body. Returns the number of those that were not stored.
-async fn store(call: &Call<'_>, state: &ApiState, is_otlp: bool) -> Result<usize, Failure> {
+async fn store(call: &Call<'_>, format: Format) -> Result<usize, Failure> {
     let sent = Sent {
-        bytes: &call.body,
-        is_gzip: has(call, header::CONTENT_ENCODING, "gzip"),
-        is_otlp,
-        is_protobuf: has(call, header::CONTENT_TYPE, PROTOBUF),
-        bytes_max: call.state.config.body_bytes_max,
+        bytes: call.body.clone().into_owned(),
+        compression: compression(call)?,
+        format,
+        is_protobuf: is_protobuf(&call.headers),
     };
-    let source = call.peer.ip();
-    // One request after the other, so that many spans leave the other threads to the registry.
-    let received = state.turns.run(source, || state.collector.receive(source, &sent)).await;
-    let received = received.map_err(|_| Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, BUSY))?;
+    let collector: &Collector = call.api_state();
+    let received = collector.receive(call.peer.ip(), sent, call.state.clock.now()).await?;
     received.map_err(|error| {
         let status = match error {
-            Error::TooLong { .. } => StatusCode::PAYLOAD_TOO_LARGE,
-            Error::Gzip | Error::NoSpans(_) => StatusCode::BAD_REQUEST,
+            Error::TooLong | Error::TooManyFields => StatusCode::PAYLOAD_TOO_LARGE,
+            Error::Compression | Error::NoSpans(_) => StatusCode::BAD_REQUEST,
         };
         Failure::text(status, error.to_string())
     })

@@ -11,7 +11,7 @@ use crate::assets::{EDITOR, EDITOR_PATH};
 use crate::{Asset, SCRIPT, SCRIPT_PATH, STYLE, STYLE_PATH, configs};
 use bytes::Bytes;
 use hyper::header::{self, HeaderMap, HeaderValue};
-use muster_collector::Collector;
+use muster_collector::{Collector, READ_WITHIN};
 use muster_http::accounts::HASHING;
 use muster_http::api::{Api, Login};
 use muster_http::endpoint::Handler::Always;
@@ -133,9 +133,21 @@ static ENDPOINTS: &[Endpoint] = &[
     Endpoint::post("/ui/clone-configs", WRITE, handler!(configs::transfer::clone))
         .named("ui_configs_clone", "Previews or clones configurations")
         .within(IMPORT_WAIT),
-    Endpoint::get("/ui/map", READ, handler!(map::show)).named("ui_map", "Shows which services use each other"),
-    Endpoint::get("/ui/traces", ADMIN_READ, handler!(traces::list)).named("ui_traces", "Searches traces"),
-    Endpoint::get("/ui/trace", ADMIN_READ, handler!(traces::show)).named("ui_trace", "Shows a trace"),
+    Endpoint::get("/ui/map", READ, handler!(map::show))
+        .named("ui_map", "Shows which services use each other")
+        .within(READ_WITHIN),
+    Endpoint::get("/ui/traces", ADMIN_READ, handler!(traces::list))
+        .named("ui_traces", "Searches traces")
+        .within(READ_WITHIN),
+    Endpoint::get("/ui/trace", ADMIN_READ, handler!(traces::show))
+        .named("ui_trace", "Shows a trace")
+        .within(READ_WITHIN),
+    Endpoint::get("/ui/export-trace", ADMIN_READ, handler!(traces::export))
+        .named("ui_trace_export", "Returns a trace as a file")
+        .within(READ_WITHIN),
+    Endpoint::get("/ui/statistics", ADMIN_READ, handler!(traces::statistics))
+        .named("ui_statistics", "Shows rate, errors and durations of requests")
+        .within(READ_WITHIN),
     Endpoint::get("/ui/nodes", ADMIN_READ, handler!(nodes::show)).named("ui_nodes", "Shows the members of the cluster"),
     Endpoint::get("/ui/compare", ADMIN_READ, handler!(compare::show))
         .named("ui_compare", "Shows which instances the members list differently"),

@@ -5,8 +5,8 @@ use super::state::State;
 use super::subscriptions::Subscriptions;
 use super::switcher::{listed_namespace, namespaces};
 use super::visit::{frame, may, page};
-use crate::{MapPage, MapQuery, Section};
-use muster_collector::{Collector, Window, dependencies};
+use crate::{MapPage, MapQuery, MissingSpans, Section};
+use muster_collector::{Reader, Window};
 use muster_http::endpoint::ADMIN_READ;
 use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
@@ -47,6 +47,16 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
         .collector
         .as_deref()
         .filter(|_| may(&call, ADMIN_READ, Resource::Cluster));
+    let (mut observed, mut missing) = (None, MissingSpans::new());
+    if let Some(collector) = collector {
+        let window = Window {
+            end_ms: call.state.clock.wall_ms(),
+            lookback_ms: LOOKBACK_MS,
+        };
+        let mut reader = Reader::new(collector, &call).await?;
+        observed = Some((reader.dependencies(window).await?, reader.services().await?));
+        missing = reader.finish();
+    }
     let answer = || {
         let subscribers = subscriptions.with_local(&call);
         let mut counts = SubscriptionCounts::new();
@@ -55,8 +65,8 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
         }
         let overview = call.naming.overview(&call.context, &everything, counts)?;
         let mut graph = Graph::declared(&overview.services, subscribers);
-        if let Some(collector) = collector {
-            observe(&mut graph, collector, call.state.clock.wall_ms());
+        if let Some((links, services)) = observed {
+            graph.observe(&links, services);
         }
         let shown = match &*query.name {
             "" => graph.most_connected(MapPage::NODES_MAX),
@@ -70,17 +80,10 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
             is_observed: collector.is_some(),
             is_complete: subscriptions.is_complete,
             silent: subscriptions.silent.iter().copied().collect(),
+            missing,
             query: query.clone(),
         };
         Ok(page(view.render(&frame(&call, Some(Section::Map)))))
     };
     call.state.listings.run(call.peer.ip(), answer).await
-}
-
-fn observe(graph: &mut Graph, collector: &Collector, now_ms: u64) {
-    let traces = collector.traces_in(Window {
-        end_ms: now_ms,
-        lookback_ms: LOOKBACK_MS,
-    });
-    graph.observe(&dependencies(&traces), collector.services());
 }

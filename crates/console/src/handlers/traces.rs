@@ -1,43 +1,94 @@
-//! Handles the search for traces, and the page of one trace.
+//! Handles the search for traces, their statistics, and the page of one trace.
 
 use super::state::State;
 use super::visit::{frame, own_address, page};
-use crate::{Section, SpanRow, TracePage, TraceRow, TracesPage, TracesQuery};
+use crate::{MissingSpans, Section, SpanEvent, SpanRow, StatisticsPage, TracePage, TraceRow, TracesPage, TracesQuery};
 use hyper::StatusCode;
-use muster_collector::{Condition, Node, Search, Trace, Window, local_name, remote_name, tree};
+use hyper::header::{self, HeaderValue};
+use muster_collector::{Condition, Node, Reader, Search, Trace, Window, has_failed, local_name, remote_name, tree};
+use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_telemetry::TraceId;
-use muster_telemetry::zipkin::Span;
+use muster_telemetry::zipkin::Annotation;
 use muster_wire::{Form, Refusal};
-use std::collections::BTreeSet;
+use serde_json::{Map, Value};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
+/// The ids of SkyWalking's agents are longer. Most keys of tags are not.
+const AGENT_ID_BYTES_MIN: usize = 30;
+
+async fn reader<'c>(call: &'c Call<'_>) -> Result<Reader<'c>, Failure> {
+    Ok(Reader::new(State::of(call).needed_collector()?, call).await?)
+}
+
 pub(super) async fn list(call: Authorized) -> Result<Reply, Failure> {
-    let collector = State::of(&call).needed_collector()?;
-    let (query, now_ms) = (read(&call.form), call.state.clock.wall_ms());
-    let answer = || {
-        let found = match id(&query.search).and_then(|id| collector.trace(id)) {
-            Some(trace) => vec![trace],
-            None => collector.search(&wanted(&query, now_ms)?),
-        };
-        let mut services = collector.services();
-        services.truncate(TracesPage::SERVICES_MAX);
-        if !query.service.is_empty() && !services.contains(&query.service) {
-            services.push(query.service.clone());
-        }
-        let view = TracesPage {
-            services,
-            rows: found.iter().map(row).collect(),
-            address: own_address(&call),
-            now_ms,
-            query: query.clone(),
-        };
-        Ok(page(view.render(&frame(&call, Some(Section::Traces)))))
+    let (mut query, now_ms) = (read(&call.form), call.state.clock.wall_ms());
+    let mut reader = reader(&call).await?;
+    let services = choices(reader.services().await?, &query.service);
+    let operations = match &*query.service {
+        "" => Vec::new(),
+        service => reader.span_names(service).await?,
     };
-    call.state.listings.run(call.peer.ip(), answer).await
+    // The visitor has chosen another service.
+    if !operations.contains(&query.operation) {
+        query.operation.clear();
+    }
+    let by_id = match id(&query.search) {
+        Some(id) => reader.trace(id).await?,
+        None => None,
+    };
+    let found = match by_id {
+        Some(trace) => vec![trace],
+        None => reader.search(wanted(&query, now_ms)?).await?,
+    };
+    let view = TracesPage {
+        services,
+        operations: choices(operations, &query.operation),
+        rows: found.iter().map(row).collect(),
+        missing: reader.finish(),
+        address: own_address(&call),
+        now_ms,
+        query,
+    };
+    Ok(page(view.render(&frame(&call, Some(Section::Traces)))))
+}
+
+pub(super) async fn statistics(call: Authorized) -> Result<Reply, Failure> {
+    let (query, now_ms) = (read(&call.form), call.state.clock.wall_ms());
+    let mut reader = reader(&call).await?;
+    let services = choices(reader.services().await?, &query.service);
+    let statistics = reader.statistics(window(&query, now_ms), given(&query.service)).await?;
+    let view = StatisticsPage {
+        query,
+        services,
+        statistics,
+        missing: reader.finish(),
+        now_ms,
+    };
+    Ok(page(view.render(&frame(&call, Some(Section::Traces)))))
+}
+
+/// The first names, and the chosen one.
+fn choices(mut names: Vec<String>, chosen: &str) -> Vec<String> {
+    names.truncate(TracesPage::CHOICES_MAX);
+    let other = given(chosen).filter(|chosen| !names.contains(chosen));
+    names.extend(other);
+    names
+}
+
+fn given(text: &str) -> Option<String> {
+    (!text.is_empty()).then(|| text.to_owned())
+}
+
+fn window(query: &TracesQuery, now_ms: u64) -> Window {
+    Window {
+        end_ms: now_ms,
+        lookback_ms: query.minutes * 60_000,
+    }
 }
 
 fn read(form: &Form<'_>) -> TracesQuery {
@@ -48,6 +99,7 @@ fn read(form: &Form<'_>) -> TracesQuery {
     };
     TracesQuery {
         service: text("service").to_lowercase(),
+        operation: text("operation").to_lowercase(),
         search: text("q"),
         shortest_ms: choice("ms", TracesQuery::SHORTEST_MS, 0),
         minutes: choice("minutes", TracesQuery::MINUTES, TracesQuery::MINUTES_USUAL),
@@ -56,22 +108,20 @@ fn read(form: &Form<'_>) -> TracesQuery {
 
 /// The id of a trace, if the text can be one that somebody has copied.
 fn id(text: &str) -> Option<TraceId> {
-    let text = Some(text).filter(|text| matches!(text.len(), 16 | 32))?;
-    text.parse().ok()
+    let own = text.parse().ok().filter(|_| matches!(text.len(), 16 | 32));
+    let is_of_agent = text.len() >= AGENT_ID_BYTES_MIN && !text.contains([' ', '=']);
+    own.or_else(|| is_of_agent.then(|| TraceId::from_skywalking(text)))
 }
 
 fn wanted(query: &TracesQuery, now_ms: u64) -> Result<Search, Refusal> {
     let conditions = Condition::parse_all(&query.search);
     Ok(Search {
-        service: Some(query.service.clone()).filter(|service| !service.is_empty()),
+        service: given(&query.service),
         remote_service: None,
-        span_name: None,
+        span_name: given(&query.operation),
         conditions: conditions.map_err(|error| Refusal::Text(error.to_string()))?,
         duration_us: query.shortest_ms * 1_000..=u64::MAX,
-        window: Window {
-            end_ms: now_ms,
-            lookback_ms: query.minutes * 60_000,
-        },
+        window: window(query, now_ms),
         limit: TracesPage::SIZE,
     })
 }
@@ -87,10 +137,6 @@ fn extent(trace: &Trace) -> RangeInclusive<u64> {
 
 fn text(text: Option<&str>) -> String {
     text.unwrap_or_default().to_owned()
-}
-
-fn has_failed(span: &Span) -> bool {
-    span.tags.contains_key("error")
 }
 
 fn row(trace: &Trace) -> TraceRow {
@@ -114,18 +160,27 @@ fn row(trace: &Trace) -> TraceRow {
     }
 }
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
-    let collector = State::of(&call).needed_collector()?;
+/// Returns the trace that the parameter `id` names.
+async fn asked(call: &Call<'_>) -> Result<(TraceId, Trace, MissingSpans), Failure> {
+    let mut reader = reader(call).await?;
     let asked = call.form.required("id")?;
     let id: TraceId = asked
         .parse()
         .map_err(|_| Refusal::Text(format!("{asked} is not the id of a trace")))?;
-    let missing = || {
-        let text = format!("there is no trace {id}, or its place was needed for newer ones");
-        Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text)
+    let (found, missing) = (reader.trace(id).await?, reader.finish());
+    let Some(trace) = found else {
+        let text = match missing.first_key_value() {
+            Some((member, reason)) => format!("the trace {id} was not found, but node {member} {reason}"),
+            None => format!("there is no trace {id}, or its place was needed for newer ones"),
+        };
+        return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text));
     };
+    Ok((id, trace, missing))
+}
+
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let (id, trace, missing) = asked(&call).await?;
     let answer = || {
-        let trace = collector.trace(id).ok_or_else(missing)?;
         let (extent, nodes) = (extent(&trace), tree(&trace));
         let view = TracePage {
             id: id.to_string(),
@@ -137,11 +192,45 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
                 .take(TracePage::SIZE)
                 .map(|node| span(node, *extent.start()))
                 .collect(),
+            missing,
             now_ms: call.state.clock.wall_ms(),
         };
         Ok(page(view.render(&frame(&call, Some(Section::Traces)))))
     };
     call.state.listings.run(call.peer.ip(), answer).await
+}
+
+/// The spans in Zipkin's format, version 2.
+pub(super) async fn export(call: Authorized) -> Result<Reply, Failure> {
+    let (id, trace, missing) = asked(&call).await?;
+    let part = if missing.is_empty() { "" } else { "-incomplete" };
+    let file = HeaderValue::try_from(format!("attachment; filename=\"trace-{id}{part}.json\""));
+    let file = file.expect("an id has only digits");
+    let answer = || {
+        Ok(Reply::json(&trace)
+            .with_header(header::CONTENT_DISPOSITION, file)
+            .not_cached())
+    };
+    call.state.listings.run(call.peer.ip(), answer).await
+}
+
+/// Takes an annotation apart if it has the form `"NAME":{"KEY":VALUE}`.
+fn event(note: &Annotation, started_us: u64) -> SpanEvent {
+    let parsed = serde_json::from_str::<BTreeMap<String, Map<String, Value>>>(&format!("{{{}}}", note.value));
+    let parsed = parsed
+        .ok()
+        .filter(|all| all.len() == 1)
+        .and_then(|mut all| all.pop_first());
+    let (name, details) = parsed.unwrap_or_else(|| (note.value.clone(), Map::new()));
+    let line = |(key, value): (String, Value)| match value {
+        Value::String(text) => format!("{key}: {text}"),
+        other => format!("{key}: {other}"),
+    };
+    SpanEvent {
+        offset_us: note.timestamp_us.saturating_sub(started_us),
+        name,
+        details: details.into_iter().map(line).collect::<Vec<_>>().join("\n"),
+    }
 }
 
 fn span(node: &Node, started_us: u64) -> SpanRow {
@@ -151,10 +240,6 @@ fn span(node: &Node, started_us: u64) -> SpanRow {
         .map(|kind| ("kind".to_owned(), format!("{kind:?}").to_lowercase()));
     let remote = remote_name(span).map(|name| ("remote".to_owned(), name.to_owned()));
     let tags = span.tags.iter().map(|(key, value)| (key.clone(), value.clone()));
-    let notes = span.annotations.iter().map(|note| {
-        let after_us = note.timestamp_us.saturating_sub(started_us);
-        (format!("{after_us} µs"), note.value.clone())
-    });
     SpanRow {
         depth: node.depth,
         service: text(local_name(span)),
@@ -162,6 +247,7 @@ fn span(node: &Node, started_us: u64) -> SpanRow {
         offset_us: span.timestamp_us.map_or(0, |at_us| at_us - started_us),
         duration_us: span.duration_us,
         has_failed: has_failed(span),
-        details: kind.into_iter().chain(remote).chain(tags).chain(notes).collect(),
+        details: kind.into_iter().chain(remote).chain(tags).collect(),
+        events: span.annotations.iter().map(|note| event(note, started_us)).collect(),
     }
 }

@@ -6,6 +6,7 @@
 mod children;
 mod demo;
 mod demo_configs;
+mod demo_traces;
 mod events;
 
 use crate::settings::{GRPC_PORT_OFFSET, MemberList};
@@ -42,7 +43,7 @@ pub struct DevFlags {
     /// The folder for the data of the nodes. It stays when they end
     #[arg(long, default_value = "data/dev", value_name = "DIR")]
     pub data_dir: PathBuf,
-    /// Register the services of a shop, some of them with problems, to try the console. Their data is in the subfolder `demo`
+    /// Register the services of a shop, some of them with problems, and send their traces, to try the console. Their data is in the subfolder `demo`
     #[arg(long)]
     pub demo: bool,
     /// The log levels of the nodes in the format of RUST_LOG
@@ -60,6 +61,7 @@ pub struct DevFlags {
 pub async fn run(mut flags: DevFlags) -> anyhow::Result<()> {
     if flags.demo {
         flags.data_dir.push("demo");
+        flags.set.insert(0, "collector.enabled=true".to_owned());
     }
     let (requests, counting) = StopRequests::listen(false)?;
     let cluster = async {
@@ -68,7 +70,14 @@ pub async fn run(mut flags: DevFlags) -> anyhow::Result<()> {
         let servers: Vec<_> = children.plans().map(|plan| plan.address.clone()).collect();
         let shop = async {
             match flags.demo {
-                true => tokio::join!(demo::run(&clients), demo_configs::run(&servers)).0,
+                true => {
+                    tokio::join!(
+                        demo::run(&clients),
+                        demo_configs::run(&servers),
+                        demo_traces::run(&servers)
+                    )
+                    .0
+                }
                 false => std::future::pending().await,
             }
         };

@@ -123,6 +123,23 @@ impl Settings {
             "dns.listen",
             "must differ from the other addresses",
         );
+        if let Some(own) = self.collector.grpc_listen {
+            let is_taken = others
+                .iter()
+                .chain(&self.eureka.listen)
+                .chain(&self.dns.listen)
+                .any(|other| collide(own, *other));
+            wrong.refuse_if(
+                is_taken,
+                "collector.grpc_listen",
+                "must differ from the other addresses",
+            );
+            wrong.refuse_if(
+                !self.collector.enabled,
+                "collector.grpc_listen",
+                "needs `collector.enabled`",
+            );
+        }
         let is_server = |text: &String| is_url(text) && !text.contains('?');
         wrong.refuse_if(
             !self.eureka.peers.iter().all(is_server),
@@ -283,6 +300,11 @@ impl Settings {
             self.collector.bytes_max < 1 << 20,
             "collector.bytes_max",
             "must be at least 1048576",
+        );
+        wrong.refuse_if(
+            matches!(self.collector.disk_bytes_max, Some(1..1_048_576)),
+            "collector.disk_bytes_max",
+            "must be 0, or at least 1048576",
         );
         if let Err(error) = NamePattern::parse(&self.webhook.services) {
             wrong.refuse_if(true, "webhook.services", &error.to_string());

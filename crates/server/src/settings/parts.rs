@@ -147,6 +147,7 @@ impl Settings {
             .iter()
             .chain(&self.eureka.listen)
             .chain(&self.dns.listen)
+            .chain(&self.collector.grpc_listen)
             .any(|address| !address.ip().to_canonical().is_loopback())
     }
 
@@ -242,10 +243,18 @@ impl Settings {
     }
 
     pub(crate) fn collector(&self) -> Option<muster_collector::Config> {
+        let journal = muster_collector::JournalConfig {
+            disk: std::sync::Arc::new(muster_storage::RealDisk),
+            folder: self.data_dir.join("traces"),
+            bytes_max: self.collector.disk_bytes_max.unwrap_or(self.collector.bytes_max as u64),
+            // Spans give way long before the registry refuses writes.
+            reserve_bytes: self.raft.disk_reserve_bytes.saturating_mul(2),
+        };
         self.collector.enabled.then(|| muster_collector::Config {
             bytes_max: self.collector.bytes_max,
             source_share: self.source_share(),
             tag_keys: self.collector.tag_keys.clone(),
+            journal: Some(journal).filter(|journal| journal.bytes_max > 0),
         })
     }
 

@@ -350,12 +350,17 @@ section! {
 }
 
 section! {
-    /// The collector of traces. Clients send spans to the main port, as to a Zipkin server.
+    /// The collector of traces. Clients send the spans of Zipkin, OpenTelemetry and SkyWalking to the main port. See [collector](collector.md).
     CollectorSettings {
         /// Whether this node stores traces.
         enabled: bool = false,
         /// The memory for spans, approximately. When it is full, the oldest traces are deleted.
         bytes_max: usize = muster_collector::Config::default().bytes_max,
+        /// The disk space for a copy of the spans, from which the node loads them after a restart. 0: no copy. Default: as `bytes_max`.
+        disk_bytes_max: Option<u64> = None,
+        /// The address for spans over gRPC, from SkyWalking and OpenTelemetry, such as `0.0.0.0:11800`. It uses TLS if the port for Nacos's
+        /// gRPC does, and takes a quarter of `http.connections_max`.
+        grpc_listen: Option<SocketAddr> = None,
         /// The networks whose clients may send spans without a login, as CIDR blocks. They cannot read traces. A proxy has one address
         /// for all its clients.
         open_networks: Vec<String> = Vec::new(),

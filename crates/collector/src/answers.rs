@@ -1,0 +1,150 @@
+//! What one node says about its own spans.
+
+use crate::formats::zipkin_proto;
+use crate::proto::question::About;
+use crate::proto::{Answer, Period};
+use crate::store::Store;
+use crate::trace::{Trace, has_failed, local_name, remote_name, started_us};
+use muster_telemetry::zipkin::{Endpoint, Kind, Span};
+use std::collections::BTreeSet;
+
+/// A part of a trace can begin this long after the trace. Only the node that joins the parts knows when the trace has begun.
+const MARGIN_US: u64 = 10 * 60 * 1_000_000;
+/// The most that a match, or the frame of a name, adds to an answer.
+const ITEM_BYTES: usize = 40;
+
+/// Answers a question in about `bytes_max`, with the newest traces.
+pub(crate) fn answer(store: &Store, about: &About, bytes_max: usize) -> Answer {
+    let mut filling = Filling {
+        answer: Answer::default(),
+        bytes: 0,
+        bytes_max,
+    };
+    let all = || store.traces().rev();
+    match about {
+        About::Services(_) => filling.names(store.names().services()),
+        About::SpanNames(service) => filling.names(store.names().spans_of(service)),
+        About::RemoteServices(service) => filling.names(store.names().remote_of(service)),
+        About::TagValues(key) => {
+            let values = all()
+                .flat_map(|trace| trace.iter())
+                .filter_map(|span| span.tags.get(key));
+            filling.names(values.collect::<BTreeSet<_>>().into_iter().cloned());
+        }
+        About::Search(search) => {
+            let near = all().filter(|trace| is_near(trace, search.period.unwrap_or_default()));
+            for found in near.filter_map(|trace| search.check(trace)) {
+                if filling.takes(ITEM_BYTES) {
+                    filling.answer.matches.push(found);
+                }
+            }
+        }
+        About::Traces(list) => {
+            let ids = list.ids.iter().filter_map(|id| id.read());
+            for trace in store.parts(ids) {
+                filling.spans(trace.iter().map(|span| &**span));
+            }
+        }
+        About::Calls(period) => {
+            for trace in all().filter(|trace| is_near(trace, *period)) {
+                filling.spans(trace.iter().map(|span| outline(span)));
+            }
+        }
+        About::Requests(period) => {
+            let spans = all().flat_map(|trace| trace.iter());
+            let is_in = |span: &Span| span.timestamp_us.is_some_and(|at_us| period.contains(at_us));
+            for span in spans.filter(|span| is_request(span) && is_in(span)) {
+                let name = span.name.clone();
+                filling.spans([Span { name, ..outline(span) }]);
+            }
+        }
+    }
+    filling.answer
+}
+
+struct Filling {
+    answer: Answer,
+    bytes: usize,
+    bytes_max: usize,
+}
+
+impl Filling {
+    /// Counts an item, and returns whether the answer has room for it.
+    fn takes(&mut self, bytes: usize) -> bool {
+        self.bytes += bytes;
+        self.answer.is_cut = self.bytes > self.bytes_max;
+        !self.answer.is_cut
+    }
+
+    fn names(&mut self, names: impl IntoIterator<Item = String>) {
+        for name in names {
+            if self.takes(ITEM_BYTES + name.len()) {
+                self.answer.names.push(name);
+            }
+        }
+    }
+
+    /// Adds all of these spans, or none.
+    fn spans(&mut self, spans: impl IntoIterator<Item = impl std::borrow::Borrow<Span>>) {
+        if self.answer.is_cut {
+            return;
+        }
+        let before = self.answer.spans.len();
+        for span in spans {
+            zipkin_proto::encode(span.borrow(), &mut self.answer.spans);
+        }
+        if !self.takes(self.answer.spans.len() - before) {
+            self.answer.spans.truncate(before);
+        }
+    }
+}
+
+/// Whether these spans can be a part of a trace that has begun in the period.
+fn is_near(part: &Trace, period: Period) -> bool {
+    let wide = period.first_us.saturating_sub(MARGIN_US)..=period.last_us.saturating_add(MARGIN_US);
+    started_us(part).is_none_or(|at_us| wide.contains(&at_us))
+}
+
+/// Whether a service begins its work with this span: it answers a call, takes a message, or begins a trace.
+fn is_request(span: &Span) -> bool {
+    matches!(span.kind, Some(Kind::Server | Kind::Consumer)) || span.parent_id.is_none()
+}
+
+/// A span without its name and its details.
+fn outline(span: &Span) -> Span {
+    let named = |name: &str| Endpoint {
+        service_name: Some(name.to_owned()),
+        ..Endpoint::default()
+    };
+    let error = has_failed(span).then(|| ("error".to_owned(), String::new()));
+    Span {
+        name: None,
+        local_endpoint: local_name(span).map(named),
+        remote_endpoint: remote_name(span).map(named),
+        annotations: Vec::new(),
+        tags: error.into_iter().collect(),
+        ..*span
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::trace::testing::span;
+    use muster_runtime::SourceShare;
+    use serde_json::json;
+
+    #[test]
+    fn an_answer_without_room_has_the_newest_traces_whole_and_says_so() {
+        let mut store = Store::new(1 << 20, SourceShare::default());
+        for (trace, id) in [(1, 1), (1, 2), (2, 1), (2, 2)] {
+            store.add([10, 0, 0, 1].into(), span(json!({ "traceId": trace, "id": id })));
+        }
+        let about = About::Calls(Period::default());
+        let whole = answer(&store, &about, usize::MAX);
+        let cut = answer(&store, &about, whole.spans.len() - 1);
+        let spans = zipkin_proto::decode(&cut.spans).unwrap();
+        let traces: Vec<_> = spans.iter().map(|span| span.trace_id.low()).collect();
+        assert_eq!((whole.is_cut, cut.is_cut, traces), (false, true, vec![2, 2]));
+    }
+}

@@ -1,0 +1,15 @@
+//! Reads the spans of Zipkin, OpenTelemetry and SkyWalking. All become spans of Zipkin.
+
+mod batch;
+mod body;
+mod fields;
+mod json;
+mod otlp;
+mod otlp_messages;
+mod skywalking;
+mod skywalking_proto;
+pub(crate) mod zipkin_proto;
+
+pub use batch::Batch;
+pub use body::{BODY_BYTES_MAX, Compression, Error, Format, Sent};
+pub(crate) use otlp_messages::{ExportResponse, Refusal};

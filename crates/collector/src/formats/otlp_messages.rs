@@ -1,0 +1,239 @@
+//! The messages of OpenTelemetry's `TraceService`, in protobuf and in JSON, with the fields that the collector reads.
+//!
+//! They are declared here, because the crate `opentelemetry-proto` would add ten crates, among them a second tracing system.
+
+use super::json::lenient;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use prost::Message;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+#[derive(Clone, PartialEq, Message, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct ExportRequest {
+    #[prost(message, repeated, tag = "1")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) resource_spans: Vec<ResourceSpans>,
+}
+
+#[derive(Clone, PartialEq, Message, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct ResourceSpans {
+    #[prost(message, optional, tag = "1")]
+    pub(super) resource: Option<Resource>,
+    #[prost(message, repeated, tag = "2")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) scope_spans: Vec<ScopeSpans>,
+}
+
+#[derive(Clone, PartialEq, Message, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct Resource {
+    #[prost(message, repeated, tag = "1")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) attributes: Vec<KeyValue>,
+}
+
+#[derive(Clone, PartialEq, Message, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct ScopeSpans {
+    #[prost(message, optional, tag = "1")]
+    pub(super) scope: Option<Scope>,
+    #[prost(message, repeated, tag = "2")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) spans: Vec<OtlpSpan>,
+}
+
+/// The library that has recorded spans.
+#[derive(Clone, PartialEq, Message, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct Scope {
+    #[prost(string, tag = "1")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) name: String,
+    #[prost(string, tag = "2")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) version: String,
+    #[prost(message, repeated, tag = "3")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) attributes: Vec<KeyValue>,
+}
+
+#[derive(Clone, PartialEq, Message, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct OtlpSpan {
+    #[prost(bytes = "vec", tag = "1")]
+    #[serde(deserialize_with = "hex")]
+    pub(super) trace_id: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    #[serde(deserialize_with = "hex")]
+    pub(super) span_id: Vec<u8>,
+    #[prost(bytes = "vec", tag = "4")]
+    #[serde(deserialize_with = "hex")]
+    pub(super) parent_span_id: Vec<u8>,
+    #[prost(string, tag = "5")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) name: String,
+    #[prost(int32, tag = "6")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) kind: i32,
+    #[prost(fixed64, tag = "7")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) start_time_unix_nano: u64,
+    #[prost(fixed64, tag = "8")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) end_time_unix_nano: u64,
+    #[prost(message, repeated, tag = "9")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) attributes: Vec<KeyValue>,
+    #[prost(uint32, tag = "10")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) dropped_attributes_count: u32,
+    #[prost(message, repeated, tag = "11")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) events: Vec<Event>,
+    #[prost(uint32, tag = "12")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) dropped_events_count: u32,
+    #[prost(uint32, tag = "14")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) dropped_links_count: u32,
+    #[prost(message, optional, tag = "15")]
+    pub(super) status: Option<Status>,
+}
+
+#[derive(Clone, PartialEq, Message, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct Event {
+    #[prost(fixed64, tag = "1")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) time_unix_nano: u64,
+    #[prost(string, tag = "2")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) name: String,
+    #[prost(message, repeated, tag = "3")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) attributes: Vec<KeyValue>,
+}
+
+#[derive(Clone, PartialEq, Message, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct Status {
+    #[prost(string, tag = "2")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) message: String,
+    #[prost(int32, tag = "3")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) code: i32,
+}
+
+#[derive(Clone, PartialEq, Message, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct KeyValue {
+    #[prost(string, tag = "1")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) key: String,
+    #[prost(message, optional, tag = "2")]
+    pub(super) value: Option<AnyValue>,
+}
+
+/// One of these.
+#[derive(Clone, PartialEq, Message, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct AnyValue {
+    #[prost(string, optional, tag = "1")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) string_value: Option<String>,
+    #[prost(bool, optional, tag = "2")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) bool_value: Option<bool>,
+    #[prost(int64, optional, tag = "3")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) int_value: Option<i64>,
+    #[prost(double, optional, tag = "4")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) double_value: Option<f64>,
+    #[prost(message, optional, tag = "5")]
+    pub(super) array_value: Option<ArrayValue>,
+    #[prost(message, optional, tag = "6")]
+    pub(super) kvlist_value: Option<KeyValueList>,
+    #[prost(bytes = "vec", optional, tag = "7")]
+    #[serde(deserialize_with = "bytes")]
+    pub(super) bytes_value: Option<Vec<u8>>,
+}
+
+#[derive(Clone, PartialEq, Message, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct ArrayValue {
+    #[prost(message, repeated, tag = "1")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) values: Vec<AnyValue>,
+}
+
+#[derive(Clone, PartialEq, Message, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct KeyValueList {
+    #[prost(message, repeated, tag = "1")]
+    #[serde(deserialize_with = "lenient")]
+    pub(super) values: Vec<KeyValue>,
+}
+
+/// The answer to a request that was not refused.
+#[derive(Clone, PartialEq, Message, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct ExportResponse {
+    /// Set only if some spans were not stored.
+    #[prost(message, optional, tag = "1")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    partial_success: Option<PartialSuccess>,
+}
+
+#[derive(Clone, PartialEq, Message, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct PartialSuccess {
+    #[prost(int64, tag = "1")]
+    #[serde(serialize_with = "as_text")]
+    rejected_spans: i64,
+    #[prost(string, tag = "2")]
+    error_message: String,
+}
+
+impl ExportResponse {
+    /// The answer if this number of spans was not stored.
+    pub(crate) fn rejecting(spans: usize) -> Self {
+        let reason =
+            "these spans have no ids, their request or their trace is too large, or their trace has been deleted";
+        let partial_success = (spans > 0).then(|| PartialSuccess {
+            rejected_spans: spans as i64,
+            error_message: reason.to_owned(),
+        });
+        Self { partial_success }
+    }
+}
+
+/// The body of a failure over HTTP, `google.rpc.Status`. The protocol does not use its code.
+#[derive(Clone, PartialEq, Message, Serialize)]
+pub(crate) struct Refusal {
+    #[prost(string, tag = "2")]
+    pub(crate) message: String,
+}
+
+/// In JSON, numbers of 64 bits are strings.
+fn as_text<S: Serializer>(number: &i64, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(number)
+}
+
+/// Reads an id, which JSON has in hexadecimal digits. A wrong one is empty, so that only its span is invalid.
+fn hex<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
+    let text: String = lenient(deserializer)?;
+    let digit = |byte: &u8| char::from(*byte).to_digit(16);
+    let byte = |pair: &[u8]| u8::try_from(digit(pair.first()?)? * 16 + digit(pair.get(1)?)?).ok();
+    let bytes: Option<Vec<u8>> = text.as_bytes().chunks(2).map(byte).collect();
+    Ok(bytes.unwrap_or_default())
+}
+
+/// Reads other bytes, which JSON has in Base64.
+fn bytes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<u8>>, D::Error> {
+    let text: Option<String> = lenient(deserializer)?;
+    Ok(text.and_then(|text| STANDARD.decode(text).ok()))
+}

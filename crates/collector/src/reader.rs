@@ -1,0 +1,214 @@
+//! Asks all members about their spans, and joins their answers.
+
+use crate::answers::answer;
+use crate::collector::{Collector, Kept};
+use crate::dependencies::{Link, dependencies};
+use crate::formats::zipkin_proto;
+use crate::proto::question::About;
+use crate::proto::{Answer, Id, IdList, Question};
+use crate::search::{Search, Window};
+use crate::statistics::{Statistics, statistics};
+use crate::trace::{Trace, grouped, is_same, started_us};
+use crate::worker::{Busy, Queue};
+use bytes::Bytes;
+use futures_util::future::join_all;
+use muster_http::call::Call;
+use muster_model::MemberId;
+use muster_net::turns::Turn;
+use muster_operations::ask_members::answering;
+use muster_telemetry::TraceId;
+use muster_telemetry::zipkin::Span;
+use muster_transport::{Error, Route};
+use prost::Message;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The time for a request that reads traces. It waits for its turn, and then for the members.
+pub const READ_WITHIN: Duration = Duration::from_secs(20);
+/// How long a member may take to answer. A reader waits for it only once.
+const MEMBER_WAIT: Duration = Duration::from_secs(3);
+
+/// Why spans of a member are missing in an answer.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Missing {
+    NoAnswer,
+    /// It does not know the question.
+    OlderRelease,
+    /// It has sent only its newest traces.
+    TooMany,
+}
+
+impl fmt::Display for Missing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Missing::NoAnswer => "does not answer",
+            Missing::OlderRelease => "runs an older release",
+            Missing::TooMany => "has sent only its newest traces",
+        })
+    }
+}
+
+/// Reads the traces of the whole cluster for one request. Each method fails with [`Busy`] if this node has no time for it.
+pub struct Reader<'c> {
+    collector: &'c Collector,
+    /// The other members that have answered so far.
+    members: Vec<MemberId>,
+    missing: BTreeMap<MemberId, Missing>,
+    _turn: Turn<'c>,
+}
+
+impl<'c> Reader<'c> {
+    /// Waits until the reader before it is dropped.
+    pub async fn new(collector: &'c Collector, call: &Call<'_>) -> Result<Self, Busy> {
+        let turn = collector.readers.take(call.peer.ip()).await.map_err(|_| Busy)?;
+        let (alive, silent): (Vec<_>, Vec<_>) = answering(&call.naming).into_iter().partition(|(_, it)| it.is_ok());
+        Ok(Self {
+            collector,
+            members: alive.into_iter().map(|(id, _)| id).collect(),
+            missing: silent.into_iter().map(|(id, _)| (id, Missing::NoAnswer)).collect(),
+            _turn: turn,
+        })
+    }
+
+    /// Ends the reading. Returns the members whose spans are missing in what was read.
+    pub fn finish(self) -> BTreeMap<MemberId, Missing> {
+        self.missing
+    }
+
+    /// The services that have reported spans, sorted.
+    pub async fn services(&mut self) -> Result<Vec<String>, Busy> {
+        self.names(About::Services(String::new())).await
+    }
+
+    /// The names of the spans of a service, sorted.
+    pub async fn span_names(&mut self, service: &str) -> Result<Vec<String>, Busy> {
+        self.names(About::SpanNames(service.to_owned())).await
+    }
+
+    /// The services on the other side of calls of a service, sorted.
+    pub async fn remote_services(&mut self, service: &str) -> Result<Vec<String>, Busy> {
+        self.names(About::RemoteServices(service.to_owned())).await
+    }
+
+    /// The values of one of [`Config::tag_keys`](crate::Config::tag_keys) in all spans, sorted.
+    pub async fn tag_values(&mut self, key: &str) -> Result<Vec<String>, Busy> {
+        if !self.collector.tag_keys.iter().any(|known| known == key) {
+            return Ok(Vec::new());
+        }
+        self.names(About::TagValues(key.to_owned())).await
+    }
+
+    /// The newest traces that fit, the newest first.
+    pub async fn search(&mut self, search: Search) -> Result<Vec<Trace>, Busy> {
+        let about = About::Search(search.question());
+        let choose = move |answers: Vec<Answer>| search.choose(answers.into_iter().flat_map(|it| it.matches).collect());
+        let ids = self.ask(about, choose).await?;
+        let mut traces = self.traces(&ids).await?;
+        traces.sort_by_cached_key(|trace| Reverse(started_us(trace)));
+        Ok(traces)
+    }
+
+    /// Those of the traces that exist.
+    pub async fn traces(&mut self, ids: &[TraceId]) -> Result<Vec<Trace>, Busy> {
+        if ids.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.ask(about(ids), |answers| grouped(spans(answers))).await
+    }
+
+    pub async fn trace(&mut self, id: TraceId) -> Result<Option<Trace>, Busy> {
+        let found = self.ask(about(&[id]), spans).await?.into_iter();
+        let found: Vec<_> = found.filter(|span| is_same(span.trace_id, id)).map(Arc::new).collect();
+        Ok((!found.is_empty()).then(|| Arc::new(found)))
+    }
+
+    /// Counts the calls between services in the traces that began in the window. The result is sorted by the names.
+    pub async fn dependencies(&mut self, window: Window) -> Result<Vec<Link>, Busy> {
+        let period = window.period();
+        let count = move |answers| {
+            let mut traces = grouped(spans(answers));
+            traces.retain(|trace| started_us(trace).is_some_and(|at_us| period.contains(at_us)));
+            dependencies(&traces)
+        };
+        self.ask(About::Calls(period), count).await
+    }
+
+    /// Counts the requests in the window for each endpoint of `service`, or for each service.
+    pub async fn statistics(&mut self, window: Window, service: Option<String>) -> Result<Statistics, Busy> {
+        let count = move |answers| statistics(&spans(answers), service.as_deref());
+        self.ask(About::Requests(window.period()), count).await
+    }
+
+    async fn names(&mut self, about: About) -> Result<Vec<String>, Busy> {
+        let join = |answers: Vec<Answer>| {
+            let names: BTreeSet<_> = answers.into_iter().flat_map(|answer| answer.names).collect();
+            names.into_iter().collect()
+        };
+        self.ask(about, join).await
+    }
+
+    /// Asks all members. The worker decodes their answers and calls `join`, with the answer of this node as the first one.
+    async fn ask<T: Send + 'static>(
+        &mut self,
+        about: About,
+        join: impl FnOnce(Vec<Answer>) -> T + Send + 'static,
+    ) -> Result<T, Busy> {
+        let question = Question {
+            about: Some(about.clone()),
+        };
+        let (question, peers) = (Bytes::from(question.encode_to_vec()), self.collector.peers.get());
+        let calls = self.members.iter().map(|id| {
+            let call = peers.map(|peers| peers.call(*id, Route::Traces, question.clone(), MEMBER_WAIT));
+            let id = *id;
+            async move {
+                match call {
+                    Some(call) => (id, call.await.map_err(|error| reason(&error))),
+                    None => (id, Err(Missing::NoAnswer)),
+                }
+            }
+        });
+        let told = join_all(calls.collect::<Vec<_>>()).await;
+        let joining = move |kept: &mut Kept| {
+            let (mut answers, mut missing) = (vec![answer(&kept.store, &about, usize::MAX)], BTreeMap::new());
+            for (id, body) in told {
+                match body.and_then(|body| Answer::decode(body).map_err(|_| Missing::NoAnswer)) {
+                    Ok(answer) => {
+                        missing.extend(answer.is_cut.then_some((id, Missing::TooMany)));
+                        answers.push(answer);
+                    }
+                    Err(reason) => missing.extend([(id, reason)]),
+                }
+            }
+            (join(answers), missing)
+        };
+        let (joined, missing) = self.collector.worker.run(Queue::Questions, joining).await?;
+        self.members
+            .retain(|id| matches!(missing.get(id), None | Some(Missing::TooMany)));
+        self.missing.extend(missing);
+        Ok(joined)
+    }
+}
+
+fn reason(error: &Error) -> Missing {
+    match error {
+        // The transport says this of a route, and the collector of a question.
+        Error::Failed { text, .. } if text.ends_with("is not known") => Missing::OlderRelease,
+        _ => Missing::NoAnswer,
+    }
+}
+
+fn about(ids: &[TraceId]) -> About {
+    let ids = ids.iter().copied().map(Id::of).collect();
+    About::Traces(IdList { ids })
+}
+
+fn spans(answers: Vec<Answer>) -> Vec<Span> {
+    let read = |answer: Answer| {
+        let spans = zipkin_proto::decode(&answer.spans);
+        spans.inspect_err(|error| tracing::warn!(%error, "a member has sent spans that are not valid"))
+    };
+    answers.into_iter().flat_map(read).flatten().collect()
+}
