@@ -54,6 +54,11 @@ pub(super) async fn run(servers: &[String]) {
     let Ok(client) = Client::new(Options::direct(None)) else {
         return std::future::pending().await;
     };
+    for server in servers {
+        while send(&client, server, Vec::new()).await.is_none() {
+            tokio::time::sleep(EVERY).await;
+        }
+    }
     let (clock, mut sent, mut due) = (Clock::system(), 0, EARLIER);
     loop {
         let mut spans = vec![Vec::new(); servers.len()];
@@ -70,9 +75,9 @@ pub(super) async fn run(servers: &[String]) {
             .iter()
             .zip(spans)
             .map(|(server, spans)| send(&client, server, spans));
-        if join_all(sending).await.iter().all(Option::is_some) {
-            (sent, due) = (due, due + 1);
-        }
+        // The spans for a node that is down are lost, as those of real services are.
+        join_all(sending).await;
+        (sent, due) = (due, due + 1);
         tokio::time::sleep(EVERY).await;
     }
 }
