@@ -11,7 +11,7 @@ from skywalking import agent
 class Handler(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         # The agent sends this to the collector.
-        logging.warning("passing on %s", self.path)
+        logging.getLogger("shop").warning("passing on %s", self.path)
         answer = requests.get(f"http://127.0.0.1:{sys.argv[2]}{self.path}", timeout=60)
         self.send_response(answer.status_code)
         self.end_headers()
