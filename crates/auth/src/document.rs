@@ -29,19 +29,20 @@ pub(crate) async fn read(place: &str, authority: Option<&Path>) -> Result<Bytes,
     let request = Request::get(place)
         .header(ACCEPT, "application/json")
         .body(Full::default())?;
-    match send(request, authority).await? {
+    match send(&client(authority).await?, request).await? {
         (StatusCode::OK, body) => Ok(body),
         (status, _) => Err(format!("the server answers {status}").into()),
     }
 }
 
-/// Sends a request to an issuer, and returns the status and the body of the response.
-pub(crate) async fn send(
-    request: Request<Full<Bytes>>,
-    authority: Option<&Path>,
-) -> Result<(StatusCode, Bytes), Error> {
+/// Reads the authorities, which takes some time.
+pub(crate) async fn client(authority: Option<&Path>) -> Result<Client, Error> {
     let authority = authority.map(Path::to_owned);
-    let client = blocking(move || Client::new(Options::external(authority.as_deref()))).await??;
+    Ok(blocking(move || Client::new(Options::external(authority.as_deref()))).await??)
+}
+
+/// Sends a request to an issuer, and returns the status and the body of the response.
+pub(crate) async fn send(client: &Client, request: Request<Full<Bytes>>) -> Result<(StatusCode, Bytes), Error> {
     let response = client.request(request).await.map_err(|error| explain(&error))?;
     let status = response.status();
     let body = Limited::new(response.into_body(), DOCUMENT_BYTES_MAX);

@@ -7,9 +7,10 @@ use bytes::Bytes;
 use form_urlencoded::{Serializer, byte_serialize};
 use http_body_util::Full;
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
+use hyper::http::request::Builder;
 use hyper::{Request, StatusCode};
 use muster_model::Networks;
-use muster_outbound::basic_authorization;
+use muster_outbound::{Client, basic_authorization};
 use muster_runtime::{Clock, Quota, SourceShare};
 use serde_json::Value;
 use std::sync::Arc;
@@ -33,6 +34,19 @@ pub(crate) struct Endpoints {
     posts_secret: bool,
     /// Whether the provider names itself when it sends the browser back (RFC 9207).
     pub(crate) names_itself: bool,
+    client: Client,
+}
+
+impl Endpoints {
+    async fn ask(&self, request: Builder, body: Bytes) -> Result<(StatusCode, Value), document::Error> {
+        let request = request.header(ACCEPT, "application/json").body(Full::new(body))?;
+        let url = request.uri().clone();
+        let sent = document::send(&self.client, request).await;
+        let (status, body) = sent.map_err(|error| format!("{url}: {error}"))?;
+        // Without the body, which can contain tokens or repeat the secret.
+        let answer = serde_json::from_slice(&body).map_err(|_| format!("{url}: answers {status} without JSON"))?;
+        Ok((status, answer))
+    }
 }
 
 /// The endpoints or the failure to read them, and until when that counts.
@@ -75,6 +89,7 @@ impl Provider {
     }
 
     async fn read_endpoints(&self) -> Result<Endpoints, document::Error> {
+        let client = document::client(self.issuer.config.authority.as_deref()).await?;
         let (metadata, own) = (self.issuer.metadata().await?.rest, self.issuer.url());
         let url = |name: &str| {
             let is_url =
@@ -103,6 +118,7 @@ impl Provider {
             posts_secret: methods.is_some_and(|methods| !methods.contains(&"client_secret_basic".into())),
             names_itself: metadata["authorization_response_iss_parameter_supported"] == true,
             token,
+            client,
         })
     }
 
@@ -156,7 +172,7 @@ impl Provider {
                 request = request.header(AUTHORIZATION, basic_authorization(&format!("{id}:{secret}")));
             }
         }
-        match self.logged(self.ask(request, form(fields).into())).await? {
+        match self.logged(endpoints.ask(request, form(fields).into())).await? {
             (StatusCode::OK, tokens) => Ok(tokens),
             (_, error) => Err(refusal(error["error"].as_str().unwrap_or_default())),
         }
@@ -166,22 +182,8 @@ impl Provider {
     pub(crate) async fn user_info(&self, endpoints: &Endpoints, access_token: &str) -> Option<Value> {
         let request =
             Request::get(endpoints.user_info.as_ref()?).header(AUTHORIZATION, format!("Bearer {access_token}"));
-        let (status, claims) = self.logged(self.ask(request, Bytes::new())).await.ok()?;
+        let (status, claims) = self.logged(endpoints.ask(request, Bytes::new())).await.ok()?;
         (status == StatusCode::OK).then_some(claims)
-    }
-
-    async fn ask(
-        &self,
-        request: hyper::http::request::Builder,
-        body: Bytes,
-    ) -> Result<(StatusCode, Value), document::Error> {
-        let request = request.header(ACCEPT, "application/json").body(Full::new(body))?;
-        let url = request.uri().clone();
-        let sent = document::send(request, self.issuer.config.authority.as_deref()).await;
-        let (status, body) = sent.map_err(|error| format!("{url}: {error}"))?;
-        // Without the body, which can contain tokens or repeat the secret.
-        let answer = serde_json::from_slice(&body).map_err(|_| format!("{url}: answers {status} without JSON"))?;
-        Ok((status, answer))
     }
 
     /// Limits the time of a request. Why it has failed is only for operators.
