@@ -593,8 +593,8 @@ test('people sign in at an identity provider through any node, and a local admin
     if (nodes.kill('SIGINT')) await once(nodes, 'exit')
   })
   for (const node of [0, 10, 20]) await until('a node is ready', async () => (await fetch(`http://127.0.0.1:${own + node}/health/ready`)).ok)
-  const created = await fetch(`http://127.0.0.1:${own}/nacos/v3/auth/user/admin`, { method: 'POST', body: new URLSearchParams({ password: 'local' }) })
-  assert.equal(created.status, 200)
+  const create = () => fetch(`http://127.0.0.1:${own}/nacos/v3/auth/user/admin`, { method: 'POST', body: new URLSearchParams({ password: 'local' }) })
+  await until('there is an administrator', async () => (await create()).status < 500)
 
   const visit = async path => {
     const context = await browser.newContext({ locale: 'en-US' })

@@ -21,7 +21,8 @@ class OnePort(Rig):
     def clients(self, port: int, authority: str = "") -> None:
         java = [*JAVA, f"-Duser.home={self.folder}", "-Dnacos.server.grpc.port.offset=0"]
         if authority:
-            java += [f"-Dnacos.remote.client.rpc.tls.{it}" for it in ("enable=true", "provider=JDK", f"trustCollectionChainPath=file:{authority}")]
+            settings = ["enable=true", "provider=JDK", f"trustCollectionChainPath=file:{authority}"]
+            java += [f"-Dnacos.remote.client.rpc.tls.{setting}" for setting in settings]
         self.start("java", *java, "Client", f"serverAddr=127.0.0.1:{port}")
         self.start("go", HERE / ".cache/go-client", port, authority)
         self.start("python", INSTALLED / "python-3/bin/python", "-B", HERE / "clients/client.py", port, authority)
@@ -74,5 +75,5 @@ class OnePort(Rig):
     def test_the_java_client_finds_the_nodes_at_the_address_server(self) -> None:
         self.node()
         self.ready()
-        self.start("java", *JAVA, f"-Duser.home={self.folder}", "Client", f"endpoint=127.0.0.1:{self.port}")
+        self.start("java", *JAVA, f"-Duser.home={self.folder}", "Client", "endpoint=127.0.0.1", f"endpointPort={self.port}")
         self.until([{CLIENTS["java"]}], lambda: self.pushed("java")[-1:])

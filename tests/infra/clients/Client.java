@@ -5,11 +5,11 @@ import java.io.StringReader;
 import java.util.Arrays;
 import java.util.Properties;
 
-/** The client of test_one_port.py. Its argument is a property of the client, as NAME=VALUE. It ends together with its input. */
+/** The client of test_one_port.py. Its arguments are properties of the client, as NAME=VALUE. It ends together with its input. */
 public final class Client {
     public static void main(String[] arguments) throws Exception {
         Properties properties = new Properties();
-        properties.load(new StringReader(arguments[0]));
+        properties.load(new StringReader(String.join("\n", arguments)));
         NamingService client = NacosFactory.createNamingService(properties);
         while (!"UP".equals(client.getServerStatus())) {
             Thread.sleep(100);

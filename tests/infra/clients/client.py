@@ -14,7 +14,8 @@ async def main(port: str, authority: str) -> None:
     builder = ClientConfigBuilder().server_address(f"127.0.0.1:{port}").log_dir("python-log").cache_dir("python-cache")
     builder = builder.grpc_config(GRPCConfig(port_offset=0, grpc_timeout=10_000))
     if authority:
-        builder = builder.tls_config(TLSConfig(enabled=True, ca_file=authority))
+        # This client needs a certificate of its own, whether the server asks for one or not.
+        builder = builder.tls_config(TLSConfig(enabled=True, ca_file=authority, cert_file="tls.crt", key_file="tls.key"))
     client = await NacosNamingService.create_naming_service(builder.build())
     await client.subscribe(SubscribeServiceParam(service_name="shared", subscribe_callback=show))
     await client.register_instance(RegisterInstanceParam(service_name="shared", ip="127.0.0.1", port=3, cluster_name="DEFAULT"))
