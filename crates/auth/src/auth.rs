@@ -351,6 +351,13 @@ impl Auth {
         self.verified(token).ok().map(|verified| Arc::clone(&verified.caller))
     }
 
+    /// The time to record for a password that the user has had at Nacos already. A later one would revoke the tokens that running
+    /// clients have from there.
+    pub(crate) fn before_tokens_of_nacos(&self) -> u64 {
+        let ttl_ms = self.inner.config.token_ttl.as_millis() as u64;
+        self.inner.clock.trusted_ms().saturating_sub(ttl_ms)
+    }
+
     /// Whether a key of this cluster has signed the token. Its user need not exist.
     pub fn has_signed(&self, token: &str) -> bool {
         self.inner

@@ -56,9 +56,14 @@ impl Auth {
             let password = password.map_or_else(|| hex(&random::<16>()), str::to_owned);
             let hash = self.hash(&password, request.deadline).await?;
             let now_ms = self.inner.clock.trusted_ms();
+            let set_ms = if recovers {
+                now_ms
+            } else {
+                self.before_tokens_of_nacos()
+            };
             let accounts = &self.inner.accounts;
             accounts
-                .set_first_admin(FIRST_ADMIN, hash, recovers, now_ms, request.deadline)
+                .set_first_admin(FIRST_ADMIN, hash, recovers, set_ms, request.deadline)
                 .await?;
             // So that all members have the key before the first token is used.
             self.inner.keyring.ensure(now_ms, request.deadline).await?;

@@ -127,8 +127,8 @@ impl Auth {
     pub async fn import_users(&self, request: &Request, users: &[ImportedUser]) -> Result<Vec<String>, AccountError> {
         let imported = async {
             request.by_admin()?;
-            let now_ms = self.inner.clock.trusted_ms();
-            self.inner.accounts.import_users(users, now_ms, request.deadline).await
+            let set_ms = self.before_tokens_of_nacos();
+            self.inner.accounts.import_users(users, set_ms, request.deadline).await
         };
         let names: Vec<_> = users.iter().map(|user| user.name.as_str()).collect();
         self.recorded(request, "import users", names.join(","), imported.await)

@@ -4,6 +4,7 @@ mod issuers;
 mod oauth;
 mod providers;
 
+use crate::token::{Claims, TokenKey};
 use crate::{
     ADMIN_ROLE, AccountError, Auth, Config, Credentials, FIRST_ADMIN, Grant, ImportedUser, LoginError, Mode, NO_TOKEN,
     Outcome, Request, TokenSecret,
@@ -334,6 +335,33 @@ async fn tokens_of_nacos_servers_are_accepted_with_their_key() {
         sharing(forgotten).identify(&token).await.unwrap_err(),
         LoginError::TokenInvalid
     );
+}
+
+#[tokio::test]
+async fn a_token_of_nacos_from_before_the_import_works_until_the_password_changes() {
+    let config = Config {
+        token_secrets: vec![TokenSecret::parse(&STANDARD.encode([1; 32])).unwrap()],
+        ..Config::default()
+    };
+    let member = Member::with_admin(config).await;
+    let ann = ImportedUser {
+        name: "ann".to_owned(),
+        password_hash: "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu".to_owned(),
+        roles: Vec::new(),
+    };
+    member.auth.import_users(&member.admin(), &[ann]).await.unwrap();
+    let admin = member.admin();
+    for user in ["ann", FIRST_ADMIN] {
+        let token = TokenKey::new(&[1; 32]).sign(&Claims {
+            sub: user.to_owned(),
+            exp: member.clock.wall_ms() / 1_000 + 600,
+            password_set_ms: None,
+            jti: String::new(),
+        });
+        assert!(member.identify(&token).await.is_ok(), "{user}");
+        member.auth.set_password(&admin, user, "another").await.unwrap();
+        assert_eq!(member.identify(&token).await.unwrap_err(), LoginError::TokenInvalid);
+    }
 }
 
 #[tokio::test]
