@@ -39,6 +39,7 @@ mod events;
 mod fold;
 mod group;
 mod instances;
+mod linked;
 mod listing;
 mod maintenance;
 mod metrics;
