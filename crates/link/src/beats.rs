@@ -9,13 +9,13 @@ use crate::node::exported;
 use crate::queue::each;
 use crate::reader::{Connected, Written};
 use hyper::Method;
-use muster_model::{Instance, ServiceKey};
+use muster_model::{Instance, InstanceKey, Kind, ServiceKey};
 use muster_naming::CopyOf;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long Nacos may list a copy after its deregistration.
-const REMOVED_FOR: Duration = Duration::from_secs(3);
+/// The time in which Nacos shows a registration or a deregistration.
+const SHOWN_WITHIN: Duration = Duration::from_secs(3);
 
 /// Returns the instances of which Nacos should list a copy, sorted by key.
 pub(crate) fn wanted(link: Connected<'_>, service: &ServiceKey) -> Vec<Arc<Instance>> {
@@ -62,7 +62,7 @@ pub(crate) async fn write(link: Connected<'_>, service: &ServiceKey) -> Result<(
             continue;
         }
         let is_silent = new.is_none() && node.parts.naming.ephemeral().instance(service, key).is_some();
-        if is_silent || old.is_removed && node.now() >= old.renewed_at + REMOVED_FOR {
+        if is_silent || old.is_removed && node.now() >= old.renewed_at + SHOWN_WITHIN {
             reader.with_service(service, |state| state.written.remove(key));
         } else if !old.is_removed {
             nacos
@@ -86,12 +86,22 @@ pub(crate) async fn write(link: Connected<'_>, service: &ServiceKey) -> Result<(
     outcome
 }
 
+/// Has a copy registered again that Nacos has lost. The next beat would tell that, too, but a client can send them rarely.
+pub(crate) fn missing(link: Connected<'_>, service: &ServiceKey, key: &InstanceKey) {
+    let is_old = |written: &Written| link.node.now() >= written.renewed_at + SHOWN_WITHIN;
+    link.reader.with_service(service, |state| {
+        if state.written.get(key).is_some_and(is_old) {
+            state.written.remove(key);
+        }
+    });
+}
+
 /// Sends the beats that are due, and notices clients that fall silent or are heard again.
 pub(crate) async fn renew(link: Connected<'_>) {
     let now = link.node.now();
     let mut due = Vec::new();
     for (service, state) in link.reader.services.lock().iter_mut() {
-        let own = state.own.iter().filter(|it| it.kind == muster_model::Kind::Ephemeral);
+        let own = state.own.iter().filter(|it| it.kind == Kind::Ephemeral);
         let heard = own.filter(|it| !is_silent(link, service, it)).map(|it| &it.key);
         if !heard.eq(state.written.keys()) {
             link.reader.due_services.add(service.clone(), now);

@@ -17,8 +17,10 @@ const DUBBO_MAPPINGS: &str = "mapping";
 pub(crate) async fn compare(link: Connected<'_>, key: ConfigKey) {
     let compared = try_to_compare(link, &key).await;
     let difference = compared.as_ref().err().map(Error::to_string);
-    link.reader
-        .with_config(&key, |state| state.outcome.set(difference, link.node.now()));
+    link.reader.with_config(&key, |state| {
+        state.outcome.set(difference, link.node.now());
+        state.lacks = compared.as_ref().is_err_and(Error::is_loss);
+    });
     if compared == Ok(false) {
         link.reader.configs.lock().remove(&key);
         if let Some(grpc) = link.grpc {
@@ -70,7 +72,7 @@ async fn try_to_compare(link: Connected<'_>, key: &ConfigKey) -> Result<bool, Er
                 None => nacos.remove_config(key).await,
             };
             reader.with_config(key, |state| state.memory.sent(own, &sent));
-            return sent.and(Err(Error::failed("Nacos does not show the change yet")));
+            return Err(Error::behind(sent));
         }
         Step::ToMuster | Step::Conflict => {
             let lost = entry.as_ref().filter(|_| step == Step::Conflict);

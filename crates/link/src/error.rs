@@ -21,12 +21,28 @@ pub enum Error {
     /// Nacos has refused the request.
     #[error("Nacos answers {status}: {text}")]
     Refused { status: u16, text: String },
+    /// muster has a change that Nacos lacks. Nothing is lost if Nacos is switched off.
+    #[error("{0}")]
+    Behind(String),
     /// This cluster refuses it, or cannot do it now.
     #[error("{0}")]
     Failed(String),
 }
 
 impl Error {
+    /// The difference that is left after a write to Nacos, until it is read back.
+    pub(crate) fn behind(written: Result<(), Error>) -> Self {
+        Self::Behind(match written {
+            Ok(()) => "Nacos does not show the change yet".to_owned(),
+            Err(error) => error.to_string(),
+        })
+    }
+
+    /// Whether muster may lack something that Nacos has.
+    pub(crate) fn is_loss(&self) -> bool {
+        !matches!(self, Self::Behind(_))
+    }
+
     pub(crate) fn failed(error: impl ToString) -> Self {
         Self::Failed(error.to_string())
     }

@@ -77,8 +77,10 @@ impl Holds {
         }
     }
 
-    /// Ends the holds that are not needed any more. `is_here` says whether an instance is registered in muster.
-    pub(crate) fn settle(&mut self, now: Instant, is_here: impl Fn(&InstanceKey) -> bool) {
+    /// Ends the holds that are not needed any more. `is_here` says whether an instance is registered in muster. Returns whether any
+    /// has ended.
+    pub(crate) fn settle(&mut self, now: Instant, is_here: impl Fn(&InstanceKey) -> bool) -> bool {
+        let before = self.held.len();
         self.held.retain(|key, hold| {
             let is_listed = self.listed.contains_key(key);
             let has_ended = match hold.reason {
@@ -90,6 +92,7 @@ impl Holds {
             }
             !has_ended && now < hold.until
         });
+        self.held.len() < before
     }
 
     pub(crate) fn holds(&self, key: &InstanceKey) -> bool {

@@ -47,13 +47,17 @@ impl Link {
         });
         // Weak, because the transport owns its handlers.
         let weak = Arc::downgrade(&roles);
+        let answering = tasks.clone();
         let handler = move |_: MemberId, body: Bytes| {
-            let roles = weak.upgrade();
+            let (roles, tasks) = (weak.upgrade(), answering.clone());
             async move {
                 let question =
                     serde_json::from_slice(&body).map_err(|error| HandlerError::Failed(error.to_string()))?;
                 let roles = roles.ok_or(HandlerError::NotReady)?;
-                Box::pin(answer(&roles, question)).await
+                // The answers can take long, and must not delay the threads for other members.
+                tasks
+                    .within(async move { Box::pin(answer(&roles, question)).await })
+                    .await
             }
         };
         roles.node.parts.transport.serve(Route::Link, Arc::new(handler));

@@ -16,8 +16,10 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// The time for Nacos to list the copies.
-const COPIED_WITHIN: Duration = Duration::from_secs(8);
+/// The time for Nacos to list the copies, and for the link to read them.
+const COPIED_WITHIN: Duration = Duration::from_secs(40);
+/// Until then the holds are renewed, and those of instances that the link had not read yet are added.
+const HOLD_EVERY: Duration = Duration::from_secs(3);
 /// The time in which the other servers of either side learn of the copies. Those of Nacos tell each other after a second.
 const SPREAD: Duration = Duration::from_millis(1_500);
 /// The time for clients to connect and register again.
@@ -95,14 +97,13 @@ pub(crate) async fn to_muster(reader: &Reader, ids: &[String]) -> Result<MovedCl
         published.extend(list?);
     }
     let is_copied = |(service, key): &Address| reader.with_service(service, |state| state.copied.contains(key));
-    until(reader, COPIED_WITHIN, || {
-        hold_listed(reader, &published).iter().all(is_copied)
-    })
-    .await;
-    if let Some((service, key)) = hold_listed(reader, &published)
-        .iter()
-        .find(|address| !is_copied(address))
-    {
+    let mut addresses = hold_listed(reader, &published);
+    let deadline = reader.node.now() + COPIED_WITHIN;
+    while !addresses.iter().all(is_copied) && reader.node.now() < deadline {
+        until(reader, HOLD_EVERY, || addresses.iter().all(is_copied)).await;
+        addresses = hold_listed(reader, &published);
+    }
+    if let Some((service, key)) = addresses.iter().find(|address| !is_copied(address)) {
         let service = stored::name_of(service);
         return Err(Error::Failed(format!(
             "no client was asked to move, because {key} of {service} has no copy; see `muster migrate status`"
@@ -127,6 +128,14 @@ pub(crate) async fn to_muster(reader: &Reader, ids: &[String]) -> Result<MovedCl
     let has_arrived = |(service, key): &Address| ephemeral.instance(service, key).is_some();
     sleep(SPREAD).await;
     until(reader, ARRIVED_WITHIN, || addresses.iter().all(has_arrived)).await;
+    let is_at_nacos =
+        |(service, key): &Address| reader.with_service(service, |state| state.holds.listed().any(|it| it.key == *key));
+    // Otherwise the same would happen to the next clients.
+    if !addresses.iter().any(has_arrived) && !addresses.iter().all(is_at_nacos) {
+        return Err(Error::failed(
+            "the clients have left Nacos, but none has registered in muster; look at `muster audit`, or go back",
+        ));
+    }
     let clients = |all: Vec<(Nacos, MigrationClient)>| all.into_iter().map(|(_, client)| client).collect::<Vec<_>>();
     let after = connections(reader).await?;
     Ok(outcome(ids, &clients(before), clients(after)))

@@ -49,7 +49,7 @@ async fn keep(reader: &Reader) {
     loop {
         let (now, mut differences, mut unread) = (reader.node.now(), 0, 0);
         for (key, service) in reader.services.lock().iter_mut() {
-            if service.holds.holds_any() {
+            if reader.settle(key, &mut service.holds) {
                 reader.show(key, &mut service.holds);
             }
             if service.outcome.is_due(now) {

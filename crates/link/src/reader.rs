@@ -84,6 +84,8 @@ pub(crate) struct Service {
 #[derive(Default)]
 pub(crate) struct Config {
     pub(crate) outcome: Outcome,
+    /// Whether muster lacks what Nacos has.
+    pub(crate) lacks: bool,
     pub(crate) memory: Memory,
     /// At Nacos.
     pub(crate) md5: Option<String>,
@@ -168,11 +170,16 @@ impl Reader {
         use_it(self.configs.lock().entry(key.clone()).or_default())
     }
 
-    /// Ends the holds of a service that are over, and lists its copies.
-    pub(crate) fn show(&self, key: &ServiceKey, holds: &mut Holds) {
+    /// Ends the holds of a service that are over. Returns whether there were any.
+    pub(crate) fn settle(&self, key: &ServiceKey, holds: &mut Holds) -> bool {
         let ephemeral = self.node.parts.naming.ephemeral();
         let is_here = |instance: &InstanceKey| ephemeral.lease(key, instance).is_some_and(|lease| !lease.is_silent);
-        holds.settle(self.node.now(), is_here);
+        holds.settle(self.node.now(), is_here)
+    }
+
+    /// Lists the copies of a service.
+    pub(crate) fn show(&self, key: &ServiceKey, holds: &mut Holds) {
+        self.settle(key, holds);
         self.node.copies.set(key, holds.copies());
     }
 

@@ -80,18 +80,19 @@ async fn try_to_compare(link: Connected<'_>, service: &ServiceKey) -> Result<(bo
         state.copied = copies.keys().cloned().collect();
         reader.show(service, &mut state.holds);
     });
-    let lacking = match node.may_write() {
+    let unequal = match node.may_write() {
         true => {
             let settings = stored::settings(link, service, read.as_ref().map(|read| &read.settings)).await;
             settings.and(stored::instances(link, service, persistent).await).err()
         }
         false => Some(Error::failed("the cluster is not ready for writes")),
     };
-    let lacking = refusal.or(lacking.map(|error| error.to_string()));
-    reader.with_service(service, |state| state.lacks = lacking.is_some());
+    let lacks = refusal.is_some() || unequal.as_ref().is_some_and(Error::is_loss);
+    reader.with_service(service, |state| state.lacks = lacks);
+    let unequal = refusal.or(unequal.map(|error| error.to_string()));
     let of_copies = compare_copies(link, service, &copies).await;
     let of_copies = of_copies.unwrap_or_else(|error| Some(error.to_string()));
-    Ok((read.is_some(), lacking.or(unwritten).or(of_copies)))
+    Ok((read.is_some(), unequal.or(unwritten).or(of_copies)))
 }
 
 fn sort(link: Connected<'_>, service: &ServiceKey, listed: &[Listed]) -> Sorted {
@@ -144,6 +145,9 @@ async fn compare_copies(
                 (true, None) => format!("Nacos does not list {key}"),
                 (false, _) => format!("Nacos lists {key} with other values"),
             });
+        }
+        if listed.is_empty() {
+            beats::missing(link, service, key);
         }
         if CopyOf::instance(original).is_some() || !node.may_write() {
             continue;

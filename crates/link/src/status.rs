@@ -49,6 +49,8 @@ pub(crate) async fn status(reader: &Reader) -> NacosLink {
     // Those of a member that does not answer are about to connect to another one.
     let clients_at_muster = peers::all_clients(node).await.unwrap_or_else(|_| peers::clients(node));
     let ((services, lacking), configs) = (services(reader), configs(reader));
+    let lacking_configs = reader.configs.lock().values().filter(|config| config.lacks).count();
+    let lacking_configs = lacking_configs + reader.refused[CONFIGS].lock().len();
     let delay_ms = reader.delay().as_millis() as u64;
     let health = reader.health.lock();
     let states = || {
@@ -58,7 +60,6 @@ pub(crate) async fn status(reader: &Reader) -> NacosLink {
             .chain(configs.iter().map(|it| it.state))
     };
     let unlisted = health.has_listed.iter().filter(|has| !**has).count();
-    let is_unequal = |config: &&LinkedConfig| matches!(config.state, Agreement::Differs | Agreement::Copying);
     let error = health.failure.as_ref().and_then(|(_, error)| error.as_ref());
     let counts = [
         (MissingKind::Unreachable, usize::from(error.is_some())),
@@ -76,7 +77,7 @@ pub(crate) async fn status(reader: &Reader) -> NacosLink {
         (MissingKind::Clients, clients_at_nacos.len()),
         (MissingKind::UnknownClients, unknown),
         (MissingKind::Services, lacking),
-        (MissingKind::Configs, configs.iter().filter(is_unequal).count()),
+        (MissingKind::Configs, lacking_configs),
     ];
     let missing = counts.into_iter().filter(|(_, count)| *count > 0);
     NacosLink {

@@ -87,7 +87,11 @@ pub(crate) async fn instances(link: Connected<'_>, service: &ServiceKey, at_naco
     let mut outcome = Ok(());
     for (address, sides) in sides {
         let compared = instance(link, service, &format!("{start}{address}"), &address, sides).await;
-        outcome = outcome.and(compared.map_err(|error| Error::Failed(format!("{address}: {error}"))));
+        match compared {
+            Ok(()) => {}
+            Err(Error::Behind(why)) => outcome = outcome.and(Err(Error::Behind(format!("{address}: {why}")))),
+            Err(error) => outcome = Err(Error::Failed(format!("{address}: {error}"))),
+        }
     }
     outcome
 }
@@ -119,7 +123,7 @@ async fn instance(
                     .or_default()
                     .sent(own.as_deref(), &sent);
             });
-            return sent.and(Err(Error::failed("Nacos does not show the change yet")));
+            return Err(Error::behind(sent));
         }
         Step::ToMuster | Step::Conflict => {
             to_muster(link, service, muster, nacos).await.map_err(Error::failed)?;

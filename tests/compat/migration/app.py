@@ -4,7 +4,13 @@ import asyncio
 import os
 import sys
 
-from v2.nacos import ClientConfigBuilder, ListInstanceParam, NacosException, NacosNamingService, RegisterInstanceParam
+from v2.nacos import (
+    ClientConfigBuilder,
+    ListInstanceParam,
+    NacosException,
+    NacosNamingService,
+    RegisterInstanceParam,
+)
 
 
 async def look(client: NacosNamingService, service: str) -> None:

@@ -5,6 +5,7 @@ import argparse
 import contextlib
 import shutil
 import time
+import traceback
 from pathlib import Path
 
 import programs
@@ -21,9 +22,11 @@ def main() -> None:
     parser.add_argument("versions", nargs="*", help=f"of Nacos: {', '.join(VERSIONS)}; all by default")
     parser.add_argument("--short", action="store_true", help="one node, one version, clients in Java, and no faults")
     parser.add_argument("--scale", action="store_true", help="only measure a link with 20,000 instances")
+    parser.add_argument("--instances", type=int, help="the instances that move; 1,000 by default, and 50 with --short")
     given = parser.parse_args()
     is_small = given.short or given.scale
     kinds = ["java1", "java2"] + ([] if is_small else ["go", "python"])
+    failed = 0
     for version in given.versions or VERSIONS[: 1 if is_small else None]:
         folder = COMPAT / ".cache/migration" / version
         shutil.rmtree(folder, ignore_errors=True)
@@ -35,18 +38,25 @@ def main() -> None:
             if given.scale:
                 scale.measure(sides, commands, stack)
             else:
-                play(Migration(sides, commands, 50 if given.short else 1_000, stack), given.short)
+                failed += play(Migration(sides, commands, given.short, given.instances or (50 if given.short else 1_000), stack))
+    if failed:
+        raise SystemExit(f"{failed} steps have failed")
 
 
-def play(migration: Migration, is_short: bool) -> None:
-    for step in migration.steps(is_short):
+def play(migration: Migration) -> int:
+    """Runs all steps, and returns the number of those that have failed."""
+    failed = 0
+    for step in migration.steps():
         begun, name = time.monotonic(), step.__name__.replace("_", " ")
         try:
             figures = step()
         except AssertionError:
-            print(f"FAILED {name}\n{migration.sides.run('migrate', 'status').stdout}", flush=True)
-            raise
-        print(f"ok {time.monotonic() - begun:3.0f} s  {name}" + (f": {figures}" if figures else ""), flush=True)
+            print(f"FAILED {name}\n{traceback.format_exc()}{migration.sides.run('migrate', 'status').stdout}", flush=True)
+            migration.judge.faults.clear()
+            failed += 1
+        else:
+            print(f"ok {time.monotonic() - begun:3.0f} s  {name}" + (f": {figures}" if figures else ""), flush=True)
+    return failed
 
 
 if __name__ == "__main__":

@@ -2,9 +2,9 @@
 # ruff: noqa: B023 - each condition is used up in the round of the loop that makes it
 
 import concurrent.futures
-import contextlib
 import json
 import time
+from contextlib import ExitStack
 from typing import Any
 
 from programs import PASSWORD, USER, Judge, Program
@@ -17,10 +17,14 @@ DISABLED, LEAVING = 7, 8
 
 
 class Migration:
-    def __init__(self, sides: Registries, commands: dict[str, list[Any]], instances: int, stack: contextlib.ExitStack) -> None:
-        self.sides, self.commands, self.instances, self.stack = sides, commands, instances, stack
+    def __init__(self, sides: Registries, commands: dict[str, list[Any]], is_short: bool, instances: int, stack: ExitStack) -> None:
+        self.sides, self.commands, self.is_short, self.stack = sides, commands, is_short, stack
+        self.instances = instances
+        # The record that an HTTP client leaves at Nacos stays healthy for 15 s.
+        self.leavers = {"java2"} if is_short else {"java1", "java2"}
         self.nacos, self.muster, self.has_grpc = sides.nacos, sides.muster, not sides.version.startswith("1.")
         self.front, self.judge = Front(self.nacos.port), Judge()
+        self.early_tokens: list[str] = []
         self.apps: dict[str, Program] = {}
         self.watchers: list[Program] = []
         self.directions = [(self.nacos, self.muster), (self.muster, self.nacos)]
@@ -43,7 +47,9 @@ class Migration:
     def start_copies_what_nacos_stores(self) -> None:
         nacos, muster = self.nacos, self.muster
         self.sides.create_user(USER, PASSWORD)
-        path = "/v3/admin/ns/service" if nacos.is_v3 else "/v1/ns/service"
+        if self.sides.has_logins:
+            self.early_tokens = [nacos.token, nacos.log_in(USER, PASSWORD)]
+        path = {"1": "/v1/ns/service", "2": "/v2/ns/service", "3": "/v3/admin/ns/service"}[self.sides.version[0]]
         nacos.call("POST", path, serviceName="guarded", protectThreshold=0.75, ephemeral=True)
         nacos.instance("POST", "database", 1, ephemeral=False, weight=3)
         nacos.publish("plain", "a: 1", type="yaml")
@@ -142,6 +148,11 @@ class Migration:
         return outcome
 
     def tokens_work_on_both_sides(self) -> None:
+        # Running clients have logged in before their users came to muster.
+        for token in self.early_tokens:
+            client = Side(self.muster.port)
+            client.token = token
+            client.call("GET", "/v1/ns/instance/list", serviceName="database")
         for one, other in self.directions:
             client = Side(other.port)
             assert client.send("GET", "/v1/ns/instance/list", serviceName="database").status == 403
@@ -163,11 +174,11 @@ class Migration:
         for number in range(self.instances // BATCH * self.has_grpc):
             wanted[f"batch-{number}"] = list(range(200, 200 + BATCH))
             self.apps["java2"].tell("register", f"batch-{number}", *wanted[f"batch-{number}"])
-        for service in wanted:
+        for service, listed in wanted.items():
             # Clients ignore a list without instances.
             if not service.startswith(("shared", "batch")):
                 self.muster.instance("POST", service, 1)
-            eventually(f"muster lists {service}", lambda: set(wanted[service]) <= set(self.muster.listed(service)))
+            eventually(f"muster lists {service}", lambda: set(listed) <= set(self.muster.listed(service)))
             for watcher in self.watchers:
                 watcher.tell("watch", service)
         for app in self.apps.values():
@@ -211,7 +222,7 @@ class Migration:
             moves = [pool.submit(self.sides.migrate, "move", "--app", name) for name in self.grpc_apps()]
             if self.has_grpc:
                 eventually("the client has a copy at Nacos", lambda: moves[0].done() or self.has_copy("java2-leaving", LEAVING))
-            leaving = [pool.submit(self.leave, name, LEAVING) for name in self.apps if name.startswith("java")]
+            leaving = [pool.submit(self.leave, name, LEAVING) for name in self.apps.keys() & self.leavers]
             for move in moves:
                 assert "1 of 1 connections have left Nacos" in move.result(), move.result()
             for one in leaving:
@@ -264,6 +275,11 @@ class Migration:
         ports = self.judge.needed["shared"]
         eventually("all have registered again", lambda: ports <= set(self.nacos.listed("shared")), 90)
         eventually("Nacos has the copies again", lambda: 1 in self.nacos.listed("java1-leaving"))
+        # Nacos 1 can lose its persistent instances when it is killed.
+        eventually("the link has read it", lambda: self.row("services", "@@database").get("state") in ("equal", "differs"))
+        if "left Nacos" in (self.row("services", "@@database")["note"] or ""):
+            assert self.muster.listed("database")
+            self.nacos.instance("POST", "database", 1, ephemeral=False, weight=3)
         eventually("all is equal", self.is_all_equal)
         assert self.muster.config("plain") and self.muster.listed("database")
         return self.judge.check()
@@ -294,7 +310,7 @@ class Migration:
         assert self.nacos.listed("database") and self.nacos.config("plain") and not self.sides.link()
         return self.judge.check()
 
-    def steps(self, is_short: bool) -> list[Any]:
+    def steps(self) -> list[Any]:
         stored = [
             self.a_new_service_in_any_group_and_namespace_reaches_the_other_side,
             self.disabled_and_unhealthy_instances_stay_so_under_a_threshold,
@@ -314,8 +330,8 @@ class Migration:
             self.a_wrong_address_or_password_is_explained_and_changes_nothing,
             self.start_copies_what_nacos_stores,
             *[self.tokens_work_on_both_sides] * self.sides.has_logins,
-            *(stored[:1] if is_short else stored),
+            *(stored[:1] if self.is_short else stored),
             self.applications_at_nacos_are_found_on_both_sides,
             self.clients_move_to_muster_and_no_list_gets_shorter,
-            *(faults[1:2] if is_short else faults),
+            *(faults[1:2] if self.is_short else faults),
         ]

@@ -15,7 +15,7 @@ from typing import Any
 from urllib.parse import urlencode
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "compare"))
-import servers  # noqa: E402 - it is in the folder above
+import servers
 
 COMPAT = servers.COMPAT
 GRPC_OFFSET = 1000
@@ -118,17 +118,19 @@ class Registries:
         self.server = Server(command, port, "/nacos/v1/ns/instance/list?serviceName=ready", folder / "nacos")
         stack.callback(self.server.kill)
         self.nacos, self.address = Side(port, version.startswith("3.")), f"127.0.0.1:{port}"
-        self.nodes = self.start_nodes(nodes, stack)
-        # The last node never reads Nacos, unless it is alone.
-        self.muster = Side(self.nodes[-1].port, is_v3=True)
-        for server in [*self.nodes, self.server]:
-            server.wait()
+        self.server.wait()
         if self.has_logins:
-            servers.create_admin(program, self.nodes[0].port, self.nodes[0].folder / "data/bootstrap-token")
-            self.muster.token = self.muster.log_in("nacos", servers.ADMIN_PASSWORD)
             if self.nacos.is_v3:
                 self.nacos.call("POST", "/v3/auth/user/admin", password=servers.ADMIN_PASSWORD)
             self.nacos.token = self.nacos.log_in("nacos", servers.ADMIN_PASSWORD)
+        self.nodes = self.start_nodes(nodes, stack)
+        # The last node never reads Nacos, unless it is alone.
+        self.muster = Side(self.nodes[-1].port, is_v3=True)
+        for node in self.nodes:
+            node.wait()
+        if self.has_logins:
+            servers.create_admin(program, self.nodes[0].port, self.nodes[0].folder / "data/bootstrap-token")
+            self.muster.token = self.muster.log_in("nacos", servers.ADMIN_PASSWORD)
 
     def start_nodes(self, count: int, stack: contextlib.ExitStack) -> list[Server]:
         key = self.folder / "token.key"

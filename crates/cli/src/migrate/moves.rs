@@ -5,7 +5,7 @@ use super::print;
 use crate::output::Output;
 use anyhow::{Context, ensure};
 use muster_sdk::Client;
-use muster_sdk::migration::{Agreement, MOVED_MAX, MigrationClient, MovedClients, Side};
+use muster_sdk::migration::{MOVED_MAX, MigrationClient, MissingKind, MovedClients, Side};
 
 /// Returns the connections that the options name. Those of one application on one host stay together.
 fn chosen<'c>(clients: &'c [MigrationClient], args: &ClientArgs) -> Vec<&'c MigrationClient> {
@@ -32,15 +32,13 @@ pub(super) async fn run(
         Side::Muster => (&link.clients_at_nacos, "Nacos", "muster"),
         Side::Nacos => (&link.clients_at_muster, "muster", "Nacos"),
     };
-    let unequal = link
-        .configs
-        .iter()
-        .filter(|it| matches!(it.state, Agreement::Differs | Agreement::Unread))
-        .count();
-    ensure!(
-        unequal == 0 || force || to == Side::Nacos,
-        "{unequal} configurations are not copied; see `muster migrate status`, or use --force"
-    );
+    let mut missing = link.missing.iter();
+    if let Some(missing) = missing.find(|it| matches!(it.kind, MissingKind::Configs | MissingKind::Unread)) {
+        ensure!(
+            force || to == Side::Nacos,
+            "{missing}; see `muster migrate status`, or use --force"
+        );
+    }
     let chosen = chosen(clients, args);
     let (bar, mut all) = (print::progress("moving", chosen.len()), MovedClients::default());
     for group in chosen.chunks(MOVED_MAX) {
