@@ -52,6 +52,7 @@ def play(migration: Migration) -> int:
             figures = step()
         except AssertionError:
             print(f"FAILED {name}\n{traceback.format_exc()}{migration.sides.run('migrate', 'status').stdout}", flush=True)
+            print("wrong lists:", migration.judge.faults.most_common(10), flush=True)
             migration.judge.faults.clear()
             failed += 1
         else:

@@ -4,7 +4,8 @@
 import concurrent.futures
 import json
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
+from http.client import HTTPConnection
 from typing import Any
 
 from programs import PASSWORD, USER, Judge, Program
@@ -213,19 +214,31 @@ class Migration:
         link = self.sides.link()
         return bool(link) and not link["error"] and all(row["state"] == "equal" for row in link["services"] + link["configs"])
 
+    def move(self, app: str, to: str) -> None:
+        if app != "go":
+            printed = self.sides.migrate("move" if to == "muster" else "back", "--app", app)
+            assert "1 of 1 connections have left" in printed, printed
+            return
+        # The client for Go does not name its application, and all programs have the same host.
+        clients = self.sides.link()["clients_at_nacos" if to == "muster" else "clients_at_muster"]
+        (found,) = (client["id"] for client in clients if "Go" in client["library"])
+        path = f"/nacos/v3/admin/muster/migration/move?to={to}&clients={found}"
+        with closing(HTTPConnection("127.0.0.1", self.muster.port)) as connection:
+            connection.request("POST", path, headers=self.sides.bearer())
+            answer = json.load(connection.getresponse())
+        assert answer.get("moved") == 1, answer
+
     def grpc_apps(self) -> list[str]:
         return [name for name in self.apps if name in ("java2", "go")]
 
     def clients_move_to_muster_and_no_list_gets_shorter(self) -> str:
         self.front.lead_to(self.muster.port)
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            moves = [pool.submit(self.sides.migrate, "move", "--app", name) for name in self.grpc_apps()]
+            moves = [pool.submit(self.move, name, "muster") for name in self.grpc_apps()]
             if self.has_grpc:
                 eventually("the client has a copy at Nacos", lambda: moves[0].done() or self.has_copy("java2-leaving", LEAVING))
             leaving = [pool.submit(self.leave, name, LEAVING) for name in self.apps.keys() & self.leavers]
-            for move in moves:
-                assert "1 of 1 connections have left Nacos" in move.result(), move.result()
-            for one in leaving:
+            for one in moves + leaving:
                 one.result()
         moved = len(self.apps) - ("python" in self.apps)
         eventually("they have registered at muster", lambda: self.row("services", "@@shared").get("at_muster") == moved)
@@ -258,8 +271,7 @@ class Migration:
     def clients_go_back_and_no_list_gets_shorter(self) -> str:
         self.front.lead_to(self.nacos.port)
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            for back in pool.map(lambda name: self.sides.migrate("back", "--app", name), self.grpc_apps()):
-                assert "1 of 1 connections have left muster" in back, back
+            list(pool.map(lambda name: self.move(name, "nacos"), self.grpc_apps()))
         eventually("muster has only copies", lambda: self.row("services", "@@shared").get("at_muster") == 0)
         for name in self.apps.keys() & {"java1", "java2"}:
             self.deploy(name, 21)
