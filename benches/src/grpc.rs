@@ -75,6 +75,7 @@ pub struct Client {
     told: BytesMut,
     /// Requests with a successful answer that has not ended.
     good: Vec<u32>,
+    success: &'static [u8],
 }
 
 impl Client {
@@ -84,6 +85,25 @@ impl Client {
     /// # Errors
     /// Fails if the server is not on loopback, or does not accept the connection.
     pub async fn connect(server: SocketAddr, from: Option<IpAddr>) -> Result<Self> {
+        let mut client = Self::open(server, from, "/Request/request", SUCCESS).await?;
+        let check = encode(
+            "ServerCheckRequest",
+            json!({"headers": {}, "module": "internal"}).to_string(),
+        );
+        client.call(&check).await.context("the server check")?;
+        client.set_up();
+        // A server that acknowledges no setup has accepted it by now.
+        if let Ok(acknowledged) = tokio::time::timeout(SETUP_WITHIN, client.next()).await {
+            acknowledged.context("the setup")?;
+        }
+        Ok(client)
+    }
+
+    /// Connects for calls of the method at `path`. An answer is successful if it contains `success`.
+    ///
+    /// # Errors
+    /// The same as for [`Client::connect`].
+    pub async fn open(server: SocketAddr, from: Option<IpAddr>, path: &str, success: &'static [u8]) -> Result<Self> {
         ensure!(
             server.ip().is_loopback(),
             "{server} is not on loopback: load goes to this machine only"
@@ -108,22 +128,13 @@ impl Client {
             stream_taken: 0,
             told: BytesMut::new(),
             good: Vec::new(),
+            success,
         };
-        client.greet();
-        let check = encode(
-            "ServerCheckRequest",
-            json!({"headers": {}, "module": "internal"}).to_string(),
-        );
-        client.call(&check).await.context("the server check")?;
-        client.set_up();
-        // A server that acknowledges no setup has accepted it by now.
-        if let Ok(acknowledged) = tokio::time::timeout(SETUP_WITHIN, client.next()).await {
-            acknowledged.context("the setup")?;
-        }
+        client.greet(path);
         Ok(client)
     }
 
-    fn greet(&mut self) {
+    fn greet(&mut self, path: &str) {
         self.sending.extend_from_slice(PREFACE);
         let mut settings = BytesMut::new();
         // No HTTP/2 pushes, and the window of each stream.
@@ -133,7 +144,7 @@ impl Client {
         }
         self.put_frame(kind::SETTINGS, 0, 0, &settings);
         self.put_frame(kind::WINDOW_UPDATE, 0, 0, &WINDOW_BYTES.to_be_bytes());
-        self.put_frame(kind::HEADERS, END_HEADERS, 1, &first_headers("/Request/request"));
+        self.put_frame(kind::HEADERS, END_HEADERS, 1, &first_headers(path));
     }
 
     fn set_up(&mut self) {
@@ -283,7 +294,7 @@ impl Client {
                     self.told.extend_from_slice(&body);
                     return Ok(Some(self.whole_message().map(Event::Told)));
                 }
-                if find(&body, SUCCESS).is_some() {
+                if find(&body, self.success).is_some() {
                     self.good.push(stream);
                 }
             }

@@ -103,6 +103,11 @@ impl Connection {
         self.read.len()
     }
 
+    /// Whether the last answer contains this text.
+    pub fn has_received(&self, text: &str) -> bool {
+        memchr::memmem::find(&self.read, text.as_bytes()).is_some()
+    }
+
     async fn more(&mut self) -> Result<()> {
         let read = self.stream.read_buf(&mut self.read).await?;
         ensure!(read > 0, "the server closed the connection");

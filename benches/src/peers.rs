@@ -1,5 +1,6 @@
 //! Servers that a benchmark starts and stops, each with its own folders and ports.
 
+mod etcd;
 mod eureka;
 mod nacos;
 
@@ -7,7 +8,7 @@ use crate::push::{Http, now};
 use crate::usage::Usage;
 use anyhow::{Context, Result, bail, ensure};
 use clap::ValueEnum;
-use muster_testkit::{Cluster, SDK_OFFSET, cluster_prepared, free_port};
+use muster_testkit::{Cluster, Node, SDK_OFFSET, cluster_prepared, free_port};
 use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
@@ -24,12 +25,16 @@ const LOG: &str = "log";
 pub enum Peer {
     /// muster, built with the same profile as the benchmark.
     Muster,
+    /// Another program of muster, such as an earlier release: `--baseline`.
+    Baseline,
     /// r-nacos, built as its releases are: `cargo install rnacos --locked`.
     Rnacos,
-    /// The naming modules of Nacos: `benches/nacos/install.sh`.
+    /// Nacos 3.1: `tests/compat/nacos/server.sh 3.1.0`.
     Nacos,
     /// Spring Cloud's Eureka server: `tests/compat/install.sh eureka-server`.
     Eureka,
+    /// etcd, for persistent writes: a package of Debian or conda-forge.
+    Etcd,
     /// A server that always returns the same answer: `constant`.
     Constant,
 }
@@ -38,6 +43,8 @@ impl Peer {
     pub fn name(self) -> &'static str {
         match self {
             Self::Muster => "muster",
+            Self::Baseline => "baseline",
+            Self::Etcd => "etcd",
             Self::Rnacos => "r-nacos",
             Self::Nacos => "nacos",
             Self::Eureka => "eureka",
@@ -48,14 +55,15 @@ impl Peer {
 
 /// A server or a cluster, which runs until this value is dropped.
 pub struct Running {
+    pub name: &'static str,
     pub http: Vec<SocketAddr>,
     pub grpc: Vec<SocketAddr>,
     pub pids: Vec<u32>,
     /// The nodes of muster, for benchmarks that restart them.
     pub cluster: Option<Cluster>,
-    /// How long to call it before it is measured. Servers in Java get faster meanwhile.
+    /// For servers in Java: how long at most to call it until its rate is stable.
     pub warming: Option<Duration>,
-    _program: Option<Program>,
+    _programs: Vec<Program>,
 }
 
 /// A process that answers HTTP at a port, and gRPC at this port + 1000.
@@ -90,7 +98,7 @@ impl Program {
         if TcpStream::connect(self.grpc).is_err() {
             return false;
         }
-        let instance = "/nacos/v1/ns/instance?serviceName=bench-begins&ip=10.0.0.1&port=80&ephemeral=true";
+        let instance = "/nacos/v1/ns/instance?serviceName=bench-begins&ip=127.0.0.1&port=80&ephemeral=true";
         let Ok(mut http) = Http::connect(self.http) else {
             return false;
         };
@@ -139,26 +147,32 @@ pub async fn start_program(command: Command, port: u16) -> Result<Program> {
     start_within(command, port, READY_WITHIN, Program::takes_instances).await
 }
 
-/// Starts Nacos, which `benches/nacos/install.sh` has put into `folder`, without data. It uses a free port if `port` is `None`.
-/// `settings` are like `--nacos.core.auth.enabled=true`.
+/// Starts Nacos without data. `compat` is the folder of the compatibility tests. It uses a free port if `port` is `None`.
+/// `settings` are like `-Dnacos.core.auth.enabled=true`.
 ///
 /// # Errors
-/// Fails if the folder does not contain Nacos, or if Nacos does not start.
-pub async fn start_nacos(folder: Option<&Path>, port: Option<u16>, settings: &[&str]) -> Result<Program> {
-    let folder = nacos::installed(folder)?;
+/// Fails if Nacos is not installed, or does not start.
+pub async fn start_nacos(compat: &Path, port: Option<u16>, settings: &[&str]) -> Result<Program> {
+    let script = nacos::installed(compat)?;
     let port = port.map_or_else(nacos::port, Ok)?;
-    let mut command = nacos::command(&folder, port);
+    let mut command = nacos::command(&script, port);
     command.args(settings);
     let program = start_within(command, port, nacos::READY_WITHIN, Program::takes_instances).await;
     program.context("Nacos, which wants Java")
 }
 
 async fn start_within(
-    mut command: Command,
+    command: Command,
     port: u16,
     within: Duration,
     is_ready: fn(&Program) -> bool,
 ) -> Result<Program> {
+    let mut program = spawn(command, port)?;
+    program.answers(within, is_ready).await?;
+    Ok(program)
+}
+
+fn spawn(mut command: Command, port: u16) -> Result<Program> {
     let folder = tempfile::tempdir()?;
     let log = File::create(folder.path().join(LOG))?;
     command
@@ -169,14 +183,12 @@ async fn start_within(
     let child = command
         .spawn()
         .with_context(|| command.get_program().display().to_string())?;
-    let mut program = Program {
+    Ok(Program {
         http: loopback(port),
         grpc: loopback(port + SDK_OFFSET),
         child,
         folder,
-    };
-    program.answers(within, is_ready).await?;
-    Ok(program)
+    })
 }
 
 impl From<Program> for Running {
@@ -185,9 +197,10 @@ impl From<Program> for Running {
             http: vec![program.http],
             grpc: vec![program.grpc],
             pids: vec![program.child.id()],
+            name: "server",
             cluster: None,
             warming: None,
-            _program: Some(program),
+            _programs: vec![program],
         }
     }
 }
@@ -195,17 +208,20 @@ impl From<Program> for Running {
 /// How to start the servers.
 #[derive(Clone, Debug)]
 pub struct Starts {
-    /// The number of nodes of muster's cluster. The other servers run alone.
+    /// The number of nodes of muster and etcd. The other servers run alone.
     pub nodes: u64,
     /// The settings of muster's nodes, as `name=value`.
     pub settings: Vec<String>,
     /// The program of r-nacos.
     pub rnacos: PathBuf,
-    /// The folder in which Nacos is installed.
-    pub nacos: Option<PathBuf>,
+    pub etcd: PathBuf,
+    /// The other program of muster.
+    pub baseline: Option<PathBuf>,
+    /// The folder of the compatibility tests, which have installed Nacos.
+    pub compat: PathBuf,
     /// The folder in which Spring Cloud's Eureka server is installed.
     pub eureka: PathBuf,
-    /// How long servers in Java are called before they are measured.
+    /// How long at most servers in Java are called before they are measured.
     pub warming: Duration,
 }
 
@@ -213,11 +229,19 @@ impl Starts {
     /// # Errors
     /// Fails if one of them cannot be started, as far as this can be known in advance.
     pub fn check(&self, peers: &[Peer]) -> Result<()> {
-        if peers.contains(&Peer::Nacos) {
-            nacos::installed(self.nacos.as_deref())?;
-        }
-        if peers.contains(&Peer::Eureka) {
-            eureka::installed(&self.eureka)?;
+        let runs = |program: &Path, hint: &'static str| Command::new(program).arg("--version").output().context(hint);
+        for peer in peers {
+            match peer {
+                Peer::Muster | Peer::Constant => {}
+                Peer::Baseline => ensure!(self.baseline.is_some(), "--baseline names no program"),
+                Peer::Rnacos => drop(runs(
+                    &self.rnacos,
+                    "r-nacos; `cargo install rnacos --locked` installs it",
+                )?),
+                Peer::Etcd => drop(runs(&self.etcd, "etcd; Debian and conda-forge have it")?),
+                Peer::Nacos => drop(nacos::installed(&self.compat)?),
+                Peer::Eureka => drop(eureka::installed(&self.eureka)?),
+            }
         }
         Ok(())
     }
@@ -226,7 +250,9 @@ impl Starts {
     /// Fails if it does not start, or does not answer in time.
     pub async fn start(&self, peer: Peer) -> Result<Running> {
         match peer {
-            Peer::Muster => self.muster().await,
+            Peer::Muster => self.muster(None).await,
+            Peer::Baseline => self.muster(self.baseline.as_ref()).await,
+            Peer::Etcd => etcd::start(&self.etcd, self.nodes).await,
             Peer::Rnacos => self.rnacos().await,
             Peer::Nacos => self.nacos().await,
             Peer::Eureka => self.eureka().await,
@@ -234,9 +260,13 @@ impl Starts {
         }
     }
 
-    async fn muster(&self) -> Result<Running> {
+    async fn muster(&self, program: Option<&PathBuf>) -> Result<Running> {
         let arguments: Vec<&str> = self.settings.iter().flat_map(|it| ["--set", it.as_str()]).collect();
-        let cluster = cluster_prepared(self.nodes, &arguments, |_| Ok(())).await?;
+        let prepare = |node: &mut Node| {
+            node.program = program.cloned();
+            Ok(())
+        };
+        let cluster = cluster_prepared(self.nodes, &arguments, prepare).await?;
         let parsed = |addresses: Vec<String>| -> Result<Vec<SocketAddr>> {
             addresses.iter().map(|it| Ok(it.parse()?)).collect()
         };
@@ -248,9 +278,10 @@ impl Starts {
                 .into_iter()
                 .filter_map(|id| cluster.node(id).pid())
                 .collect(),
+            name: "muster",
             cluster: Some(cluster),
             warming: None,
-            _program: None,
+            _programs: Vec::new(),
         })
     }
 
@@ -267,14 +298,13 @@ impl Starts {
             .env("RNACOS_DATA_DIR", "data")
             .env("RNACOS_CONFIG_DB_DIR", "data");
         let program = start_program(command, port).await;
-        let hint = "r-nacos; `cargo install rnacos --locked` installs it, --rnacos names another program";
-        Ok(program.context(hint)?.into())
+        Ok(program.context("r-nacos")?.into())
     }
 
     async fn nacos(&self) -> Result<Running> {
         Ok(Running {
             warming: Some(self.warming),
-            ..start_nacos(self.nacos.as_deref(), None, &[]).await?.into()
+            ..start_nacos(&self.compat, None, &[]).await?.into()
         })
     }
 
@@ -312,9 +342,10 @@ impl Running {
             grpc: http.iter().map(grpc).collect(),
             http,
             pids,
+            name: "server",
             cluster: None,
             warming: None,
-            _program: None,
+            _programs: Vec::new(),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Draws delays over rates.
+//! Draws delays over rates, and bars.
 
 use crate::load::Outcome;
 use anyhow::Result;
@@ -58,6 +58,31 @@ pub fn plot(path: &Path, title: &str, curves: &[Curve]) -> Result<()> {
         .position(SeriesLabelPosition::UpperLeft)
         .border_style(BLACK)
         .draw()?;
+    area.present()?;
+    Ok(())
+}
+
+/// Writes an SVG with a horizontal bar for each value, and its label above it.
+///
+/// # Errors
+/// Fails if the file cannot be written.
+pub fn bars(path: &Path, title: &str, bars: &[(String, f64)]) -> Result<()> {
+    const WIDTH: u32 = 640;
+    const ROW: u32 = 40;
+    let most = bars.iter().map(|bar| bar.1).fold(f64::MIN_POSITIVE, f64::max);
+    let area = SVGBackend::new(path, (WIDTH, ROW * (bars.len() as u32 + 1))).into_drawing_area();
+    area.fill(&WHITE)?;
+    area.draw(&Text::new(title, (10, 8), ("sans-serif", 20)))?;
+    for ((label, value), top) in bars.iter().zip((ROW as i32..).step_by(ROW as usize)) {
+        let right = 11 + (value / most * f64::from(WIDTH - 20)) as i32;
+        let color = if label.contains("muster") {
+            RGBColor(37, 99, 235)
+        } else {
+            RGBColor(150, 150, 150)
+        };
+        area.draw(&Text::new(label.as_str(), (10, top), ("sans-serif", 16)))?;
+        area.draw(&Rectangle::new([(10, top + 16), (right, top + 30)], color.filled()))?;
+    }
     area.present()?;
     Ok(())
 }

@@ -191,6 +191,9 @@ fn bench(rest: &[String]) -> anyhow::Result<()> {
         let counted = ["load", "instructions", "--check"];
         return bench(&counted.map(str::to_owned));
     }
+    if rest.first().is_some_and(|name| name == "all" || name == "fleet") {
+        return bench(&[&["load".to_owned()], rest].concat());
+    }
     let programs = std::fs::read_dir(root().join("benches/src/bin")).context("benches/src/bin")?;
     let names = programs
         .flatten()
@@ -198,7 +201,7 @@ fn bench(rest: &[String]) -> anyhow::Result<()> {
     let mut names: Vec<String> = names.collect();
     names.sort();
     let Some((name, arguments)) = rest.split_first() else {
-        println!("benchmarks: {}", names.join(", "));
+        println!("benchmarks: all, fleet, {}", names.join(", "));
         return Ok(());
     };
     if !names.contains(name) {

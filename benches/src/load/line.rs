@@ -15,6 +15,10 @@ impl Line {
         Ok(match protocol {
             Protocol::Http => Self::Http(http::Connection::open(server).await?),
             Protocol::Grpc => Self::Grpc(Box::new(grpc::Client::connect(server, None).await?)),
+            // A call that fails has no message.
+            Protocol::Etcd => Self::Grpc(Box::new(
+                grpc::Client::open(server, None, "/etcdserverpb.KV/Put", b"").await?,
+            )),
         })
     }
 

@@ -50,7 +50,7 @@ pub struct Plan {
     /// The calls per second of all connections together. `None`: as many as the server answers.
     pub rate: Option<f64>,
     pub measured: Duration,
-    /// How long the server is called before the measurement. Servers in Java get faster meanwhile.
+    /// See [`warm_up`].
     pub warming: Option<Duration>,
     pub shape: Shape,
     /// The processes of the servers, for CPU time and memory.
@@ -81,15 +81,10 @@ impl Plan {
         self.scenario.check(self.protocol)?;
         ensure!(!self.servers.is_empty(), "no server");
         let run = fresh_service("load");
-        let mut cold = self.warming.unwrap_or_default();
-        while !cold.is_zero() {
-            let piece = if self.protocol == Protocol::Http {
-                cold.min(WARMING_PIECE)
-            } else {
-                cold
-            };
-            self.round(&run, piece).await.context("warming up")?;
-            cold -= piece;
+        if let Some(at_most) = self.warming {
+            let run = &run;
+            let rate = |piece| async move { anyhow::Ok(self.round(run, piece).await?.per_second) };
+            warm_up(at_most, rate).await?;
         }
         self.round(&run, self.measured).await
     }
@@ -127,7 +122,7 @@ impl Plan {
 
     /// Over HTTP, all connections send the same requests, except for those about their own instance.
     fn is_common(&self) -> bool {
-        self.protocol == Protocol::Http && self.scenario != Scenario::Mixed
+        self.protocol != Protocol::Grpc && self.scenario != Scenario::Mixed
     }
 
     fn requests(&self, run: &str, connection: u32) -> Arc<[Bytes]> {
@@ -151,12 +146,8 @@ impl Plan {
     async fn fill(&self, run: &str) -> Result<Filling> {
         let mut filling = Filling::default();
         match self.protocol {
-            Protocol::Http if self.scenario == Scenario::Persistent => {
-                switch_checks_off(self.servers[0]).await?;
-                return Ok(filling);
-            }
             _ if !self.scenario.wants_instances() => return Ok(filling),
-            Protocol::Http => {
+            Protocol::Http | Protocol::Etcd => {
                 let requests = self.scenario.registrations(&self.shape, run);
                 send_each(self.servers[0], requests, FILLING).await?;
             }
@@ -194,6 +185,32 @@ impl Plan {
             told = done;
         }
     }
+}
+
+/// Calls a server in Java until its rate is stable: until three pieces in a row were at most 5 % faster than the best before them.
+/// `rate` calls it for the given time.
+///
+/// # Errors
+/// Fails if `rate` does, or if the rate still rises after `at_most`.
+pub async fn warm_up<F: Future<Output = Result<f64>>>(at_most: Duration, rate: impl Fn(Duration) -> F) -> Result<()> {
+    let (begun, mut best, mut stable) = (now(), 0.0, 0);
+    while stable < 3 {
+        ensure!(
+            begun.elapsed() < at_most,
+            "the rate still rises after {at_most:?}; see --warming"
+        );
+        let measured = rate(WARMING_PIECE).await.context("warming up")?;
+        #[allow(clippy::print_stderr, reason = "progress, beside the result")]
+        {
+            eprintln!("  warming up: {measured:.0} calls/s");
+        }
+        (best, stable) = if measured > best * 1.05 {
+            (measured, 0)
+        } else {
+            (best, stable + 1)
+        };
+    }
+    Ok(())
 }
 
 /// Turns off health checks. Nothing listens at the addresses of the instances, so they would become unhealthy, and each such change
@@ -263,6 +280,9 @@ pub async fn send(
     // Always the same name, because a longer one costs more.
     let run = "counted";
     let _filling = plan.fill(run).await?;
+    if scenario == Scenario::Persistent {
+        switch_checks_off(server.http).await?;
+    }
     let mut line = Line::open(protocol, plan.servers[0]).await?;
     let requests = plan.requests(run, 0);
     tokio::time::sleep(WARM_UP).await;

@@ -6,6 +6,9 @@ use bytes::Bytes;
 use clap::ValueEnum;
 use muster_testkit::{encode, login};
 use serde_json::json;
+use std::net::Ipv4Addr;
+use std::sync::LazyLock;
+use tokio::net::TcpSocket;
 
 /// Prime steps, so that requests that follow each other are for different services.
 const STEP: u64 = 7_919;
@@ -14,11 +17,21 @@ const STEP: u64 = 7_919;
 const DAY: usize = 200;
 const DAY_POLLS: usize = 66;
 
+/// The port of persistent instances. This process holds it without listening, so health checks are refused and reach nobody else.
+static CLOSED_PORT: LazyLock<(u16, TcpSocket)> = LazyLock::new(|| {
+    let socket = TcpSocket::new_v4().expect("a socket");
+    socket.bind((Ipv4Addr::UNSPECIFIED, 0).into()).expect("a free port");
+    (socket.local_addr().expect("it is bound").port(), socket)
+});
+
 /// The protocol of the clients.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, ValueEnum)]
 pub enum Protocol {
     Http,
     Grpc,
+    /// Stores a persistent instance as a key of etcd.
+    #[value(skip)]
+    Etcd,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, ValueEnum)]
@@ -83,9 +96,41 @@ impl Scenario {
     pub fn registrations(self, shape: &Shape, run: &str) -> Vec<Bytes> {
         match self {
             Self::Renew => (0..shape.instances)
-                .map(|n| eureka_registration(run, n, shape.per_service))
+                .map(|n| self.registration(&format!("{run}-{}", n / shape.per_service), n))
                 .collect(),
             _ => Self::Register.requests(Protocol::Http, shape, run, 0),
+        }
+    }
+
+    /// Returns the request that registers instance number `n` of a service over HTTP.
+    pub fn registration(self, service: &str, n: u64) -> Bytes {
+        match self {
+            Self::Renew => eureka_registration(service, n),
+            _ => Self::Register.request(service, n),
+        }
+    }
+
+    /// Returns an HTTP request about instance number `n` of a service.
+    pub fn request(self, service: &str, n: u64) -> Bytes {
+        let ip = address_of(n);
+        let grouped = format!("DEFAULT_GROUP%40%40{service}");
+        let named = format!("namespaceId=public&serviceName={grouped}");
+        match self {
+            Self::Renew => {
+                let (app, login) = (service.to_uppercase(), login::header());
+                format!("PUT /eureka/apps/{app}/{ip}:8080?status=UP&lastDirtyTimestamp=1 HTTP/1.1\r\nHost: 127.0.0.1\r\nUser-Agent: Java-EurekaClient/v1.10.18\r\nContent-Length: 0\r\n{login}\r\n")
+                    .into()
+            }
+            Self::Beat => http_text(
+                "PUT",
+                &format!("instance/beat?{named}&clusterName=DEFAULT&ip={ip}&port=8080"),
+            ),
+            Self::List => http_text(
+                "GET",
+                &format!("instance/list?{named}&clusters=&udpPort=0&clientIP=127.9.9.9&healthyOnly=false"),
+            ),
+            Self::Persistent => http_text("POST", &instance(&grouped, &ip, CLOSED_PORT.0, false)),
+            _ => http_text("POST", &instance(&grouped, &ip, 8_080, true)),
         }
     }
 
@@ -97,6 +142,9 @@ impl Scenario {
             Protocol::Http => (0..shape.instances)
                 .map(|n| http(self, run, n * STEP % shape.instances, shape.per_service))
                 .collect(),
+            Protocol::Etcd => (0..shape.instances)
+                .map(|n| etcd_put(run, n * STEP % shape.instances, shape.per_service))
+                .collect(),
             Protocol::Grpc => (0..shape.services)
                 .map(|service| over_grpc(self, run, connection, service))
                 .collect(),
@@ -104,44 +152,36 @@ impl Scenario {
     }
 }
 
-/// Returns a different address for each of sixteen million instances.
+/// Returns a different address on loopback for each of sixteen million instances.
 pub fn address_of(n: u64) -> String {
-    format!("10.{}.{}.{}", (n >> 16) & 255, (n >> 8) & 255, n & 255)
+    format!("127.{}.{}.{}", (n >> 16) & 255, (n >> 8) & 255, n & 255)
 }
 
 /// Returns a request about instance number `n`.
 fn http(scenario: Scenario, run: &str, n: u64, per_service: u64) -> Bytes {
-    if scenario == Scenario::Renew {
-        let (app, ip) = (format!("{run}-{}", n / per_service).to_uppercase(), address_of(n));
-        return format!("PUT /eureka/apps/{app}/{ip}:8080?status=UP&lastDirtyTimestamp=1 HTTP/1.1\r\nHost: 127.0.0.1\r\nUser-Agent: Java-EurekaClient/v1.10.18\r\nContent-Length: 0\r\n\r\n")
-            .into();
-    }
-    let service = format!("DEFAULT_GROUP%40%40{run}-{}", n / per_service);
-    match scenario {
-        Scenario::Beat => http_text(
-            "PUT",
-            &format!(
-                "instance/beat?namespaceId=public&serviceName={service}&clusterName=DEFAULT&ip={}&port=8080",
-                address_of(n)
-            ),
-        ),
-        Scenario::List => http_text(
-            "GET",
-            &format!(
-                "instance/list?namespaceId=public&serviceName={service}&clusters=&udpPort=0&clientIP=10.9.9.9&healthyOnly=false"
-            ),
-        ),
-        Scenario::Persistent => {
-            // Their health checks stay on this machine.
-            let address = address_of(n).replacen("10.", "127.", 1);
-            http_text("POST", &instance(&service, &address, 8_080, false))
-        }
-        _ => http_text("POST", &instance(&service, &address_of(n), 8_080, true)),
-    }
+    scenario.request(&format!("{run}-{}", n / per_service), n)
 }
 
-fn eureka_registration(run: &str, n: u64, per_service: u64) -> Bytes {
-    let (app, ip) = (format!("{run}-{}", n / per_service), address_of(n));
+/// Returns a `PutRequest` in a gRPC frame. Key and value are shorter than 128 bytes, so one byte has the length of each.
+fn etcd_put(run: &str, n: u64, per_service: u64) -> Bytes {
+    let ip = address_of(n);
+    let key = format!("/public/DEFAULT_GROUP/{run}-{}/{ip}:8080", n / per_service);
+    let value =
+        json!({"ip": ip, "port": 8080, "cluster": "DEFAULT", "weight": 1.0, "metadata": {"zone": "a"}}).to_string();
+    let message = [
+        &[0x0a, key.len() as u8],
+        key.as_bytes(),
+        &[0x12, value.len() as u8],
+        value.as_bytes(),
+    ]
+    .concat();
+    [&[0][..], &(message.len() as u32).to_be_bytes(), &message]
+        .concat()
+        .into()
+}
+
+fn eureka_registration(app: &str, n: u64) -> Bytes {
+    let ip = address_of(n);
     let body = json!({ "instance": {
         "instanceId": format!("{ip}:8080"), "hostName": ip, "app": app.to_uppercase(), "ipAddr": ip, "status": "UP",
         "port": { "$": 8080, "@enabled": "true" }, "securePort": { "$": 443, "@enabled": "false" }, "vipAddress": app,
@@ -151,8 +191,8 @@ fn eureka_registration(run: &str, n: u64, per_service: u64) -> Bytes {
         "leaseInfo": { "renewalIntervalInSecs": 30, "durationInSecs": 3_600 },
     } })
     .to_string();
-    let (app, length) = (app.to_uppercase(), body.len());
-    format!("POST /eureka/apps/{app} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n\r\n{body}")
+    let (app, length, login) = (app.to_uppercase(), body.len(), login::header());
+    format!("POST /eureka/apps/{app} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n{login}\r\n{body}")
         .into()
 }
 
@@ -239,7 +279,7 @@ mod tests {
         let requests = Scenario::Register.requests(Protocol::Grpc, &SHAPE, "r", 258);
         assert_eq!(requests.len(), 3);
         for request in &requests {
-            assert!(grpc::find(request, b"10.0.1.2").is_some());
+            assert!(grpc::find(request, b"127.0.1.2").is_some());
         }
     }
 

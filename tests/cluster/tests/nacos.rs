@@ -1,33 +1,24 @@
 //! The client library for Rust with a real Nacos server.
 //!
 //! ```text
-//! benches/nacos/install.sh /tmp/nacos
-//! NACOS_DIR=/tmp/nacos cargo xtask cluster --ignored nacos::
+//! tests/compat/nacos/server.sh 3.1.0
+//! cargo xtask cluster --ignored nacos::
 //! ```
 
 use crate::sdk::shows;
 use muster_benches::peers::start_nacos;
 use muster_sdk::{Drained, Error, Instance, Naming};
-use std::path::PathBuf;
+use std::path::Path;
 use std::time::Duration;
 
 const SERVICE: &str = "orders";
 const DRAIN_WAIT: Duration = Duration::from_secs(1);
-
-/// The folder that contains the server.
-fn folder() -> Option<PathBuf> {
-    let folder = std::env::var_os("NACOS_DIR").map(PathBuf::from);
-    if folder.is_none() {
-        eprintln!("skipped: NACOS_DIR names no folder with Nacos");
-    }
-    folder
-}
+const COMPAT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../compat");
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Java and a Nacos server, see the first lines of this file"]
 async fn a_nacos_server_serves_the_client_and_learns_everything_again_after_its_restart() {
-    let Some(folder) = folder() else { return };
-    let server = start_nacos(Some(&folder), None, &[]).await.unwrap();
+    let server = start_nacos(Path::new(COMPAT), None, &[]).await.unwrap();
     let port = server.http.port();
     let client = || {
         let builder = Naming::builder().servers([format!("127.0.0.1:{port}")]);
@@ -57,7 +48,7 @@ async fn a_nacos_server_serves_the_client_and_learns_everything_again_after_its_
     assert!(matches!(refused, Error::Refused { .. }), "{refused}");
 
     drop(server);
-    let _server = start_nacos(Some(&folder), Some(port), &[]).await.unwrap();
+    let _server = start_nacos(Path::new(COMPAT), Some(port), &[]).await.unwrap();
     let late = client();
     shows(&late.watch(SERVICE).await.unwrap(), &[3]).await;
     let other = late.register(SERVICE, Instance::local(5)).await.unwrap();
@@ -73,18 +64,17 @@ async fn a_nacos_server_serves_the_client_and_learns_everything_again_after_its_
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Java and a Nacos server, see the first lines of this file"]
 async fn a_client_logs_in_to_a_nacos_server_that_refuses_others() {
-    let Some(folder) = folder() else { return };
-    let settings = [
-        "--nacos.core.auth.enabled=true",
-        "--nacos.core.auth.system.type=muster",
-        "--nacos.core.auth.server.identity.key=server",
-        "--nacos.core.auth.server.identity.value=secret",
-    ];
-    let server = start_nacos(Some(&folder), None, &settings).await.unwrap();
+    let settings = ["-Dnacos.core.auth.enabled=true"];
+    let server = start_nacos(Path::new(COMPAT), None, &settings).await.unwrap();
+    let (http, address) = (muster_testkit::Http::new(), server.http.to_string());
+    let admin = http
+        .post(&address, "/nacos/v3/auth/user/admin", &[("password", "secret")])
+        .await;
+    admin.unwrap().ok().unwrap();
     let builder = || Naming::builder().servers([server.http.to_string()]);
     let refused = builder().build().unwrap().query(SERVICE).await.unwrap_err();
     assert!(refused.is_denied(), "{refused}");
-    let naming = builder().password("shop", "secret").build().unwrap();
+    let naming = builder().password("nacos", "secret").build().unwrap();
     let _registration = naming.register(SERVICE, Instance::local(1)).await.unwrap();
     shows(&naming.watch(SERVICE).await.unwrap(), &[1]).await;
 }

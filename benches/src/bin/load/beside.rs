@@ -5,7 +5,7 @@ use crate::{Started, Traffic};
 use anyhow::Result;
 use clap::Args;
 use muster_benches::load::Outcome;
-use muster_benches::peers::Peer;
+use muster_benches::peers::{Peer, Running};
 use serde_json::json;
 use std::collections::BTreeMap;
 
@@ -29,11 +29,21 @@ impl Beside {
         self.traffic.scenario.check(self.traffic.protocol)?;
         self.started.check(&self.peers)?;
         let mut outcomes: BTreeMap<Peer, Vec<Outcome>> = BTreeMap::new();
+        // Servers in Java stay, because they need minutes to warm up.
+        let mut warm = BTreeMap::<Peer, Running>::new();
         for round in 1..=self.rounds {
             for peer in &self.peers {
-                let running = self.started.start(*peer).await?;
+                let mut running = match warm.remove(peer) {
+                    Some(running) => running,
+                    None => self.started.start(*peer).await?,
+                };
+                let stays = matches!(peer, Peer::Nacos | Peer::Eureka);
                 let outcome = self.traffic.plan_for(&running, None).run().await?;
-                eprintln!("round {round}: {:9} {:>9.0} calls/s", peer.name(), outcome.per_second);
+                eprintln!("round {round}: {:9} {}", peer.name(), outcome.row());
+                if stays {
+                    running.warming = None;
+                    warm.insert(*peer, running);
+                }
                 outcomes.entry(*peer).or_default().push(outcome);
             }
         }
@@ -48,12 +58,14 @@ impl Beside {
     fn tell(&self, medians: &BTreeMap<Peer, Outcome>) {
         let measure = medians.get(&Peer::Constant).map(|it| it.per_second);
         let ratio = |outcome: &Outcome| measure.map(|constant| outcome.per_second / constant);
+        let baseline = medians.get(&Peer::Baseline).map(|it| it.cpu_us_each);
+        let cpu_ratio = |outcome: &Outcome| baseline.map(|baseline| outcome.cpu_us_each / baseline);
         if self.json {
             for (peer, outcome) in medians {
                 println!(
                     "{}",
                     json!({"peer": peer.name(), "protocol": format!("{:?}", self.traffic.protocol), "of_constant": ratio(outcome),
-                        "rounds": self.rounds, "outcome": outcome.json()})
+                        "cpu_of_baseline": cpu_ratio(outcome), "rounds": self.rounds, "outcome": outcome.json()})
                 );
             }
             return;
@@ -63,11 +75,20 @@ impl Beside {
             let ratio = ratio(outcome).map_or("-".to_owned(), |ratio| format!("{ratio:.2}"));
             println!("{:9} {ratio:>11} {}", peer.name(), outcome.row());
         }
+        if let Some(ratio) = medians.get(&Peer::Muster).and_then(cpu_ratio) {
+            println!("muster needs {ratio:.3} times the CPU time of the baseline for a call");
+        }
     }
 }
 
-/// Returns the round with the median rate. If the number of rounds is even, it is the better one of the two in the middle.
+/// Returns the round with the median rate, with the median CPU time of all rounds.
 fn median(mut rounds: Vec<Outcome>) -> Outcome {
+    let middle = rounds.len() / 2;
+    rounds.sort_by(|one, other| one.cpu_us_each.total_cmp(&other.cpu_us_each));
+    let cpu_us_each = rounds[middle].cpu_us_each;
     rounds.sort_by(|one, other| one.per_second.total_cmp(&other.per_second));
-    rounds.swap_remove(rounds.len() / 2)
+    Outcome {
+        cpu_us_each,
+        ..rounds.swap_remove(middle)
+    }
 }

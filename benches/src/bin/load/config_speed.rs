@@ -5,9 +5,11 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use futures_util::future::try_join_all;
 use muster_benches::http::Connection;
+use muster_benches::load::warm_up;
 use muster_benches::peers::Running;
 use muster_benches::push::fresh_service;
 use muster_sdk::Naming;
+use serde_json::json;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
@@ -28,6 +30,8 @@ pub(crate) struct ConfigSpeed {
     listeners: u64,
     #[command(flatten)]
     servers: Servers,
+    #[arg(long)]
+    json: bool,
 }
 
 impl ConfigSpeed {
@@ -36,30 +40,35 @@ impl ConfigSpeed {
     }
 
     async fn measure(&self, running: &Running) -> Result<()> {
-        let warming = running.warming.unwrap_or(Duration::from_secs(2)) / 2;
-        let (group, measured) = (fresh_service("configs"), Duration::from_secs(self.seconds));
-        for (name, writes) in [("writes", true), ("reads", false)] {
-            let calls = |time| {
-                let servers = running.http.iter().cycle().take(CONNECTIONS).enumerate();
-                try_join_all(
-                    servers
-                        .map(|(number, server)| call(*server, format!("{group}-{number}"), writes, time))
-                        .collect::<Vec<_>>(),
-                )
+        let (group, mut figures) = (fresh_service("configs"), json!({"peer": running.name}));
+        for (name, writes) in [("writes_per_second", true), ("reads_per_second", false)] {
+            let group = &group;
+            let rate = |time| async move {
+                let (servers, began) = (
+                    running.http.iter().cycle().take(CONNECTIONS).enumerate(),
+                    Instant::now(),
+                );
+                let calls: Vec<_> = servers
+                    .map(|(number, server)| call(*server, format!("{group}-{number}"), writes, time))
+                    .collect();
+                let count: usize = try_join_all(calls).await?.into_iter().sum();
+                anyhow::Ok(count as f64 / began.elapsed().as_secs_f64())
             };
-            calls(warming).await?;
-            let began = Instant::now();
-            let count: usize = calls(measured).await?.into_iter().sum();
-            println!(
-                "{name} of {CONTENT_BYTES} bytes: {:.0}/s",
-                count as f64 / began.elapsed().as_secs_f64()
-            );
+            match running.warming {
+                Some(at_most) => warm_up(at_most, rate).await?,
+                None => _ = rate(Duration::from_secs(1)).await?,
+            }
+            figures[name] = rate(Duration::from_secs(self.seconds)).await?.into();
         }
-        self.notify(running, &group).await
+        let [p50_ms, p99_ms] = self.notify(running, &group).await?;
+        figures["told_p50_ms"] = p50_ms.into();
+        figures["told_p99_ms"] = p99_ms.into();
+        crate::print(&figures, self.json);
+        Ok(())
     }
 
-    /// A delay starts before the write, and ends when a listener has the content.
-    async fn notify(&self, running: &Running, id: &str) -> Result<()> {
+    /// A delay starts before the write, and ends when a listener has the content. Returns the median and the 99th percentile.
+    async fn notify(&self, running: &Running, id: &str) -> Result<[f64; 2]> {
         let client = |server: &SocketAddr| anyhow::Ok(Naming::new([server.to_string()])?.configs());
         let (writer, mut listeners) = (client(&running.http[0])?, Vec::new());
         for server in running.http.iter().cycle().take(self.listeners as usize) {
@@ -79,12 +88,7 @@ impl ConfigSpeed {
             delays.extend(told?);
         }
         delays.sort_unstable();
-        let [p50, p99, max] = [50, 99, 100].map(|percent| delays[(delays.len() - 1) * percent / 100]);
-        println!(
-            "{} listeners have a change: p50 {p50:.1?}, p99 {p99:.1?}, at most {max:.1?}",
-            self.listeners
-        );
-        Ok(())
+        Ok([50, 99].map(|percent| delays[(delays.len() - 1) * percent / 100].as_secs_f64() * 1_000.0))
     }
 }
 

@@ -59,23 +59,15 @@ impl Configs {
             "the last write is lost"
         );
         let restarted = Usage::of(&[cluster.node(NODE).pid().context("the node runs")?])?;
+        let snapshots = std::fs::read_dir(cluster.node(NODE).data_dir.join("snapshots"))?;
+        let sizes = snapshots.flatten().filter_map(|file| Some(file.metadata().ok()?.len()));
+        let snapshot_mib = sizes.max().map(|bytes| bytes as f64 / 1_048_576.0);
         let data_mib = (self.configs * self.bytes) as f64 / 1_048_576.0;
         let [empty, settled, again] = [empty, written, restarted].map(|usage| usage.resident_mib());
         let (peak, peak_again) = (written.peak_mib(), restarted.peak_mib());
-        if self.json {
-            let figures = json!({"data_mib": data_mib, "empty_mib": empty, "peak_mib": peak, "settled_mib": settled,
-                "restarted_mib": again, "restarted_peak_mib": peak_again});
-            println!("{figures}");
-        } else {
-            println!(
-                "{data_mib:.1} MiB in {} configurations, each written {} times",
-                self.configs, self.rounds
-            );
-            println!(
-                "  empty {empty:.0} MiB, at most {peak:.0} MiB while they are written, {settled:.0} MiB afterwards"
-            );
-            println!("  {again:.0} MiB after a restart, at most {peak_again:.0} MiB during it");
-        }
+        let figures = json!({"data_mib": data_mib, "writes": self.configs * self.rounds, "empty_mib": empty, "peak_mib": peak,
+            "settled_mib": settled, "snapshot_mib": snapshot_mib, "restarted_mib": again, "restarted_peak_mib": peak_again});
+        crate::print(&figures, self.json);
         Ok(())
     }
 }

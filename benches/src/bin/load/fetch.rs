@@ -114,11 +114,17 @@ async fn wait_for(server: SocketAddr, instances: u64) -> Result<()> {
     }
 }
 
-/// Fetches a list as Java's client does, several times. Returns its size, and the delays in milliseconds.
+/// Returns the request of Java's client for a list.
+pub(crate) fn request(list: &str) -> String {
+    let login = muster_testkit::login::header();
+    format!(
+        "GET /eureka/{list} HTTP/1.1\r\nHost: 127.0.0.1\r\nAccept: application/json\r\nAccept-Encoding: gzip\r\n{login}\r\n"
+    )
+}
+
+/// Fetches a list several times. Returns its size, and the delays in milliseconds.
 async fn fetch(server: SocketAddr, list: &str) -> Result<(usize, Vec<f64>)> {
-    let request = format!(
-        "GET /eureka/{list} HTTP/1.1\r\nHost: 127.0.0.1\r\nAccept: application/json\r\nAccept-Encoding: gzip\r\n\r\n"
-    );
+    let request = request(list);
     let (mut connection, mut delays_ms) = (Connection::open(server).await?, Vec::new());
     for _ in 0..REPEATED {
         let begun = now();

@@ -1,56 +1,72 @@
-//! The CPU time of registering new persistent instances, in small and in large services.
+//! Registers new persistent instances: as fast as the servers can, and then at half of that rate on new servers.
 
-use crate::Started;
+use crate::{Started, Traffic};
 use anyhow::{Result, ensure};
 use clap::Args;
-use muster_benches::load::{Protocol, Scenario, Shape, send_each, switch_checks_off};
+use muster_benches::load::{Outcome, Protocol, Scenario, switch_checks_off};
 use muster_benches::peers::Peer;
-use muster_benches::push::{fresh_service, now};
+use serde_json::json;
+
+/// More than two cores register. Each connection has its share of the instances, and must not reach that of the next one.
+const PER_SECOND_MAX: u64 = 80_000;
 
 #[derive(Args)]
 pub(crate) struct Import {
-    /// Instances to register for each line of the table
-    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(100..=2_000_000))]
-    instances: u64,
+    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=60))]
+    seconds: u64,
     /// Instances of one service
-    #[arg(long, value_delimiter = ',', default_value = "10,1000,10000")]
-    per_service: Vec<u64>,
-    #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=2_000))]
+    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u64).range(1..=10_000))]
+    per_service: u64,
+    #[arg(long, default_value_t = 512, value_parser = clap::value_parser!(u32).range(1..=2_000))]
     connections: u32,
-    /// Leaves the health checks on
+    /// Turns the health checks off
     #[arg(long)]
-    checks: bool,
+    no_checks: bool,
+    #[arg(long, value_enum, value_delimiter = ',', default_values = ["muster"])]
+    peers: Vec<Peer>,
     #[command(flatten)]
     started: Started,
+    #[arg(long)]
+    json: bool,
 }
 
 impl Import {
     pub(crate) async fn run(self) -> Result<()> {
-        println!("per service   instances   calls/s   CPU us/call   memory MiB");
-        for &per_service in &self.per_service {
-            ensure!(per_service > 0, "a service has at least one instance");
-            // A new server each time, so that no line pays for the instances of another.
-            let running = self.started.start(Peer::Muster).await?;
-            if !self.checks {
-                switch_checks_off(running.http[0]).await?;
-            }
-            let shape = Shape {
-                instances: self.instances,
-                per_service,
-                services: 0,
-            };
-            let requests = Scenario::Persistent.requests(Protocol::Http, &shape, &fresh_service("import"), 0);
-            let (before, begun) = (running.usage()?, now());
-            send_each(running.http[0], requests, self.connections).await?;
-            let usage = running.usage()?.since(&before);
-            println!(
-                "{per_service:>11} {:>11} {:>9.0} {:>13.1} {:>12.0}",
-                self.instances,
-                self.instances as f64 / begun.elapsed().as_secs_f64(),
-                usage.cpu_us_each(self.instances),
-                usage.resident_mib()
-            );
+        self.started.check(&self.peers)?;
+        for peer in &self.peers {
+            let full = self.measure(*peer, None).await?;
+            let half = self.measure(*peer, Some(full.per_second / 2.0)).await?;
+            let figures = json!({"peer": peer.name(), "per_second": full.per_second, "p99_ms": full.p99_ms,
+                "cpu_us_each": full.cpu_us_each, "half_p50_ms": half.p50_ms, "half_p99_ms": half.p99_ms});
+            crate::print(&figures, self.json);
         }
         Ok(())
+    }
+
+    async fn measure(&self, peer: Peer, rate: Option<f64>) -> Result<Outcome> {
+        let running = self.started.start(peer).await?;
+        if self.no_checks && peer != Peer::Etcd {
+            switch_checks_off(running.http[0]).await?;
+        }
+        let traffic = Traffic {
+            scenario: Scenario::Persistent,
+            protocol: if peer == Peer::Etcd {
+                Protocol::Etcd
+            } else {
+                Protocol::Http
+            },
+            connections: self.connections,
+            seconds: self.seconds,
+            instances: PER_SECOND_MAX * (self.seconds + 1),
+            per_service: self.per_service,
+            services: 0,
+        };
+        let outcome = traffic.plan_for(&running, rate).run().await?;
+        ensure!(outcome.refused == 0, "{} writes were refused", outcome.refused);
+        ensure!(
+            outcome.per_second < PER_SECOND_MAX as f64 * 0.8,
+            "some instances were not new"
+        );
+        Ok(outcome)
     }
 }

@@ -1,6 +1,8 @@
 //! Puts load on muster, and on other servers with the same protocols.
 //!
 //! ```text
+//! cargo xtask bench all persistent configs                runs parts beside their peers, and writes docs/performance.md
+//! cargo xtask bench fleet                                 a large fleet at three nodes, for half an hour
 //! cargo xtask bench load run beat --servers 127.0.0.1:8848 --pids $(pgrep -d, -f 'muster server')
 //! cargo xtask bench load beside register --protocol grpc  compares muster, r-nacos and a constant answer
 //! cargo xtask bench load sweep list --plot list.svg       delays at rates up to what the server can do
@@ -10,7 +12,7 @@
 //! cargo xtask bench load fetch --nodes 3                  what Eureka clients fetch, with 100,000 instances
 //! cargo xtask bench load memory                           a million ephemeral instances come and go
 //! cargo xtask bench load restart                          the start of a node that has a million persistent ones
-//! cargo xtask bench load import                           new persistent instances, in small and in large services
+//! cargo xtask bench load import                           new persistent instances, at the highest rate and at half of it
 //! cargo xtask bench load logins                           10,000 services log in at once
 //! cargo xtask bench load spans                            a node collects a million spans
 //! cargo xtask bench load instructions --check             compares the instructions of each call with the recorded ones
@@ -23,6 +25,7 @@
 )]
 #![allow(clippy::disallowed_methods, reason = "a benchmark measures with the machine's clock")]
 
+mod all;
 mod beside;
 mod config_speed;
 mod configs;
@@ -30,11 +33,13 @@ mod deployment;
 mod dns;
 mod fan_out;
 mod fetch;
+mod fleet;
 mod grpc_push;
 mod import;
 mod instructions;
 mod logins;
 mod memory;
+mod page;
 mod push_delay;
 mod restart;
 mod run;
@@ -59,6 +64,10 @@ struct Command {
 
 #[derive(Subcommand)]
 enum What {
+    /// Run benchmarks beside their peers, and write their figures into docs/performance.md
+    All(all::All),
+    /// Simulate a large fleet at three nodes, of which one is killed and started again
+    Fleet(fleet::Fleet),
     /// Run one scenario against running servers
     Run(run::Run),
     /// Compare several servers, which it starts one after the other
@@ -83,7 +92,7 @@ enum What {
     Memory(memory::Memory),
     /// Measure the start of a node with very many persistent instances
     Restart(restart::Restart),
-    /// Measure the CPU time of registering new persistent instances, in small and in large services
+    /// Measure the registration of new persistent instances, at the highest rate and at half of it
     Import(import::Import),
     /// Measure how long very many services need when they all log in at the same time
     Logins(logins::Logins),
@@ -143,7 +152,7 @@ impl Traffic {
     fn plan_for(&self, running: &Running, rate: Option<f64>) -> Plan {
         let servers = match self.protocol {
             Protocol::Http => &running.http,
-            Protocol::Grpc => &running.grpc,
+            Protocol::Grpc | Protocol::Etcd => &running.grpc,
         };
         Plan {
             warming: running.warming,
@@ -155,7 +164,7 @@ impl Traffic {
 /// How to start the servers.
 #[derive(Args, Clone)]
 struct Started {
-    /// The number of nodes of muster's cluster. The other servers run alone
+    /// The number of nodes of muster and etcd. The other servers run alone
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=7))]
     nodes: u64,
     /// Settings of muster's nodes, as name=value
@@ -164,15 +173,17 @@ struct Started {
     /// The program of r-nacos
     #[arg(long, default_value = "rnacos")]
     rnacos: PathBuf,
-    /// The folder that benches/nacos/install.sh has put Nacos into
-    #[arg(long, value_name = "DIR")]
-    nacos: Option<PathBuf>,
+    /// The program of etcd
+    #[arg(long, default_value = "etcd")]
+    etcd: PathBuf,
+    /// Another program of muster, for the peer baseline
+    #[arg(long)]
+    baseline: Option<PathBuf>,
     /// The folder with Spring Cloud's Eureka server, which tests/compat/install.sh eureka-server has installed
     #[arg(long, value_name = "DIR", default_value = "tests/compat/.cache/eureka-server")]
     eureka: PathBuf,
-    /// How long a server in Java is called before it is measured, in seconds. Java compiles its code meanwhile: on a shared
-    /// machine, the rate doubled from the 20th to the 90th second
-    #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(0..=600))]
+    /// How long at most a server in Java is called until its rate is stable, in seconds. Java compiles its code meanwhile
+    #[arg(long, default_value_t = 600, value_parser = clap::value_parser!(u64).range(30..=3_600))]
     warming: u64,
 }
 
@@ -182,7 +193,9 @@ impl Started {
             nodes: self.nodes,
             settings: self.settings.clone(),
             rnacos: self.rnacos.clone(),
-            nacos: self.nacos.clone(),
+            etcd: self.etcd.clone(),
+            baseline: self.baseline.clone(),
+            compat: "tests/compat".into(),
             eureka: self.eureka.clone(),
             warming: Duration::from_secs(self.warming),
         }
@@ -198,9 +211,22 @@ impl Started {
     }
 }
 
+/// Prints one line of figures: as JSON, which `all` reads, or for people.
+fn print(figures: &serde_json::Value, as_json: bool) {
+    if as_json {
+        return println!("{figures}");
+    }
+    for (name, value) in figures.as_object().into_iter().flatten() {
+        println!("{name:>24}  {}", page::cell(value));
+    }
+    println!();
+}
+
 #[tokio::main]
 async fn main() -> Result<()> {
     match Command::parse().what {
+        What::All(all) => all.run(),
+        What::Fleet(fleet) => fleet.run().await,
         What::Run(run) => run.run().await,
         What::Beside(beside) => beside.run().await,
         What::Sweep(sweep) => sweep.run().await,

@@ -29,7 +29,9 @@ impl Servers {
         self.started.check(&self.peers)?;
         for peer in &self.peers {
             eprintln!("{}:", peer.name());
-            measure(&self.started.start(*peer).await?).await.context(peer.name())?;
+            let mut running = self.started.start(*peer).await?;
+            running.name = peer.name();
+            measure(&running).await.context(peer.name())?;
         }
         Ok(())
     }

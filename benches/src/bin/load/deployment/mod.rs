@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
-use subscribers::{FIRST_PORT, Services, Subscriber};
+use subscribers::{Also, FIRST_PORT, Services, Subscriber};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until};
@@ -47,6 +47,9 @@ pub(crate) struct Deployment {
     /// The folder with the jars of Nacos's client for Java. tests/compat/install.sh java2 fills tests/compat/.cache/java2/3/lib
     #[arg(long, value_name = "DIR")]
     java: Option<PathBuf>,
+    /// Adds a subscriber of this kind. Its lists are encoded and compressed for it alone
+    #[arg(long, value_enum)]
+    also: Option<Also>,
     #[arg(long)]
     json: bool,
 }
@@ -123,6 +126,7 @@ impl Deployment {
         let kinds = subscribers.chunk_by(|one, other| one.kind == other.kind);
         let rows: Vec<_> = kinds.map(|kind| row(kind, &removed, &small_changed, took)).collect();
         self.print(
+            running.name,
             &rows,
             (!running.pids.is_empty()).then(|| server.cpu_percent(took)),
             took,
@@ -140,17 +144,23 @@ impl Deployment {
         if let Some(jars) = &self.java {
             subscribers.push(Subscriber::java(running.grpc[0], services, jars).await?);
         }
+        if let Some(also) = self.also {
+            subscribers.push(Subscriber::also(also, running.http[0], services));
+        }
         all_know(&mut subscribers, 0).await?;
         // The first change must find a quiet service.
         sleep(Duration::from_secs(2)).await;
         Ok(subscribers)
     }
 
-    fn print(&self, rows: &[Value], server_cpu_percent: Option<f64>, took: Duration) {
+    fn print(&self, peer: &str, rows: &[Value], server_cpu_percent: Option<f64>, took: Duration) {
         if self.json {
-            let figures = json!({"bench": "deployment", "instances": self.instances, "changes_per_s": self.changes,
-                "seconds": took.as_secs_f64(), "server_cpu_percent": server_cpu_percent, "subscribers": rows});
-            return println!("{figures}");
+            for mut row in rows.iter().cloned() {
+                row["peer"] = peer.into();
+                row["server_cpu_percent"] = server_cpu_percent.into();
+                println!("{row}");
+            }
+            return;
         }
         println!(
             "{} instances, {} changes a second for {took:.1?}",

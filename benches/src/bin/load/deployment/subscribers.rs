@@ -3,7 +3,8 @@
 use anyhow::{Context, Result, bail, ensure};
 use futures_util::StreamExt;
 use muster_benches::grpc::{self, Client, Event};
-use muster_benches::push::now;
+use muster_benches::http::Connection;
+use muster_benches::push::{Http, now, read_datagram};
 use muster_benches::usage::Usage;
 use muster_sdk::Naming;
 use muster_testkit::SDK_OFFSET;
@@ -16,7 +17,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::task::JoinSet;
 
 /// The port of instance number 0.
@@ -27,6 +28,15 @@ pub(super) const FIRST_PORT: u16 = 10_000;
 pub(super) struct Services {
     pub(super) large: String,
     pub(super) small: String,
+}
+
+/// Clients of other protocols.
+#[derive(Clone, Copy, clap::ValueEnum)]
+pub(super) enum Also {
+    /// A 1.x client that gets datagrams.
+    Udp,
+    /// Eureka clients that together ask for changes 20 times a second, as 600 of them do.
+    Eureka,
 }
 
 /// What a subscriber has received.
@@ -61,6 +71,8 @@ pub(super) struct Subscriber {
     pub(super) kind: &'static str,
     /// What it has used from [`Subscriber::begin`] to [`Subscriber::end`].
     pub(super) used: Used,
+    /// It counts bytes, and does not look at the instances.
+    counts_only: bool,
     heard: Arc<Heard>,
     tasks: JoinSet<Result<()>>,
     process: Option<(Child, TempDir)>,
@@ -80,6 +92,7 @@ impl Subscriber {
         Self {
             kind,
             used: Used::default(),
+            counts_only: false,
             heard: Arc::default(),
             tasks: JoinSet::new(),
             process: None,
@@ -109,6 +122,17 @@ impl Subscriber {
             bail!("the lists have ended")
         });
         Ok(subscriber)
+    }
+
+    pub(super) fn also(also: Also, server: SocketAddr, services: &Services) -> Self {
+        let mut subscriber = Self::new(if matches!(also, Also::Udp) { "udp" } else { "eureka" });
+        let (heard, service) = (subscriber.heard.clone(), services.large.clone());
+        subscriber.counts_only = true;
+        match also {
+            Also::Udp => subscriber.tasks.spawn(receive_datagrams(server, service, heard)),
+            Also::Eureka => subscriber.tasks.spawn(fetch_changes(server, heard)),
+        };
+        subscriber
     }
 
     pub(super) async fn java(server: SocketAddr, services: &Services, jars: &Path) -> Result<Self> {
@@ -185,9 +209,10 @@ impl Subscriber {
         if let Some(ended) = self.tasks.try_join_next() {
             ended?.with_context(|| format!("the {} subscriber", self.kind))?;
         }
-        Ok(lock(&self.heard.large)
-            .last()
-            .is_some_and(|(left, _)| *left == usize::from(removed)))
+        Ok(self.counts_only
+            || lock(&self.heard.large)
+                .last()
+                .is_some_and(|(left, _)| *left == usize::from(removed)))
     }
 
     /// Returns the time that each removal took to arrive, and each change of the small service.
@@ -231,6 +256,31 @@ async fn listen(mut client: Client, services: Services, heard: Arc<Heard>) -> Re
         } else if let Some(n) = grpc::text_of(&message, "n") {
             lock(&heard.small).push((n.parse::<usize>()? + 1, now()));
         }
+    }
+}
+
+async fn receive_datagrams(server: SocketAddr, service: String, heard: Arc<Heard>) -> Result<()> {
+    let (socket, mut datagram) = (UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await?, vec![0; 65_536]);
+    Http::connect(server)?.subscribe(&service, socket.local_addr()?)?;
+    loop {
+        let (length, from) = socket.recv_from(&mut datagram).await?;
+        heard.bytes.fetch_add(length as u64, Ordering::Relaxed);
+        socket
+            .send_to(read_datagram(&datagram[..length])?.ack.as_bytes(), from)
+            .await?;
+    }
+}
+
+async fn fetch_changes(server: SocketAddr, heard: Arc<Heard>) -> Result<()> {
+    let mut connection = Connection::open(server).await?;
+    let mut ticks = tokio::time::interval(Duration::from_millis(50));
+    loop {
+        ticks.tick().await;
+        let status = connection
+            .exchange(crate::fetch::request("apps/delta").as_bytes())
+            .await?;
+        ensure!(status == 200, "the changes were answered {status}");
+        heard.bytes.fetch_add(connection.received() as u64, Ordering::Relaxed);
     }
 }
 
