@@ -6,7 +6,9 @@ use muster_model::{InstanceKey, ServiceKey};
 use std::collections::HashSet;
 use std::sync::Arc;
 
-/// Maximum number of keys. With more, the next checkpoint writes the whole state, which then costs no more.
+/// If more keys have changed than half of the state has, the next checkpoint writes the whole state, which then costs little more.
+/// That half counts as at least and at most these numbers.
+const KEYS_MIN: usize = 16_384;
 const KEYS_MAX: usize = 500_000;
 
 /// What has changed since a checkpoint.
@@ -34,7 +36,7 @@ impl DirtySet {
     }
 
     /// Adds what a batch of commands has changed. Empties the lists of `touched`.
-    pub(crate) fn add(&mut self, touched: &mut Touched) {
+    pub(crate) fn add(&mut self, touched: &mut Touched, state: &ReplicatedState) {
         if self.everything {
             return;
         }
@@ -42,7 +44,8 @@ impl DirtySet {
         self.instances.extend(std::mem::take(&mut touched.instances));
         self.switches |= touched.switches;
         self.keys.extend(std::mem::take(&mut touched.keys));
-        if self.heads.len() + self.instances.len() + self.keys.len() > KEYS_MAX {
+        let records = (state.services_count() + state.instances_count()) as usize + state.key_values.len();
+        if self.heads.len() + self.instances.len() + self.keys.len() > (records / 2).clamp(KEYS_MIN, KEYS_MAX) {
             self.mark_everything();
         }
     }

@@ -25,6 +25,10 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use tokio::sync::{Mutex, broadcast};
 
+/// With more entries in one interval, the checkpoint waits for a quieter one. It would take more CPU time than the writes, and
+/// would be written in pieces, which a start cannot use before the last one. Raft's snapshots keep the log short meanwhile.
+const BUSY_ENTRIES: u64 = 8 * 1_024;
+
 #[derive(Clone, Debug)]
 pub struct Config {
     pub data_dir: PathBuf,
@@ -116,15 +120,19 @@ impl Persistent {
         Ok((Self { inner: Arc::new(inner) }, store))
     }
 
-    fn spawn_checkpoints(&self, every: Duration, tasks: &Tasks) {
+    pub(crate) fn spawn_checkpoints(&self, every: Duration, tasks: &Tasks) {
         let persistent = self.clone();
         let shutdown = tasks.shutdown().clone();
         tasks.spawn("persistent checkpoint", TaskKind::Contained, async move {
             let mut last = false;
             while !last {
+                let before = persistent.applied_index();
                 tokio::select! {
                     () = tokio::time::sleep(every) => {}
                     () = shutdown.begun() => last = true,
+                }
+                if !last && persistent.applied_index().saturating_sub(before) > BUSY_ENTRIES {
+                    continue;
                 }
                 if let Err(error) = persistent.checkpoint().await {
                     tracing::error!(%error, "cannot write a checkpoint of the replicated state; the next one writes all of it");

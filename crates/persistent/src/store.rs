@@ -291,7 +291,7 @@ impl StateMachine for Store {
                 self.publish_keys(state, KeysChanged::These(touched.keys.as_slice().into()));
             }
             self.gauge(state);
-            dirty.add(&mut touched);
+            dirty.add(&mut touched, state);
             writer.applied = Some(applied);
             responses
         };

@@ -5,7 +5,7 @@
 //! the prober writes this through Raft, so that all members agree and a restart changes nothing. If the write fails, the next
 //! probe tries again. Probes never remove an instance.
 //!
-//! Intervals and thresholds are Nacos's.
+//! Intervals and thresholds are Nacos's. Only during a mass import the first probes of new instances are spread further.
 
 mod hosts;
 mod pace;

@@ -30,6 +30,9 @@ pub(crate) struct Prober {
 /// Number of questions that wait for the prober. Further callers wait until there is room.
 const QUESTIONS_MAX: usize = 64;
 
+/// Number of services that are read, and of probes that are started, before requests get their turn.
+const STEPS_PER_TURN: usize = 32;
+
 /// Asks the running prober.
 pub(crate) struct ProberHandle(mpsc::Sender<Question>);
 
@@ -105,10 +108,13 @@ impl Prober {
                 let has_room = running.probing < probes_max;
                 let due = running.schedule.next_due().filter(|_| has_room);
                 tokio::select! {
-                    _ = reads.tick() => running.read_changes(),
+                    _ = reads.tick() => running.read_changes().await,
                     Some(done) = messages.recv() => running.finish(done),
                     Some(question) = questions.recv() => running.answer(question),
-                    () = sleep_until(due), if due.is_some() => running.start_probes(probes_max),
+                    () = sleep_until(due), if due.is_some() => {
+                        running.start_probes(probes_max);
+                        tokio::task::yield_now().await;
+                    }
                 }
             }
         });
@@ -125,7 +131,7 @@ async fn sleep_until(due: Option<std::time::Instant>) {
 impl Running {
     /// Updates the schedule with the services that have changed. The cost depends on the number of changes and not on the size
     /// of the services.
-    fn read_changes(&mut self) {
+    async fn read_changes(&mut self) {
         let enabled = self.prober.switches.current().health_check;
         let changes = &self.prober.model.persistent_changes;
         if enabled != self.enabled {
@@ -140,9 +146,13 @@ impl Running {
                 }
             }
         }
-        for service in self.prober.model.persistent_changes.take() {
+        for (count, service) in (1_usize..).zip(self.prober.model.persistent_changes.take()) {
             self.read_service(&service);
+            if count.is_multiple_of(STEPS_PER_TURN) {
+                tokio::task::yield_now().await;
+            }
         }
+        self.schedule.detect_import(self.prober.model.hybrid.clock().now());
         metrics::PROBE_TARGETS.set(self.schedule.len() as i64);
     }
 
@@ -171,12 +181,12 @@ impl Running {
         }
     }
 
-    /// Starts the probes that are due, as many as may run at once.
+    /// Starts some of the probes that are due, if they may run.
     fn start_probes(&mut self, probes_max: usize) {
         let clock = self.prober.model.hybrid.clock().clone();
         let now = clock.now();
         let view = self.prober.membership.view();
-        while self.probing < probes_max {
+        for _ in 0..probes_max.saturating_sub(self.probing).min(STEPS_PER_TURN) {
             let Some((id, target)) = self.schedule.pop_due(now) else {
                 return;
             };

@@ -7,6 +7,12 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 use std::time::{Duration, Instant};
 
+/// With more new targets in a second, somebody imports instances. Probing all of them at once would take the CPU time that their
+/// registrations need.
+const IMPORT_PER_SECOND: f64 = 2_000.0;
+/// The pause between two first probes during an import. Later probes are never delayed.
+const FIRST_PROBE_PAUSE: Duration = Duration::from_millis(2);
+
 /// Identifies an instance while its probe stays the same. Never reused.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct TargetId(u64);
@@ -33,14 +39,20 @@ pub(crate) struct Verdict {
     pub(crate) healthy: bool,
 }
 
-/// All targets and when they are due. Each target is in `due` once, or its probe is running. Entries of removed targets stay
-/// in `due` until their time comes.
+/// All targets and when they are due. Each target is in `first` or `due` once, or its probe is running. Entries of removed targets stay
+/// there until their time comes.
 pub(crate) struct Schedule {
     limits: Limits,
     targets: HashMap<TargetId, Target>,
     ids: HashMap<(ServiceKey, InstanceKey), TargetId>,
     due: BinaryHeap<Reverse<(Instant, TargetId)>>,
+    /// The targets that were never probed.
+    first: BinaryHeap<Reverse<(Instant, TargetId)>>,
+    /// During an import, the earliest time for the next of them.
+    first_from: Option<Instant>,
     next_id: u64,
+    /// `next_id` at the last [`Schedule::detect_import`].
+    counted_id: u64,
 }
 
 impl Schedule {
@@ -50,7 +62,10 @@ impl Schedule {
             targets: HashMap::new(),
             ids: HashMap::new(),
             due: BinaryHeap::new(),
+            first: BinaryHeap::new(),
+            first_from: None,
             next_id: 0,
+            counted_id: 0,
         }
     }
 
@@ -62,6 +77,7 @@ impl Schedule {
     pub(crate) fn clear(&mut self) {
         *self = Self {
             next_id: self.next_id,
+            counted_id: self.next_id,
             ..Self::new(self.limits)
         };
     }
@@ -114,27 +130,42 @@ impl Schedule {
             flipping: false,
         };
         self.targets.insert(id, target);
-        self.due.push(Reverse((first, id)));
+        self.first.push(Reverse((first, id)));
         id
+    }
+
+    /// Slows down first probes if many targets were added since the last call, which was [`Limits::read_every`] ago.
+    pub(crate) fn detect_import(&mut self, now: Instant) {
+        let added = self.next_id - std::mem::replace(&mut self.counted_id, self.next_id);
+        let is_import = added as f64 > IMPORT_PER_SECOND * self.limits.read_every.as_secs_f64();
+        self.first_from = is_import.then_some(now);
+    }
+
+    fn next_first(&self) -> Option<Instant> {
+        let Reverse((at, _)) = self.first.peek()?;
+        Some(self.first_from.map_or(*at, |from| from.max(*at)))
     }
 
     /// Returns when the next target is due.
     pub(crate) fn next_due(&self) -> Option<Instant> {
-        self.due.peek().map(|Reverse((at, _))| *at)
+        let later = self.due.peek().map(|Reverse((at, _))| *at);
+        later.into_iter().chain(self.next_first()).min()
     }
 
     /// Takes a target that is due. [`Schedule::skipped`] or [`Schedule::found`] puts it back.
     pub(crate) fn pop_due(&mut self, now: Instant) -> Option<(TargetId, &Target)> {
-        while let Some(Reverse((at, id))) = self.due.peek().copied() {
-            if at > now {
-                return None;
-            }
-            self.due.pop();
+        loop {
+            let at = self.next_due().filter(|at| *at <= now)?;
+            let Reverse((_, id)) = if self.next_first() == Some(at) {
+                self.first_from = self.first_from.map(|_| now + FIRST_PROBE_PAUSE);
+                self.first.pop()?
+            } else {
+                self.due.pop()?
+            };
             if self.targets.contains_key(&id) {
                 return self.targets.get(&id).map(|target| (id, target));
             }
         }
-        None
     }
 
     /// Records that a target was not probed, because another member is responsible. Forgets its earlier results.
@@ -224,6 +255,31 @@ mod tests {
             assert_eq!(schedule.next_due(), Some(now + Duration::from_secs(seconds)));
             assert!(schedule.pop_due(now).is_none());
         }
+    }
+
+    #[test]
+    fn an_import_slows_down_only_first_probes_and_only_while_it_lasts() {
+        let (start, mut schedule) = (Clock::system().now(), Schedule::new(Limits::default()));
+        let take_due = |schedule: &mut Schedule, now| std::iter::from_fn(|| Some(schedule.pop_due(now)?.0)).collect();
+        schedule.set(&service("old"), &key("a:1"), Some(tcp(1)), start, &mut none);
+        let (old, _) = schedule.pop_due(start + Duration::from_secs(2)).unwrap();
+        schedule.found(old, PASSED, 3, start);
+        for port in 1..=1_500 {
+            schedule.set(
+                &service("new"),
+                &key(&format!("a:{port}")),
+                Some(tcp(port)),
+                start,
+                &mut none,
+            );
+        }
+        schedule.detect_import(start);
+        let now = start + Duration::from_secs(10);
+        let during: Vec<_> = take_due(&mut schedule, now);
+        assert!(during.len() == 2 && during.contains(&old), "{during:?}");
+        assert_eq!(schedule.next_due(), Some(now + FIRST_PROBE_PAUSE));
+        schedule.detect_import(now);
+        assert_eq!(take_due(&mut schedule, now).len(), 1_499);
     }
 
     #[test]

@@ -4,11 +4,13 @@ use super::fixture::{apply, frozen, instance, open, open_on, service};
 use crate::Persistent;
 use crate::command::Action;
 use crate::store::Store;
+use muster_runtime::{Shutdown, Tasks};
 use muster_storage::{SledTables, StateTable, TableChanges, TableConfig, TableError, TableRecord, Tables, VisitRecord};
 use parking_lot::Mutex;
 use std::path::Path;
 use std::sync::Arc;
 use std::thread;
+use std::time::Duration;
 
 /// Tables in sled. They record the threads that write them, and can be made to panic.
 #[derive(Clone, Default)]
@@ -93,4 +95,23 @@ async fn after_a_panic_the_next_checkpoint_contains_everything() {
     let expected = frozen(&store);
     drop((persistent, store));
     assert_eq!(frozen(&open(dir.path()).1), expected);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_checkpoint_waits_for_the_end_of_a_burst_of_writes() {
+    let (dir, watched) = (tempfile::tempdir().unwrap(), Watched::default());
+    let (persistent, store) = checkpointed(dir.path(), &watched).await;
+    let every = Duration::from_secs(5);
+    persistent.spawn_checkpoints(every, &Tasks::new(Shutdown::new()));
+    tokio::time::sleep(every / 2).await;
+    apply(&store, 10_000, &[register("b")]);
+    tokio::time::sleep(every).await;
+    let mut unwritten = store.take_checkpoint_work(None).unwrap().dirty.instances;
+    assert_eq!(
+        unwritten.drain().map(|(key, _)| key).collect::<Vec<_>>(),
+        [service("b")]
+    );
+    apply(&store, 10_001, &[register("c")]);
+    tokio::time::sleep(every).await;
+    assert!(store.take_checkpoint_work(None).unwrap().dirty.instances.is_empty());
 }
