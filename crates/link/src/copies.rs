@@ -92,6 +92,8 @@ pub(crate) struct Copies {
     naming: Naming,
     state: Mutex<State>,
     changed: watch::Sender<()>,
+    /// Up to here, this node has all changes of the node that it mirrors.
+    fetched: watch::Sender<Cursor>,
 }
 
 impl Copies {
@@ -102,6 +104,7 @@ impl Copies {
             naming,
             state: state.into(),
             changed: watch::Sender::new(()),
+            fetched: watch::Sender::default(),
         }
     }
 
@@ -152,6 +155,17 @@ impl Copies {
             // The sender lives as long as `self`.
             let _ = changed.changed().await;
         }
+    }
+
+    pub(crate) fn latest(&self) -> Cursor {
+        self.state.lock().latest
+    }
+
+    /// Waits until this node lists what the node that it mirrors had at `cursor`.
+    pub(crate) async fn fetched(&self, cursor: Cursor) {
+        let is_reached = |own: &Cursor| own.epoch == cursor.epoch && own.change >= cursor.change;
+        // The sender lives as long as `self`.
+        let _ = self.fetched.subscribe().wait_for(is_reached).await;
     }
 
     /// Returns the services that have changed after `cursor`. In another epoch, that is all of them.
@@ -205,6 +219,7 @@ impl Mirror {
             self.unconfirmed
                 .drain()
                 .for_each(|service| copies.set(&service, Vec::new()));
+            copies.fetched.send_replace(page.next);
         }
         self.cursor = page.next;
     }
@@ -213,12 +228,29 @@ impl Mirror {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use futures_util::FutureExt;
     use muster_model::Kind;
     use muster_naming::testing::{Testbed, instance, service};
 
     fn copies(of: CopyOf, count: u16) -> Vec<Arc<Instance>> {
         let copy = |port| Arc::new(of.copy(&instance(&format!("10.0.0.1:{port}"), Kind::Ephemeral)));
         (1..=count).map(copy).collect()
+    }
+
+    #[tokio::test]
+    async fn a_mirror_confirms_copies_only_when_it_lists_them() {
+        let beds = [Testbed::start(), Testbed::start()];
+        let [reader, other] = [0, 1].map(|nth| Copies::new(beds[nth].naming.clone()));
+        reader.set(&service("a"), copies(CopyOf::MovingClient, 1));
+        let held = reader.latest();
+        reader.set(&service("large"), copies(CopyOf::Registration, 6_000));
+        reader.set(&service("a"), copies(CopyOf::MovingClient, 2));
+        let mut mirror = Mirror::default();
+        for is_listed in [false, true] {
+            mirror.apply(&reader.page(mirror.cursor), &other);
+            assert_eq!(beds[1].snapshot(&service("a")).instances.is_empty(), !is_listed);
+            assert_eq!(other.fetched(held).now_or_never().is_some(), is_listed);
+        }
     }
 
     #[tokio::test]

@@ -25,6 +25,8 @@ use tokio::time::timeout;
 const LOADED_WITHIN: Duration = Duration::from_secs(30);
 /// How long a member waits for a change of the copies before it answers that there is none.
 const COPIES_WAIT: Duration = Duration::from_secs(2);
+/// How long a move waits for the other members. The rest of a hold is for the clients.
+const FETCHED_WITHIN: Duration = Duration::from_secs(10);
 const REMOVED_AT_ONCE: usize = 1_000;
 
 /// The link with Nacos, as one node runs it.
@@ -263,6 +265,11 @@ async fn answer(roles: &Roles, question: Question) -> Result<Bytes, HandlerError
         Question::Copies(cursor) => {
             let _ = timeout(COPIES_WAIT, node.copies.changed(cursor)).await;
             json(Ok(node.copies.page(cursor)))
+        }
+        Question::Fetched(cursor) => {
+            let fetched = timeout(FETCHED_WITHIN, node.copies.fetched(cursor)).await;
+            let late = |_| Error::failed("no client was asked to move, because a node lacks the copies; try again");
+            json(fetched.map(|()| Vec::<()>::new()).map_err(late))
         }
         Question::Status => json(own_status(roles).await),
         Question::Move(to, ids) => json(own_move(roles, to, &ids).await),

@@ -20,7 +20,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 const COPIED_WITHIN: Duration = Duration::from_secs(40);
 /// Until then the holds are renewed, and those of instances that the link had not read yet are added.
 const HOLD_EVERY: Duration = Duration::from_secs(3);
-/// The time in which the other servers of either side learn of the copies. Those of Nacos tell each other after a second.
+/// The time in which the other servers of Nacos learn of a change. They tell each other after a second.
 const SPREAD: Duration = Duration::from_millis(1_500);
 /// The time for clients to connect and register again.
 const ARRIVED_WITHIN: Duration = Duration::from_secs(8);
@@ -159,7 +159,8 @@ pub(crate) async fn to_nacos(reader: &Reader, ids: &[String]) -> Result<MovedCli
             reader.show(&service, &mut state.holds);
         });
     }
-    sleep(SPREAD).await;
+    // Otherwise a member would see the registrations leave before it has their copies.
+    peers::ask_others::<()>(node, Question::Fetched(node.copies.latest())).await?;
     let others = peers::ask_others::<String>(node, Question::Dismiss(ids.to_vec()));
     tokio::join!(others, peers::dismiss(node, ids)).0?;
     let has_arrived = |(service, key): &Address| !reader.with_service(service, |state| state.holds.holds(key));

@@ -22,6 +22,8 @@ const REDIRECT_WAIT: Duration = Duration::from_secs(2);
 pub(crate) enum Question {
     /// Waits a moment if nothing has changed.
     Copies(Cursor),
+    /// Answered when the member lists the copies that the reader had then.
+    Fetched(Cursor),
     /// For the reader.
     Status,
     Move(Side, Vec<String>),
@@ -35,7 +37,7 @@ impl Question {
     fn timeout(&self) -> Duration {
         Duration::from_secs(match self {
             Question::Move(..) => 90,
-            Question::Status => 20,
+            Question::Status | Question::Fetched(_) => 20,
             Question::Copies(_) | Question::Clients | Question::Published(_) | Question::Dismiss(_) => 5,
         })
     }

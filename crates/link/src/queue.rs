@@ -15,9 +15,12 @@ pub(crate) async fn each<F: Future>(futures: Vec<F>) -> Vec<F::Output> {
     stream::iter(futures).buffered(AT_ONCE).collect().await
 }
 
+/// The keys in their order, and as a set.
+type Waiting<K> = (VecDeque<(K, Instant)>, HashSet<K>);
+
 /// Keys that wait, each at most once, with the time at which they were added.
 pub(crate) struct Queue<K> {
-    waiting: Mutex<(VecDeque<(K, Instant)>, HashSet<K>)>,
+    waiting: Mutex<Waiting<K>>,
     added: Notify,
 }
 
