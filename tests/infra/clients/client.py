@@ -3,7 +3,15 @@
 import asyncio
 import sys
 
-from v2.nacos import ClientConfigBuilder, GRPCConfig, Instance, NacosNamingService, RegisterInstanceParam, SubscribeServiceParam, TLSConfig
+from v2.nacos import (
+    ClientConfigBuilder,
+    GRPCConfig,
+    Instance,
+    NacosNamingService,
+    RegisterInstanceParam,
+    SubscribeServiceParam,
+    TLSConfig,
+)
 
 
 async def show(instances: list[Instance]) -> None:

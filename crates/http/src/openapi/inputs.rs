@@ -139,6 +139,7 @@ pub fn example(endpoint: &Endpoint, parameter: &Parameter) -> Option<Value> {
         "selector" => r#"{"type":"none"}"#,
         "healthChecker" => r#"{"type":"TCP"}"#,
         "clientId" => "10.0.0.1:8080#true",
+        "clients" => "1700000000000_10.0.0.1_50000",
         "consistencyType" => "ephemeral",
         "address" | "addresses" => "10.0.0.1:8080",
         "after" => "DEFAULT_GROUP@@ledger",

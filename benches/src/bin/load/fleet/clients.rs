@@ -191,9 +191,10 @@ pub(super) async fn connect(world: Arc<World>, number: usize, period: Duration) 
         period,
     };
     for node in number.. {
-        // It ends only with an error.
-        let _ = member.session(node).await;
-        member.world.reconnects.fetch_add(1, Relaxed);
+        let ended = member.session(node).await;
+        if let (Err(error), 0) = (ended, member.world.reconnects.fetch_add(1, Relaxed) % 1_000) {
+            eprintln!("client {number} connects again: {error:#}");
+        }
         sleep(RECONNECT_AFTER).await;
     }
     Ok(())
