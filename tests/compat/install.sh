@@ -158,7 +158,7 @@ install_one() {
 }
 
 all=(node java python python-1.0 python-2 python-3 go go2 rust java2 spring dubbo eureka-node eureka-python eureka-spring eureka-server
-  hoxton zipkin-node zipkin-python)
+  hoxton nacos-2.2.4 zipkin-node zipkin-python)
 [ $# -gt 0 ] || set -- "${all[@]}"
 
 # One lane a tool: some wait for the network while others compile, and no two share a repository of jars.
