@@ -10,7 +10,7 @@ const REASONS: &[(&str, &str)] = &[
         "该实例是从 Nacos 同步的副本，请在 Nacos 中修改",
     ),
     ("leads to muster", "该地址指向 muster，而不是 Nacos"),
-    ("cannot reach http", "无法连接 Nacos"),
+    ("cannot reach Nacos", "无法连接 Nacos"),
     ("refuses the login of", "Nacos 拒绝登录，请检查密码"),
     ("Nacos does not list", "Nacos 中缺少该实例的副本"),
     ("Nacos still lists a copy", "Nacos 中仍有已下线实例的副本"),

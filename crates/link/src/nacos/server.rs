@@ -179,7 +179,7 @@ impl Source {
         match answer.unwrap_or_else(|_| Err(format!("no answer within {TIMEOUT:?}"))) {
             Ok((link::MISDIRECTED, _)) => Err(Error::IsMuster(url.to_owned())),
             Ok(answer) => Ok(answer),
-            Err(reason) => Err(Error::Unreachable(format!("cannot reach {url}: {reason}"))),
+            Err(reason) => Err(Error::Unreachable(format!("cannot reach Nacos at {url}: {reason}"))),
         }
     }
 }
