@@ -8,6 +8,7 @@ from contextlib import ExitStack, closing
 from http.client import HTTPConnection
 from typing import Any
 
+import dubbo
 from programs import PASSWORD, USER, Judge, Program
 from sides import Front, Registries, Side, eventually, servers
 
@@ -159,6 +160,9 @@ class Migration:
             assert client.send("GET", "/v1/ns/instance/list", serviceName="database").status == 403
             client.token = one.log_in(USER, PASSWORD)
             client.call("GET", "/v1/ns/instance/list", serviceName="database")
+
+    def dubbo_applications_call_each_other_while_they_move_and_deploy(self) -> str:
+        return dubbo.play(self.sides)
 
     def applications_at_nacos_are_found_on_both_sides(self) -> None:
         self.apps = {kind: self.program(kind, kind, self.front.address) for kind in self.commands if self.has_grpc or kind == "java1"}
@@ -343,6 +347,7 @@ class Migration:
             self.start_copies_what_nacos_stores,
             *[self.tokens_work_on_both_sides] * self.sides.has_logins,
             *(stored[:1] if self.is_short else stored),
+            *[self.dubbo_applications_call_each_other_while_they_move_and_deploy] * (self.has_grpc and not self.is_short),
             self.applications_at_nacos_are_found_on_both_sides,
             self.clients_move_to_muster_and_no_list_gets_shorter,
             *(faults[1:2] if self.is_short else faults),
