@@ -131,6 +131,30 @@ mod tests {
         assert_eq!(violations(&dependencies), [""; 0]);
     }
 
+    /// CI builds only for Linux.
+    #[test]
+    fn only_the_module_system_uses_calls_of_one_operating_system() {
+        let (mut left, mut users) = (vec![root().join("crates")], Vec::new());
+        while let Some(path) = left.pop() {
+            if path.file_stem().is_some_and(|name| name == "tests") {
+                continue;
+            }
+            if path.is_dir() {
+                left.extend(path.read_dir().unwrap().map(|entry| entry.unwrap().path()));
+            } else if path.extension().is_some_and(|extension| extension == "rs") {
+                let text = std::fs::read_to_string(&path).unwrap();
+                let code = text.split("#[cfg(test)]\nmod tests").next().unwrap();
+                let calls = ["std::os::", "rustix", "libc::", "signal::unix", "\"/dev/"];
+                if calls.iter().any(|call| code.contains(call)) {
+                    users.push(path.strip_prefix(root()).unwrap().display().to_string());
+                }
+            }
+        }
+        users.sort();
+        let system = ["unix", "windows"].map(|name| format!("crates/runtime/src/system/{name}.rs"));
+        assert_eq!(users, system);
+    }
+
     #[test]
     fn a_dependency_on_the_same_or_a_higher_layer_is_named() {
         let found = violations(&dependencies_of(&[

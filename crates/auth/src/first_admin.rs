@@ -13,9 +13,8 @@ use crate::records::USERS;
 use crate::{AccountError, NAME_BYTES_MAX};
 use muster_runtime::blocking;
 use ring::hmac;
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 /// The name of the first administrator, as in Nacos.
@@ -138,7 +137,10 @@ fn update(path: &Path, is_needed: bool) -> io::Result<()> {
             _ => Ok(()),
         };
     }
-    let mut file = OpenOptions::new().append(true).create(true).mode(0o600).open(path)?;
+    let mut file = muster_runtime::system::private_file()
+        .write(true)
+        .create(true)
+        .open(path)?;
     // A power failure can have left an incomplete file.
     if file.metadata()?.len() < SECRET_BYTES_MIN as u64 {
         file.set_len(0)?;

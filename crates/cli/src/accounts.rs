@@ -80,7 +80,7 @@ pub(crate) async fn user(command: UserCommand, client: &Client, output: &mut Out
 
 fn new_password(generate: bool) -> anyhow::Result<String> {
     if generate {
-        password::generate()
+        Ok(password::generate())
     } else {
         password::read_new()
     }

@@ -14,7 +14,6 @@ use muster_sdk::{BeatEvent, Client, Listed};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use tokio::signal::unix::{SignalKind, signal};
 
 pub(crate) async fn run(
     command: InstanceCommand,
@@ -132,17 +131,9 @@ async fn register(
 }
 
 pub(crate) async fn stop_requested() {
-    let terminate = async {
-        match signal(SignalKind::terminate()) {
-            Ok(mut signals) => {
-                signals.recv().await;
-            }
-            Err(_) => std::future::pending().await,
-        }
-    };
-    tokio::select! {
-        _ = tokio::signal::ctrl_c() => {}
-        () = terminate => {}
+    match muster_runtime::system::StopSignals::listen() {
+        Ok(mut signals) => signals.next().await,
+        Err(_) => std::future::pending().await,
     }
 }
 

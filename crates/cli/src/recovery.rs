@@ -6,10 +6,10 @@
 use crate::output::Output;
 use crate::password;
 use anyhow::Context;
+use muster_runtime::system;
 use muster_sdk::Client;
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io::{self, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 /// The name of the file that servers look for.
@@ -17,7 +17,7 @@ const FILE: &str = "recovery-token";
 
 pub(crate) async fn recover_admin(data_dir: &Path, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     let password = password::read_new()?;
-    let secret = password::random_digits::<32>()?;
+    let secret = password::random_digits::<32>();
     let _file = SecretFile::write(data_dir, &secret).with_context(|| data_dir.display().to_string())?;
     let recovered = client.create_first_admin(Some(&password), Some(&secret)).await;
     let admin = recovered.with_context(|| format!("is {} the data folder of this server?", data_dir.display()))?;
@@ -33,14 +33,10 @@ impl SecretFile {
         let path = folder.join(FILE);
         // An earlier command that was killed can have left one.
         let _ = fs::remove_file(&path);
-        let mut file = OpenOptions::new()
-            .write(true)
-            .create_new(true)
-            .mode(0o600)
-            .open(&path)?;
+        let mut file = system::private_file().write(true).create_new(true).open(&path)?;
         let written = Self(path);
         // The server may run as another user than root.
-        fchown(&file, Some(owner.uid()), Some(owner.gid()))?;
+        system::give_to_owner_of(&owner, &file)?;
         writeln!(file, "{secret}")?;
         Ok(written)
     }

@@ -1,8 +1,8 @@
 //! The tokens that `muster login` stores for later commands.
 
-use std::fs::{self, OpenOptions};
+use muster_runtime::system;
+use std::fs;
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 /// The file in the home folder. A line has a server and its token, or a whole login: `@login ENDS_MS URL,URL TOKEN`.
@@ -101,11 +101,7 @@ fn write(path: &Path, login: &Login) -> io::Result<()> {
     // A new file, so that nobody can read a token through one that has other rights.
     let next = path.with_extension("next");
     let _ = fs::remove_file(&next);
-    let mut file = OpenOptions::new()
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(&next)?;
+    let mut file = system::private_file().write(true).create_new(true).open(&next)?;
     writeln!(file, "{}", lines.join("\n"))?;
     fs::rename(next, path)
 }

@@ -21,7 +21,7 @@ pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
         SocketAddr::V6(_) => TcpSocket::new_v6()?,
     };
     // A restarted node can bind its port while old connections are in TIME_WAIT.
-    socket.set_reuseaddr(true)?;
+    socket.set_reuseaddr(muster_runtime::system::REUSES_ADDRESS)?;
     socket.bind(address)?;
     socket.listen(BACKLOG)
 }

@@ -102,6 +102,9 @@ impl Pace {
 /// # Errors
 /// The system is not Linux, or forbids netlink sockets.
 pub fn silent(local: SocketAddr) -> io::Result<HashMap<SocketAddr, Duration>> {
+    if !cfg!(target_os = "linux") {
+        return Err(io::ErrorKind::Unsupported.into());
+    }
     let (domain, protocol) = (Domain::from(AF_NETLINK), Protocol::from(NETLINK_SOCK_DIAG));
     let mut socket = Socket::new(domain, Type::DGRAM, Some(protocol))?;
     socket.set_read_timeout(Some(ANSWER_WITHIN))?;

@@ -8,7 +8,6 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::oneshot;
 
 /// Niceness of background threads. A busy thread with niceness 0 gets ten times the CPU time of one with 10.
-#[cfg(target_os = "linux")]
 const BACKGROUND_NICE: i32 = 10;
 
 thread_local! {
@@ -92,13 +91,8 @@ pub fn long_work<T>(work: impl FnOnce() -> T) -> T {
 
 /// Lowers the priority of the calling thread. An error is only logged.
 pub fn lower_priority() {
-    #[cfg(target_os = "linux")]
-    {
-        use rustix::process::{getpriority_process, setpriority_process};
-        let lowered = getpriority_process(None).and_then(|nice| setpriority_process(None, nice.max(BACKGROUND_NICE)));
-        if let Err(error) = lowered {
-            tracing::debug!(%error, "cannot lower the priority of a background thread");
-        }
+    if let Err(error) = crate::system::lower_thread_priority(BACKGROUND_NICE) {
+        tracing::debug!(%error, "cannot lower the priority of a background thread");
     }
 }
 

@@ -5,6 +5,7 @@
 //! - [`Tasks`] spawns tasks, decides what a panic means, and lets the shutdown wait for them.
 //! - [`Threads`] is a runtime of its own, for tasks that must not wait behind others.
 //! - [`Quota`] limits how much of something exists at the same time, in total and for each source address.
+//! - [`system`] has everything that differs between Linux, macOS and Windows.
 //! - [`metric!`] defines a static metric.
 //! - [`blocking`] and [`background`] run blocking work on other threads. [`long_work`] runs long work on the calling thread,
 //!   while other threads take over its tasks. In a simulation, all three run the work in place.
@@ -14,6 +15,7 @@ mod clock;
 mod hybrid;
 mod metric;
 mod quota;
+pub mod system;
 mod tasks;
 mod threads;
 mod trusted_time;

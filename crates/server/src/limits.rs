@@ -1,7 +1,6 @@
 //! The limit of open files, and how many connections it allows.
 
 use crate::metrics;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// Open files that are not connections of clients: the log, connections to other members and others.
 const OTHER_FILES: u64 = 256;
@@ -31,19 +30,7 @@ impl ConnectionLimits {
 /// Raises the limit of open files to the hard limit, because each connection is an open file and the usual soft limit
 /// is 1024. Returns the configured limits, reduced if the system does not allow so many files.
 pub(crate) fn raise_open_files(configured: ConnectionLimits) -> ConnectionLimits {
-    let before = getrlimit(Resource::Nofile);
-    let wanted = Rlimit {
-        current: before.maximum,
-        maximum: before.maximum,
-    };
-    let allowed = match setrlimit(Resource::Nofile, wanted) {
-        Ok(()) => before.maximum,
-        Err(error) => {
-            tracing::warn!(%error, "cannot raise the limit of open files");
-            before.current
-        }
-    };
-    let allowed = allowed.unwrap_or(u64::MAX);
+    let allowed = muster_runtime::system::raise_open_files();
     metrics::OPEN_FILES_MAX.set(i64::try_from(allowed).unwrap_or(i64::MAX));
     let max = usize::try_from(allowed.saturating_sub(OTHER_FILES)).unwrap_or(usize::MAX);
     let limits = configured.scale_to(max);

@@ -3,6 +3,7 @@
 use anyhow::Context;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
+use muster_runtime::system;
 use muster_server::dev::{self, DevFlags};
 use muster_server::doctor;
 use muster_server::server_command::{self, ServerFlags};
@@ -83,6 +84,10 @@ enum KeyCommand {
 }
 
 fn main() -> ExitCode {
+    system::with_large_stack(run)
+}
+
+fn run() -> ExitCode {
     let line = match parse_line() {
         Ok(line) => line,
         Err(error) => {
@@ -138,11 +143,8 @@ fn ignoring_case(command: clap::Command) -> clap::Command {
 /// If the output is a file, only its owner can read it afterwards.
 fn print_new_key() -> anyhow::Result<()> {
     let key = muster_net::tls::new_cluster_key()?;
-    let mut output = std::io::stdout();
-    if rustix::fs::FileType::from_raw_mode(rustix::fs::fstat(&output)?.st_mode).is_file() {
-        rustix::fs::fchmod(&output, rustix::fs::Mode::RUSR | rustix::fs::Mode::WUSR)?;
-    }
-    writeln!(output, "{key}")?;
+    system::make_output_private()?;
+    writeln!(std::io::stdout(), "{key}")?;
     Ok(())
 }
 

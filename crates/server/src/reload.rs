@@ -3,14 +3,14 @@
 use crate::logging::LogLevels;
 use crate::settings::{LoadError, Settings, changed_keys};
 use crate::systemd;
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use muster_runtime::system::ReloadSignals;
 
 /// The only setting that a running node can change. The listeners read the certificate files again on their own.
 const LOG_FILTER: &str = "log.filter";
 
 /// The settings of the running node.
 pub(crate) struct Reload {
-    signals: Signal,
+    signals: ReloadSignals,
     settings: Settings,
     log_levels: LogLevels,
 }
@@ -22,7 +22,7 @@ impl Reload {
     /// The system refuses the signal handler.
     pub(crate) fn new(settings: Settings, log_levels: LogLevels) -> std::io::Result<Self> {
         Ok(Self {
-            signals: signal(SignalKind::hangup())?,
+            signals: ReloadSignals::listen()?,
             settings,
             log_levels,
         })
@@ -30,7 +30,7 @@ impl Reload {
 
     /// Applies changed settings after each signal, and logs which ones need a restart. Never returns.
     pub(crate) async fn run(mut self, load: impl Fn() -> Result<Settings, LoadError>) {
-        while self.signals.recv().await.is_some() {
+        while self.signals.next().await.is_some() {
             systemd::notify_reload();
             match load() {
                 Ok(settings) => self.apply(&settings),

@@ -8,11 +8,10 @@ use crate::{logging, node};
 use anyhow::Context;
 use clap::Args;
 use muster_outbound::{Connector, Options};
-use muster_runtime::Clock;
+use muster_runtime::{Clock, system};
 use muster_telemetry::Exporters;
 use std::ffi::OsString;
 use std::io;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -179,7 +178,7 @@ pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
 /// Replaces this process by a new one with the same id and arguments, so that a node heals with any supervisor and without
 /// one. Returns only if that fails.
 fn restart(program: &Path) -> io::Error {
-    Command::new(program).args(std::env::args_os().skip(1)).exec()
+    system::replace_process(Command::new(program).args(std::env::args_os().skip(1)))
 }
 
 async fn export(exporters: Option<&mut Exporters<Connector>>) {

@@ -1,7 +1,7 @@
 //! Waits for requests to stop the process.
 
+use muster_runtime::system::StopSignals;
 use std::io::Read;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 /// Counts the requests to stop the process. The first one asks for a graceful stop, the second one for an immediate
@@ -10,15 +10,14 @@ use tokio::sync::watch;
 pub(crate) struct StopRequests(watch::Receiver<u32>);
 
 impl StopRequests {
-    /// Counts SIGTERM, SIGINT and, if `end_with_stdin`, the end of standard input. A parent process can pass a pipe,
+    /// Counts the signals and, if `end_with_stdin`, the end of standard input. A parent process can pass a pipe,
     /// which the system closes when the parent ends. The returned future must be polled.
     ///
     /// # Errors
     /// The system refuses a signal handler.
     pub(crate) fn listen(end_with_stdin: bool) -> std::io::Result<(Self, impl Future<Output = ()>)> {
         let (count, requests) = watch::channel(0_u32);
-        let mut terminate = signal(SignalKind::terminate())?;
-        let mut interrupt = signal(SignalKind::interrupt())?;
+        let mut signals = StopSignals::listen()?;
         if end_with_stdin {
             let count = count.clone();
             // In a thread of its own, because the runtime cannot end during a blocking read.
@@ -30,10 +29,7 @@ impl StopRequests {
         }
         let listening = async move {
             loop {
-                tokio::select! {
-                    _ = terminate.recv() => {}
-                    _ = interrupt.recv() => {}
-                }
+                signals.next().await;
                 count.send_modify(|count| *count += 1);
             }
         };

@@ -8,10 +8,9 @@ use clap::Subcommand;
 use muster_cli::{Connection, Format, past_time};
 use muster_persistent::{Difference, SavedState, Summary};
 use muster_runtime::Clock;
+use muster_runtime::system;
 use muster_sdk::answers::Restored;
-use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 #[derive(Clone, Debug, Subcommand)]
@@ -184,16 +183,12 @@ fn write_new(path: &Path, content: &[u8]) -> anyhow::Result<()> {
     {
         return Err(error.into());
     }
-    let mut file = OpenOptions::new()
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(&draft)?;
+    let mut file = system::private_file().write(true).create_new(true).open(&draft)?;
     file.write_all(content)?;
     file.sync_all()?;
     std::fs::rename(&draft, path)?;
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-    Ok(File::open(folder.unwrap_or(Path::new(".")))?.sync_all()?)
+    Ok(system::sync_folder(folder.unwrap_or(Path::new(".")))?)
 }
 
 fn print_json(content: &Restored) -> anyhow::Result<()> {

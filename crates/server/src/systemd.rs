@@ -1,9 +1,6 @@
 //! Tells systemd the state of the node, if it runs as a unit with `Type=notify`.
 
-use std::ffi::OsStr;
-use std::io;
-use std::os::unix::ffi::OsStrExt;
-use std::os::unix::net::{SocketAddr, UnixDatagram};
+use muster_runtime::system;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -19,31 +16,9 @@ pub(crate) fn notify(message: &str) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else {
         return;
     };
-    if let Err(error) = send(&socket, message) {
+    if let Err(error) = system::send_to_local_socket(&socket, message) {
         tracing::warn!(%error, "cannot send the state of the node to systemd");
     }
-}
-
-/// `@` begins a name that is not in the file system.
-fn send(socket: &OsStr, message: &str) -> io::Result<()> {
-    let address = match socket.as_bytes().strip_prefix(b"@") {
-        Some(name) => abstract_address(name)?,
-        None => SocketAddr::from_pathname(socket)?,
-    };
-    let sender = UnixDatagram::unbound()?;
-    sender.set_write_timeout(Some(Duration::from_secs(1)))?;
-    sender.send_to_addr(message.as_bytes(), &address).map(|_sent| ())
-}
-
-#[cfg(target_os = "linux")]
-fn abstract_address(name: &[u8]) -> io::Result<SocketAddr> {
-    use std::os::linux::net::SocketAddrExt;
-    SocketAddr::from_abstract_name(name)
-}
-
-#[cfg(not(target_os = "linux"))]
-fn abstract_address(_: &[u8]) -> io::Result<SocketAddr> {
-    Err(io::ErrorKind::Unsupported.into())
 }
 
 /// Waits until the node has loaded its state. If that takes long, the unit counts as started before.
@@ -70,8 +45,7 @@ pub(crate) fn notify_reload() {
         return;
     }
     // systemd compares it with the time of its signal.
-    let now = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
-    let now_us = Duration::try_from(now).map_or(0, |now| now.as_micros());
+    let now_us = system::monotonic_time().as_micros();
     notify(&format!("RELOADING=1\nMONOTONIC_USEC={now_us}"));
 }
 
@@ -95,28 +69,5 @@ pub(crate) async fn feed_watchdog(interval: Duration) {
     loop {
         ticks.tick().await;
         notify("WATCHDOG=1");
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_message_reaches_a_socket_in_the_file_system_and_an_abstract_one() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("notify");
-        let mut sockets = vec![(UnixDatagram::bind(&path).unwrap(), path.into_os_string())];
-        if cfg!(target_os = "linux") {
-            let name = format!("muster-test-{}", std::process::id());
-            let address = abstract_address(name.as_bytes()).unwrap();
-            sockets.push((UnixDatagram::bind_addr(&address).unwrap(), format!("@{name}").into()));
-        }
-        for (receiver, name) in sockets {
-            send(&name, "READY=1").unwrap();
-            let mut message = [0; 16];
-            let read = receiver.recv(&mut message).unwrap();
-            assert_eq!(&message[..read], b"READY=1");
-        }
     }
 }

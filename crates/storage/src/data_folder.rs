@@ -1,16 +1,11 @@
 //! Restricts the data folder to the process of the node, and to the user that runs it.
 
 use crate::disk::{Disk, RealDisk, lock_file};
-use rustix::fs::Mode;
-use rustix::process::{geteuid, umask};
-use std::fs::{self, Permissions, TryLockError};
+use muster_runtime::system;
+use std::fs::{self, TryLockError};
 use std::io;
 use std::mem;
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
-
-/// The rights of the group and of others.
-const FOREIGN_RIGHTS: u32 = 0o077;
 
 /// Creates the data folder if it does not exist, and locks it until the process ends. Only the user that runs the process
 /// can read or write the folder and its files: existing ones lose all other rights, and new files of the whole process
@@ -20,7 +15,7 @@ const FOREIGN_RIGHTS: u32 = 0o077;
 /// [`io::ErrorKind::ResourceBusy`] if another process uses the folder, and disk errors.
 pub fn prepare_data_folder(folder: &Path) -> io::Result<()> {
     // Sled creates its files itself, and has no setting for their rights.
-    umask(Mode::from_raw_mode(FOREIGN_RIGHTS));
+    system::make_new_files_private();
     RealDisk.create_folder(folder)?;
     lock(folder)?;
     let changed = restrict(folder)?;
@@ -50,12 +45,8 @@ fn lock(folder: &Path) -> io::Result<()> {
 /// Removes the rights of the group and of others from `path` and everything below. Returns the number of changed files.
 fn restrict(path: &Path) -> io::Result<usize> {
     let metadata = fs::symlink_metadata(path)?;
-    let mut changed = 0;
     // An administrator can own the folder itself, and give the access to a group.
-    if metadata.mode() & FOREIGN_RIGHTS != 0 && metadata.uid() == geteuid().as_raw() && !metadata.is_symlink() {
-        fs::set_permissions(path, Permissions::from_mode(metadata.mode() & !FOREIGN_RIGHTS))?;
-        changed += 1;
-    }
+    let mut changed = usize::from(system::make_private(path, &metadata)?);
     if metadata.is_dir() {
         let entries = match fs::read_dir(path) {
             // For example `lost+found`.
@@ -74,6 +65,8 @@ mod tests {
     use super::*;
     use crate::tables::{TableConfig, Tables};
     use crate::{LogConfig, RaftLog, SledTables};
+    use std::fs::Permissions;
+    use std::os::unix::fs::{MetadataExt, PermissionsExt};
     use std::sync::Arc;
 
     fn modes_of(path: &Path) -> Vec<u32> {
@@ -106,7 +99,7 @@ mod tests {
         drop(SledTables.open(&table).unwrap());
         let modes = modes_of(&data);
         assert!(modes.len() >= 8, "{modes:?}");
-        assert!(modes.iter().all(|mode| mode & FOREIGN_RIGHTS == 0), "{modes:?}");
+        assert!(modes.iter().all(|mode| mode & 0o077 == 0), "{modes:?}");
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! The file system as a trait, so that tests can lose data, write only a part, and fail.
 
+use muster_runtime::system;
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io;
-use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -72,10 +72,10 @@ impl Space {
     /// Asks the operating system for the space of the file system that holds `path`. Root may use all free space, other
     /// users may not.
     pub(crate) fn of(path: &Path) -> io::Result<Self> {
-        let stat = rustix::fs::statvfs(path)?;
+        let stat = fs2::statvfs(path)?;
         Ok(Self {
-            free: stat.f_bavail.saturating_mul(stat.f_frsize),
-            total: stat.f_blocks.saturating_mul(stat.f_frsize),
+            free: stat.available_space(),
+            total: stat.total_space(),
         })
     }
 }
@@ -138,11 +138,11 @@ pub struct RealDisk;
 
 impl DiskFile for File {
     fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
-        self.write_all_at(bytes, offset)
+        system::write_all_at(self, bytes, offset)
     }
 
     fn read_at(&self, offset: u64, buffer: &mut [u8]) -> io::Result<()> {
-        self.read_exact_at(buffer, offset)
+        system::read_exact_at(self, buffer, offset)
     }
 
     fn length(&self) -> io::Result<u64> {
@@ -216,7 +216,7 @@ impl Disk for RealDisk {
     }
 
     fn sync_folder(&self, folder: &Path) -> io::Result<()> {
-        File::open(folder)?.sync_all()
+        system::sync_folder(folder)
     }
 
     fn space(&self, folder: &Path) -> io::Result<Space> {

@@ -6,6 +6,7 @@ mod packet;
 
 use muster_model::Networks;
 use muster_push::{Delivery, Push, SendOutcome, Sink, Target};
+use muster_runtime::system::{MESSAGE_TOO_LONG, NO_BUFFER_SPACE};
 use muster_runtime::{TaskKind, Tasks};
 use muster_wire::{ACK_BYTES_MAX, parse_ack};
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
@@ -163,9 +164,6 @@ impl Sink for UdpPush {
 }
 
 fn outcome_of(error: &io::Error) -> SendOutcome {
-    /// Linux's `EMSGSIZE` and `ENOBUFS`, which have no `ErrorKind`.
-    const MESSAGE_TOO_LONG: i32 = 90;
-    const NO_BUFFER_SPACE: i32 = 105;
     match (error.kind(), error.raw_os_error()) {
         (ErrorKind::WouldBlock | ErrorKind::Interrupted | ErrorKind::OutOfMemory, _) | (_, Some(NO_BUFFER_SPACE)) => {
             SendOutcome::Busy

@@ -10,9 +10,7 @@ use muster_model::{ConfigKey, NamespaceId};
 use muster_runtime::Clock;
 use muster_sdk::configs::{ConfigItem, ConfigVersion};
 use muster_sdk::{Client, ConfigFilter};
-use std::fs::OpenOptions;
 use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 /// How often a list starts again because configurations were added or removed.
@@ -124,11 +122,10 @@ pub(super) async fn export(
     ensure!(!bundle.items.is_empty(), "there is no configuration to export");
     if is_zip {
         let zip = write_zip(&bundle.items, ZipFormat::New)?;
-        let file = OpenOptions::new()
+        let file = muster_runtime::system::private_file()
             .write(true)
             .create(true)
             .truncate(true)
-            .mode(0o600)
             .open(target);
         file.and_then(|mut file| file.write_all(&zip))
             .with_context(|| target.display().to_string())?;

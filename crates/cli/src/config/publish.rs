@@ -6,10 +6,10 @@ use super::target::{Target, content_of, read_content, show_diff};
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
 use muster_config_files::{check_syntax, format_of};
+use muster_runtime::system;
 use muster_sdk::configs::{ConfigValue, ConfigVersion, GrayRelease};
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
-use std::process::Command;
 
 /// A write that is being prepared. It fails if somebody else writes first.
 struct Change<'a> {
@@ -173,10 +173,8 @@ fn run_editor(file: &Path) -> anyhow::Result<()> {
     let editor = named
         .into_iter()
         .find(|it| !it.is_empty())
-        .unwrap_or_else(|| "vi".into());
-    // As in git, the variable can contain arguments.
-    let line = format!("{} \"$1\"", editor.display());
-    let status = Command::new("sh").args(["-c", &line, "sh"]).arg(file).status()?;
+        .unwrap_or_else(|| system::DEFAULT_EDITOR.into());
+    let status = system::editor_command(&editor, file).status()?;
     ensure!(
         status.success(),
         "the editor {} has failed, so nothing is published",

@@ -5,7 +5,6 @@ use muster_certificates::{authorities, certificates, chain_of, ends_at, private_
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 use tokio_rustls::rustls;
@@ -40,7 +39,7 @@ pub(super) struct Files(BTreeMap<PathBuf, File>);
 
 struct File {
     contents: Vec<u8>,
-    mode: u32,
+    is_public: bool,
     /// When its certificates end, if it has any and they were read.
     end: Cell<Option<u64>>,
 }
@@ -50,7 +49,7 @@ impl Files {
         let read = |path: &PathBuf| {
             let file = File {
                 contents: fs::read(path)?,
-                mode: fs::metadata(path)?.permissions().mode(),
+                is_public: muster_runtime::system::is_public(&fs::metadata(path)?),
                 end: Cell::new(None),
             };
             Ok((path.clone(), file))
@@ -87,7 +86,7 @@ impl Files {
 
     /// As [`Files::contents`], and warns if every user of the machine can read the file.
     pub(super) fn secret(&self, path: &Path) -> &[u8] {
-        if self.0.get(path).is_some_and(|file| file.mode & 0o007 != 0) {
+        if self.0.get(path).is_some_and(|file| file.is_public) {
             tracing::warn!(file = %path.display(), "every user of this machine can read this key; run chmod 600");
         }
         self.contents(path)

@@ -2,12 +2,12 @@
 
 use super::files::{Files, LoadError};
 use crate::metrics::TLS_RENEWALS;
+use muster_runtime::system::ReloadSignals;
 use muster_runtime::{TaskKind, Tasks};
 use parking_lot::Mutex;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::signal::unix::{SignalKind, signal};
 
 /// How often the files are read. Certificates are renewed days before they expire.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(60);
@@ -58,10 +58,10 @@ impl<T: Clone + Send + 'static> Renewed<T> {
         let renewed = self.clone();
         tasks.spawn_until_shutdown("tls files", TaskKind::Contained, async move {
             // SIGHUP asks for an immediate check.
-            let mut hangup = signal(SignalKind::hangup()).ok();
+            let mut hangup = ReloadSignals::listen().ok();
             loop {
                 tokio::select! {
-                    Some(()) = async { hangup.as_mut()?.recv().await } => {}
+                    Some(()) = async { hangup.as_mut()?.next().await } => {}
                     () = tokio::time::sleep(RELOAD_INTERVAL) => {}
                 }
                 let renewed = renewed.clone();

@@ -103,15 +103,15 @@ impl Children {
 fn start_one(program: &Path, plan: Plan) -> anyhow::Result<Running> {
     std::fs::create_dir_all(&plan.data_dir).with_context(|| format!("--data-dir {}", plan.data_dir.display()))?;
     let log = File::create(&plan.log).with_context(|| format!("log {}", plan.log.display()))?;
-    let mut child = Command::new(program)
+    let mut command = Command::new(program);
+    muster_runtime::system::detach_from_terminal(command.as_std_mut());
+    let mut child = command
         .args(&plan.arguments)
         .arg("--data-dir")
         .arg(&plan.data_dir)
         .stdin(Stdio::piped())
         .stdout(log.try_clone()?)
         .stderr(log)
-        // In a process group of its own, so that Ctrl-C in the terminal only reaches this process.
-        .process_group(0)
         .kill_on_drop(true)
         .spawn()
         .with_context(|| format!("cannot start node {}", plan.id))?;

@@ -251,7 +251,7 @@ fn introduce(children: &Children, needs_login: bool) {
         addresses[1]
     ));
     say(&format!(
-        "  curl 'http://{}/nacos/v1/ns/instance/list?serviceName=hello'\n",
+        "  curl \"http://{}/nacos/v1/ns/instance/list?serviceName=hello\"\n",
         addresses[0]
     ));
 }
@@ -261,7 +261,7 @@ fn shown(path: &Path) -> String {
     let here = std::env::current_dir().unwrap_or_default();
     match path.strip_prefix(&here) {
         // Shells look for a bare name in PATH only.
-        Ok(short) if short.components().count() == 1 => format!("./{}", short.display()),
+        Ok(short) if short.components().count() == 1 => Path::new(".").join(short).display().to_string(),
         Ok(short) => short.display().to_string(),
         Err(_) => path.display().to_string(),
     }

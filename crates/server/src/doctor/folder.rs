@@ -5,9 +5,8 @@ use anyhow::{Context, bail, ensure};
 use muster_consensus::{Files, Findings, StartError};
 use muster_persistent::Persistent;
 use muster_storage::{Disk, Identity, Position, RealDisk, SledTables, inspect_snapshots, random_id};
-use std::fs::{self, DirBuilder, File, TryLockError};
+use std::fs::{self, File, TryLockError};
 use std::io;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -69,7 +68,7 @@ fn checkpoint_position(folder: &Path) -> io::Result<Option<Position>> {
         data_dir: std::env::temp_dir().join(format!("muster-doctor-{:016x}", random_id())),
         ..Settings::default().persistent()
     };
-    DirBuilder::new().mode(0o700).create(&config.data_dir)?;
+    muster_runtime::system::create_private_folder(&config.data_dir)?;
     let found = copy_folder(&folder.join("state"), &config.data_dir.join("state"))
         .and_then(|()| Persistent::checkpoint_position(&SledTables, &config));
     fs::remove_dir_all(&config.data_dir)?;

@@ -26,6 +26,7 @@ use crate::disk::{Space, lock_file};
 use crate::tables::{
     NO_CHECKPOINT, StateTable, TableChanges, TableConfig, TableError, TableRecord, Tables, VisitRecord,
 };
+use muster_runtime::system;
 use records::{Chunk, PartialValue, SEAL_KEY, Seal, chunk_key, generation_prefix};
 use sled::{Batch, Db};
 use std::fs::{self, File, TryLockError};
@@ -230,9 +231,7 @@ impl SledTable {
     /// Syncs everything that was written.
     fn sync(&self) -> Result<(), TableError> {
         guarded(&self.dir, || self.db.flush())?;
-        let synced = File::open(self.dir.join("db"))
-            .and_then(|file| file.sync_data())
-            .and_then(|()| File::open(&self.dir)?.sync_all());
+        let synced = system::sync_file(&self.dir.join("db")).and_then(|()| system::sync_folder(&self.dir));
         synced.map_err(|source| io_error(&self.dir, source))
     }
 }

@@ -1,0 +1,243 @@
+//! Linux and macOS.
+
+use rustix::fs::{FileType, Mode};
+use rustix::io::Errno;
+use rustix::process::{Resource, Rlimit, geteuid, getrlimit, setrlimit, umask};
+use std::ffi::OsStr;
+use std::fs::{self, DirBuilder, File, Metadata, OpenOptions, Permissions};
+use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
+use std::os::unix::net::{SocketAddr, UnixDatagram};
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+
+/// Errors of sockets that have no [`io::ErrorKind`].
+pub const MESSAGE_TOO_LONG: i32 = Errno::MSGSIZE.raw_os_error();
+pub const NO_BUFFER_SPACE: i32 = Errno::NOBUFS.raw_os_error();
+/// Whether a listener needs `SO_REUSEADDR` to bind its port while old connections are in `TIME_WAIT`.
+pub const REUSES_ADDRESS: bool = true;
+pub const DEFAULT_EDITOR: &str = "vi";
+
+/// The rights of the group and of others.
+const FOREIGN_RIGHTS: u32 = 0o077;
+/// `OPEN_MAX` of macOS, which can refuse a higher limit although its hard limit allows it.
+const OPEN_FILES_OF_MACOS: u64 = 10_240;
+
+/// # Errors
+/// Disk errors. A part may have been written.
+pub fn write_all_at(file: &File, bytes: &[u8], offset: u64) -> io::Result<()> {
+    file.write_all_at(bytes, offset)
+}
+
+/// # Errors
+/// [`io::ErrorKind::UnexpectedEof`] if the file is too short, and disk errors.
+pub fn read_exact_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+    file.read_exact_at(buffer, offset)
+}
+
+/// Syncs the content of a file that was written through another handle.
+///
+/// # Errors
+/// Disk errors.
+pub fn sync_file(path: &Path) -> io::Result<()> {
+    File::open(path)?.sync_data()
+}
+
+/// Syncs the names of the files in a folder.
+///
+/// # Errors
+/// Disk errors.
+pub fn sync_folder(folder: &Path) -> io::Result<()> {
+    File::open(folder)?.sync_all()
+}
+
+/// Returns options that create a file which only its owner can read.
+pub fn private_file() -> OpenOptions {
+    let mut options = OpenOptions::new();
+    options.mode(0o600);
+    options
+}
+
+/// # Errors
+/// The folder exists, and disk errors.
+pub fn create_private_folder(path: &Path) -> io::Result<()> {
+    DirBuilder::new().mode(0o700).create(path)
+}
+
+/// Makes all files private that this process creates from now on.
+pub fn make_new_files_private() {
+    umask(Mode::RWXG | Mode::RWXO);
+}
+
+/// Removes the rights of the group and of others from a file or folder of this user. Returns whether it had any.
+///
+/// # Errors
+/// Disk errors.
+pub fn make_private(path: &Path, metadata: &Metadata) -> io::Result<bool> {
+    let is_open =
+        metadata.mode() & FOREIGN_RIGHTS != 0 && metadata.uid() == geteuid().as_raw() && !metadata.is_symlink();
+    if is_open {
+        fs::set_permissions(path, Permissions::from_mode(metadata.mode() & !FOREIGN_RIGHTS))?;
+    }
+    Ok(is_open)
+}
+
+/// Makes standard output private if it is a file.
+///
+/// # Errors
+/// The file belongs to another user.
+pub fn make_output_private() -> io::Result<()> {
+    let output = io::stdout();
+    if FileType::from_raw_mode(rustix::fs::fstat(&output)?.st_mode).is_file() {
+        rustix::fs::fchmod(&output, Mode::RUSR | Mode::WUSR)?;
+    }
+    Ok(())
+}
+
+/// Whether all users of the machine have a right to this file.
+pub fn is_public(metadata: &Metadata) -> bool {
+    metadata.mode() & 0o007 != 0
+}
+
+/// Gives a file to the owner of another one.
+///
+/// # Errors
+/// The owner is another user, and this one is not root.
+pub fn give_to_owner_of(other: &Metadata, file: &File) -> io::Result<()> {
+    fchown(file, Some(other.uid()), Some(other.gid()))
+}
+
+/// Raises the limit of open files as far as the system allows, and returns it.
+pub fn raise_open_files() -> u64 {
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let raise = |current| setrlimit(Resource::Nofile, Rlimit { current, maximum });
+    let raised = raise(maximum).or_else(|_| raise(current.map(|current| current.max(OPEN_FILES_OF_MACOS))));
+    if let Err(error) = raised {
+        tracing::warn!(%error, "cannot raise the limit of open files");
+    }
+    getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
+}
+
+/// Lowers the priority of the calling thread to this nice value. Only Linux has one for each thread.
+///
+/// # Errors
+/// The system refuses it.
+pub(crate) fn lower_thread_priority(nice: i32) -> io::Result<()> {
+    use rustix::process::{getpriority_process, setpriority_process};
+    if cfg!(target_os = "linux") {
+        setpriority_process(None, getpriority_process(None)?.max(nice))?;
+    }
+    Ok(())
+}
+
+/// Runs `main` with a stack of 8 MiB, which the first thread has already.
+pub fn with_large_stack<T>(main: fn() -> T) -> T {
+    main()
+}
+
+/// Replaces this process by the command, with the same process id. Returns only if that fails.
+pub fn replace_process(command: &mut Command) -> io::Error {
+    command.exec()
+}
+
+/// Gives the command a process group of its own, so that Ctrl-C in the terminal does not reach it.
+pub fn detach_from_terminal(command: &mut Command) {
+    command.process_group(0);
+}
+
+/// Returns the command that opens a file in an editor. As in git, `editor` can contain arguments.
+pub fn editor_command(editor: &OsStr, file: &Path) -> Command {
+    let mut command = Command::new("sh");
+    command.args(["-c", &format!("{} \"$1\"", editor.display()), "sh"]);
+    command.arg(file);
+    command
+}
+
+/// Returns the file from which the keys of the terminal are read.
+pub fn terminal() -> &'static str {
+    // A command that `su -c` has started has no controlling terminal.
+    File::open("/dev/tty").map_or("/dev/stdin", |_| "/dev/tty")
+}
+
+/// Sends a datagram to a Unix socket. `@` begins a name that is not in the file system.
+///
+/// # Errors
+/// Nothing listens there.
+pub fn send_to_local_socket(socket: &OsStr, message: &str) -> io::Result<()> {
+    let address = match socket.as_bytes() {
+        #[cfg(target_os = "linux")]
+        [b'@', name @ ..] => <SocketAddr as std::os::linux::net::SocketAddrExt>::from_abstract_name(name)?,
+        _ => SocketAddr::from_pathname(socket)?,
+    };
+    let sender = UnixDatagram::unbound()?;
+    sender.set_write_timeout(Some(Duration::from_secs(1)))?;
+    sender.send_to_addr(message.as_bytes(), &address).map(|_sent| ())
+}
+
+/// Returns `CLOCK_MONOTONIC`, which all processes share.
+pub fn monotonic_time() -> Duration {
+    Duration::try_from(rustix::time::clock_gettime(rustix::time::ClockId::Monotonic)).unwrap_or_default()
+}
+
+/// Requests to stop: SIGTERM and SIGINT.
+pub struct StopSignals(Signal, Signal);
+
+impl StopSignals {
+    /// # Errors
+    /// The system refuses a signal handler.
+    pub fn listen() -> io::Result<Self> {
+        Ok(Self(signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?))
+    }
+
+    pub async fn next(&mut self) {
+        tokio::select! {
+            _ = self.0.recv() => {}
+            _ = self.1.recv() => {}
+        }
+    }
+}
+
+/// Requests to read settings and certificates again: SIGHUP.
+pub struct ReloadSignals(Signal);
+
+impl ReloadSignals {
+    /// # Errors
+    /// The system refuses the signal handler.
+    pub fn listen() -> io::Result<Self> {
+        signal(SignalKind::hangup()).map(Self)
+    }
+
+    /// Returns `None` if no more can come.
+    pub async fn next(&mut self) -> Option<()> {
+        self.0.recv().await
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+    use std::os::linux::net::SocketAddrExt;
+
+    #[test]
+    fn a_message_reaches_a_socket_in_the_file_system_and_an_abstract_one() {
+        let folder = tempfile::tempdir().unwrap();
+        let (path, name) = (
+            folder.path().join("notify"),
+            format!("muster-test-{}", std::process::id()),
+        );
+        let address = SocketAddr::from_abstract_name(&name).unwrap();
+        for (receiver, name) in [
+            (UnixDatagram::bind(&path).unwrap(), path.into_os_string()),
+            (UnixDatagram::bind_addr(&address).unwrap(), format!("@{name}").into()),
+        ] {
+            send_to_local_socket(&name, "READY=1").unwrap();
+            let mut message = [0; 16];
+            let read = receiver.recv(&mut message).unwrap();
+            assert_eq!(&message[..read], b"READY=1");
+        }
+    }
+}
