@@ -26,8 +26,14 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     std::fs::create_dir_all(&folder).context("target/dist-packages")?;
     let bill = bill_of_materials(&metadata_of_program()?)?;
     std::fs::write(folder.join("muster.cdx.json"), format!("{bill:#}\n")).context("muster.cdx.json")?;
-    for script in ["deploy/build.sh", "deploy/package.sh"] {
+    // The last one writes the checksums.
+    for (script, arguments) in [
+        ("deploy/build.sh", &[][..]),
+        ("deploy/cross.sh", &["dist", "target/dist-packages"]),
+        ("deploy/package.sh", &[]),
+    ] {
         let mut running = command(root().join(script));
+        running.args(arguments);
         running.envs(target.map(|target| ("TARGET", target)));
         let status = running.status().context(script)?;
         ensure!(status.success(), "{script}: {status}");

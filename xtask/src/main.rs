@@ -71,7 +71,8 @@ Other tests:
 Release:
   upgrade --record COMMIT   records the interfaces and the files of a release in tests/upgrade/releases
   dist [--static]           builds the program for production, and packs it in target/dist-packages; with --static it runs
-                            on every Linux, and the build needs musl-gcc and the musl target of rustup
+                            on every Linux, and the build needs musl-gcc and the musl target of rustup. It also builds for
+                            Windows and ARM if their tools are installed
 
 Benchmarks:
   bench [NAME]              runs a benchmark; without a name it lists them

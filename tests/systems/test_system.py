@@ -1,0 +1,190 @@
+"""Uses the program in the archive of another system. run.sh sets SYSTEM, ARCHIVE and WINEPREFIX. Everything runs on loopback."""
+
+import contextlib
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+import urllib.request
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+IS_WINDOWS = os.environ["SYSTEM"] == "windows"
+# An emulated program without optimization is slow.
+WAIT_SECONDS = 120
+PATIENT = ["--set=raft.heartbeat_ms=250", "--set=raft.election_min_ms=1250", "--set=raft.election_max_ms=2500"]
+PROGRAM = []
+
+
+def setUpModule():
+    folder = Path(unittest.enterModuleContext(tempfile.TemporaryDirectory()))
+    shutil.unpack_archive(os.environ["ARCHIVE"], folder)
+    if IS_WINDOWS:
+        os.environ["WINEDEBUG"] = "-all,err+module"
+        subprocess.run(["wineboot", "--init"], check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        unittest.addModuleCleanup(subprocess.run, ["wineserver", "--kill"], check=False)
+        library = Path(os.environ["WINEPREFIX"], "drive_c/windows/system32/bcryptprimitives.dll")
+        if not library.exists():
+            source = ROOT / "tests/systems/bcryptprimitives.c"
+            subprocess.run(["x86_64-w64-mingw32-gcc", "-Wall", "-Werror", "-shared", "-o", library, source], check=True)
+        PROGRAM.extend(["wine", *folder.glob("*/muster.exe")])
+    else:
+        PROGRAM.extend(["qemu-aarch64", "-L", "/usr/aarch64-linux-gnu", *folder.glob("*/muster")])
+
+
+def call(address, path, method="GET"):
+    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with direct.open(urllib.request.Request(f"http://{address}{path}", method=method), timeout=30) as answer:
+        return answer.read().decode()
+
+
+class System(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        offsets = [str(node + offset) for node in (0, 10, 20) for offset in (0, 1000, 1001)]
+        self.port = int(subprocess.check_output([sys.executable, ROOT / "tests/compat/free_ports.py", *offsets]))
+        self.addresses = [f"127.0.0.1:{self.port + offset}" for offset in (0, 10, 20)]
+        self.environment = os.environ | {"HOME": str(self.folder), "MUSTER_SERVER": self.addresses[0]}
+
+    def start(self, name, *words, before=()):
+        """Starts the program. Its output is in the file `NAME.log`."""
+        with (self.folder / f"{name}.log").open("a") as log:
+            options = {"stdin": subprocess.PIPE, "stdout": log, "stderr": log, "cwd": self.folder, "env": self.environment}
+            process = self.enterContext(subprocess.Popen([*before, *PROGRAM, *words], start_new_session=True, **options))
+        self.addCleanup(self.kill, process)
+        return process
+
+    def kill(self, process):
+        if process.poll() is None:
+            os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
+
+    def run_command(self, *words, text=""):
+        options = {"cwd": self.folder, "env": self.environment, "timeout": WAIT_SECONDS, "encoding": "utf-8"}
+        return subprocess.run([*PROGRAM, *words], input=text, capture_output=True, check=False, **options)
+
+    def muster(self, *words, text=""):
+        done = self.run_command(*words, text=text)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr + self.logs())
+        return done.stdout
+
+    def logs(self):
+        logs = sorted([*self.folder.glob("*.log"), *self.folder.glob("data/dev/*.log")])
+        return "".join(f"\n{log.name}:\n{log.read_text(errors='replace')[-3000:]}" for log in logs)
+
+    def until(self, ask):
+        end = time.monotonic() + WAIT_SECONDS
+        while time.monotonic() < end:
+            with contextlib.suppress(OSError):
+                if ask():
+                    return
+            time.sleep(0.2)
+        self.fail(self.logs())
+
+    def ready(self, addresses):
+        self.until(lambda: all(call(address, "/health/ready") for address in addresses))
+
+    def node(self, *flags, before=()):
+        node = self.start("node", "server", "--listen", self.addresses[0], "--data-dir", "my dätä", *flags, before=before)
+        self.ready(self.addresses[:1])
+        return node
+
+    def cluster(self, *flags):
+        (self.folder / "key").write_text(self.muster("key", "new"))
+        members = ",".join(f"{number}@{address}" for number, address in enumerate(self.addresses, 1))
+        flags = ["--members", members, "--cluster-key", "key", *PATIENT, *flags]
+        nodes = [
+            self.start(f"node-{number}", "server", f"--id={number}", f"--listen={address}", f"--data-dir=data/{number}", *flags)
+            for number, address in enumerate(self.addresses, 1)
+        ]
+        self.ready(self.addresses)
+        return nodes
+
+    def use_real_clients(self):
+        """Node's client uses HTTP and UDP, and Java's uses gRPC."""
+        options = ["--only", "steps,config", "--listen", "127.0.0.1", "--servers", ",".join(self.addresses)]
+        done = subprocess.run(["cargo", "xtask", "compat", "node", "java-3", *options], cwd=ROOT, check=False)
+        self.assertEqual(done.returncode, 0, self.logs())
+
+    @unittest.skipUnless(IS_WINDOWS, "a program in qemu cannot start another ARM program, unless the kernel is set up for that")
+    def test_real_clients_work_with_muster_dev_and_ctrl_c_stops_its_nodes(self):
+        dev = self.start("dev", "dev", f"--base-port={self.port}")
+        self.until(lambda: "all nodes are ready" in (self.folder / "dev.log").read_text())
+        self.use_real_clients()
+        dev.send_signal(signal.SIGINT)
+        self.assertEqual(dev.wait(WAIT_SECONDS), 0, self.logs())
+        self.assertNotIn("were killed", self.logs())
+        for address in self.addresses:
+            self.assertRaises(OSError, call, address, "/health/live")
+
+    @unittest.skipIf(IS_WINDOWS, "muster dev runs the cluster there")
+    def test_real_clients_work_with_three_nodes(self):
+        self.cluster()
+        self.use_real_clients()
+
+    def test_acknowledged_writes_survive_snapshots_checkpoints_and_a_kill_of_all_nodes(self):
+        flags = ["--set=raft.snapshot_every_entries=100", "--set=persistent.checkpoint_every_ms=200"]
+        service = "serviceName=db&ephemeral=false&ip=127.0.0.1"
+        nodes, ports = self.cluster(*flags), range(1, 351)
+        self.until(lambda: call(self.addresses[0], "/nacos/v1/ns/operator/switches?entry=check&value=false", "PUT"))
+        for port in ports:
+            call(self.addresses[port % 3], f"/nacos/v1/ns/instance?{service}&port={port}", "POST")
+        self.until(lambda: list(self.folder.glob("data/1/raft/snapshots/*")))
+        for node in nodes:
+            self.kill(node)
+        self.assertEqual(self.muster("doctor", "--data-dir", "data/1").count("damaged"), 0)
+        self.cluster(*flags)
+        for address in self.addresses:
+            path = "/nacos/v1/ns/instance/list?serviceName=db&consistency=strong"
+            self.until(lambda address=address, path=path: call(address, path))
+            self.assertEqual(sorted(host["port"] for host in json.loads(call(address, path))["hosts"]), list(ports))
+        for log in self.folder.glob("*.log"):
+            self.assertNotRegex(log.read_text(), "damaged|panicked")
+
+    def test_each_write_syncs_the_log_and_a_new_file_syncs_its_folder(self):
+        trace = self.folder / "trace"
+        self.node(before=["strace", "--follow-forks", "--seccomp-bpf", "--decode-fds=path", "--trace=fsync,fdatasync", "-o", trace])
+
+        def syncs(path):
+            return len(re.findall(rf"sync\(\d+<.*/{path}>", trace.read_text()))
+
+        before = syncs("raft/log/[^>]+")
+        for number in range(10):
+            call(self.addresses[0], f"/nacos/v1/cs/configs?group=g&dataId=d&content={number}", "POST")
+        self.until(lambda: syncs("raft/log/[^>]+") >= before + 10)
+        self.assertGreater(syncs("raft/log"), 0)
+
+    def test_a_second_node_gets_neither_the_folder_nor_the_port_of_a_running_one(self):
+        self.node()
+        same_folder = self.run_command("server", "--listen", self.addresses[1], "--data-dir", "my dätä")
+        self.assertIn("another process uses this folder", same_folder.stderr)
+        same_port = self.run_command("server", "--listen", self.addresses[0], "--data-dir", "other")
+        self.assertEqual(same_port.returncode, 1)
+        self.assertIn(self.addresses[0], same_port.stderr)
+
+    def test_an_operator_logs_in_edits_a_configuration_and_saves_a_backup(self):
+        node = self.node("--set=access.mode=enforced")
+        self.muster("user", "first-admin", text="a-password")
+        self.muster("user", "recover-admin", "--data-dir", "my dätä", text="another-password")
+        self.muster("login", "nacos", text="another-password")
+        self.muster("config", "set", "app.yaml", "--content", "colour: grün")
+        (self.folder / "new.yaml").write_text("colour: red")
+        self.environment["EDITOR"] = "copy /Y new.yaml" if IS_WINDOWS else "cp new.yaml"
+        self.muster("config", "edit", "app.yaml", "--yes")
+        self.assertEqual(self.muster("config", "get", "app.yaml").strip(), "colour: red")
+        self.muster("config", "export", "folder")
+        self.assertEqual([file.read_text() for file in self.folder.glob("folder/**/app.yaml")], ["colour: red"])
+        self.muster("snapshot", "save", "backup")
+        self.muster("snapshot", "inspect", "backup")
+        node.send_signal(signal.SIGINT)
+        self.assertEqual(node.wait(WAIT_SECONDS), 0, self.logs())
+
+
+if __name__ == "__main__":
+    unittest.main()
