@@ -2,7 +2,6 @@
 
 use crate::state_hash::{self, Sum};
 use muster_model::{Instance, InstanceKey};
-use std::collections::HashSet;
 use std::sync::Arc;
 
 /// A chunk is split when it has more instances than this.
@@ -51,14 +50,25 @@ impl Instances {
     /// Returns the instances that `other` does not contain in the same form. If one was made from the other by a few changes,
     /// this reads only the chunks that have changed.
     pub fn except<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a Arc<Instance>> {
-        let shared: HashSet<*const Chunk> = other.chunks.iter().map(Arc::as_ptr).collect();
-        let changed = self
-            .chunks
-            .iter()
-            .filter(move |chunk| !shared.contains(&Arc::as_ptr(chunk)));
-        changed
-            .flat_map(|chunk| chunk.iter())
-            .filter(|instance| other.get(&instance.key) != Some(instance))
+        let mut others = other.unshared(self).peekable();
+        self.unshared(other).filter(move |instance| {
+            // Most are the same value, which saves reading their keys from memory.
+            if others.next_if(|other| Arc::ptr_eq(other, instance)).is_some() {
+                return false;
+            }
+            while others.next_if(|other| other.key < instance.key).is_some() {}
+            others.next_if(|other| other.key == instance.key) != Some(instance)
+        })
+    }
+
+    /// Returns the instances in the chunks that `other` does not have, sorted by key.
+    fn unshared<'a>(&'a self, other: &Self) -> impl Iterator<Item = &'a Arc<Instance>> + use<'a> {
+        let address = |chunk: &Arc<Chunk>| Arc::as_ptr(chunk).addr();
+        let mut shared: Vec<usize> = other.chunks.iter().map(address).collect();
+        shared.sort_unstable();
+        let chunks = self.chunks.iter();
+        let own = chunks.filter(move |chunk| shared.binary_search(&address(chunk)).is_err());
+        own.flat_map(|chunk| chunk.iter())
     }
 
     pub(crate) fn hash(&self) -> Sum {

@@ -87,7 +87,7 @@ impl ReplicatedState {
         if let Some(earlier) = self.window.find(command.id) {
             return earlier;
         }
-        let service = command.action.service().cloned();
+        let service = command.action.service().map(|key| self.held_key(key));
         touched.now = Touch {
             index,
             stamp: command.stamp,

@@ -50,6 +50,13 @@ impl ReplicatedState {
         self.shards[shard_of(key)].get(key)
     }
 
+    /// Returns the state's own copy of `key`, if it has one. Tables that share this copy find it by its address, without reading three
+    /// names from memory.
+    pub(crate) fn held_key(&self, key: &ServiceKey) -> ServiceKey {
+        let held = self.shards[shard_of(key)].get_key_value(key);
+        held.map_or(key, |(held, _)| held).clone()
+    }
+
     pub(crate) fn services_count(&self) -> u64 {
         self.services
     }

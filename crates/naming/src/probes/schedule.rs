@@ -4,7 +4,7 @@ use super::pace::{FailedProbe, Found, Limits, Pace, Streak};
 use super::probe::Probe;
 use muster_model::{InstanceKey, ServiceKey};
 use std::cmp::Reverse;
-use std::collections::{BinaryHeap, HashMap};
+use std::collections::{BTreeMap, BinaryHeap, HashMap};
 use std::time::{Duration, Instant};
 
 /// With more new targets in a second, somebody imports instances. Probing all of them at once would take the CPU time that their
@@ -43,8 +43,9 @@ pub(crate) struct Verdict {
 /// there until their time comes.
 pub(crate) struct Schedule {
     limits: Limits,
-    targets: HashMap<TargetId, Target>,
-    ids: HashMap<(ServiceKey, InstanceKey), TargetId>,
+    /// Neither is one hash table of all targets, which would stop the thread each time that it grows.
+    targets: BTreeMap<TargetId, Target>,
+    ids: HashMap<ServiceKey, HashMap<InstanceKey, TargetId>>,
     due: BinaryHeap<Reverse<(Instant, TargetId)>>,
     /// The targets that were never probed.
     first: BinaryHeap<Reverse<(Instant, TargetId)>>,
@@ -59,7 +60,7 @@ impl Schedule {
     pub(crate) fn new(limits: Limits) -> Self {
         Self {
             limits,
-            targets: HashMap::new(),
+            targets: BTreeMap::new(),
             ids: HashMap::new(),
             due: BinaryHeap::new(),
             first: BinaryHeap::new(),
@@ -92,17 +93,24 @@ impl Schedule {
         now: Instant,
         random: &mut dyn FnMut(Duration) -> Duration,
     ) {
-        let place = (service.clone(), instance.clone());
-        if let Some(id) = self.ids.get(&place) {
+        if let Some(ids) = self.ids.get_mut(service)
+            && let Some(id) = ids.get(instance)
+        {
             if probe.as_ref() == Some(&self.targets[id].probe) {
                 return;
             }
             self.targets.remove(id);
-            self.ids.remove(&place);
+            ids.remove(instance);
+            if ids.is_empty() {
+                self.ids.remove(service);
+            }
         }
         if let Some(probe) = probe {
             let id = self.add(service, instance, probe, now, random);
-            self.ids.insert(place, id);
+            self.ids
+                .entry(service.clone())
+                .or_default()
+                .insert(instance.clone(), id);
         }
     }
 
@@ -202,7 +210,7 @@ impl Schedule {
 
     /// Returns the last probe of an instance if this member has run it and it has failed.
     pub(crate) fn failed(&self, service: &ServiceKey, instance: &InstanceKey) -> Option<FailedProbe> {
-        let id = self.ids.get(&(service.clone(), instance.clone()))?;
+        let id = self.ids.get(service)?.get(instance)?;
         self.targets.get(id)?.failed
     }
 
