@@ -115,7 +115,8 @@ const PARTS: &[Part] = &[
             SERVER,
             ("writes/s", "/writes_per_second"),
             ("reads/s", "/reads_per_second"),
-            ("1,000 listeners, p99 ms", "/told_p99_ms"),
+            ("1,000 listeners: notice, p99 ms", "/notice_p99_ms"),
+            ("content, p99 ms", "/content_p99_ms"),
         ],
         plot: Some(1),
     },
@@ -145,9 +146,12 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "fleet",
-        runs: &[("a tenth", "fleet --percent 10 --minutes 5"), ("all", "fleet")],
-        label: "fleet",
+        runs: &[("", "fleet --percent 10 --minutes 2"), ("", "fleet")],
+        label: "",
         columns: &[
+            ("gRPC clients", "/grpc_clients"),
+            ("with beats", "/beating_clients"),
+            ("minutes", "/minutes"),
             ("missing", "/missing"),
             ("pushes/s", "/pushes_per_second"),
             ("p99 ms", "/push_p99_ms"),
@@ -167,6 +171,9 @@ pub(crate) struct All {
     /// Runs nothing, and writes the page from the kept figures
     #[arg(long)]
     page: bool,
+    /// Arguments for the last run of each part, such as `fleet -- --percent 30`
+    #[arg(last = true, requires = "parts")]
+    last: Vec<String>,
     #[command(flatten)]
     started: Started,
 }
@@ -191,7 +198,7 @@ impl All {
     fn measure(&self, part: &Part) -> Result<Value> {
         let (program, mut rows, mut skipped) = (std::env::current_exe()?, Vec::new(), Vec::new());
         let commit = output(Command::new("git").args(["rev-parse", "--short=8", "HEAD"]))?;
-        for (label, arguments) in part.runs {
+        for (number, (label, arguments)) in (1..).zip(part.runs) {
             let mut command = Command::new(&program);
             match arguments.split_once(" --peers ") {
                 Some((before, peers)) => command
@@ -213,6 +220,9 @@ impl All {
             if part.name == "deployment" && Path::new(JAVA_CLIENT).exists() {
                 command.args(["--java", JAVA_CLIENT]);
             }
+            if number == part.runs.len() {
+                command.args(&self.last);
+            }
             eprintln!("load {arguments}");
             for line in output(&mut command)?.lines() {
                 println!("{line}");
@@ -223,8 +233,14 @@ impl All {
         }
         // Cargo names the folder of a program after its profile.
         let profile = program.parent().and_then(Path::file_name).context("the profile")?;
+        let dashes = (!self.last.is_empty()).then_some("--");
+        let words = [part.name]
+            .into_iter()
+            .chain(dashes)
+            .chain(self.last.iter().map(String::as_str));
         Ok(
-            json!({"commit": commit.trim(), "profile": profile.to_str(), "machine": machine()?, "skipped": skipped, "rows": rows}),
+            json!({"command": words.collect::<Vec<_>>().join(" "), "commit": commit.trim(), "profile": profile.to_str(), "machine": machine()?,
+                "skipped": skipped, "rows": rows}),
         )
     }
 

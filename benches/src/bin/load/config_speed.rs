@@ -4,20 +4,32 @@ use crate::servers::Servers;
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use futures_util::future::try_join_all;
+use muster_benches::grpc::{self, Client, Event};
 use muster_benches::http::Connection;
 use muster_benches::load::warm_up;
 use muster_benches::peers::Running;
 use muster_benches::push::fresh_service;
-use muster_sdk::Naming;
-use serde_json::json;
+use muster_testkit::encode;
+use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 const CONNECTIONS: usize = 64;
 const CONFIGS_PER_CONNECTION: usize = 16;
 const CONTENT_BYTES: usize = 2_000;
-const CHANGES: usize = 20;
+/// The first digits of a content, which differ in each write.
+const DIGITS: usize = 16;
+const CHANGES: usize = 30;
+/// Time for what servers do after many writes: muster writes a checkpoint within 10 s.
+const SETTLE: Duration = Duration::from_secs(15);
+const FAILS_FOR_MAX: Duration = Duration::from_secs(60);
+/// Listeners that connect at the same time.
+const OPENING_MAX: usize = 100;
+/// The interval at which SDKs check an idle connection.
+const HEALTH_EVERY: Duration = Duration::from_secs(5);
 const PATH: &str = "/nacos/v1/cs/configs";
 
 #[derive(Args)]
@@ -44,15 +56,12 @@ impl ConfigSpeed {
         for (name, writes) in [("writes_per_second", true), ("reads_per_second", false)] {
             let group = &group;
             let rate = |time| async move {
-                let (servers, began) = (
-                    running.http.iter().cycle().take(CONNECTIONS).enumerate(),
-                    Instant::now(),
-                );
-                let calls: Vec<_> = servers
-                    .map(|(number, server)| call(*server, format!("{group}-{number}"), writes, time))
-                    .collect();
-                let count: usize = try_join_all(calls).await?.into_iter().sum();
-                anyhow::Ok(count as f64 / began.elapsed().as_secs_f64())
+                let (mut calls, began) = (JoinSet::new(), Instant::now());
+                for (number, server) in running.http.iter().cycle().take(CONNECTIONS).enumerate() {
+                    calls.spawn(call(*server, format!("{group}-{number}"), writes, time));
+                }
+                let count: Result<usize> = calls.join_all().await.into_iter().sum();
+                anyhow::Ok(count? as f64 / began.elapsed().as_secs_f64())
             };
             match running.warming {
                 Some(at_most) => warm_up(at_most, rate).await?,
@@ -60,57 +69,129 @@ impl ConfigSpeed {
             }
             figures[name] = rate(Duration::from_secs(self.seconds)).await?.into();
         }
-        let [p50_ms, p99_ms] = self.notify(running, &group).await?;
-        figures["told_p50_ms"] = p50_ms.into();
-        figures["told_p99_ms"] = p99_ms.into();
+        sleep(SETTLE).await;
+        let delays = self.notify(running, &group).await?;
+        for (name, step) in [("notice", 0), ("content", 1)] {
+            let mut delays: Vec<_> = delays.iter().map(|steps| steps[step]).collect();
+            delays.sort_unstable();
+            for percent in [50, 99] {
+                let ms = delays[(delays.len() - 1) * percent / 100].as_secs_f64() * 1_000.0;
+                figures[format!("{name}_p{percent}_ms")] = ms.into();
+            }
+        }
         crate::print(&figures, self.json);
         Ok(())
     }
 
-    /// A delay starts before the write, and ends when a listener has the content. Returns the median and the 99th percentile.
-    async fn notify(&self, running: &Running, id: &str) -> Result<[f64; 2]> {
-        let client = |server: &SocketAddr| anyhow::Ok(Naming::new([server.to_string()])?.configs());
-        let (writer, mut listeners) = (client(&running.http[0])?, Vec::new());
-        for server in running.http.iter().cycle().take(self.listeners as usize) {
-            listeners.push(client(server)?.watch(id).await?);
+    /// Returns for each listener and change the times from the start of the write to the notice, and to the content.
+    async fn notify(&self, running: &Running, group: &str) -> Result<Vec<[Duration; 2]>> {
+        let config = json!({"dataId": "listened", "group": group, "tenant": "", "md5": ""});
+        let ((fetched, mut heard), mut listeners) = (mpsc::unbounded_channel(), JoinSet::new());
+        let servers: Vec<_> = running.grpc.iter().cycle().take(self.listeners as usize).collect();
+        for some in servers.chunks(OPENING_MAX) {
+            for client in try_join_all(some.iter().map(|server| listen(**server, &config))).await? {
+                listeners.spawn(follow(client, config.clone(), fetched.clone()));
+            }
         }
-        let mut delays = Vec::new();
+        let (mut writer, mut delays) = (Connection::open(running.http[0]).await?, Vec::new());
         for change in 0..CHANGES {
             sleep(Duration::from_millis(300)).await;
-            let (content, began) = (&format!("{change:0CONTENT_BYTES$}"), Instant::now());
-            let told = try_join_all(listeners.iter_mut().map(|listener| async move {
-                let value = timeout(Duration::from_secs(30), listener.changed()).await;
-                ensure!(value.context("a listener got no change")?.as_deref() == Some(content));
-                Ok(began.elapsed())
-            }));
-            let (published, told) = tokio::join!(writer.publish(id, content), told);
-            published?;
-            delays.extend(told?);
+            let mut request = write_request(&format!("group={group}&dataId=listened"));
+            number_content(&mut request, change as u128);
+            let began = Instant::now();
+            ensure!(writer.exchange(&request).await? == 200, "a change was refused");
+            for _ in 0..self.listeners {
+                let steps = tokio::select! {
+                    steps = timeout(Duration::from_secs(30), heard.recv()) => steps.ok().flatten(),
+                    Some(ended) = listeners.join_next() => ended?.map(|()| None)?,
+                };
+                delays.push(steps.context("a listener got no change")?.map(|at| at - began));
+            }
         }
-        delays.sort_unstable();
-        Ok([50, 99].map(|percent| delays[(delays.len() - 1) * percent / 100].as_secs_f64() * 1_000.0))
+        Ok(delays)
     }
 }
 
-/// Calls for this time, and at least once for each configuration. Each write has a new content. Returns the number of calls.
+async fn listen(server: SocketAddr, config: &Value) -> Result<Client> {
+    let mut client = Client::connect(server, None).await?;
+    let listen = json!({"listen": true, "configListenContexts": [config]});
+    client
+        .call(&encode("ConfigBatchListenRequest", listen.to_string()))
+        .await?;
+    Ok(client)
+}
+
+/// Does what Nacos's clients do: acknowledges a notice, and then asks for the content. Reports the times of both.
+async fn follow(mut client: Client, config: Value, fetched: mpsc::UnboundedSender<[Instant; 2]>) -> Result<()> {
+    let (query, mut asked) = (encode("ConfigQueryRequest", config.to_string()), None);
+    let mut checks = tokio::time::interval(HEALTH_EVERY);
+    checks.reset();
+    loop {
+        tokio::select! {
+            event = client.next() => match event? {
+                Event::Told(message) => {
+                    if let Some(ack) = grpc::push_ack(&message) {
+                        client.answer(&ack);
+                    }
+                    if grpc::text_of(&message, "dataId").is_some() {
+                        asked = Some((client.ask(&query)?, Instant::now()));
+                    }
+                }
+                Event::Answered { request, ok } => {
+                    if let Some((_, told)) = asked.take_if(|(query, _)| *query == request) {
+                        if ok {
+                            fetched.send([told, Instant::now()])?;
+                        } else {
+                            // Nacos refuses a read while it copies the content to its disk.
+                            asked = Some((client.ask(&query)?, told));
+                        }
+                    }
+                }
+            },
+            _ = checks.tick() => drop(client.ask(&grpc::health_request())?),
+        }
+    }
+}
+
+fn write_request(key: &str) -> Vec<u8> {
+    let form = format!("{key}&content={}", "x".repeat(CONTENT_BYTES));
+    let head = "Host: 127.0.0.1\r\nContent-Type: application/x-www-form-urlencoded";
+    format!(
+        "POST {PATH} HTTP/1.1\r\n{head}\r\nContent-Length: {}\r\n\r\n{form}",
+        form.len()
+    )
+    .into_bytes()
+}
+
+fn number_content(request: &mut [u8], number: u128) {
+    let start = request.len() - CONTENT_BYTES;
+    request[start..][..DIGITS].copy_from_slice(format!("{number:0DIGITS$}").as_bytes());
+}
+
+/// Calls for this time, and at least once for each configuration. Each write has a new content. Returns the number of successful calls:
+/// Nacos fails some of many concurrent writes.
 async fn call(server: SocketAddr, group: String, writes: bool, time: Duration) -> Result<usize> {
+    let prepare = |number| match format!("group={group}&dataId=c{number}") {
+        key if writes => write_request(&key),
+        key => format!("GET {PATH}?{key} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n").into_bytes(),
+    };
+    let mut requests: Vec<_> = (0..CONFIGS_PER_CONNECTION).map(prepare).collect();
     let (mut connection, began, mut count) = (Connection::open(server).await?, Instant::now(), 0);
-    let padding = "x".repeat(CONTENT_BYTES - 16);
     while began.elapsed() < time || count < CONFIGS_PER_CONNECTION {
-        let key = format!("group={group}&dataId=c{}", count % CONFIGS_PER_CONNECTION);
-        let request = if writes {
-            let form = format!("{key}&content={:016}{padding}", began.elapsed().as_nanos());
-            let head = "Host: 127.0.0.1\r\nContent-Type: application/x-www-form-urlencoded";
-            format!(
-                "POST {PATH} HTTP/1.1\r\n{head}\r\nContent-Length: {}\r\n\r\n{form}",
-                form.len()
-            )
+        let request = &mut requests[count % CONFIGS_PER_CONNECTION];
+        if writes {
+            number_content(request, began.elapsed().as_nanos());
+        }
+        if connection.exchange(request).await? == 200 {
+            count += 1;
         } else {
-            format!("GET {PATH}?{key} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
-        };
-        let status = connection.exchange(request.as_bytes()).await?;
-        ensure!(status == 200, "{key}: {status}");
-        count += 1;
+            ensure!(
+                began.elapsed() < time + FAILS_FOR_MAX,
+                "calls about {group} keep failing"
+            );
+            // Tomcat closes the connection after an error.
+            connection = Connection::open(server).await?;
+        }
     }
     Ok(count)
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 
 const NODE: u64 = 1;
-const CONNECTIONS: u64 = 16;
+const CONNECTIONS: u64 = 64;
 /// Longer than the interval between checkpoints.
 const SETTLE: Duration = Duration::from_secs(8);
 
@@ -59,7 +59,7 @@ impl Configs {
             "the last write is lost"
         );
         let restarted = Usage::of(&[cluster.node(NODE).pid().context("the node runs")?])?;
-        let snapshots = std::fs::read_dir(cluster.node(NODE).data_dir.join("snapshots"))?;
+        let snapshots = std::fs::read_dir(cluster.node(NODE).data_dir.join("raft/snapshots"))?;
         let sizes = snapshots.flatten().filter_map(|file| Some(file.metadata().ok()?.len()));
         let snapshot_mib = sizes.max().map(|bytes| bytes as f64 / 1_048_576.0);
         let data_mib = (self.configs * self.bytes) as f64 / 1_048_576.0;

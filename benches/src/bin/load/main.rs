@@ -224,6 +224,7 @@ fn print(figures: &serde_json::Value, as_json: bool) {
 
 #[tokio::main]
 async fn main() -> Result<()> {
+    muster_runtime::system::raise_open_files();
     match Command::parse().what {
         What::All(all) => all.run(),
         What::Fleet(fleet) => fleet.run().await,

@@ -21,7 +21,7 @@ pub(super) const SUBSCRIPTIONS: usize = 5;
 pub(super) const CONFIGS: usize = 100;
 const INSTANCES_PER_SERVICE: usize = 20;
 /// The interval of beats, and of the checks of gRPC connections. Eureka clients call six times less often.
-const BEAT_EVERY: Duration = Duration::from_secs(5);
+pub(super) const BEAT_EVERY: Duration = Duration::from_secs(5);
 /// The time in which all instances of a service are replaced, and that which one of them is away.
 const ROLLOUT: Duration = Duration::from_secs(60);
 const AWAY: Duration = Duration::from_secs(1);

@@ -14,6 +14,7 @@ use muster_benches::http::Connection;
 use muster_benches::load::{Scenario, address_of};
 use muster_benches::peers::Peer;
 use muster_benches::usage::Usage;
+use muster_runtime::system::raise_open_files;
 use muster_testkit::{Cluster, Http, login};
 use serde_json::json;
 use std::sync::Arc;
@@ -26,7 +27,9 @@ use tokio::time::sleep;
 const GRPC_CLIENTS: usize = 450;
 const BEATING_CLIENTS: usize = 1_000;
 const PUSHES_PER_SECOND: f64 = 100.0;
-const BEATS_PER_CONNECTION: usize = 250;
+const FILES: u64 = 475;
+/// They wait for each other. With more, slow answers would make instances expire whose real clients beat in time.
+const BEATS_PER_CONNECTION: usize = 50;
 const KILLED: u64 = 3;
 const DOWN: Duration = Duration::from_secs(10);
 /// Time for all clients to register, and for the restarted node to settle.
@@ -34,8 +37,8 @@ const SETTLE: Duration = Duration::from_secs(15);
 
 #[derive(Args)]
 pub(crate) struct Fleet {
-    /// The size, in percent of 45,000 gRPC clients, 100,000 clients with beats, and 10,000 pushes a second. Each percent needs 460
-    /// open files (ulimit -n)
+    /// The size, in percent of 45,000 gRPC clients, 100,000 clients with beats, and 10,000 pushes a second. It is reduced to what
+    /// the limit of open files allows (ulimit -Hn): each percent needs 475
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u8).range(1..=200))]
     percent: u8,
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=1_440))]
@@ -52,7 +55,7 @@ impl Fleet {
         self.started.settings.push("access.mode=enforced".to_owned());
         let mut running = self.started.start(Peer::Muster).await?;
         let mut cluster = running.cluster.take().context("muster is a cluster")?;
-        let percent = usize::from(self.percent);
+        let percent = (raise_open_files() / FILES).clamp(1, self.percent.into()) as usize;
         let (grpc, all) = (GRPC_CLIENTS * percent, (GRPC_CLIENTS + BEATING_CLIENTS) * percent);
         let world = Arc::new(World::new(&running, grpc, all));
         // A replacement is two changes, and each is pushed to the subscribers of its service.
@@ -65,19 +68,18 @@ impl Fleet {
                 first..all.min(first + BEATS_PER_CONNECTION),
             ));
         }
+        // Each registration is pushed to the subscribers that have started before.
+        sleep(clients::BEAT_EVERY).await;
         for number in 0..grpc {
             tasks.spawn(clients::connect(world.clone(), number, period));
-            // 2,000 clients start in a second.
-            if number % 20 == 0 {
+            // 500 clients start in a second.
+            if number % 5 == 0 {
                 sleep(Duration::from_millis(10)).await;
             }
         }
         sleep(SETTLE).await;
         let absent = (0..grpc).filter(|number| world.living_since(*number).is_none()).count();
-        ensure!(
-            absent <= grpc / 10,
-            "{absent} gRPC clients have not registered; is ulimit -n high enough?"
-        );
+        ensure!(absent <= grpc / 10, "{absent} gRPC clients have not registered");
         tasks.spawn(audit(world.clone()));
         tasks.spawn(operate(world.clone()));
 
@@ -176,7 +178,7 @@ async fn audit(world: Arc<World>) -> Result<()> {
 async fn operate(world: Arc<World>) -> Result<()> {
     let (http, server) = (Http::new(), world.http[0]);
     let token = login::token().context("access control is on")?;
-    let page = format!("GET /nacos/ui/ HTTP/1.1\r\nHost: 127.0.0.1\r\nCookie: muster_session={token}\r\n\r\n");
+    let page = format!("GET /nacos/ui/services HTTP/1.1\r\nHost: 127.0.0.1\r\nCookie: muster_session={token}\r\n\r\n");
     let mut browser = Connection::open(server).await?;
     for turn in 0_usize.. {
         sleep(Duration::from_secs(1)).await;
