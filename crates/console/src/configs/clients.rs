@@ -56,7 +56,7 @@ pub(super) fn table(texts: Texts, clients: &[Listening]) -> Markup {
             tbody { @for row in clients.iter().take(ROWS_MAX) { tr {
                 @if row.is_current { td.state.well { (icon("healthy", 14)) i { (texts.has_it()) } } }
                 @else { td.state.warn { (icon("degraded", 14)) i { (texts.has_other()) } } }
-                th scope="row" { (row.client.address) }
+                th.address scope="row" { (row.client.address) }
                 td { (or_dash(texts, &row.client.app)) }
                 td.mid { (row.gray.as_deref().unwrap_or(texts.main_version())) }
                 td.wide { code { (or_dash(texts, &row.md5)) } }
