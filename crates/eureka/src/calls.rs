@@ -249,7 +249,8 @@ impl Eureka {
     /// # Errors
     /// [`Refusal`].
     pub fn written(&self, request: &Request<'_>, list: List) -> Result<Option<Answer>, Refusal> {
-        let snapshot = self.readable(request)?;
+        request.check(Action::Read, Resource::Namespace(&placing::namespace()))?;
+        let snapshot = self.registry.for_lists(request.context.received);
         self.asked(request);
         let permissions = &request.context.caller.permissions;
         let body = snapshot.rendered.get(list, request.format, permissions);
@@ -272,7 +273,7 @@ impl Eureka {
         count: impl FnOnce(Bytes) -> Option<Bytes>,
     ) -> Result<Answer, Refusal> {
         request.check(Action::Read, Resource::Namespace(&placing::namespace()))?;
-        let (snapshot, format) = (self.registry.since(version), request.format);
+        let (snapshot, format) = (self.registry.since(version, request.context.received), request.format);
         let permissions = &request.context.caller.permissions;
         if let Some(body) = snapshot.rendered.get(list, format, permissions) {
             return Ok(format.answer(body));

@@ -51,6 +51,8 @@ impl Loaded {
 
 impl Polling for Eureka {
     fn has_clients_of(&self, service: &ServiceKey, now: Instant) -> bool {
+        // A drain asks this, and counts the time until the clients have asked again from now on.
+        self.registry.show_changes_of(service);
         Eureka::has_clients_of(self, service, now)
     }
 }

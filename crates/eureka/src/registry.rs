@@ -1,15 +1,37 @@
 //! Keeps the newest snapshot of the registry up to date.
 
 use crate::entry::Entry;
+use crate::service_names::app_name;
 use crate::snapshot::Snapshot;
+use muster_model::ServiceKey;
 use muster_naming::{ChangedServices, Naming};
 use parking_lot::Mutex;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// Lists are used again for one second for each of this many instances, whatever changes. A large registry changes all the time,
+/// and writing a list for each request would keep a processor busy.
+const INSTANCES_PER_SECOND: usize = 5_000;
+const REUSE_SECONDS_MAX: usize = 5;
 
 pub(crate) struct Registry {
     latest: Mutex<Latest>,
-    /// The snapshot from which lists are written.
-    listed: Mutex<Arc<Snapshot>>,
+    listed: Mutex<Listed>,
+}
+
+/// The snapshot from which lists are written.
+struct Listed {
+    snapshot: Arc<Snapshot>,
+    /// Until then it is used even if there is a newer one.
+    reused_until: Option<Instant>,
+}
+
+impl Listed {
+    fn reused(&self, now: Instant) -> Option<Arc<Snapshot>> {
+        self.reused_until
+            .filter(|until| now < *until)
+            .map(|_| self.snapshot.clone())
+    }
 }
 
 struct Latest {
@@ -26,7 +48,10 @@ impl Registry {
                 snapshot: empty.clone(),
                 changed: naming.changed_services(),
             }),
-            listed: Mutex::new(empty),
+            listed: Mutex::new(Listed {
+                snapshot: empty,
+                reused_until: None,
+            }),
         }
     }
 
@@ -49,13 +74,29 @@ impl Registry {
         latest.snapshot.clone()
     }
 
-    /// Returns a snapshot of this version or a newer one. It is the same one as for earlier calls if that is new enough, so that they
-    /// share the lists that are written from it.
-    pub(crate) fn since(&self, version: u64) -> Arc<Snapshot> {
+    /// Returns the snapshot whose lists a request gets if they are written already.
+    pub(crate) fn for_lists(&self, now: Instant) -> Arc<Snapshot> {
+        let reused = self.listed.lock().reused(now);
+        reused.unwrap_or_else(|| self.current())
+    }
+
+    /// Returns a snapshot to write lists from: the one that is being reused, or one of this version or a newer one. It is the same one as
+    /// for earlier calls if that is new enough, so that they share the lists.
+    pub(crate) fn since(&self, version: u64, now: Instant) -> Arc<Snapshot> {
         let mut listed = self.listed.lock();
-        if listed.version < version {
-            *listed = self.current();
+        if listed.snapshot.version < version && listed.reused(now).is_none() {
+            listed.snapshot = self.current();
+            let seconds = (listed.snapshot.counts.total() / INSTANCES_PER_SECOND).min(REUSE_SECONDS_MAX);
+            listed.reused_until = (seconds > 0).then(|| now + Duration::from_secs(seconds as u64));
         }
-        listed.clone()
+        listed.snapshot.clone()
+    }
+
+    /// Makes all further lists show the changes that this service has had.
+    pub(crate) fn show_changes_of(&self, service: &ServiceKey) {
+        let (mut listed, name) = (self.listed.lock(), app_name(service.name()));
+        if listed.reused_until.is_some() && !std::ptr::eq(listed.snapshot.app(&name), self.current().app(&name)) {
+            listed.reused_until = None;
+        }
     }
 }

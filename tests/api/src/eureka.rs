@@ -558,6 +558,43 @@ async fn requests_that_wait_for_a_list_share_it_although_services_change() {
 }
 
 #[tokio::test]
+async fn the_list_of_a_large_registry_is_reused_for_a_second_unless_a_drain_waits_for_a_change() {
+    let rig = Rig::open().await;
+    let (naming, begun, form) = (&rig.bed.naming, rig.bed.context(), Form::default());
+    let register = async |name: &str, port: u16| {
+        let (service, one) = (service(name), instance(&format!("10.0.0.1:{port}"), Kind::Ephemeral));
+        naming.register(&rig.bed.context(), &service, one).await.unwrap();
+    };
+    for port in 1..=5_000 {
+        register(&format!("s{}", port % 100), port).await;
+    }
+    let eureka = Eureka::start(naming, begun.received).await;
+    let is_written_at = |ms| {
+        let mut context = begun.clone();
+        context.received += Duration::from_millis(ms);
+        let request = Request {
+            naming,
+            context: &context,
+            form: &form,
+            format: Format::default(),
+        };
+        let is_cached = eureka.written(&request, List::Everything).unwrap().is_some();
+        eureka
+            .write(&request, List::Everything, eureka.version(), Some)
+            .unwrap();
+        !is_cached
+    };
+    assert!(is_written_at(0));
+    register("s1", 6_001).await;
+    assert!(!is_written_at(999) && is_written_at(1_000));
+    register("s1", 6_002).await;
+    for (drained, is_written) in [("s2", false), ("s1", true)] {
+        muster_operations::Polling::has_clients_of(&*eureka, &service(drained), begun.received);
+        assert_eq!(is_written_at(1_001), is_written, "{drained}");
+    }
+}
+
+#[tokio::test]
 async fn a_status_that_an_operator_sets_stays_until_it_is_reset() {
     let rig = registered().await;
     let status = async || {

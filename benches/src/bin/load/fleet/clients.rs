@@ -90,8 +90,9 @@ impl World {
         (spread(number).powi(2) * self.services as f64) as usize
     }
 
+    /// They have connections of their own, so that no beat of Nacos waits for one of their long lists.
     pub(super) fn is_eureka(&self, number: usize) -> bool {
-        number >= self.grpc_clients && number.is_multiple_of(10)
+        number >= self.grpc_clients && (number / super::BEATS_PER_CONNECTION).is_multiple_of(10)
     }
 
     /// Returns when the instance of a client was registered, if all nodes must list it.
@@ -125,7 +126,7 @@ pub(super) async fn beat(world: Arc<World>, numbers: Range<usize>) -> Result<()>
     for (turn, number) in numbers.clone().cycle().enumerate() {
         ticks.tick().await;
         let (is_eureka, is_new) = (world.is_eureka(number), world.registered_us[number].load(Relaxed) == 0);
-        if is_eureka && !is_new && !(turn / numbers.len() + number / 10).is_multiple_of(6) {
+        if is_eureka && !is_new && !(turn / numbers.len() + number).is_multiple_of(6) {
             continue;
         }
         let scenario = if is_eureka { Scenario::Renew } else { Scenario::Beat };

@@ -194,7 +194,10 @@ async fn operate(world: Arc<World>) -> Result<()> {
             written?.ok()?;
         }
         let status = browser.exchange(page.as_bytes()).await?;
-        ensure!(status == 200, "the console answered {status}");
+        ensure!(
+            status == 200 || !world.counts.load(Relaxed),
+            "the console answered {status}"
+        );
     }
     Ok(())
 }
