@@ -36,7 +36,7 @@ impl Default for Config {
             merge_min: Duration::from_millis(10),
             merge_max: Duration::from_millis(500),
             // A list of 2,000 instances every 540 ms. Nacos 3.1 sends 1.6 MB/s then, a list every 600 ms.
-            client_bytes_per_second: 1_400_000,
+            client_bytes_per_second: 1_250_000,
             // 4 Gbit/s.
             node_bytes_per_second: 500_000_000,
             retries: vec![Duration::from_secs(1), Duration::from_secs(3), Duration::from_secs(10)],

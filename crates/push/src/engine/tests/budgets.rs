@@ -4,7 +4,7 @@ use super::*;
 
 /// The size of an instance with three pairs of metadata in a push to a Java client.
 const INSTANCE_BYTES: usize = 385;
-const CLIENT_RATE: usize = 1_400_000;
+const CLIENT_RATE: usize = 1_250_000;
 const SECONDS: usize = 20;
 
 fn sized(attempt: &Attempt) -> SendOutcome {
@@ -82,9 +82,9 @@ fn in_a_rolling_deployment_a_subscriber_gets_less_than_from_nacos_and_no_later()
     let mut world = subscribed(&keys);
     for one in churn(&mut world, &keys, &[(&large, 2_000, 50)]) {
         assert_rate(&[one], CLIENT_RATE, 2_000);
-        // Nacos sends 1.6 MB/s. It waits for 500 ms, and then for its timer of 100 ms.
+        // Nacos sends 1.4 MB/s, and a removal takes up to 710 ms (docs/performance.md).
         assert!(
-            one.bytes_per_second < 1_500_000 && one.longest_wait_ms <= 560,
+            one.bytes_per_second < 1_400_000 && one.longest_wait_ms <= 650,
             "{one:?}"
         );
     }
