@@ -160,6 +160,15 @@ class System(unittest.TestCase):
         self.until(lambda: syncs("raft/log/[^>]+") >= before + 10)
         self.assertGreater(syncs("raft/log"), 0)
 
+    @unittest.skipUnless(IS_WINDOWS, "Linux has files with such names")
+    def test_an_export_refuses_names_that_windows_would_lose(self):
+        self.node()
+        for namespace, names, reason in [("a", ["x:y"], "cannot be the path"), ("b", ["x", "X"], "is the same file")]:
+            for name in names:
+                call(self.addresses[0], f"/nacos/v1/cs/configs?tenant={namespace}&group=g&dataId={name}&content=1", "POST")
+            self.assertIn(reason, self.run_command("config", "export", "folder", "--namespace", namespace).stderr)
+            self.assertFalse((self.folder / "folder").exists())
+
     def test_a_second_node_gets_neither_the_folder_nor_the_port_of_a_running_one(self):
         self.node()
         same_folder = self.run_command("server", "--listen", self.addresses[1], "--data-dir", "my dätä")

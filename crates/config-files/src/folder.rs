@@ -84,7 +84,28 @@ fn walk(folder: &Path, prefix: &str, limits: Limits, paths: &mut Vec<String>) ->
 
 /// Whether a path stays below its folder. Names such as `..` are valid for groups and ids.
 fn is_inside(path: &str) -> bool {
-    path.split('/').all(|part| !["", ".", "..", ".git"].contains(&part))
+    let is_plain =
+        |part: &str| !["", ".", "..", ".git"].contains(&part) && (!cfg!(windows) || is_plain_on_windows(part));
+    path.split('/').all(is_plain)
+}
+
+/// On Windows, a colon names a drive or a hidden stream, the end of a name loses its dots, and some names are devices.
+fn is_plain_on_windows(name: &str) -> bool {
+    let stem = name.split('.').next().unwrap_or_default().to_ascii_uppercase();
+    let is_device = matches!(
+        stem.as_bytes(),
+        b"CON" | b"PRN" | b"AUX" | b"NUL" | [b'C', b'O', b'M', b'0'..=b'9'] | [b'L', b'P', b'T', b'0'..=b'9']
+    );
+    !is_device && !name.contains([':', '\\']) && !name.ends_with(['.', ' '])
+}
+
+/// Returns the same text for all paths of one file. The usual file systems of Windows and macOS ignore case.
+fn file_of(path: &str) -> String {
+    if cfg!(any(windows, target_os = "macos")) {
+        path.to_lowercase()
+    } else {
+        path.to_owned()
+    }
 }
 
 fn unreadable(path: &Path) -> impl Fn(io::Error) -> Error + '_ {
@@ -100,10 +121,18 @@ fn unreadable(path: &Path) -> impl Fn(io::Error) -> Error + '_ {
 pub fn write_folder(folder: &Path, bundle: &Bundle) -> Result<(), Error> {
     let paths = bundle.items.iter().map(|item| item.path(!bundle.namespaces.is_empty()));
     let paths: Vec<_> = paths.collect();
-    if let Some(path) = paths.iter().find(|path| !is_inside(path)) {
-        return Err(Error::Unwritable(format!("{path} cannot be the path of a file")));
+    let mut files = BTreeSet::new();
+    for path in &paths {
+        if !is_inside(path) {
+            return Err(Error::Unwritable(format!("{path} cannot be the path of a file")));
+        }
+        if !files.insert(file_of(path)) {
+            return Err(Error::Unwritable(format!(
+                "{path} is the same file as another path: export a zip"
+            )));
+        }
     }
-    let mut obsolete = read_metadata(folder)?.listed;
+    let earlier = read_metadata(folder)?.listed;
     let failed = |file: &Path, error| Error::Unwritable(format!("cannot write {}: {error}", file.display()));
     let write = |path: &str, text: &str| {
         let file = folder.join(path);
@@ -114,9 +143,10 @@ pub fn write_folder(folder: &Path, bundle: &Bundle) -> Result<(), Error> {
     };
     for (path, item) in paths.iter().zip(&bundle.items) {
         write(path, &item.draft.content)?;
-        obsolete.remove(path);
     }
-    let obsolete = obsolete.keys().filter(|path| is_inside(path));
+    let obsolete = earlier
+        .keys()
+        .filter(|path| is_inside(path) && !files.contains(&file_of(path)));
     for file in obsolete.map(|path| folder.join(path)).filter(|file| file.is_file()) {
         fs::remove_file(&file).map_err(|error| failed(&file, error))?;
     }
@@ -182,6 +212,16 @@ mod tests {
         }
         assert!(folder.path().join(".gitignore").exists());
         assert!(!folder.path().join("dev/G/.hidden").exists());
+    }
+
+    #[test]
+    fn names_that_windows_takes_for_drives_streams_or_devices_are_not_plain_there() {
+        for name in ["C:", "a:b.yml", "..\\a", "a.", "nul", "Com1.yml"] {
+            assert!(!is_plain_on_windows(name), "{name}");
+        }
+        for name in ["a.yml", ".hidden", "common.yml", "console"] {
+            assert!(is_plain_on_windows(name), "{name}");
+        }
     }
 
     #[test]
