@@ -23,8 +23,8 @@ const PER_SOURCE_OF_GUESSED_USER_MAX: u64 = 3;
 /// The most failures of one address in a window, for all users together, also behind a gateway. Otherwise one client there could use
 /// up the time for hashing passwords with made-up users. These failures take 15 s of a minute.
 const PER_ADDRESS_MAX: u64 = 1_000;
-/// The most different wrong passwords for one user from one address in a window, after which a password that was right before no longer
-/// passes the other limits. A service with an old password repeats the same one.
+/// A password that was right before is exempt from the other limits. That ends when an address has tried this many different wrong
+/// passwords for the user in a window. A service with an old password repeats the same one, so it counts once.
 const GUESSES_MAX: u64 = 10;
 const COUNTS: usize = 1 << 14;
 /// The lower bits of a count are the number of failures, the upper ones that of the window.

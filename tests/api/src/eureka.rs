@@ -562,7 +562,12 @@ async fn the_list_of_a_large_registry_is_reused_for_a_second_unless_a_drain_wait
     let rig = Rig::open().await;
     let (naming, begun, form) = (&rig.bed.naming, rig.bed.context(), Form::default());
     let register = async |name: &str, port: u16| {
-        let (service, one) = (service(name), instance(&format!("10.0.0.1:{port}"), Kind::Ephemeral));
+        let (service, mut one) = (service(name), instance(&format!("10.0.0.1:{port}"), Kind::Ephemeral));
+        let timeouts = ["preserved.heart.beat.timeout", "preserved.ip.delete.timeout"];
+        one.metadata = timeouts
+            .map(|name| (name.to_owned(), "3600000".to_owned()))
+            .into_iter()
+            .collect();
         naming.register(&rig.bed.context(), &service, one).await.unwrap();
     };
     for port in 1..=5_000 {
