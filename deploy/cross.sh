@@ -25,12 +25,12 @@ for system in "$@"; do
   esac
   # deploy/package.sh packs the program of this machine.
   [ "$named" -gt 0 ] || [ "$target" != "$(rustc --print host-tuple)" ] || continue
-  if ! command -v "$tools-gcc" > /dev/null || [ ! -d "$(rustc --print target-libdir --target $target)" ]; then
+  if ! command -v "$tools-gcc" > /dev/null || [ ! -d "$(rustc --print target-libdir --target "$target")" ]; then
     echo "no program for $system: it needs $tools-gcc, and rustup target add $target"
     [ "$named" -eq 0 ] || exit 1
     continue
   fi
-  cargo build --profile "$profile" --locked --package muster-server --features dist --target $target
+  cargo build --profile "$profile" --locked --package muster-server --features dist --target "$target"
   mkdir "$work/$name"
   "$tools-strip" -o "$work/$name/$program" "target/$target/$(echo "$profile" | sed 's/^dev$/debug/')/$program"
   cp -r --no-preserve=mode LICENSE README.md README.zh-CN.md CHANGELOG.md docs "$work/$name"
