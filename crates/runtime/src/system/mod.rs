@@ -3,8 +3,12 @@
 //! Rust's `sync_data` and `sync_all` reach the disk on each system: they call `fdatasync` or `fsync` on Linux, `F_FULLFSYNC` on macOS, and
 //! `FlushFileBuffers` on Windows.
 
-#[cfg_attr(unix, path = "unix.rs")]
-#[cfg_attr(windows, path = "windows.rs")]
-mod calls;
+#[cfg(unix)]
+mod unix;
+#[cfg(windows)]
+mod windows;
 
-pub use calls::*;
+#[cfg(unix)]
+pub use unix::*;
+#[cfg(windows)]
+pub use windows::*;
