@@ -51,7 +51,7 @@ impl Loaded {
 
 impl Polling for Eureka {
     fn has_clients_of(&self, service: &ServiceKey, now: Instant) -> bool {
-        // A drain asks this, and counts the time until the clients have asked again from now on.
+        // A drain calls this, and then waits until the clients have fetched a list. That list must show the change.
         self.registry.show_changes_of(service);
         Eureka::has_clients_of(self, service, now)
     }

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Lists are used again for one second for each of this many instances, whatever changes. A large registry changes all the time,
+/// A list is reused for `instances / INSTANCES_PER_SECOND` seconds, even if services change. A large registry changes all the time,
 /// and writing a list for each request would keep a processor busy.
 const INSTANCES_PER_SECOND: usize = 5_000;
 const REUSE_SECONDS_MAX: usize = 5;

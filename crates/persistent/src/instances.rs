@@ -52,7 +52,7 @@ impl Instances {
     pub fn except<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a Arc<Instance>> {
         let mut others = other.unshared(self).peekable();
         self.unshared(other).filter(move |instance| {
-            // Most are the same value, which saves reading their keys from memory.
+            // Both sides share most instances. Comparing their addresses is faster than reading their keys.
             if others.next_if(|other| Arc::ptr_eq(other, instance)).is_some() {
                 return false;
             }

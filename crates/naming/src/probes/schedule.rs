@@ -43,7 +43,7 @@ pub(crate) struct Verdict {
 /// there until their time comes.
 pub(crate) struct Schedule {
     limits: Limits,
-    /// Neither is one hash table of all targets, which would stop the thread each time that it grows.
+    /// One hash table of all targets would block the thread each time it grows. So this is a tree, and `ids` has a table for each service.
     targets: BTreeMap<TargetId, Target>,
     ids: HashMap<ServiceKey, HashMap<InstanceKey, TargetId>>,
     due: BinaryHeap<Reverse<(Instant, TargetId)>>,

@@ -28,7 +28,7 @@ const GRPC_CLIENTS: usize = 450;
 const BEATING_CLIENTS: usize = 1_000;
 const PUSHES_PER_SECOND: f64 = 100.0;
 const FILES: u64 = 475;
-/// They wait for each other. With more, slow answers would make instances expire whose real clients beat in time.
+/// The beats on one connection wait for each other. With too many, one slow answer would make other instances expire.
 const BEATS_PER_CONNECTION: usize = 50;
 const KILLED: u64 = 3;
 const DOWN: Duration = Duration::from_secs(10);
