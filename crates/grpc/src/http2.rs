@@ -8,6 +8,7 @@ use crate::frame::{Code, Status};
 use crate::lifecycle::EndReason;
 use crate::registry::{ConnectionGuard, ConnectionRegistry};
 use crate::response::ResponseBody;
+use crate::socket::Socket;
 use crate::wakeup::Wakeup;
 use crate::{stream, unary};
 use futures_util::future::{BoxFuture, Either};
@@ -23,13 +24,10 @@ use muster_net::tls;
 use parking_lot::Mutex;
 use std::convert::Infallible;
 use std::future::{Future, Ready, poll_fn, ready};
-use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{Sleep, sleep};
 
@@ -78,11 +76,7 @@ pub(crate) async fn serve(registry: Arc<ConnectionRegistry>, socket: TcpStream, 
             return;
         }
     };
-    let abort = Arc::new(AtomicBool::new(false));
-    let socket = Socket {
-        stream: socket,
-        abort: abort.clone(),
-    };
+    let (of_protocol, socket) = Socket::pair(socket);
     let calls = NewCalls::default();
     let service = {
         let (registry, connection, calls) = (registry.clone(), connection.clone(), calls.clone());
@@ -98,11 +92,11 @@ pub(crate) async fn serve(registry: Arc<ConnectionRegistry>, socket: TcpStream, 
         .max_header_list_size(HEADER_BYTES_MAX)
         .keep_alive_interval(PING_AFTER)
         .keep_alive_timeout(PING_TIMEOUT)
-        .serve_connection(TokioIo::new(socket), service);
+        .serve_connection(TokioIo::new(of_protocol), service);
     // Boxed once: otherwise every future that contains it would reserve space for it.
     let protocol = Box::pin(protocol);
 
-    if let Err(error) = run(protocol, &calls, &connection, &abort).await {
+    if let Err(error) = run(protocol, socket, &calls, &connection).await {
         tracing::debug!(client_id = %connection.name, %error, "connection ended with an error");
         if error.is_timeout() {
             guard.reason = EndReason::Silent;
@@ -115,9 +109,9 @@ pub(crate) async fn serve(registry: Arc<ConnectionRegistry>, socket: TcpStream, 
 /// Drives the protocol and its calls until both have ended, the connection breaks, or the time to close it is over.
 async fn run<P: Protocol>(
     mut protocol: Pin<Box<P>>,
+    socket: Socket<tls::Stream>,
     calls: &NewCalls,
     connection: &Connection,
-    abort: &AtomicBool,
 ) -> Result<(), hyper::Error> {
     let mut running = FuturesUnordered::new();
     let mut deadline: Option<CloseDeadline> = None;
@@ -134,7 +128,10 @@ async fn run<P: Protocol>(
             }
             Some(deadline) => {
                 if let Poll::Ready(is_idle) = deadline.poll(context, running.is_empty()) {
-                    abort.store(!is_idle, Ordering::Relaxed);
+                    if !is_idle {
+                        // The client did not let the connection end in time, so it is reset.
+                        socket.discard_unread();
+                    }
                     return Poll::Ready(Ok(()));
                 }
             }
@@ -154,6 +151,10 @@ async fn run<P: Protocol>(
             if let Some(mut of_protocol) = protocol_wakeup.take() {
                 if let Poll::Ready(ended) = protocol.as_mut().poll(&mut of_protocol) {
                     return Poll::Ready(ended);
+                }
+                if let Poll::Ready(Err(error)) = socket.poll_send(&mut of_protocol) {
+                    tracing::debug!(client_id = %connection.name, %error, "cannot write to the connection");
+                    return Poll::Ready(Ok(()));
                 }
                 for call in std::mem::take(&mut *calls.0.lock()) {
                     running.push(call);
@@ -202,7 +203,7 @@ trait Protocol: Future<Output = Result<(), hyper::Error>> {
     fn begin_shutdown(self: Pin<&mut Self>);
 }
 
-impl<S> Protocol for http2::Connection<TokioIo<Socket>, S, NewCalls>
+impl<S> Protocol for http2::Connection<TokioIo<Socket<tls::Stream>>, S, NewCalls>
 where
     S: hyper::service::HttpService<Incoming, ResBody = ResponseBody>,
     Self: Future<Output = Result<(), hyper::Error>>,
@@ -259,55 +260,5 @@ fn route(
             Err(status) => at_once(ResponseBody::error(status)),
         },
         _ => at_once(ResponseBody::error(Status::new(Code::Unimplemented, "no such method"))),
-    }
-}
-
-/// The socket. It is reset instead of closed if the client did not let the connection end in time.
-struct Socket {
-    stream: tls::Stream,
-    abort: Arc<AtomicBool>,
-}
-
-impl Drop for Socket {
-    fn drop(&mut self) {
-        if self.abort.load(Ordering::Relaxed) {
-            self.stream.discard_unread();
-        }
-    }
-}
-
-impl AsyncRead for Socket {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_read(context, buffer)
-    }
-}
-
-impl AsyncWrite for Socket {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(context, bytes)
-    }
-
-    fn poll_write_vectored(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        parts: &[io::IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(context, parts)
-    }
-
-    fn is_write_vectored(&self) -> bool {
-        self.stream.is_write_vectored()
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(context)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(context)
     }
 }

@@ -43,6 +43,7 @@ mod sender;
 mod server;
 mod setup;
 mod silence_guard;
+mod socket;
 mod stream;
 mod unary;
 mod unread_responses;
