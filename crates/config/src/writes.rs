@@ -251,12 +251,13 @@ impl Store {
         rules::check(draft, self.limits().content_bytes_max)
     }
 
-    /// Checks that the store has room for the changes.
-    pub(crate) fn check_room(&self, changes: &[Change<'_>]) -> Result<(), Error> {
+    /// Checks that the store has room for the changes. Returns whether any of them stores a new record.
+    pub(crate) fn check_room(&self, changes: &[Change<'_>]) -> Result<bool, Error> {
         let table = self.persistent().table();
         let sized = |change: &Change<'_>| Some((change.stored.key(), change.bytes(&table)?));
         let sizes: Vec<_> = changes.iter().filter_map(sized).collect();
-        self.usage().lock().check(&sizes, self.limits())
+        self.usage().lock().check(&sizes, self.limits())?;
+        Ok(!sizes.is_empty())
     }
 
     /// Writes changes, of which the last one publishes `draft`.
@@ -297,7 +298,7 @@ impl Store {
 
     /// Writes changes in one command, and returns whether anything has changed. The caller has checked the permissions.
     async fn write(&self, context: &Context, author: Option<&str>, changes: Vec<Change<'_>>) -> Result<bool, Error> {
-        self.check_room(&changes)?;
+        let stores = self.check_room(&changes)?;
         let audit = |(name, key): &(&'static str, &ConfigKey)| self.naming().audit(context, name, resource(key));
         let audited: Vec<_> = changes.iter().map(|change| (change.audited_as, change.key)).collect();
         let changes: Vec<_> = changes.into_iter().map(|change| change.stored).collect();
@@ -305,8 +306,8 @@ impl Store {
         // Applications publish the same again when they start. These publications would hide the changes.
         let is_news = {
             let table = self.persistent().table();
-            let is_news = |change: &ConfigChange| change.put.is_none() || table.changed_record(change).is_some();
-            changes.iter().all(|change| table.allows(change)) && changes.iter().any(is_news)
+            let removes = changes.iter().any(|change| change.put.is_none());
+            (stores || removes) && changes.iter().all(|change| table.allows(change))
         };
         let mut records: Vec<_> = audited.iter().filter(|_| is_news).map(audit).collect();
         let write = ConfigWrite {

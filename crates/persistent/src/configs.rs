@@ -213,8 +213,9 @@ impl Writer<'_> {
         let (name, changed_before) = (&change.name, self.changed.len());
         if let Some(record) = self.table.changed_record(change) {
             let record = self.numbered(name, record);
-            self.archive(name, &change.key());
-            self.put(change.key(), record.encode_to_vec().into());
+            let key = change.key();
+            self.archive(name, &key);
+            self.put(key, record.encode_to_vec().into());
         } else if change.put.is_none() {
             if change.gray.is_none() {
                 let prefix = format!("{GRAYS}{name}/");
@@ -248,9 +249,8 @@ impl Writer<'_> {
 
     /// Signs a record, and gives it the next number of its configuration.
     fn numbered(&self, name: &str, record: ConfigRecord) -> ConfigRecord {
-        let prefix = format!("{HISTORY}{name}/");
-        let archived = self.table.starting_with(&prefix).last();
-        let archived = archived.and_then(|(_, stored)| StoredConfig::decode(stored));
+        let archived = self.table.last_in(&format!("{HISTORY}{name}"));
+        let archived = archived.and_then(StoredConfig::decode);
         let current = self.table.gray_configs(name).into_iter().chain(self.table.config(name));
         let last = current.chain(archived).map(|stored| stored.record.version).max();
         self.write.signed(ConfigRecord {
@@ -274,11 +274,15 @@ impl Writer<'_> {
         let mut rows: Vec<_> = rows
             .map(|(key, row)| (row.revision, key, row.history_bytes(key)))
             .collect();
-        rows.sort_unstable();
         let (mut count, mut bytes) = (rows.len(), rows.iter().map(|(.., bytes)| bytes).sum::<u64>());
+        let fits = |count, bytes| count <= ROWS_MAX && bytes <= self.write.history_bytes_max / SHARES;
+        if fits(count, bytes) {
+            return;
+        }
+        rows.sort_unstable();
         let mut dropped = Vec::new();
         for (revision, key, size) in rows {
-            if revision == self.index || (count <= ROWS_MAX && bytes <= self.write.history_bytes_max / SHARES) {
+            if revision == self.index || fits(count, bytes) {
                 break;
             }
             (count, bytes) = (count - 1, bytes - size);

@@ -141,6 +141,14 @@ impl KeyValues {
             .take_while(move |(key, _)| key.starts_with(prefix))
     }
 
+    /// Returns the value of the last key that starts with `folder` and a slash.
+    pub(crate) fn last_in(&self, folder: &str) -> Option<&KeyValue> {
+        // `0` is the character after the slash.
+        let (first, end) = (format!("{folder}/"), format!("{folder}0"));
+        let range = (Bound::Included(&*first), Bound::Excluded(&*end));
+        self.values.range::<str, _>(range).next_back().map(|(_, value)| value)
+    }
+
     /// Applies a transaction. Returns the keys that it has changed.
     pub(crate) fn apply(
         &mut self,
@@ -186,7 +194,7 @@ impl KeyValues {
     }
 
     pub(crate) fn insert(&mut self, key: Arc<str>, value: KeyValue) {
-        self.remove(&key);
+        self.discount(&key);
         self.bytes += bytes_of(&key, &value);
         if is_config(&key) {
             self.config_bytes += bytes_of(&key, &value);
@@ -200,7 +208,12 @@ impl KeyValues {
     }
 
     pub(crate) fn remove(&mut self, key: &str) -> bool {
-        let Some(held) = self.values.get(key) else {
+        self.discount(key) && self.values.remove_mut(key)
+    }
+
+    /// Takes the value of `key` out of the sizes, the hash and the order of the history. Returns whether there is one.
+    fn discount(&mut self, key: &str) -> bool {
+        let Some((key, held)) = self.values.get_key_value(key) else {
             return false;
         };
         self.bytes -= bytes_of(key, held);
@@ -209,10 +222,10 @@ impl KeyValues {
         }
         if key.starts_with(HISTORY) {
             self.history_bytes -= held.history_bytes(key);
-            self.history.remove_mut(&(held.revision, Arc::from(key)));
+            self.history.remove_mut(&(held.revision, Arc::clone(key)));
         }
         self.hash -= state_hash::of_key_value(key, &held.value, held.revision);
-        self.values.remove_mut(key)
+        true
     }
 }
 
@@ -305,6 +318,18 @@ mod tests {
         }
         let keys: Vec<&str> = table.starting_with("a/").map(|(key, _)| &**key).collect();
         assert_eq!(keys, ["a/1", "a/2"]);
+    }
+
+    #[test]
+    fn the_last_key_in_a_folder_is_never_that_of_a_neighbour() {
+        let mut table = KeyValues::default();
+        for (index, key) in (1..).zip(["a", "a.b/9", "a/1", "a/2", "a0", "a0/9", "c/1"]) {
+            put(&mut table, index, key, key);
+        }
+        let last = |folder| table.last_in(folder).map(|stored| &stored.value[..]);
+        assert_eq!(last("a"), Some(&b"a/2"[..]));
+        assert_eq!(last("c"), Some(&b"c/1"[..]));
+        assert_eq!([last(""), last("b"), last("d")], [None; 3]);
     }
 
     #[test]
