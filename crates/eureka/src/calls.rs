@@ -1,9 +1,10 @@
-//! The calls of Eureka's protocol. Each reads its request, makes one call to the naming service, and words the answer.
+//! The calls of Eureka's protocol. Each reads its request, makes one call to the naming service, and words the answer. Lists
+//! are in [`crate::lists`].
 
 use crate::answer::{Answer, Format, Refusal};
 use crate::body::{self, SentBody};
 use crate::entry::Action::Deleted;
-use crate::entry::{Entry, Filter};
+use crate::entry::Entry;
 use crate::heartbeats::Heartbeats;
 use crate::overview::{self, Cluster};
 use crate::placing::{self, StatusChange};
@@ -11,17 +12,15 @@ use crate::progress::Progress;
 use crate::registration::{Registration, time_ms};
 use crate::registry::Registry;
 use crate::render;
-use crate::rendered::List;
-use crate::snapshot::{Snapshot, is_shown};
+use crate::snapshot::Snapshot;
 use crate::status::Status;
-use bytes::Bytes;
 use muster_membership::View;
 use muster_model::{Action, InstanceEdit, MetadataEdit, Resource, ServiceKey};
 use muster_naming::{Context, Error, Naming};
 use muster_runtime::blocking;
 use muster_wire::Form;
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
@@ -34,11 +33,6 @@ const LOOK_PAUSES_MS: [u64; 6] = [10, 20, 40, 80, 160, 320];
 const CANCELLED_AMONG: usize = 1_000;
 /// An instance is removed within this time after the end of its lease, unless something holds it.
 const REMOVED_WITHIN_MS: u64 = 5_000;
-/// In this time after the start, the registry has not seen all changes that a client may have missed. Clients ask every 30 s.
-/// They come to this node when another member has not answered them.
-const WARM_UP: Duration = Duration::from_secs(120);
-/// Clients that ask every 30 s have asked at least once in this time.
-const ASKED_WITHIN: Duration = Duration::from_secs(60);
 
 /// A request, as far as all calls need it.
 pub struct Request<'a> {
@@ -51,7 +45,7 @@ pub struct Request<'a> {
 
 impl Request<'_> {
     /// The name of an application in the path, which may have any case.
-    fn app(&self) -> String {
+    pub(crate) fn app(&self) -> String {
         self.form.verbatim("app").unwrap_or_default().to_uppercase()
     }
 
@@ -66,6 +60,11 @@ impl Request<'_> {
         };
         checked.map_err(Refusal::Naming)
     }
+
+    /// Checks that the caller may read something in the registry.
+    pub(crate) fn check_read(&self) -> Result<(), Refusal> {
+        self.check(Action::Read, Resource::Namespace(&placing::namespace()))
+    }
 }
 
 /// Answers Eureka clients on this node.
@@ -73,10 +72,10 @@ pub struct Eureka {
     pub(crate) registry: Registry,
     /// Held from the choice of an address until it is registered, so that two ids do not both take a free one.
     pub(crate) placing: tokio::sync::Mutex<()>,
-    started: Instant,
+    pub(crate) started: Instant,
     heartbeats: Heartbeats,
     /// The second after the start in which a client has last asked for a list. The first one is 1, and 0 means never.
-    asked_s: AtomicU64,
+    pub(crate) asked_s: AtomicU64,
     /// The Eureka servers that this cluster replaces. Not set if there are none.
     pub(crate) servers: OnceLock<Vec<Arc<Progress>>>,
 }
@@ -102,13 +101,6 @@ impl Eureka {
             tracing::error!(%error, "cannot read the services for Eureka clients");
         }
         eureka
-    }
-
-    /// Whether clients have asked this node lately for lists that contain the service. They learn of a change only when they ask again.
-    pub fn has_clients_of(&self, service: &ServiceKey, now: Instant) -> bool {
-        let asked_s = self.asked_s.load(Ordering::Relaxed);
-        let running = now.saturating_duration_since(self.started);
-        is_shown(service) && asked_s > 0 && running < Duration::from_secs(asked_s) + ASKED_WITHIN
     }
 
     /// Whether Eureka servers outside of this cluster may send what their clients do.
@@ -229,85 +221,6 @@ impl Eureka {
         edited(request, &entry, edit).await
     }
 
-    /// The list for `GET apps/delta`, for a request that was received at this time.
-    pub fn changes(&self, received: Instant) -> List {
-        let is_warm = received.saturating_duration_since(self.started) >= WARM_UP;
-        if is_warm {
-            List::Changes
-        } else {
-            List::EverythingAsChanges
-        }
-    }
-
-    /// The version of the registry with every change that was acknowledged before the call.
-    pub fn version(&self) -> u64 {
-        self.registry.current().version
-    }
-
-    /// Returns a list that was already written for a caller with the same permissions. `None` if it has to be written.
-    ///
-    /// # Errors
-    /// [`Refusal`].
-    pub fn written(&self, request: &Request<'_>, list: List) -> Result<Option<Answer>, Refusal> {
-        request.check(Action::Read, Resource::Namespace(&placing::namespace()))?;
-        let snapshot = self.registry.for_lists(request.context.received);
-        self.asked(request);
-        let permissions = &request.context.caller.permissions;
-        let body = snapshot.rendered.get(list, request.format, permissions);
-        Ok(body.map(|body| request.format.answer(body)))
-    }
-
-    /// Writes a list, which can take long, and keeps it for others. `count` counts the memory of its bytes until they are dropped, and
-    /// returns `None` if there is no room.
-    ///
-    /// `version` is that of the registry when the request came. A list that was written since then is used again, even if there are
-    /// newer changes. Otherwise, each of many waiting requests would need a list of its own while services change all the time.
-    ///
-    /// # Errors
-    /// [`Refusal`].
-    pub fn write(
-        &self,
-        request: &Request<'_>,
-        list: List,
-        version: u64,
-        count: impl FnOnce(Bytes) -> Option<Bytes>,
-    ) -> Result<Answer, Refusal> {
-        request.check(Action::Read, Resource::Namespace(&placing::namespace()))?;
-        let (snapshot, format) = (self.registry.since(version, request.context.received), request.format);
-        let permissions = &request.context.caller.permissions;
-        if let Some(body) = snapshot.rendered.get(list, format, permissions) {
-            return Ok(format.answer(body));
-        }
-        let visible = request.naming.visible(request.context);
-        let is_visible = |entry: &Entry| visible.contains(&entry.service);
-        let filter: Option<Filter<'_>> = if visible.is_everything() {
-            None
-        } else {
-            Some(&is_visible)
-        };
-        let body = count(render::list(&snapshot, list, format, filter));
-        let body = body.ok_or_else(|| Error::Full("too many long lists are sent at the same time".to_owned()))?;
-        snapshot.rendered.keep(list, format, permissions, body.clone());
-        Ok(format.answer(body))
-    }
-
-    /// `GET apps/{app}`.
-    ///
-    /// # Errors
-    /// [`Refusal`].
-    pub fn application(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
-        let (name, format) = (request.app(), request.format);
-        let snapshot = self.registry.current();
-        let visible = request.naming.visible(request.context);
-        let entries = snapshot.app(&name).iter();
-        let shown: Vec<_> = entries.filter(|entry| visible.contains(&entry.service)).collect();
-        if shown.is_empty() {
-            return Err(unknown(request, &name, Action::Read));
-        }
-        self.asked(request);
-        Ok(format.answer(render::application(&name, &shown, format)))
-    }
-
     /// `GET apps/{app}/{id}`.
     ///
     /// # Errors
@@ -333,20 +246,6 @@ impl Eureka {
         let mut found = found.filter(|entry| visible.contains(&entry.service));
         let entry = found.next().ok_or(Refusal::NotFound)?;
         Ok(request.format.answer(render::instance(entry, request.format)))
-    }
-
-    /// `GET vips/{vip}` and `GET svips/{vip}`: the instances behind a virtual host.
-    ///
-    /// # Errors
-    /// [`Refusal`].
-    pub fn virtual_host(&self, request: &Request<'_>, is_secure: bool) -> Result<Answer, Refusal> {
-        let name = request.form.verbatim("vip").unwrap_or_default();
-        let snapshot = self.readable(request)?;
-        self.asked(request);
-        let visible = request.naming.visible(request.context);
-        let named = |entry: &&Arc<Entry>| entry.is_named(name, is_secure) && visible.contains(&entry.service);
-        let body = render::selection(snapshot.entries().filter(named), request.format);
-        Ok(request.format.answer(body))
     }
 
     /// `GET serverinfo/statusoverrides`: the status that an operator has set, by the id of the instance.
@@ -405,20 +304,14 @@ impl Eureka {
         }
     }
 
-    /// Notes that a client has asked for a list.
-    fn asked(&self, request: &Request<'_>) {
-        self.asked_s
-            .store(self.running(request).as_secs() + 1, Ordering::Relaxed);
-    }
-
     /// How long Eureka clients had been answered when a request came.
-    fn running(&self, request: &Request<'_>) -> Duration {
+    pub(crate) fn running(&self, request: &Request<'_>) -> Duration {
         request.context.received.saturating_duration_since(self.started)
     }
 
     /// The registry, for a caller that may read something in it.
-    fn readable(&self, request: &Request<'_>) -> Result<Arc<Snapshot>, Refusal> {
-        request.check(Action::Read, Resource::Namespace(&placing::namespace()))?;
+    pub(crate) fn readable(&self, request: &Request<'_>) -> Result<Arc<Snapshot>, Refusal> {
+        request.check_read()?;
         Ok(self.registry.current())
     }
 

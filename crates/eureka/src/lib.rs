@@ -30,6 +30,7 @@ mod details;
 mod endpoints;
 mod entry;
 mod heartbeats;
+mod lists;
 mod loaded;
 mod names;
 mod overview;

@@ -51,8 +51,10 @@ impl Loaded {
 
 impl Polling for Eureka {
     fn has_clients_of(&self, service: &ServiceKey, now: Instant) -> bool {
-        // A drain calls this, and then waits until the clients have fetched a list. That list must show the change.
-        self.registry.show_changes_of(service);
         Eureka::has_clients_of(self, service, now)
+    }
+
+    fn show_changes_of(&self, service: &ServiceKey) {
+        self.registry.show_changes_of(service);
     }
 }

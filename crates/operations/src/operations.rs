@@ -16,6 +16,9 @@ use std::time::Instant;
 pub trait Polling: Send + Sync {
     /// Whether some have asked this node lately for lists that contain the service.
     fn has_clients_of(&self, service: &ServiceKey, now: Instant) -> bool;
+
+    /// Lets every list from now on show the present state of the service.
+    fn show_changes_of(&self, service: &ServiceKey);
 }
 
 /// The DNS server of this node.

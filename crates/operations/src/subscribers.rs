@@ -218,9 +218,11 @@ fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Resul
         head.shows |= operations
             .dns()
             .is_some_and(|dns| dns.is_cached(service, &query.addresses, now));
-        head.polled = operations
-            .polling()
-            .is_some_and(|polling| polling.has_clients_of(service, now));
+        if let Some(polling) = operations.polling() {
+            // A drain then waits until these clients have fetched a list. That list must show the change.
+            polling.show_changes_of(service);
+            head.polled = polling.has_clients_of(service, now);
+        }
     }
     let Some((service, since_ms)) = service.zip(query.since_ms) else {
         let subscribers = local(naming.push(), query);

@@ -1,0 +1,128 @@
+//! The calls for lists of instances, which Eureka clients repeat all the time.
+
+use crate::answer::{Answer, Refusal};
+use crate::calls::{Eureka, Request, unknown};
+use crate::entry::{Entry, Filter};
+use crate::render;
+use crate::rendered::List;
+use crate::snapshot::is_shown;
+use bytes::Bytes;
+use muster_model::{Action, ServiceKey};
+use muster_naming::Error;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+/// In this time after the start, the registry has not seen all changes that a client may have missed. Clients ask every 30 s.
+/// They come to this node when another member has not answered them.
+const WARM_UP: Duration = Duration::from_secs(120);
+/// Clients that ask every 30 s have asked at least once in this time.
+const ASKED_WITHIN: Duration = Duration::from_secs(60);
+
+impl Eureka {
+    /// Whether clients have asked this node lately for lists that contain the service. They learn of a change only when they ask again.
+    pub fn has_clients_of(&self, service: &ServiceKey, now: Instant) -> bool {
+        let asked_s = self.asked_s.load(Ordering::Relaxed);
+        let running = now.saturating_duration_since(self.started);
+        is_shown(service) && asked_s > 0 && running < Duration::from_secs(asked_s) + ASKED_WITHIN
+    }
+
+    /// The list for `GET apps/delta`, for a request that was received at this time.
+    pub fn changes(&self, received: Instant) -> List {
+        let is_warm = received.saturating_duration_since(self.started) >= WARM_UP;
+        if is_warm {
+            List::Changes
+        } else {
+            List::EverythingAsChanges
+        }
+    }
+
+    /// The version of the registry with every change that was acknowledged before the call.
+    pub fn version(&self) -> u64 {
+        self.registry.current().version
+    }
+
+    /// Returns a list that was already written for a caller with the same permissions. `None` if it has to be written.
+    ///
+    /// # Errors
+    /// [`Refusal`].
+    pub fn written(&self, request: &Request<'_>, list: List) -> Result<Option<Answer>, Refusal> {
+        request.check_read()?;
+        let snapshot = self.registry.for_lists(request.context.received);
+        self.asked(request);
+        let permissions = &request.context.caller.permissions;
+        let body = snapshot.rendered.get(list, request.format, permissions);
+        Ok(body.map(|body| request.format.answer(body)))
+    }
+
+    /// Writes a list, which can take long, and keeps it for others. `count` counts the memory of its bytes until they are dropped, and
+    /// returns `None` if there is no room.
+    ///
+    /// `version` is that of the registry when the request came. A list that was written since then is used again, even if there are
+    /// newer changes. Otherwise, each of many waiting requests would need a list of its own while services change all the time.
+    ///
+    /// # Errors
+    /// [`Refusal`].
+    pub fn write(
+        &self,
+        request: &Request<'_>,
+        list: List,
+        version: u64,
+        count: impl FnOnce(Bytes) -> Option<Bytes>,
+    ) -> Result<Answer, Refusal> {
+        request.check_read()?;
+        let (snapshot, format) = (self.registry.since(version, request.context.received), request.format);
+        let permissions = &request.context.caller.permissions;
+        if let Some(body) = snapshot.rendered.get(list, format, permissions) {
+            return Ok(format.answer(body));
+        }
+        let visible = request.naming.visible(request.context);
+        let is_visible = |entry: &Entry| visible.contains(&entry.service);
+        let filter: Option<Filter<'_>> = if visible.is_everything() {
+            None
+        } else {
+            Some(&is_visible)
+        };
+        let body = count(render::list(&snapshot, list, format, filter));
+        let body = body.ok_or_else(|| Error::Full("too many long lists are sent at the same time".to_owned()))?;
+        snapshot.rendered.keep(list, format, permissions, body.clone());
+        Ok(format.answer(body))
+    }
+
+    /// `GET apps/{app}`.
+    ///
+    /// # Errors
+    /// [`Refusal`].
+    pub fn application(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
+        let (name, format) = (request.app(), request.format);
+        let snapshot = self.registry.current();
+        let visible = request.naming.visible(request.context);
+        let entries = snapshot.app(&name).iter();
+        let shown: Vec<_> = entries.filter(|entry| visible.contains(&entry.service)).collect();
+        if shown.is_empty() {
+            return Err(unknown(request, &name, Action::Read));
+        }
+        self.asked(request);
+        Ok(format.answer(render::application(&name, &shown, format)))
+    }
+
+    /// `GET vips/{vip}` and `GET svips/{vip}`: the instances behind a virtual host.
+    ///
+    /// # Errors
+    /// [`Refusal`].
+    pub fn virtual_host(&self, request: &Request<'_>, is_secure: bool) -> Result<Answer, Refusal> {
+        let name = request.form.verbatim("vip").unwrap_or_default();
+        let snapshot = self.readable(request)?;
+        self.asked(request);
+        let visible = request.naming.visible(request.context);
+        let named = |entry: &&Arc<Entry>| entry.is_named(name, is_secure) && visible.contains(&entry.service);
+        let body = render::selection(snapshot.entries().filter(named), request.format);
+        Ok(request.format.answer(body))
+    }
+
+    /// Notes that a client has asked for a list.
+    fn asked(&self, request: &Request<'_>) {
+        self.asked_s
+            .store(self.running(request).as_secs() + 1, Ordering::Relaxed);
+    }
+}
