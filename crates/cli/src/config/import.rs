@@ -102,7 +102,7 @@ pub(super) async fn run(
     ) {
         (0, 0) => Ok(()),
         (0, conflicts) => {
-            bail!("{conflicts} configurations exist and differ; choose --policy overwrite or --policy skip")
+            bail!("configurations that exist and differ: {conflicts}; choose --policy overwrite or --policy skip")
         }
         (invalid, _) => bail!("{invalid} configurations are invalid"),
     }
