@@ -135,6 +135,8 @@ async fn follow(mut client: Client, config: Value, fetched: mpsc::UnboundedSende
                     }
                     if grpc::text_of(&message, "dataId").is_some() {
                         asked = Some((client.ask(&query)?, Instant::now()));
+                        // SDKs check only a connection on which they have sent nothing.
+                        checks.reset();
                     }
                 }
                 Event::Answered { request, ok } => {

@@ -28,6 +28,8 @@ const GRPC_CLIENTS: usize = 450;
 const BEATING_CLIENTS: usize = 1_000;
 const PUSHES_PER_SECOND: f64 = 100.0;
 const FILES: u64 = 475;
+/// The part of the fleet that one core can run with its share of the nodes.
+const PERCENT_PER_CORE: u64 = 7;
 /// The beats on one connection wait for each other. With too many, one slow answer would make other instances expire.
 const BEATS_PER_CONNECTION: usize = 50;
 const KILLED: u64 = 3;
@@ -37,10 +39,10 @@ const SETTLE: Duration = Duration::from_secs(15);
 
 #[derive(Args)]
 pub(crate) struct Fleet {
-    /// The size, in percent of 45,000 gRPC clients, 100,000 clients with beats, and 10,000 pushes a second. It is reduced to what
-    /// the limit of open files allows (ulimit -Hn): each percent needs 475
-    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u8).range(1..=200))]
-    percent: u8,
+    /// The size, in percent of 45,000 gRPC clients, 100,000 clients with beats, and 10,000 pushes a second. Default: 7 for each core, at
+    /// most 100. It is reduced to what the limit of open files allows (ulimit -Hn): each percent needs 475
+    #[arg(long, value_parser = clap::value_parser!(u8).range(1..=200))]
+    percent: Option<u8>,
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=1_440))]
     minutes: u64,
     #[command(flatten)]
@@ -55,7 +57,8 @@ impl Fleet {
         self.started.settings.push("access.mode=enforced".to_owned());
         let mut running = self.started.start(Peer::Muster).await?;
         let mut cluster = running.cluster.take().context("muster is a cluster")?;
-        let percent = (raise_open_files() / FILES).clamp(1, self.percent.into()) as usize;
+        let fitting = (std::thread::available_parallelism()?.get() as u64 * PERCENT_PER_CORE).min(100);
+        let percent = (raise_open_files() / FILES).clamp(1, self.percent.map_or(fitting, u64::from)) as usize;
         let (grpc, all) = (GRPC_CLIENTS * percent, (GRPC_CLIENTS + BEATING_CLIENTS) * percent);
         let world = Arc::new(World::new(&running, grpc, all));
         // A replacement is two changes, and each is pushed to the subscribers of its service.
