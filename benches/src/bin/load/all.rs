@@ -46,6 +46,7 @@ const PARTS: &[Part] = &[
         columns: &[
             SERVER,
             ("calls/s", "/outcome/per_second"),
+            ("of constant", "/of_constant"),
             ("CPU µs a call", "/outcome/server_cpu_us_per_call"),
         ],
         plot: Some(1),

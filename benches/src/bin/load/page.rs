@@ -59,11 +59,12 @@ pub(crate) fn write(
     )?)
 }
 
-/// Returns a value as text, a number with a decimal below 100 and with commas from 1,000 on.
+/// Returns a value as text, a number with two decimals below 1, with one below 100, and with commas from 1,000 on.
 pub(crate) fn cell(value: &Value) -> String {
     match (value, value.as_f64()) {
         (Value::Null, _) => "–".to_owned(),
         (Value::String(text), _) => text.clone(),
+        (_, Some(number)) if number.abs() < 1.0 && value.is_f64() => format!("{number:.2}"),
         (_, Some(number)) if number < 100.0 && value.is_f64() => format!("{number:.1}"),
         (_, Some(number)) => {
             let mut digits = format!("{number:.0}");
