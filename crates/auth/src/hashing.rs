@@ -1,7 +1,9 @@
-//! Runs the hashing of passwords on few threads of low priority, so that many logins do not slow down other requests.
+//! Runs the hashing of passwords on few threads, with a low priority if there are many, so that logins do not slow down other requests.
 
+use muster_runtime::{Clock, background, blocking};
+use parking_lot::Mutex;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -9,6 +11,10 @@ use tokio::time::timeout;
 const CORES_PER_THREAD: usize = 2;
 /// The most passwords that wait. They are served within about a minute on two cores.
 const WAITING_MAX: usize = 10_000;
+/// So many passwords in each period have the normal priority. With a low one, a single hash takes seconds on a machine that other
+/// programs keep busy, and Python's client gives up after three.
+const PROMPT_MAX: u32 = 16;
+const PROMPT_PERIOD: Duration = Duration::from_secs(10);
 
 /// Too many passwords are waiting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -17,15 +23,30 @@ pub(crate) struct Busy;
 pub(crate) struct Hashing {
     threads: Arc<Semaphore>,
     places: Semaphore,
+    clock: Clock,
+    /// The start of the current period, and the number of passwords in it.
+    prompt: Mutex<(Instant, u32)>,
 }
 
 impl Hashing {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(clock: Clock) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self {
             threads: Arc::new(Semaphore::new(cores.div_ceil(CORES_PER_THREAD))),
             places: Semaphore::new(WAITING_MAX),
+            prompt: Mutex::new((clock.now(), 0)),
+            clock,
         }
+    }
+
+    /// Counts a password that is hashed now. Returns whether it gets the normal priority.
+    fn is_prompt(&self, now: Instant) -> bool {
+        let (since, count) = &mut *self.prompt.lock();
+        if now.saturating_duration_since(*since) >= PROMPT_PERIOD {
+            (*since, *count) = (now, 0);
+        }
+        *count = count.saturating_add(1);
+        *count <= PROMPT_MAX
     }
 
     /// Waits for a thread and runs `work` on it, unless `known` has an answer by then.
@@ -43,12 +64,36 @@ impl Hashing {
             let _thread = thread;
             work()
         };
-        match known() {
+        let done = match known() {
             Some(answer) => Ok(answer),
-            None => muster_runtime::background(work).await.map_err(|error| {
-                tracing::error!(%error, "cannot hash a password");
-                Busy
-            }),
+            None if self.is_prompt(self.clock.now()) => blocking(work).await,
+            None => background(work).await,
+        };
+        done.map_err(|error| {
+            tracing::error!(%error, "cannot hash a password");
+            Busy
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn only_the_passwords_of_a_crowd_are_hashed_with_a_low_priority() {
+        let hashing = Hashing::new(Clock::system());
+        let is_low = || std::thread::current().name() == Some("muster-later");
+        let later = hashing.clock.now() + Duration::from_secs(3_600);
+        // A period that does not end during the test.
+        *hashing.prompt.lock() = (later, 0);
+        for number in 1..=PROMPT_MAX + 2 {
+            assert_eq!(
+                hashing.run(Duration::MAX, || None, is_low).await,
+                Ok(number > PROMPT_MAX)
+            );
         }
+        assert!(!hashing.is_prompt(later + PROMPT_PERIOD / 2));
+        assert!(hashing.is_prompt(later + PROMPT_PERIOD));
     }
 }
