@@ -28,7 +28,9 @@ pub(super) fn play(scene: &Scene, clients: &[&'static Client], report: &mut Repo
         let begun = Instant::now();
         let (result, detail) = match send(&mut programs, index, "register 70 1") {
             Ok(_) => ("fail", "it can register without the permission".to_owned()),
-            Err(error) => ("ok", error),
+            // A program that has ended or hangs gives an error, too.
+            Err(error) if send(&mut programs, index, "list").is_ok() => ("ok", error),
+            Err(error) => ("fail", format!("it cannot list either, after: {error}")),
         };
         report.push(Row {
             client: "access".to_owned(),

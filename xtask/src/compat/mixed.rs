@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use serde_json::Value;
 
 use super::program::{Output, first_port};
@@ -13,19 +13,24 @@ use super::steps::Client;
 /// Clients with pushes see a change at once, others poll every 10 s (`cacheMillis` of Nacos).
 const AGREED_WITHIN: Duration = Duration::from_secs(20);
 
-/// Spreads the clients over the nodes. Returns when all wait for commands.
+/// Spreads the clients over the nodes. Returns when all wait for commands, and fails if one ends before that.
 pub(super) fn start(scene: &Scene, clients: &[&'static Client]) -> Result<Programs> {
     let addresses = &scene.nodes.addresses;
-    let programs = scene.start(clients, "mixed", |index| {
+    let mut programs = scene.start(clients, "mixed", |index| {
         vec![addresses[index % addresses.len()].clone()]
     })?;
     // The start of the programs takes seconds, which must not be measured.
     let mut starting = clients.len();
     while starting > 0 {
-        let Some((_, output)) = programs.next() else { break };
-        starting -= usize::from(
-            matches!(output, Output::End) || matches!(&output, Output::Line(line) if line.get("ask").is_some()),
-        );
+        match programs.next() {
+            None => bail!("{starting} programs have not started in the time of the scenario"),
+            Some((who, Output::End)) => {
+                let program = &mut programs.all[who];
+                let early = format!("the {} program ended too early", program.client.label());
+                bail!(program.failure().unwrap_or(early));
+            }
+            Some((_, Output::Line(line))) => starting -= usize::from(line.get("ask").is_some()),
+        }
     }
     Ok(programs)
 }
