@@ -187,14 +187,15 @@ impl Plan {
     }
 }
 
-/// Calls a server in Java until its rate is stable: until three pieces in a row were at most 5 % faster than the best before them.
-/// `rate` calls it for the given time.
+/// Calls a server in Java until its rate is stable: until three pieces in a row were at most 5 % faster than the best before them,
+/// and for at least a quarter of `at_most`. `rate` calls it for the given time.
 ///
 /// # Errors
 /// Fails if `rate` does, or if the rate still rises after `at_most`.
 pub async fn warm_up<F: Future<Output = Result<f64>>>(at_most: Duration, rate: impl Fn(Duration) -> F) -> Result<()> {
     let (begun, mut best, mut stable) = (now(), 0.0, 0);
-    while stable < 3 {
+    // The rate can stand still for half a minute before the compiler gets to the code that matters.
+    while stable < 3 || begun.elapsed() < at_most / 4 {
         ensure!(
             begun.elapsed() < at_most,
             "the rate still rises after {at_most:?}; see --warming"

@@ -166,7 +166,7 @@ const PARTS: &[Part] = &[
 
 #[derive(Args)]
 pub(crate) struct All {
-    /// The parts to run. Default: all, which takes two hours. The others keep their figures
+    /// The parts to run. Default: all, which takes about 80 minutes. The others keep their figures
     #[arg(value_parser = clap::builder::PossibleValuesParser::new(PARTS.iter().map(|part| part.name)))]
     parts: Vec<String>,
     /// Runs nothing, and writes the page from the kept figures

@@ -182,7 +182,7 @@ struct Started {
     /// The folder with Spring Cloud's Eureka server, which tests/compat/install.sh eureka-server has installed
     #[arg(long, value_name = "DIR", default_value = "tests/compat/.cache/eureka-server")]
     eureka: PathBuf,
-    /// How long at most a server in Java is called until its rate is stable, in seconds. Java compiles its code meanwhile
+    /// How long at most a server in Java is called until its rate is stable, in seconds. It gets at least a quarter of this
     #[arg(long, default_value_t = 600, value_parser = clap::value_parser!(u64).range(30..=3_600))]
     warming: u64,
 }
