@@ -12,6 +12,8 @@ use muster_eureka::{Eureka, Format, List, Request, SentBody};
 use muster_model::{InstanceEdit, Kind};
 use muster_naming::Context;
 use muster_naming::testing::{Testbed, instance, key, service};
+use muster_operations::Operations;
+use muster_operations::subscribers::{Query, by_member};
 use muster_wire::Form;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -593,8 +595,11 @@ async fn the_list_of_a_large_registry_is_reused_for_a_second_unless_a_drain_wait
     register("s1", 6_001).await;
     assert!(!is_written_at(999) && is_written_at(1_000));
     register("s1", 6_002).await;
+    let operations = Operations::new(rig.bed.clock.clone(), String::new());
+    operations.wait_for(eureka.clone());
     for (drained, is_written) in [("s2", false), ("s1", true)] {
-        muster_operations::Polling::has_clients_of(&*eureka, &service(drained), begun.received);
+        let query = Query::exactly(&service(drained), Vec::new());
+        by_member(&operations, naming, &query, None).await.unwrap();
         assert_eq!(is_written_at(1_001), is_written, "{drained}");
     }
 }
