@@ -11,10 +11,10 @@ use tokio::time::timeout;
 const CORES_PER_THREAD: usize = 2;
 /// The most passwords that wait. They are served within about a minute on two cores.
 const WAITING_MAX: usize = 10_000;
-/// So many passwords in each period have the normal priority. With a low one, a single hash takes seconds on a machine that other
-/// programs keep busy, and Python's client gives up after three.
-const PROMPT_MAX: u32 = 16;
-const PROMPT_PERIOD: Duration = Duration::from_secs(10);
+/// The number of passwords in each period that are hashed with the normal priority. With a low priority, one hash can take seconds on
+/// a busy machine. Python's client waits only 3 s for a login.
+const NORMAL_PRIORITY_MAX: u32 = 16;
+const PERIOD: Duration = Duration::from_secs(10);
 
 /// Too many passwords are waiting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -25,7 +25,7 @@ pub(crate) struct Hashing {
     places: Semaphore,
     clock: Clock,
     /// The start of the current period, and the number of passwords in it.
-    prompt: Mutex<(Instant, u32)>,
+    period: Mutex<(Instant, u32)>,
 }
 
 impl Hashing {
@@ -34,19 +34,19 @@ impl Hashing {
         Self {
             threads: Arc::new(Semaphore::new(cores.div_ceil(CORES_PER_THREAD))),
             places: Semaphore::new(WAITING_MAX),
-            prompt: Mutex::new((clock.now(), 0)),
+            period: Mutex::new((clock.now(), 0)),
             clock,
         }
     }
 
     /// Counts a password that is hashed now. Returns whether it gets the normal priority.
-    fn is_prompt(&self, now: Instant) -> bool {
-        let (since, count) = &mut *self.prompt.lock();
-        if now.saturating_duration_since(*since) >= PROMPT_PERIOD {
+    fn gets_normal_priority(&self, now: Instant) -> bool {
+        let (since, count) = &mut *self.period.lock();
+        if now.saturating_duration_since(*since) >= PERIOD {
             (*since, *count) = (now, 0);
         }
         *count = count.saturating_add(1);
-        *count <= PROMPT_MAX
+        *count <= NORMAL_PRIORITY_MAX
     }
 
     /// Waits for a thread and runs `work` on it, unless `known` has an answer by then.
@@ -66,7 +66,7 @@ impl Hashing {
         };
         let done = match known() {
             Some(answer) => Ok(answer),
-            None if self.is_prompt(self.clock.now()) => blocking(work).await,
+            None if self.gets_normal_priority(self.clock.now()) => blocking(work).await,
             None => background(work).await,
         };
         done.map_err(|error| {
@@ -81,19 +81,19 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn only_the_passwords_of_a_crowd_are_hashed_with_a_low_priority() {
+    async fn only_the_passwords_over_the_limit_of_a_period_are_hashed_with_a_low_priority() {
         let hashing = Hashing::new(Clock::system());
         let is_low = || std::thread::current().name() == Some("muster-later");
         let later = hashing.clock.now() + Duration::from_secs(3_600);
         // A period that does not end during the test.
-        *hashing.prompt.lock() = (later, 0);
-        for number in 1..=PROMPT_MAX + 2 {
+        *hashing.period.lock() = (later, 0);
+        for number in 1..=NORMAL_PRIORITY_MAX + 2 {
             assert_eq!(
                 hashing.run(Duration::MAX, || None, is_low).await,
-                Ok(number > PROMPT_MAX)
+                Ok(number > NORMAL_PRIORITY_MAX)
             );
         }
-        assert!(!hashing.is_prompt(later + PROMPT_PERIOD / 2));
-        assert!(hashing.is_prompt(later + PROMPT_PERIOD));
+        assert!(!hashing.gets_normal_priority(later + PERIOD / 2));
+        assert!(hashing.gets_normal_priority(later + PERIOD));
     }
 }
