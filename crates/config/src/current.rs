@@ -1,54 +1,87 @@
 //! The versions of a configuration that clients get now.
 
 use crate::{Client, Entry, Gray};
+use bytes::Bytes;
 use muster_model::ConfigKey;
 use muster_persistent::KeyValues;
+use std::borrow::Borrow;
+use std::cell::LazyCell;
+use std::fmt;
+use std::sync::{Arc, OnceLock};
 
-/// The main content and the gray versions of a configuration at one moment.
+/// The main content and the gray versions of a configuration at one moment. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Current {
+pub struct Current(Arc<Versions>);
+
+#[derive(Debug)]
+struct Versions {
     name: String,
     /// In the order in which they are tried. The main content is the last one.
-    versions: Vec<Entry>,
+    all: Vec<Served>,
+}
+
+/// A version, and the response that contains it.
+pub struct Served {
+    pub entry: Entry,
+    response: OnceLock<Bytes>,
+}
+
+impl Served {
+    /// Returns the response for gRPC clients. They all share the one that `encode` has made for the first.
+    pub fn response(&self, encode: impl FnOnce(&Entry) -> Bytes) -> Bytes {
+        self.response.get_or_init(|| encode(&self.entry)).clone()
+    }
+}
+
+/// Leaves out the response, because contents have passwords.
+impl fmt::Debug for Served {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.entry.fmt(f)
+    }
 }
 
 impl Current {
     pub(crate) fn read(table: &KeyValues, key: &ConfigKey) -> Self {
         let name = key.to_string();
         let entry = |stored| Entry::new(&name, stored);
-        let mut versions: Vec<_> = table.gray_configs(&name).into_iter().map(entry).collect();
-        versions.sort_by(|a, b| a.gray.as_ref().map(Gray::order).cmp(&b.gray.as_ref().map(Gray::order)));
-        versions.extend(table.config(&name).map(entry));
-        Self { name, versions }
+        let mut grays: Vec<_> = table.gray_configs(&name).into_iter().map(entry).collect();
+        grays.sort_by(|a, b| a.gray.as_ref().map(Gray::order).cmp(&b.gray.as_ref().map(Gray::order)));
+        let served = |entry| Served {
+            entry,
+            response: OnceLock::new(),
+        };
+        let all = grays
+            .into_iter()
+            .chain(table.config(&name).map(entry))
+            .map(served)
+            .collect();
+        Self(Arc::new(Versions { name, all }))
     }
 
-    fn position(&self, client: &Client) -> Option<usize> {
-        let gets = |entry: &Entry| {
-            entry
-                .gray
-                .as_ref()
-                .is_none_or(|gray| gray.rule.matches(&self.name, client))
-        };
-        self.versions.iter().position(gets)
+    pub(crate) fn entries(&self) -> impl Iterator<Item = &Entry> {
+        self.0.all.iter().map(|served| &served.entry)
+    }
+
+    pub(crate) fn grays(&self) -> Vec<Entry> {
+        self.entries().filter(|entry| entry.gray.is_some()).cloned().collect()
+    }
+
+    /// Returns the version that a client gets. `client` is called only if there are gray versions.
+    pub fn served_to<C: Borrow<Client>>(&self, client: impl FnOnce() -> C) -> Option<&Served> {
+        let client = LazyCell::new(client);
+        self.0.all.iter().find(|served| {
+            let gray = served.entry.gray.as_ref();
+            gray.is_none_or(|gray| gray.rule.matches(&self.0.name, (*client).borrow()))
+        })
     }
 
     /// Returns the version that `client` gets.
     pub fn of(&self, client: &Client) -> Option<&Entry> {
-        self.position(client).map(|position| &self.versions[position])
+        self.served_to(|| client).map(|served| &served.entry)
     }
 
     /// Returns the MD5 of the version that `client` gets, or an empty text if it gets none.
     pub fn md5_of(&self, client: &Client) -> &str {
         self.of(client).map_or("", |entry| &entry.md5)
-    }
-
-    pub(crate) fn into_version_of(mut self, client: &Client) -> Option<Entry> {
-        self.position(client)
-            .map(|position| self.versions.swap_remove(position))
-    }
-
-    pub(crate) fn into_grays(mut self) -> Vec<Entry> {
-        self.versions.retain(|entry| entry.gray.is_some());
-        self.versions
     }
 }

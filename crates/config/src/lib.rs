@@ -25,6 +25,7 @@ mod import;
 mod listener;
 mod listeners;
 mod metrics;
+mod recent;
 mod rules;
 mod search;
 mod store;
@@ -36,7 +37,7 @@ mod writes;
 #[cfg(test)]
 mod tests;
 
-pub use current::Current;
+pub use current::{Current, Served};
 pub use entry::{Content, Entry};
 pub use error::Error;
 pub use existence::KeyEvents;

@@ -3,6 +3,7 @@
 use crate::current::Current;
 use crate::listeners::Listeners;
 use crate::metrics::{self, CONFIG_HISTORY_BYTES};
+use crate::recent::Recent;
 use crate::usage::Usage;
 use crate::{Client, Entry, Error, Limits};
 use muster_model::{Access, Action, ConfigKey, Resource};
@@ -47,6 +48,7 @@ struct Inner {
     limits: Limits,
     usage: Mutex<Usage>,
     listeners: Listeners,
+    recent: Recent,
 }
 
 impl Store {
@@ -62,6 +64,7 @@ impl Store {
             limits,
             usage: Mutex::default(),
             listeners: Listeners::default(),
+            recent: Recent::default(),
         };
         let store = Self { inner: Arc::new(inner) };
         store.read_all();
@@ -123,7 +126,7 @@ impl Store {
     /// # Errors
     /// [`Error::Denied`].
     pub fn query_as(&self, context: &Context, key: &ConfigKey, client: &Client) -> Result<Option<Entry>, Error> {
-        Ok(self.current(context, key)?.into_version_of(client))
+        Ok(self.current(context, key)?.of(client).cloned())
     }
 
     /// Returns the gray versions of a configuration, in the order in which they are tried.
@@ -131,7 +134,7 @@ impl Store {
     /// # Errors
     /// [`Error::Denied`].
     pub fn grays(&self, context: &Context, key: &ConfigKey) -> Result<Vec<Entry>, Error> {
-        Ok(self.current(context, key)?.into_grays())
+        Ok(self.current(context, key)?.grays())
     }
 
     /// Returns all versions of a configuration that clients get.
@@ -144,7 +147,7 @@ impl Store {
     }
 
     pub(crate) fn read_current(&self, key: &ConfigKey) -> Current {
-        Current::read(&self.persistent().table(), key)
+        self.inner.recent.read(&self.persistent().table(), key)
     }
 
     /// Whether lists for this caller show a configuration.
@@ -165,7 +168,12 @@ impl Store {
             return;
         };
         self.measure(path);
-        self.listeners().changed(&key, || self.read_current(&key));
+        self.tell_listeners(&key);
+    }
+
+    fn tell_listeners(&self, key: &ConfigKey) {
+        let current = || self.inner.recent.keep(&self.persistent().table(), key);
+        self.listeners().changed(key, current);
     }
 
     /// Brings the size of one version up to date. Its writer does this too, so that the next write is checked against it.
@@ -188,7 +196,7 @@ impl Store {
         CONFIG_HISTORY_BYTES.set(table.history_bytes() as i64);
         drop(usage);
         for key in self.listeners().keys() {
-            self.listeners().changed(&key, || self.read_current(&key));
+            self.tell_listeners(&key);
         }
     }
 }

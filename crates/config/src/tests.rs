@@ -1,7 +1,9 @@
 //! Tests of the store with the real replicated state, without Raft.
 
+use crate::recent;
 use crate::testing::store_with;
 use crate::{Client, Effect, Error, Expect, Gray, Limits, Listener, Operation, Policy, ROLLOUT, Rule, Search, Store};
+use bytes::Bytes;
 use muster_consensus::ProposeError;
 use muster_model::{
     Access, Action, Caller, ConfigDraft, ConfigId, ConfigKey, GroupName, NamespaceId, Permission, Permissions,
@@ -191,6 +193,78 @@ async fn writes_of_other_members_reach_listeners_and_the_sums() {
         .unwrap();
     assert_eq!(listener.changed().await, BTreeSet::from([key("a")]));
     assert!(matches!(rig.publish("b", "one", None).await, Err(Error::Full(_))));
+}
+
+/// The response that `client` gets for a configuration, if a response is its content.
+fn response(rig: &Rig, id: &str, client: &Client) -> Option<Bytes> {
+    let current = rig.store.current(&rig.bed.context(), &key(id)).unwrap();
+    let served = current.served_to(|| client)?;
+    Some(served.response(|entry| entry.content.to_string().into()))
+}
+
+fn is_shared(rig: &Rig, id: &str, client: &Client) -> bool {
+    let [first, second] = [(); 2].map(|()| response(rig, id, client).unwrap());
+    first.as_ptr() == second.as_ptr()
+}
+
+#[tokio::test]
+async fn the_listeners_of_a_change_share_one_response_for_each_version() {
+    let rig = Rig::start(Limits::default());
+    let (context, listener, usual) = (rig.bed.context(), rig.store.listener(), Client::default());
+    let blue = Client {
+        tag: "blue".to_owned(),
+        ..Client::default()
+    };
+    listen(&rig, &listener, &key("a"), "").unwrap();
+    rig.publish("a", "main", None).await.unwrap();
+    listener.changed().await;
+    assert!(is_shared(&rig, "a", &usual));
+
+    let (gray, content) = (Gray::tag("blue").unwrap(), draft("gray"));
+    rig.store
+        .publish_gray(&context, &key("a"), &gray, &content, Expect::Any)
+        .await
+        .unwrap();
+    rig.publish("without-listeners", "other", None).await.unwrap();
+    assert_eq!(response(&rig, "a", &usual).unwrap(), "main");
+    assert_eq!(response(&rig, "a", &blue).unwrap(), "gray");
+    assert!(is_shared(&rig, "a", &usual) && is_shared(&rig, "a", &blue));
+    assert!(!is_shared(&rig, "without-listeners", &usual));
+}
+
+#[tokio::test]
+async fn a_shared_response_is_never_older_than_an_acknowledged_write() {
+    let rig = Rig::start(Limits::default());
+    let (listener, client) = (rig.store.listener(), Client::default());
+    listen(&rig, &listener, &key("a"), "").unwrap();
+    rig.publish("a", "one", None).await.unwrap();
+    listener.changed().await;
+    assert_eq!(response(&rig, "a", &client).unwrap(), "one");
+    // From now on, only a reader can notice that the response is outdated.
+    drop(listener);
+    rig.publish("a", "two", None).await.unwrap();
+    assert_eq!(response(&rig, "a", &client).unwrap(), "two");
+    rig.remove("a").await.unwrap();
+    assert_eq!(response(&rig, "a", &client), None);
+}
+
+#[tokio::test]
+async fn the_shared_responses_are_limited_in_bytes() {
+    let rig = Rig::start(Limits::default());
+    let (listener, client) = (rig.store.listener(), Client::default());
+    let change = async |id: &str, letter: &str| {
+        listen(&rig, &listener, &key(id), &rig.md5(id)).unwrap();
+        let content = letter.repeat(recent::BYTES_MAX / 5);
+        rig.publish(id, &content, None).await.unwrap();
+        listener.changed().await;
+    };
+    for id in ["a", "b", "c", "d"] {
+        change(id, "x").await;
+    }
+    change("d", "y").await;
+    assert!(is_shared(&rig, "a", &client), "a new content replaces the old one");
+    change("e", "x").await;
+    assert!(is_shared(&rig, "e", &client) && !is_shared(&rig, "a", &client));
 }
 
 #[tokio::test]

@@ -140,7 +140,7 @@ impl Store {
         expect: Expect,
     ) -> Result<Published, Error> {
         self.check_draft(context, key, draft)?;
-        let held = self.read_current(key).into_grays();
+        let held = self.read_current(key).grays();
         if held.len() >= GRAYS_MAX && !held.iter().any(|entry| entry.is_gray(&gray.name)) {
             return Err(Error::TooManyGrays { max: GRAYS_MAX });
         }
@@ -233,7 +233,7 @@ impl Store {
     async fn gray_to_change(&self, context: &Context, key: &ConfigKey, name: &str) -> Result<Entry, Error> {
         self.check_write(context, key)?;
         self.persistent().read_barrier(context.deadline).await?;
-        let mut grays = self.read_current(key).into_grays().into_iter();
+        let mut grays = self.read_current(key).grays().into_iter();
         grays.find(|entry| entry.is_gray(name)).ok_or_else(|| no_gray(key))
     }
 

@@ -20,23 +20,24 @@ fn client(call: &Call<'_>, tag: Option<&str>) -> Client {
 /// `ConfigQueryRequest`.
 pub(super) fn query(call: &Call<'_>) -> HandlerResult {
     let ConfigRequest { key, tag } = ConfigRequest::decode(call.json)?;
-    let found = call
-        .configs
-        .query_as(&call.context, &key, &client(call, tag.as_deref()))?;
+    let current = call.configs.current(&call.context, &key)?;
+    let found = current.served_to(|| client(call, tag.as_deref()));
     if tag.is_none() {
-        let md5 = found.as_ref().map_or("", |entry| &entry.md5);
+        let md5 = found.map_or("", |found| &found.entry.md5);
         call.config_listeners.served(call.connection.id, &key, md5);
     }
     // A query with a tag does not fall back to the main content.
-    let found = found.filter(|entry| tag.is_none() || entry.gray.is_some());
-    let entry = found.ok_or_else(|| Failure::Typed(CONFIG_NOT_FOUND, "config data not exist".to_owned()))?;
-    Ok(config_query_response(&QueriedConfig {
-        content: &entry.content,
-        content_type: &entry.format,
-        md5: &entry.md5,
-        encrypted_data_key: &entry.data_key,
-        last_modified: entry.modified_ms,
-        beta: entry.is_beta(),
+    let found = found.filter(|found| tag.is_none() || found.entry.gray.is_some());
+    let found = found.ok_or_else(|| Failure::Typed(CONFIG_NOT_FOUND, "config data not exist".to_owned()))?;
+    Ok(found.response(|entry| {
+        config_query_response(&QueriedConfig {
+            content: &entry.content,
+            content_type: &entry.format,
+            md5: &entry.md5,
+            encrypted_data_key: &entry.data_key,
+            last_modified: entry.modified_ms,
+            beta: entry.is_beta(),
+        })
     }))
 }
 

@@ -1,0 +1,64 @@
+//! Keeps the configurations whose listeners were told of a change.
+//!
+//! They all ask for the content at the same time, and share one decoded copy and one encoded response.
+
+use crate::current::Current;
+use muster_model::ConfigKey;
+use muster_persistent::KeyValues;
+use parking_lot::Mutex;
+use std::collections::HashMap;
+use std::sync::{Arc, Weak};
+
+/// Limit on the bytes of the kept contents. A single configuration may exceed it. A response is as long as its content in JSON.
+pub(crate) const BYTES_MAX: usize = 8 << 20;
+/// What a key or a version is counted as, apart from its content.
+const OVERHEAD_BYTES: usize = 1_024;
+
+/// The configurations that have changed last, among those with listeners.
+#[derive(Default)]
+pub(crate) struct Recent(Mutex<Kept>);
+
+#[derive(Default)]
+struct Kept {
+    /// Each with the table that it was read from. Every write makes a new table, which cannot have the address of one in here.
+    by_key: HashMap<ConfigKey, (Weak<KeyValues>, Current)>,
+    bytes: usize,
+}
+
+impl Recent {
+    /// Returns the versions that `table` has of a configuration.
+    pub(crate) fn read(&self, table: &Arc<KeyValues>, key: &ConfigKey) -> Current {
+        let is_kept = match self.0.lock().by_key.get(key) {
+            Some((read_from, current)) if read_from.as_ptr() == Arc::as_ptr(table) => return current.clone(),
+            kept => kept.is_some(),
+        };
+        if is_kept {
+            self.keep(table, key)
+        } else {
+            Current::read(table, key)
+        }
+    }
+
+    /// Reads a configuration, and keeps it for the next readers. Forgets all others if there is no room.
+    pub(crate) fn keep(&self, table: &Arc<KeyValues>, key: &ConfigKey) -> Current {
+        let current = Current::read(table, key);
+        let mut kept = self.0.lock();
+        if let Some((_, replaced)) = kept.by_key.remove(key) {
+            kept.bytes -= bytes_of(&replaced);
+        }
+        if kept.bytes + bytes_of(&current) > BYTES_MAX {
+            *kept = Kept::default();
+        }
+        kept.bytes += bytes_of(&current);
+        kept.by_key
+            .insert(key.clone(), (Arc::downgrade(table), current.clone()));
+        current
+    }
+}
+
+fn bytes_of(current: &Current) -> usize {
+    let versions = current
+        .entries()
+        .map(|entry| OVERHEAD_BYTES + entry.content.clone().into_bytes().len());
+    OVERHEAD_BYTES + versions.sum::<usize>()
+}
