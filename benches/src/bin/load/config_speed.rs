@@ -40,6 +40,9 @@ pub(crate) struct ConfigSpeed {
     /// Each has a connection of its own
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     listeners: u64,
+    /// The length of the content that the listeners fetch
+    #[arg(long, default_value_t = CONTENT_BYTES as u64, value_parser = clap::value_parser!(u64).range(DIGITS as u64..=1_000_000))]
+    listened_bytes: u64,
     #[command(flatten)]
     servers: Servers,
     #[arg(long)]
@@ -94,10 +97,11 @@ impl ConfigSpeed {
             }
         }
         let (mut writer, mut delays) = (Connection::open(running.http[0]).await?, Vec::new());
+        let bytes = self.listened_bytes as usize;
         for change in 0..CHANGES {
             sleep(Duration::from_millis(300)).await;
-            let mut request = write_request(&format!("group={group}&dataId=listened"));
-            number_content(&mut request, change as u128);
+            let mut request = write_request(&format!("group={group}&dataId=listened"), bytes);
+            number_content(&mut request, bytes, change as u128);
             let began = Instant::now();
             ensure!(writer.exchange(&request).await? == 200, "a change was refused");
             for _ in 0..self.listeners {
@@ -155,8 +159,8 @@ async fn follow(mut client: Client, config: Value, fetched: mpsc::UnboundedSende
     }
 }
 
-fn write_request(key: &str) -> Vec<u8> {
-    let form = format!("{key}&content={}", "x".repeat(CONTENT_BYTES));
+fn write_request(key: &str, bytes: usize) -> Vec<u8> {
+    let form = format!("{key}&content={}", "x".repeat(bytes));
     let head = "Host: 127.0.0.1\r\nContent-Type: application/x-www-form-urlencoded";
     format!(
         "POST {PATH} HTTP/1.1\r\n{head}\r\nContent-Length: {}\r\n\r\n{form}",
@@ -165,8 +169,8 @@ fn write_request(key: &str) -> Vec<u8> {
     .into_bytes()
 }
 
-fn number_content(request: &mut [u8], number: u128) {
-    let start = request.len() - CONTENT_BYTES;
+fn number_content(request: &mut [u8], bytes: usize, number: u128) {
+    let start = request.len() - bytes;
     request[start..][..DIGITS].copy_from_slice(format!("{number:0DIGITS$}").as_bytes());
 }
 
@@ -174,7 +178,7 @@ fn number_content(request: &mut [u8], number: u128) {
 /// Nacos fails some of many concurrent writes.
 async fn call(server: SocketAddr, group: String, writes: bool, time: Duration) -> Result<usize> {
     let prepare = |number| match format!("group={group}&dataId=c{number}") {
-        key if writes => write_request(&key),
+        key if writes => write_request(&key, CONTENT_BYTES),
         key => format!("GET {PATH}?{key} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n").into_bytes(),
     };
     let mut requests: Vec<_> = (0..CONFIGS_PER_CONNECTION).map(prepare).collect();
@@ -182,7 +186,7 @@ async fn call(server: SocketAddr, group: String, writes: bool, time: Duration) -
     while began.elapsed() < time || count < CONFIGS_PER_CONNECTION {
         let request = &mut requests[count % CONFIGS_PER_CONNECTION];
         if writes {
-            number_content(request, began.elapsed().as_nanos());
+            number_content(request, CONTENT_BYTES, began.elapsed().as_nanos());
         }
         if connection.exchange(request).await? == 200 {
             count += 1;
