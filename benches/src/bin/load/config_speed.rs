@@ -23,6 +23,8 @@ const CONTENT_BYTES: usize = 2_000;
 /// The first digits of a content, which differ in each write.
 const DIGITS: usize = 16;
 const CHANGES: usize = 30;
+/// The time between two changes.
+const PAUSE: Duration = Duration::from_millis(300);
 /// Time for what servers do after many writes: muster writes a checkpoint within 10 s.
 const SETTLE: Duration = Duration::from_secs(15);
 const FAILS_FOR_MAX: Duration = Duration::from_secs(60);
@@ -98,12 +100,14 @@ impl ConfigSpeed {
         }
         let (mut writer, mut delays) = (Connection::open(running.http[0]).await?, Vec::new());
         let bytes = self.listened_bytes as usize;
+        sleep(PAUSE).await;
         for change in 0..CHANGES {
-            sleep(Duration::from_millis(300)).await;
             let mut request = write_request(&format!("group={group}&dataId=listened"), bytes);
             number_content(&mut request, bytes, change as u128);
             let began = Instant::now();
             ensure!(writer.exchange(&request).await? == 200, "a change was refused");
+            // Before the times are collected, so that this thread does not wake up for each listener and take a core from them.
+            sleep(PAUSE).await;
             for _ in 0..self.listeners {
                 let steps = tokio::select! {
                     steps = timeout(Duration::from_secs(30), heard.recv()) => steps.ok().flatten(),
