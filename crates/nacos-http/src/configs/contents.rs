@@ -64,10 +64,7 @@ fn described(reply: Reply, entry: &Entry) -> Reply {
 
 pub(super) fn v1_get(call: &Call<'_>) -> Result<Reply, Failure> {
     let entry = version_of_client(call, V1)?;
-    let mut reply = Reply::plain(String::new());
-    // Not copied, because all clients that poll for a change fetch it at the same time.
-    reply.body = entry.content.clone().into_bytes();
-    Ok(described(reply, &entry))
+    Ok(described(Reply::plain(entry.content.as_str().to_owned()), &entry))
 }
 
 pub(super) fn v2_get(call: &Call<'_>) -> Result<Reply, Failure> {
