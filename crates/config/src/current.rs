@@ -27,7 +27,7 @@ pub struct Served {
 }
 
 impl Served {
-    /// Returns the response for gRPC clients. They all share the one that `encode` has made for the first.
+    /// Returns the response for gRPC clients. `encode` runs once, and later calls share its result.
     pub fn response(&self, encode: impl FnOnce(&Entry) -> Bytes) -> Bytes {
         self.response.get_or_init(|| encode(&self.entry)).clone()
     }

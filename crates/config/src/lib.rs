@@ -14,6 +14,7 @@
 //! The limits on number and size are checked by the member that receives a request, against its own state. Members that
 //! write at the same moment can exceed a limit by the writes that are on their way.
 
+mod cache;
 mod current;
 mod digest;
 mod entry;
@@ -25,7 +26,6 @@ mod import;
 mod listener;
 mod listeners;
 mod metrics;
-mod recent;
 mod rules;
 mod search;
 mod store;

@@ -1,9 +1,9 @@
 //! [`Store`] is the handle to the configurations. It reads them, and follows the changes of the replicated table.
 
+use crate::cache::Cache;
 use crate::current::Current;
 use crate::listeners::Listeners;
 use crate::metrics::{self, CONFIG_HISTORY_BYTES};
-use crate::recent::Recent;
 use crate::usage::Usage;
 use crate::{Client, Entry, Error, Limits};
 use muster_model::{Access, Action, ConfigKey, Resource};
@@ -48,7 +48,7 @@ struct Inner {
     limits: Limits,
     usage: Mutex<Usage>,
     listeners: Listeners,
-    recent: Recent,
+    cache: Cache,
 }
 
 impl Store {
@@ -64,7 +64,7 @@ impl Store {
             limits,
             usage: Mutex::default(),
             listeners: Listeners::default(),
-            recent: Recent::default(),
+            cache: Cache::default(),
         };
         let store = Self { inner: Arc::new(inner) };
         store.read_all();
@@ -147,7 +147,7 @@ impl Store {
     }
 
     pub(crate) fn read_current(&self, key: &ConfigKey) -> Current {
-        self.inner.recent.read(&self.persistent().table(), key)
+        self.inner.cache.read(&self.persistent().table(), key)
     }
 
     /// Whether lists for this caller show a configuration.
@@ -172,7 +172,7 @@ impl Store {
     }
 
     fn tell_listeners(&self, key: &ConfigKey) {
-        let current = || self.inner.recent.keep(&self.persistent().table(), key);
+        let current = || self.inner.cache.keep(&self.persistent().table(), key);
         self.listeners().changed(key, current);
     }
 

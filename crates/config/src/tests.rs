@@ -1,6 +1,6 @@
 //! Tests of the store with the real replicated state, without Raft.
 
-use crate::recent;
+use crate::cache;
 use crate::testing::store_with;
 use crate::{Client, Effect, Error, Expect, Gray, Limits, Listener, Operation, Policy, ROLLOUT, Rule, Search, Store};
 use bytes::Bytes;
@@ -254,7 +254,7 @@ async fn the_shared_responses_are_limited_in_bytes() {
     let (listener, client) = (rig.store.listener(), Client::default());
     let change = async |id: &str, letter: &str| {
         listen(&rig, &listener, &key(id), &rig.md5(id)).unwrap();
-        let content = letter.repeat(recent::BYTES_MAX / 5);
+        let content = letter.repeat(cache::BYTES_MAX / 5);
         rig.publish(id, &content, None).await.unwrap();
         listener.changed().await;
     };

@@ -1,6 +1,6 @@
-//! Keeps the configurations whose listeners were told of a change.
+//! A cache of the configurations whose listeners were told of a change.
 //!
-//! They all ask for the content at the same time, and share one decoded copy and one encoded response.
+//! The listeners all ask for the content at the same time, and share one decoded copy and one encoded response.
 
 use crate::current::Current;
 use muster_model::ConfigKey;
@@ -16,16 +16,17 @@ const OVERHEAD_BYTES: usize = 1_024;
 
 /// The configurations that have changed last, among those with listeners.
 #[derive(Default)]
-pub(crate) struct Recent(Mutex<Kept>);
+pub(crate) struct Cache(Mutex<Kept>);
 
 #[derive(Default)]
 struct Kept {
-    /// Each with the table that it was read from. Every write makes a new table, which cannot have the address of one in here.
+    /// Each entry is valid only for the table that it was read from, and every write makes a new table. The weak reference keeps the
+    /// address of the old table in use, so addresses can be compared.
     by_key: HashMap<ConfigKey, (Weak<KeyValues>, Current)>,
     bytes: usize,
 }
 
-impl Recent {
+impl Cache {
     /// Returns the versions that `table` has of a configuration.
     pub(crate) fn read(&self, table: &Arc<KeyValues>, key: &ConfigKey) -> Current {
         let is_kept = match self.0.lock().by_key.get(key) {
