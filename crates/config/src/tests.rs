@@ -341,6 +341,13 @@ async fn nobody_reads_changes_or_listens_to_a_configuration_without_permission()
     assert_eq!(listen(&["a", "b"]), Ok(1));
     assert!(denied(listen(&["b"]).map(drop)));
     assert_eq!(listener.len(), 1);
+
+    // The change puts the configuration into the cache.
+    rig.publish("a", "three", None).await.unwrap();
+    listener.changed().await;
+    assert!(rig.store.current(&reader, &key("a")).is_ok());
+    assert!(denied(rig.store.current(&writer, &key("a")).map(drop)));
+    assert!(denied(rig.store.current(&reader, &key("b")).map(drop)));
 }
 
 #[tokio::test]
