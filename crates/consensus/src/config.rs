@@ -38,7 +38,7 @@ pub struct Config {
 impl Config {
     /// Returns the default settings.
     ///
-    /// With a heartbeat of 100 ms and election timeouts of 500 to 1000 ms, a new leader exists after 1.5 to 1.8 s. A
+    /// With a heartbeat of 100 ms and election timeouts of 500 to 1000 ms, a new leader exists after 1.5 to 2 s. A
     /// busy JVM on the same machine does not cause elections. 200,000 entries are 20 s of writes at 10,000 per second,
     /// so snapshots are rare.
     pub fn new(data_dir: PathBuf, local: Member, founders: Vec<Member>) -> Self {
@@ -76,7 +76,9 @@ impl Config {
         let keep = (self.snapshot_every_entries / 4).min(50_000);
         let config = openraft::Config {
             cluster_name: "muster".into(),
-            heartbeat_interval: self.heartbeat.as_millis() as u64,
+            // The timeout of a heartbeat, which must be below the election timeout. `heartbeat_task` sends them.
+            heartbeat_interval: self.heartbeat.max(self.election_min * 9 / 10).as_millis() as u64,
+            enable_heartbeat: false,
             election_timeout_min: self.election_min.as_millis() as u64,
             election_timeout_max: self.election_max.as_millis() as u64,
             install_snapshot_timeout: INSTALL_WITHIN.as_millis() as u64,

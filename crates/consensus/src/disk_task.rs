@@ -1,7 +1,6 @@
 //! Keeps the log within its limits, replaces a damaged snapshot, and moves the leadership away from a member whose disk is almost full.
 
 use crate::disk_space::{Free, Refusal};
-use crate::membership_change::{matched, next_leader};
 use crate::node::Node;
 use crate::raft::current;
 use muster_storage::Snapshots;
@@ -13,8 +12,6 @@ const CHECK_EVERY: Duration = Duration::from_millis(200);
 const LOW_DISK_LOG_BYTES: u64 = 4 << 20;
 /// After a purge, a quarter of the limit remains, so that a member that was down for a short time needs no snapshot.
 const KEPT_SHARE: u64 = 4;
-/// Timeout for handing over the leadership.
-const HAND_OVER_WITHIN: Duration = Duration::from_secs(5);
 
 pub(crate) async fn run(node: Arc<Node>, snapshots: Arc<Snapshots>) {
     loop {
@@ -73,17 +70,8 @@ async fn hand_over(node: &Node) {
     if node.space.refusal(|| current(&node.raft)) != Some(Refusal::HandOver) {
         return;
     }
-    let (status, metrics) = (node.current_status(), current(&node.raft));
-    let others = status
-        .members
-        .iter()
-        .filter(|it| it.voter && it.member.id != node.local())
-        .map(|it| it.member.id.0);
-    let with_space = others.filter(|id| node.space.has_space(*id));
-    let Some(next) = next_leader(with_space, |id| node.is_alive(&metrics, id), |id| matched(&metrics, id)) else {
-        return;
-    };
-    let deadline = node.clock.now() + HAND_OVER_WITHIN;
-    let outcome = node.transfer_leader(Some(next), deadline).await;
-    tracing::info!(?outcome, "handed over the raft leadership, because disk space is low");
+    let voters = current(&node.raft).membership_config;
+    let with_space = |id: &u64| *id != node.local().0 && node.space.has_space(*id);
+    tracing::info!("disk space is low; handing over the raft leadership");
+    node.hand_over(voters.voter_ids().filter(with_space).collect()).await;
 }

@@ -107,6 +107,11 @@ impl Consensus {
         !status.disputed && status.fatal.is_none()
     }
 
+    /// Syncs the log, so that [`Status::health`] names a slow disk also while nothing is written.
+    pub async fn check_disk(&self, deadline: Instant) {
+        self.node.check_disk(deadline).await;
+    }
+
     /// Whether this member has stopped because of something that the next start heals.
     pub fn reloads(&self) -> bool {
         self.node.fatal.reloads()
@@ -304,6 +309,7 @@ impl Node {
         };
         if self.wait_applied(index, deadline).await {
             self.catches_up.store(false, Ordering::Release);
+            self.monitor.lock().has_loaded(self.clock.now());
             Ok(index)
         } else {
             Err(self.no_leader(started))

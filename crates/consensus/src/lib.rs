@@ -49,6 +49,11 @@
 //! given. It asks the leader to remove it and to add it again. See `bootstrap.rs` for the cases. A member whose log is
 //! damaged sets it aside and does the same (`files.rs`).
 //!
+//! # Partial failures
+//!
+//! Members probe each other (`health`). A leader that the others cannot use hands over, and a member that a majority has left
+//! behind says so in [`Status::health`].
+//!
 //! # When states differ
 //!
 //! Members compare a hash of their states (`state_check.rs`), and check each message of the leader against what they have
@@ -67,11 +72,15 @@ mod doubt;
 mod doubt_task;
 mod error;
 mod fatal;
+mod fault;
 mod files;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod handle;
 mod hash_history;
+mod health;
+mod health_task;
+mod heartbeat_task;
 mod leader_tracker;
 mod level;
 mod level_check;
@@ -101,6 +110,7 @@ mod wire;
 
 pub use config::{Config, StartError};
 pub use error::{FailedProposal, MemberChangeError, ProposeError};
+pub use fault::{Fault, Health, LinkFault};
 pub use files::{Files, Findings};
 pub use handle::{Committed, Consensus};
 pub use hash_history::HashHistory;

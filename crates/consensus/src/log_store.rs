@@ -1,6 +1,7 @@
 //! The log storage of openraft, on [`RaftLog`].
 
 use crate::fatal::FatalError;
+use crate::health::SyncTimer;
 use crate::types::{Entry, LogId, Types, Vote};
 use crate::wire;
 use muster_storage::{Done, LogEntry, RaftLog, Reading};
@@ -21,6 +22,7 @@ pub(crate) struct LogStore {
     /// The member that may not continue to lead after a restart; see [`LogStore::of_member`].
     local: Option<u64>,
     fatal: FatalError,
+    syncs: SyncTimer,
 }
 
 impl LogStore {
@@ -31,6 +33,7 @@ impl LogStore {
             log,
             local: None,
             fatal: FatalError::default(),
+            syncs: SyncTimer::new(muster_runtime::Clock::system()),
         }
     }
 
@@ -41,11 +44,12 @@ impl LogStore {
     ///   the leader then loses power, it would write a different entry with the same term and index.
     /// - The leader no longer knows which entries are committed. Without a first entry in a new term, a linearizable
     ///   read could get an index below an acknowledged write.
-    pub(crate) fn of_member(log: Arc<RaftLog>, local: u64, fatal: FatalError) -> Self {
+    pub(crate) fn of_member(log: Arc<RaftLog>, local: u64, fatal: FatalError, syncs: SyncTimer) -> Self {
         Self {
             log,
             local: Some(local),
             fatal,
+            syncs,
         }
     }
 
@@ -158,8 +162,8 @@ impl RaftLogStorage<Types> for LogStore {
             let _ = tell.send(());
         }));
         let _ = room.await;
-        self.log
-            .append(entries, Box::new(move |result| callback.io_completed(result)))
+        let done = Box::new(move |result| callback.io_completed(result));
+        self.log.append(entries, self.syncs.timed(done))
     }
 
     async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {

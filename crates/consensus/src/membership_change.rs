@@ -21,6 +21,8 @@ const PROBE_WITHIN: Duration = Duration::from_secs(10);
 const PURGE_WITHIN: Duration = Duration::from_secs(5);
 /// Pause between two attempts to reach a new member.
 const PROBE_EVERY: Duration = Duration::from_millis(100);
+/// Timeout for a leader that hands over because of a fault.
+const HAND_OVER_WITHIN: Duration = Duration::from_secs(5);
 /// Interval between two checks of a condition.
 const CHECK_EVERY: Duration = Duration::from_millis(10);
 
@@ -36,7 +38,7 @@ fn voters_without(metrics: &Metrics, id: u64) -> BTreeSet<u64> {
 }
 
 /// The last entry that member `id` is known to have.
-pub(crate) fn matched(metrics: &Metrics, id: u64) -> Option<LogId> {
+fn matched(metrics: &Metrics, id: u64) -> Option<LogId> {
     *metrics.replication.as_ref()?.get(&id)?
 }
 
@@ -285,6 +287,16 @@ impl Node {
         match current(&self.raft).current_leader {
             Some(leader) if moved && leader != local => Outcome::Member(leader),
             _ => Outcome::Refused(format!("member {to} has not taken over the leadership in time")),
+        }
+    }
+
+    /// Hands the leadership to the one of `successors` that is alive and has the longest log.
+    pub(crate) async fn hand_over(&self, successors: Vec<u64>) {
+        let metrics = current(&self.raft);
+        if let Some(next) = next_leader(successors, |id| self.is_alive(&metrics, id), |id| matched(&metrics, id)) {
+            let deadline = self.clock.now() + HAND_OVER_WITHIN;
+            let outcome = self.transfer_leader(Some(next), deadline).await;
+            tracing::info!(?outcome, "handed over the raft leadership");
         }
     }
 

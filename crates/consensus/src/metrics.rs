@@ -2,7 +2,8 @@
 
 use muster_runtime::metric;
 use prometheus::{
-    IntCounter, IntCounterVec, IntGauge, register_int_counter, register_int_counter_vec, register_int_gauge,
+    IntCounter, IntCounterVec, IntGauge, IntGaugeVec, register_int_counter, register_int_counter_vec,
+    register_int_gauge, register_int_gauge_vec,
 };
 use std::sync::LazyLock;
 
@@ -33,6 +34,15 @@ metric!(pub UNSYNCED: IntGauge = register_int_gauge!(
 metric!(pub DISK_LOW: IntGauge = register_int_gauge!(
     "muster_raft_disk_low",
     "1 if this member refuses persistent writes because its disk is almost full, otherwise 0."
+));
+metric!(pub BEHIND: IntGauge = register_int_gauge!(
+    "muster_raft_behind",
+    "1 if this member does not serve clients because a majority has gone on without it, otherwise 0."
+));
+metric!(pub FAULTS: IntGaugeVec = register_int_gauge_vec!(
+    "muster_raft_faults",
+    "1 for each fault of this member's machine, or of its link to the member `peer`.",
+    &["cause", "peer"]
 ));
 metric!(pub DIVERGED_STATES: IntGauge = register_int_gauge!(
     "muster_raft_diverged_states",
@@ -67,6 +77,7 @@ pub fn register() {
         &APPLIED,
         &UNSYNCED,
         &DISK_LOW,
+        &BEHIND,
         &DIVERGED_STATES,
     ] {
         LazyLock::force(gauge);

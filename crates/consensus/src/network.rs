@@ -32,6 +32,10 @@ pub(crate) const CHUNK_BYTES: usize = 512 << 10;
 /// Timeout for one chunk.
 const CHUNK_WITHIN: Duration = Duration::from_secs(10);
 
+/// Timeout for an append with entries. A member with a slow disk or link must get to the end of it, or it would never catch up. A
+/// connection that is broken ends earlier.
+const ENTRIES_WITHIN: Duration = Duration::from_secs(5);
+
 /// Creates a [`Connection`] to each member.
 pub(crate) struct Network {
     pub(crate) transport: Arc<dyn Transport>,
@@ -40,7 +44,7 @@ pub(crate) struct Network {
     pub(crate) space: Arc<DiskSpace>,
     pub(crate) levels: Arc<LevelGuard>,
     pub(crate) snapshots: Arc<Snapshots>,
-    /// Smallest timeout for an append: the receiver has to sync its disk.
+    /// Timeout for an append without entries.
     pub(crate) append_within: Duration,
 }
 
@@ -129,7 +133,7 @@ impl RaftNetworkV2<Types> for Connection {
     async fn append_entries(
         &mut self,
         request: AppendEntriesRequest<Types>,
-        option: RPCOption,
+        _: RPCOption,
     ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
         // An outdated member still gets heartbeats. While it knows a leader that it cannot catch up with, it is not ready.
         if !request.entries.is_empty() {
@@ -138,7 +142,10 @@ impl RaftNetworkV2<Types> for Connection {
         let mut message = AppendRequestMessage::from(&request);
         message.cluster_level = self.levels.cluster().0;
         let body = wire::encode(&message);
-        let within = option.hard_ttl().max(self.append_within);
+        let within = match request.entries.is_empty() {
+            true => self.append_within,
+            false => self.append_within.max(ENTRIES_WITHIN),
+        };
         let message: AppendResponseMessage = self
             .call(Route::RaftAppend, RPCTypes::AppendEntries, body, within)
             .await?;

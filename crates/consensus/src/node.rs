@@ -7,6 +7,7 @@ use crate::disk_space::DiskSpace;
 use crate::doubt::VoteGuard;
 use crate::error::ProposeError;
 use crate::fatal::FatalError;
+use crate::health::{Monitor, SyncTimer};
 use crate::leader_tracker::LeaderTracker;
 use crate::level::Level;
 use crate::level_guard::LevelGuard;
@@ -41,6 +42,8 @@ pub(crate) struct Node {
     pub(crate) votes: Arc<VoteGuard>,
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) space: Arc<DiskSpace>,
+    pub(crate) syncs: SyncTimer,
+    pub(crate) monitor: Mutex<Monitor>,
     /// The queue of the batcher. A sender must hold one of `proposal_permits`. Proposals whose callers have stopped waiting
     /// remain in the queue, so it can be full all the same.
     pub(crate) proposals: mpsc::Sender<Proposal>,
@@ -89,6 +92,7 @@ impl Node {
         let vote = (metrics.vote.leader_id.term, metrics.vote.leader_id.node_id);
         status.disputed = self.is_disputed.load(Ordering::Acquire) || self.guard.refused_leader() >= Some(vote);
         status.diverged_states = self.guard.kept();
+        status.health = self.monitor.lock().health();
         let followers = metrics.replication.iter().flat_map(BTreeMap::keys);
         status.levels = self.levels.status(followers.map(|id| MemberId(*id)));
         if self.is_removed.load(Ordering::Acquire) {

@@ -1,4 +1,4 @@
-// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 755c63f6ff2716f2
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 3f4b414dd08093e3
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -144,6 +144,30 @@ pub(crate) struct SnapshotResponseMessage {
     /// The vote of the receiver. Set after the last part, when the snapshot is installed or refused.
     #[prost(message, optional, tag = "1")]
     pub vote: ::core::option::Option<VoteMessage>,
+}
+/// What a member reports in a probe, and in the answer to one. Members before 0.3.0 know no probes.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct Probe {
+    #[prost(uint64, tag = "1")]
+    pub term: u64,
+    /// The last committed entry. Only a leader that commits its entries sends it.
+    #[prost(uint64, optional, tag = "2")]
+    pub committed: ::core::option::Option<u64>,
+    /// The time since a follower that serves was last in step with the leader: the sender, or one that the sender leads.
+    #[prost(uint64, optional, tag = "3")]
+    pub in_step_ms_ago: ::core::option::Option<u64>,
+    /// About the leader of `term`.
+    #[prost(enumeration = "Complaint", tag = "4")]
+    pub complaint: i32,
+    /// The sender has no fault of its machine, and reaches a majority of the voters without the leader.
+    #[prost(bool, tag = "5")]
+    pub can_take_over: bool,
+    /// The process gets too little CPU time, which makes its links seem slow.
+    #[prost(bool, tag = "6")]
+    pub is_starved: bool,
+    /// Makes the message larger than a packet.
+    #[prost(bytes = "bytes", tag = "7")]
+    pub padding: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct Request {
@@ -353,6 +377,37 @@ impl AppendOutcome {
             "APPEND_OUTCOME_PARTIAL" => Some(Self::Partial),
             "APPEND_OUTCOME_CONFLICT" => Some(Self::Conflict),
             "APPEND_OUTCOME_HIGHER_VOTE" => Some(Self::HigherVote),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub(crate) enum Complaint {
+    None = 0,
+    /// Many calls to the leader are late.
+    Slow = 1,
+    /// The leader has not taken writes for some seconds.
+    Unserved = 2,
+}
+impl Complaint {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::None => "COMPLAINT_NONE",
+            Self::Slow => "COMPLAINT_SLOW",
+            Self::Unserved => "COMPLAINT_UNSERVED",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "COMPLAINT_NONE" => Some(Self::None),
+            "COMPLAINT_SLOW" => Some(Self::Slow),
+            "COMPLAINT_UNSERVED" => Some(Self::Unserved),
             _ => None,
         }
     }

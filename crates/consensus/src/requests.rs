@@ -11,8 +11,9 @@ use muster_transport::{Boxed, Handler, HandlerError};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// Timeout for one attempt of an idempotent request. A leader that is cut off must not use up the whole deadline.
-const ATTEMPT_WITHIN: Duration = Duration::from_secs(1);
+/// Timeout for one attempt of an idempotent request. A leader that is cut off must not use up the whole deadline. A read index
+/// takes up to three round trips.
+const ATTEMPT_WITHIN: Duration = Duration::from_millis(1_200);
 /// Longest timeout that a caller can ask for.
 const WITHIN_MAX_MS: u64 = 3_600_000;
 

@@ -7,6 +7,7 @@ use crate::disk_space::DiskSpace;
 use crate::doubt::VoteGuard;
 use crate::files::{Files, refused};
 use crate::handle::Consensus;
+use crate::health::{Monitor, SyncTimer};
 use crate::leader_tracker::LeaderTracker;
 use crate::level_guard::LevelGuard;
 use crate::log_store::{LogStore, blocking};
@@ -18,7 +19,7 @@ use crate::state_guard::StateGuard;
 use crate::state_machine::StateMachine;
 use crate::status::Status;
 use crate::term_limit::TermLimit;
-use crate::{bootstrap, disk_task, doubt_task, metrics, state_check, status_task};
+use crate::{bootstrap, disk_task, doubt_task, health_task, heartbeat_task, metrics, state_check, status_task};
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
 use muster_storage::Sync;
 use muster_transport::{Route, Transport};
@@ -96,11 +97,12 @@ impl Consensus {
             space: space.clone(),
             levels: levels.clone(),
             snapshots: snapshots.clone(),
-            append_within: config.election_min,
+            append_within: config.election_max,
         };
         let local = config.local.id;
         let last_leader = log.state().vote.map(|vote| vote.leader);
-        let store = LogStore::of_member(log.clone(), local.0, fatal.clone());
+        let syncs = SyncTimer::new(clock.clone());
+        let store = LogStore::of_member(log.clone(), local.0, fatal.clone(), syncs.clone());
         let raft = Raft::new(local.0, Arc::new(config.raft()?), network, store, applier)
             .await
             .map_err(refused)?;
@@ -124,6 +126,8 @@ impl Consensus {
         let leader = LeaderTracker::new(raft.clone(), local, clock.clone(), config.election_max);
         let node = Arc::new(Node {
             transport,
+            syncs,
+            monitor: Mutex::new(Monitor::new(clock.now())),
             clock,
             raft,
             leader: Arc::new(leader),
@@ -168,6 +172,8 @@ impl Consensus {
         );
         tasks.spawn("raft-state-check", TaskKind::Critical, state_check::run(node.clone()));
         tasks.spawn("raft-doubt", TaskKind::Critical, doubt_task::run(node.clone()));
+        tasks.spawn("raft-heartbeats", TaskKind::Critical, heartbeat_task::run(node.clone()));
+        tasks.spawn("raft-health", TaskKind::Critical, health_task::run(node.clone()));
         let joining = bootstrap::run(node.clone(), snapshots, identity, is_empty);
         tasks.spawn("raft-bootstrap", TaskKind::Critical, joining);
         Ok(Self { node })

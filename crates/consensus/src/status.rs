@@ -1,5 +1,6 @@
 //! What this member knows about the group.
 
+use crate::fault::Health;
 use crate::level::LevelStatus;
 use crate::metrics;
 use crate::raft::is_alone;
@@ -53,6 +54,7 @@ pub struct Status {
     /// The number of states that this member has kept aside before it reloaded, and that no operator has deleted yet.
     pub diverged_states: usize,
     pub levels: LevelStatus,
+    pub health: Health,
     /// The error that stopped this member.
     pub fatal: Option<String>,
 }
@@ -107,6 +109,7 @@ impl Status {
             disputed: false,
             diverged_states: 0,
             levels: LevelStatus::default(),
+            health: Health::default(),
             fatal: stopped.flatten().or(fatal),
         }
     }
@@ -123,6 +126,7 @@ impl Status {
             != (other.role, other.term, other.leader, other.initialized)
             || self.fatal != other.fatal
             || self.levels != other.levels
+            || self.health.is_behind != other.health.is_behind
             || addresses(self) != addresses(other)
     }
 

@@ -60,6 +60,8 @@ pub(crate) struct FailureDetector {
     from_group: bool,
     peers: BTreeMap<MemberId, PeerHealth>,
     ready: bool,
+    /// Whether a majority has gone on without this node.
+    is_behind: bool,
     epoch: u64,
     since: Instant,
 }
@@ -73,6 +75,7 @@ impl FailureDetector {
             from_group: false,
             peers: BTreeMap::new(),
             ready: false,
+            is_behind: false,
             epoch: 0,
             since: now,
         };
@@ -108,8 +111,12 @@ impl FailureDetector {
         self.ready = ready;
     }
 
+    pub(crate) fn set_behind(&mut self, is_behind: bool) {
+        self.is_behind = is_behind;
+    }
+
     pub(crate) fn is_ready(&self) -> bool {
-        self.ready
+        self.ready && !self.is_behind
     }
 
     pub(crate) fn peers(&self) -> impl Iterator<Item = &Member> {
@@ -216,7 +223,7 @@ impl FailureDetector {
                 None => MemberView {
                     member: member.clone(),
                     alive: true,
-                    ready: self.ready,
+                    ready: self.is_ready(),
                     last_seen: Some(now),
                     skew_ms: 0,
                 },

@@ -118,4 +118,12 @@ impl Membership {
             pinger.set_ready(ready);
         }
     }
+
+    /// While this node is behind, it does not count as ready. Does nothing on a fixed membership.
+    pub fn set_behind(&self, is_behind: bool) {
+        if let Source::Pings(pinger) = &self.source {
+            pinger.detector.lock().set_behind(is_behind);
+            pinger.publish_view();
+        }
+    }
 }

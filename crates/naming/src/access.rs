@@ -65,6 +65,11 @@ impl Naming {
         self.check(context, Access::Admin(Action::Write), Resource::Cluster)
     }
 
+    /// Checks the permission to see the state of the cluster.
+    pub(crate) fn check_cluster_read(&self, context: &Context) -> Result<(), Error> {
+        self.check(context, Access::Admin(Action::Read), Resource::Cluster)
+    }
+
     /// Begins a change that operators can see afterwards, with who has made it. Call it after the permission was checked: the check
     /// records requests without permission.
     pub fn audit<'a>(

@@ -37,4 +37,6 @@ pub struct Readiness {
     /// Why the node is not ready, one entry for each reason. A ready node can have warnings here, such as a missing leader.
     pub reasons: Vec<String>,
     pub has_leader: bool,
+    /// Whether the only reason why the node is not ready is that a majority has gone on without it. Such a node still takes beats.
+    pub is_behind: bool,
 }

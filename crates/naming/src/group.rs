@@ -12,6 +12,8 @@ pub type MemberChange<'a, T> = Pin<Box<dyn Future<Output = Result<T, MemberChang
 /// The Raft group: its status and its members. [`Consensus`] implements it; tests use a stand-in without Raft.
 pub trait RaftGroup: Send + Sync + 'static {
     fn status(&self) -> Status;
+    /// See [`Consensus::check_disk`].
+    fn check_disk(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
     /// See [`Consensus::add_member`].
     fn add_member(&self, member: Member, deadline: Instant) -> MemberChange<'_, ()>;
     /// See [`Consensus::remove_member`].
@@ -23,6 +25,10 @@ pub trait RaftGroup: Send + Sync + 'static {
 impl RaftGroup for Consensus {
     fn status(&self) -> Status {
         self.status()
+    }
+
+    fn check_disk(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
+        Box::pin(self.check_disk(deadline))
     }
 
     fn add_member(&self, member: Member, deadline: Instant) -> MemberChange<'_, ()> {

@@ -245,8 +245,13 @@ impl Naming {
         if let Some(set) = self.switches().server_status.as_deref().filter(|set| *set != "UP") {
             not_ready.push(format!("overriddenServerStatus is {set}"));
         }
+        let is_behind = status.health.is_behind && not_ready.is_empty();
+        if status.health.is_behind {
+            not_ready.push("this node is behind: a majority has gone on without it".to_owned());
+        }
         let ready = not_ready.is_empty();
         let mut reasons = not_ready;
+        reasons.extend(status.health.faults.iter().map(ToString::to_string));
         if status.leader.is_none() {
             reasons.push("no raft leader: persistent writes are refused".to_owned());
         }
@@ -265,7 +270,13 @@ impl Naming {
             ready,
             reasons,
             has_leader: status.leader.is_some(),
+            is_behind,
         }
+    }
+
+    /// Whether a majority has gone on without this node, so that its persistent data and its permissions can be old.
+    pub fn is_behind(&self) -> bool {
+        self.raft_status().health.is_behind
     }
 
     /// Says whom this node waits for while it belongs to no Raft group.

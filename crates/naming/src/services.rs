@@ -89,6 +89,18 @@ impl Naming {
         Ok(level)
     }
 
+    /// Tries all that a persistent write at this node needs, with a write that changes nothing.
+    ///
+    /// # Errors
+    /// [`Error::Denied`], and [`Error::Consensus`] with what another write would get.
+    pub async fn try_write(&self, context: &Context) -> Result<(), Error> {
+        self.check_cluster_read(context)?;
+        // No switch has an empty name, and members of all releases know this command.
+        let writing = self.persistent().set_switch("", None, context.deadline);
+        let (written, ()) = tokio::join!(writing, self.consensus().check_disk(context.deadline));
+        Ok(written.map(drop)?)
+    }
+
     async fn create(&self, context: &Context, service: &ServiceKey, settings: ServiceSettings) -> Result<(), Error> {
         self.check_write(context, Resource::Service(service))?;
         let mut change = self.audit(context, "create service", Resource::Service(service));

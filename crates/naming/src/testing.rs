@@ -359,6 +359,10 @@ impl RaftGroup for TestGroup {
         self.status.lock().clone()
     }
 
+    fn check_disk(&self, _deadline: Instant) -> std::pin::Pin<Box<dyn Future<Output = ()> + Send + '_>> {
+        Box::pin(std::future::ready(()))
+    }
+
     fn add_member(&self, _member: Member, _deadline: Instant) -> MemberChange<'_, ()> {
         fixed_members()
     }
@@ -401,6 +405,7 @@ fn leader_of_one(id: MemberId) -> Status {
         disputed: false,
         diverged_states: 0,
         levels: muster_consensus::LevelStatus::default(),
+        health: muster_consensus::Health::default(),
         fatal: None,
     }
 }

@@ -178,6 +178,7 @@ mod tests {
             disputed: false,
             diverged_states: 0,
             levels: muster_consensus::LevelStatus::default(),
+            health: muster_consensus::Health::default(),
             fatal: None,
         }
     }

@@ -40,6 +40,7 @@ struct Inner {
 struct Gate {
     open: bool,
     enabled: bool,
+    is_behind: bool,
 }
 
 impl Push {
@@ -70,6 +71,7 @@ impl Push {
             gate: Mutex::new(Gate {
                 open: false,
                 enabled: true,
+                is_behind: false,
             }),
             other_address_logged: AtomicBool::new(false),
         }));
@@ -91,6 +93,11 @@ impl Push {
     /// Switches pushing on or off (`pushEnabled`). Subscriptions are kept while it is off.
     pub fn set_enabled(&self, enabled: bool) {
         self.0.set_gate(|gate| gate.enabled = enabled);
+    }
+
+    /// Holds all pushes while this node is behind. A client that has moved to another node would take an old list for a newer one.
+    pub fn set_behind(&self, is_behind: bool) {
+        self.0.set_gate(|gate| gate.is_behind = is_behind);
     }
 
     /// Adds or renews a subscription. `seen` is the snapshot that the caller answers with.
@@ -321,7 +328,7 @@ impl Inner {
     fn set_gate(&self, set: impl FnOnce(&mut Gate)) {
         let mut gate = self.gate.lock();
         set(&mut gate);
-        let allowed = gate.open && gate.enabled;
+        let allowed = gate.open && gate.enabled && !gate.is_behind;
         for shard in &self.shards {
             shard.with_engine(|engine| engine.set_allowed(allowed));
             shard.wake();

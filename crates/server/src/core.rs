@@ -22,8 +22,10 @@ use std::time::Duration;
 
 /// The interval for checking the addresses of the members when the group does not change.
 const FOLLOW_EVERY: Duration = Duration::from_secs(1);
-/// The timeout of one attempt to catch up with the leader at the start.
-const BARRIER_TIMEOUT: Duration = Duration::from_millis(500);
+/// The timeout of one attempt to catch up with the leader at the start. It takes several round trips.
+const BARRIER_TIMEOUT: Duration = Duration::from_secs(3);
+/// The timeout of such an attempt while no leader is known, and the pause between two comparisons of the state.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// The environment of a node.
 pub struct World {
@@ -122,6 +124,8 @@ impl Core {
             &peer_tasks,
         );
 
+        follow_health(&consensus, &membership, &push, &peer_tasks);
+
         let components = muster_naming::Components {
             ephemeral: ephemeral.clone(),
             persistent: persistent.clone(),
@@ -178,13 +182,14 @@ impl Core {
         let give_up = self.clock.now() + leader_wait;
         loop {
             let now = self.clock.now();
-            match self.persistent.read_barrier(now + BARRIER_TIMEOUT).await {
+            let timeout = self.consensus.status().leader.map_or(LOOK_EVERY, |_| BARRIER_TIMEOUT);
+            match self.persistent.read_barrier(now + timeout).await {
                 Ok(index) => {
                     tracing::info!(index, "caught up with the leader");
                     // `settle_level` tries again.
                     let _ = self
                         .persistent
-                        .record_founding_level(self.clock.now() + BARRIER_TIMEOUT)
+                        .record_founding_level(self.clock.now() + LOOK_EVERY)
                         .await;
                     break;
                 }
@@ -196,7 +201,7 @@ impl Core {
             }
         }
         while !self.consensus.check_state().await {
-            tokio::time::sleep(BARRIER_TIMEOUT).await;
+            tokio::time::sleep(LOOK_EVERY).await;
         }
         self.naming.refresh_switches();
     }
@@ -300,6 +305,23 @@ fn report_state(membership: &Membership, naming: &Naming) {
         ephemeral_instances: Some(naming.ephemeral().counts().instances as u64),
         subscriptions: Some(naming.push().subscriptions_count() as u64),
     }));
+}
+
+/// Stops the pushes while this node is behind, and tells the other members that it is not ready.
+fn follow_health(consensus: &Consensus, membership: &Membership, push: &Push, tasks: &Tasks) {
+    let (mut status, membership, push) = (consensus.watch(), membership.clone(), push.clone());
+    tasks.spawn_until_shutdown("health", TaskKind::Critical, async move {
+        let mut is_behind = false;
+        while status
+            .wait_for(|status| status.health.is_behind != is_behind)
+            .await
+            .is_ok()
+        {
+            is_behind = !is_behind;
+            membership.set_behind(is_behind);
+            push.set_behind(is_behind);
+        }
+    });
 }
 
 /// Passes the members of the Raft group to `membership`, which passes their addresses to the transport.

@@ -1,4 +1,4 @@
-//! The transport inside one process, for tests. Each direction of a link can be cut or delayed.
+//! The transport inside one process, for tests. Each direction of a link can be cut, closed, limited or delayed.
 
 use crate::{Boxed, Error, Handler, HandlerError, Route, Transport};
 use bytes::Bytes;
@@ -20,6 +20,10 @@ struct Links {
 #[derive(Clone, Copy, Default)]
 struct Link {
     cut: bool,
+    /// Calls are refused. Answers pass.
+    is_closed: bool,
+    /// Longer calls are lost.
+    bytes_max: Option<usize>,
     delay: Duration,
 }
 
@@ -67,6 +71,16 @@ impl Network {
         }
     }
 
+    /// Refuses the calls from `from` to `to`, as a firewall at a port does. Calls in the other direction work.
+    pub fn close(&self, from: MemberId, to: MemberId) {
+        self.0.lock().links.entry((from, to)).or_default().is_closed = true;
+    }
+
+    /// Loses the calls from `from` to `to` that have more than `bytes`.
+    pub fn limit(&self, from: MemberId, to: MemberId, bytes: usize) {
+        self.0.lock().links.entry((from, to)).or_default().bytes_max = Some(bytes);
+    }
+
     /// Delays everything that is sent from `from` to `to`.
     pub fn delay(&self, from: MemberId, to: MemberId, delay: Duration) {
         self.0.lock().links.entry((from, to)).or_default().delay = delay;
@@ -108,10 +122,14 @@ impl Transport for MemoryTransport {
         let (from, network) = (self.member, self.network.clone());
         Box::pin(async move {
             let exchange = async {
+                let link = network.link(from, to);
+                if link.bytes_max.is_some_and(|max| body.len() > max) {
+                    std::future::pending::<()>().await;
+                }
                 network.cross(from, to).await;
                 let handler = {
                     let links = network.0.lock();
-                    let Some(routes) = links.members.get(&to) else {
+                    let Some(routes) = links.members.get(&to).filter(|_| !link.is_closed) else {
                         return Err(Error::Unreachable {
                             member: to,
                             reason: "down".into(),

@@ -11,6 +11,10 @@ pub enum Route {
     RaftTransferLeader = 5,
     /// A proposal, read index or membership change that is forwarded to the leader.
     RaftForward = 6,
+    /// Tries what a write needs, with a message of several packets.
+    RaftProbe = 7,
+    /// The same in one packet, while those probes fail.
+    RaftSmallProbe = 8,
     MembershipPing = 20,
     /// Ephemeral instances that were changed or removed.
     EphemeralDelta = 30,
@@ -51,16 +55,20 @@ pub enum Lane {
     Data,
     /// Snapshots and traces.
     Bulk,
+    /// Probes of several packets. They must neither wait for other calls, nor block them on a link that loses large packets.
+    Probe,
 }
 
 impl Route {
-    pub const ALL: [Route; 21] = [
+    pub const ALL: [Route; 23] = [
         Route::RaftAppend,
         Route::RaftVote,
         Route::RaftPreVote,
         Route::RaftSnapshot,
         Route::RaftTransferLeader,
         Route::RaftForward,
+        Route::RaftProbe,
+        Route::RaftSmallProbe,
         Route::MembershipPing,
         Route::EphemeralDelta,
         Route::EphemeralSeen,
@@ -84,7 +92,12 @@ impl Route {
 
     pub fn lane(self) -> Lane {
         match self {
-            Route::RaftVote | Route::RaftPreVote | Route::RaftTransferLeader | Route::MembershipPing => Lane::Control,
+            Route::RaftVote
+            | Route::RaftPreVote
+            | Route::RaftTransferLeader
+            | Route::RaftSmallProbe
+            | Route::MembershipPing => Lane::Control,
+            Route::RaftProbe => Lane::Probe,
             Route::RaftAppend => Lane::Log,
             Route::RaftForward
             | Route::EphemeralDelta

@@ -6,9 +6,9 @@ use muster_consensus::{ProposeError, Role};
 use muster_storage::testing::FaultyDisk;
 
 /// Less than half of the default reserve.
-const ALMOST_FULL_BYTES: u64 = 100 << 20;
+pub(crate) const ALMOST_FULL_BYTES: u64 = 100 << 20;
 
-async fn on_faulty_disks(size: u64) -> Cluster {
+pub(crate) async fn on_faulty_disks(size: u64) -> Cluster {
     let mut cluster = Cluster::new(size);
     cluster.disks = (1..=size).map(|id| (id, FaultyDisk::new(id))).collect();
     cluster.start_all(size).await;

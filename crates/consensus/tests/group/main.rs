@@ -10,6 +10,7 @@ mod leaders;
 mod levels;
 mod lost_ends;
 mod membership;
+mod partial_failures;
 mod restarts;
 mod state_ahead_of_log;
 mod writes;

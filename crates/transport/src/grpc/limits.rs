@@ -6,8 +6,8 @@ use std::time::Duration;
 pub const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(1_000);
 /// How long a ping may take before the connection is closed.
 pub const KEEPALIVE_TIMEOUT: Duration = Duration::from_millis(1_500);
-/// How long it may take to open a connection.
-pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_000);
+/// How long it may take to open a connection. With TLS and the proof of membership, that needs four round trips.
+pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(2_000);
 /// The age at which a member replaces a connection by a new one. So both ends prove again that they are members, with
 /// their current keys.
 pub(super) const RENEW_AFTER: Duration = Duration::from_secs(10 * 60);
@@ -23,6 +23,6 @@ pub(super) const CONNECTION_AGE_MAX: Duration = Duration::from_secs(15 * 60);
 /// messages have at most 1 MiB; the largest is a Raft entry with one command of 15 MiB.
 pub const BODY_BYTES_MAX: usize = 16 << 20;
 /// Open calls on one connection; further calls wait at the caller. A call whose answer nobody reads uses about 1,300
-/// bytes until its connection ends, so all unidentified connections together use at most 42 MiB. A member opens four
+/// bytes until its connection ends, so all unidentified connections together use at most 42 MiB. A member opens five
 /// connections.
 pub(super) const CALLS_PER_CONNECTION_MAX: u32 = 256;

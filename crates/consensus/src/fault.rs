@@ -1,0 +1,108 @@
+//! The partial failures that a member can name.
+
+use muster_model::MemberId;
+use std::fmt;
+
+/// What this member knows about its partial failures.
+#[derive(Clone, Default, PartialEq, Eq, Debug)]
+pub struct Health {
+    /// Whether a majority has gone on without this member for 5 s. Then it must not serve.
+    pub is_behind: bool,
+    pub faults: Vec<Fault>,
+}
+
+/// A fault of this member or of one of its links. Its text says what to check.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Fault {
+    DiskFull,
+    SlowDisk,
+    /// The process gets too little CPU time.
+    Starved,
+    Link {
+        member: MemberId,
+        /// The address that does not work: that of `member`, or that of this member for [`LinkFault::NoCalls`].
+        address: String,
+        fault: LinkFault,
+    },
+}
+
+/// What is wrong between this member and another one.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum LinkFault {
+    /// The calls of this member fail.
+    NoAnswer,
+    /// The other member answers, but its own calls do not arrive.
+    NoCalls,
+    SmallPacketsOnly,
+    /// Some calls take much longer than others, as they do when TCP repeats lost packets.
+    Lossy,
+    /// All calls take long. The time is rounded to 10 ms.
+    Far {
+        round_trip_ms: u64,
+    },
+}
+
+impl Fault {
+    /// Returns the name of the cause in metrics and in the admin API.
+    pub fn cause(&self) -> &'static str {
+        match self {
+            Fault::DiskFull => "disk_full",
+            Fault::SlowDisk => "slow_disk",
+            Fault::Starved => "cpu_starved",
+            Fault::Link { fault, .. } => match fault {
+                LinkFault::NoAnswer => "no_answer",
+                LinkFault::NoCalls => "no_calls",
+                LinkFault::SmallPacketsOnly => "small_packets_only",
+                LinkFault::Lossy => "packet_loss",
+                LinkFault::Far { .. } => "long_round_trip",
+            },
+        }
+    }
+
+    /// Returns the member at the other end, if this is the fault of a link.
+    pub fn peer(&self) -> Option<MemberId> {
+        match self {
+            Fault::Link { member, .. } => Some(*member),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (member, address, fault) = match self {
+            Fault::DiskFull => return f.write_str("the disk is almost full: free some space"),
+            Fault::SlowDisk => {
+                return f.write_str("the disk needs more than a second for a sync: find its other users");
+            }
+            Fault::Starved => {
+                return f
+                    .write_str("the process gets too little CPU time: check its limit and the load of its machine");
+            }
+            Fault::Link { member, address, fault } => (member, address, fault),
+        };
+        match fault {
+            LinkFault::NoAnswer => write!(
+                f,
+                "calls to member {member} at {address} fail: check that it runs, and that no firewall blocks this port"
+            ),
+            LinkFault::NoCalls => write!(
+                f,
+                "calls from member {member} do not arrive at {address}: check that no firewall blocks this port"
+            ),
+            LinkFault::SmallPacketsOnly => write!(
+                f,
+                "only small packets pass the link to member {member} at {address}: check the MTU of the network"
+            ),
+            LinkFault::Lossy => write!(
+                f,
+                "many calls to member {member} at {address} are late: check the network for packet loss"
+            ),
+            LinkFault::Far { round_trip_ms } => write!(
+                f,
+                "a round trip to member {member} at {address} takes {round_trip_ms} ms: check the network; writes need less \
+                 than 300 ms"
+            ),
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! Decides whether the leader gives up the leadership, because other members would do better.
+//!
+//! The followers judge, because a leader cannot see that calls do not reach it. Only followers that can elect a leader among
+//! themselves count. So a fault that all members have, or that leaves no healthy majority, changes no leader.
+
+use crate::proto::{Complaint, Probe};
+use std::time::{Duration, Instant};
+
+/// A follower complains when the leader has not served it for this time. Raft replaces a silent leader earlier.
+pub(super) const UNSERVED_AFTER: Duration = Duration::from_secs(3);
+/// A member that is only slow hands over at most once in this time. If the load is the cause, the next leader is slow, too.
+const SLOW_PAUSE: Duration = Duration::from_secs(120);
+
+/// The members that can take over, and why they should.
+#[derive(PartialEq, Eq, Debug)]
+pub(crate) struct HandOver {
+    pub(crate) successors: Vec<u64>,
+    pub(crate) reason: Complaint,
+}
+
+/// The leader, as it sees itself.
+pub(super) struct Leader {
+    pub(super) term: u64,
+    pub(super) voters: usize,
+    pub(super) is_starved: bool,
+    pub(super) handed_over_at: Option<Instant>,
+}
+
+impl Leader {
+    /// Returns whom to hand over to. `reports` are the latest ones of the other voters.
+    pub(super) fn hand_over(&self, reports: &[(u64, &Probe)], now: Instant) -> Option<HandOver> {
+        let majority = |reason: Complaint, counts: &dyn Fn(&Probe) -> bool| {
+            let able = reports
+                .iter()
+                .filter(|(_, report)| report.term == self.term && report.can_take_over && counts(report));
+            let successors: Vec<_> = able.map(|(id, _)| *id).collect();
+            (successors.len() * 2 > self.voters).then_some(HandOver { successors, reason })
+        };
+        let is_paused = self.handed_over_at.is_some_and(|at| now < at + SLOW_PAUSE);
+        majority(Complaint::Unserved, &|report| report.complaint() == Complaint::Unserved).or_else(|| {
+            majority(Complaint::Slow, &|report| {
+                !is_paused && (self.is_starved || report.complaint() != Complaint::None)
+            })
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use muster_runtime::Clock;
+
+    const LEADER: Leader = Leader {
+        term: 7,
+        voters: 3,
+        is_starved: false,
+        handed_over_at: None,
+    };
+
+    fn report(complaint: Complaint) -> Probe {
+        Probe {
+            term: 7,
+            can_take_over: true,
+            complaint: complaint.into(),
+            ..Probe::default()
+        }
+    }
+
+    fn reason(leader: &Leader, first: &Probe, second: &Probe) -> Option<Complaint> {
+        let hand_over = leader.hand_over(&[(2, first), (3, second)], Clock::system().now());
+        hand_over.map(|hand_over| hand_over.reason)
+    }
+
+    #[test]
+    fn a_leader_hands_over_only_if_a_majority_complains_and_can_take_over() {
+        let unserved = report(Complaint::Unserved);
+        assert_eq!(reason(&LEADER, &unserved, &unserved), Some(Complaint::Unserved));
+        let unable = Probe {
+            can_take_over: false,
+            ..unserved.clone()
+        };
+        let of_another_term = Probe {
+            term: 6,
+            ..unserved.clone()
+        };
+        for other in [report(Complaint::None), unable, of_another_term] {
+            assert_eq!(reason(&LEADER, &unserved, &other), None, "{other:?}");
+        }
+        let of_five = Leader { voters: 5, ..LEADER };
+        assert_eq!(reason(&of_five, &unserved, &unserved), None);
+    }
+
+    #[test]
+    fn a_slow_leader_hands_over_once_but_one_that_serves_nobody_always_does() {
+        let [content, slow, unserved] = [Complaint::None, Complaint::Slow, Complaint::Unserved].map(report);
+        let mut leader = Leader {
+            is_starved: true,
+            ..LEADER
+        };
+        assert_eq!(reason(&LEADER, &slow, &unserved), Some(Complaint::Slow));
+        assert_eq!(reason(&leader, &content, &content), Some(Complaint::Slow));
+        leader.handed_over_at = Some(Clock::system().now());
+        assert_eq!(reason(&leader, &slow, &slow), None);
+        assert_eq!(reason(&leader, &unserved, &unserved), Some(Complaint::Unserved));
+    }
+}

@@ -1,0 +1,190 @@
+//! Decides whether a majority has gone on without this member.
+//!
+//! A member is behind only while it hears of a follower that is in step and not behind itself. So some member always serves, and
+//! without a majority all do.
+
+use std::time::{Duration, Instant};
+
+/// A member that was in step within this time is still in step. A probe takes up to 1.5 s with round trips of 300 ms.
+const IN_STEP_WITHIN: Duration = Duration::from_millis(2_500);
+/// A member that is out of step for this time is behind (G16).
+const BEHIND_AFTER: Duration = Duration::from_secs(5);
+/// How long this member must have seen the majority work. After an election or a cut, it needs this time to catch up.
+const GRACE: Duration = Duration::from_secs(2);
+/// A member that is behind serves again when it has heard of no majority for this time. An election takes less.
+const NO_MAJORITY_AFTER: Duration = Duration::from_secs(5);
+/// How long a member that was behind must be in step before it serves again.
+const HOLD: Duration = Duration::from_secs(3);
+/// The same for a member that has come back less than [`RELAPSE_WITHIN`] ago, so that it does not flap.
+const HOLD_AFTER_RELAPSE: Duration = Duration::from_secs(15);
+const RELAPSE_WITHIN: Duration = Duration::from_secs(60);
+
+pub(super) struct Lag {
+    started: Instant,
+    /// When this member was last in step, and since when without a gap.
+    own: Option<Period>,
+    /// The same for the other followers.
+    majority: Option<Period>,
+    /// While this member is behind: how long it must be in step.
+    hold: Option<Duration>,
+    returned_at: Option<Instant>,
+}
+
+/// A time in which something was seen again and again.
+#[derive(Clone, Copy)]
+struct Period {
+    first: Instant,
+    last: Instant,
+}
+
+impl Period {
+    /// Extends `period` to `at`, or begins a new one after a gap.
+    fn extend(period: &mut Option<Self>, at: Instant) {
+        match period {
+            Some(known) if at <= known.last + IN_STEP_WITHIN => known.last = known.last.max(at),
+            _ => *period = Some(Self { first: at, last: at }),
+        }
+    }
+
+    /// Whether it lasts until about `now`, and is at least `length` long.
+    fn lasts(self, length: Duration, now: Instant) -> bool {
+        now <= self.last + IN_STEP_WITHIN && self.last >= self.first + length
+    }
+}
+
+impl Lag {
+    pub(super) fn new(now: Instant) -> Self {
+        Self {
+            started: now,
+            own: None,
+            majority: None,
+            hold: None,
+            returned_at: None,
+        }
+    }
+
+    /// Records that this member could write at `at`, and has applied all that was committed then.
+    pub(super) fn was_in_step(&mut self, at: Instant) {
+        Period::extend(&mut self.own, at);
+    }
+
+    /// Records that this member has caught up after its start. It has not served yet, so it cannot flap.
+    pub(super) fn has_loaded(&mut self, at: Instant) {
+        if self.own.is_none() {
+            self.was_in_step(at);
+            self.hold = None;
+        }
+    }
+
+    /// Takes back what was recorded after `at`. A leader learns late that it has not served the others.
+    pub(super) fn was_out_of_step_since(&mut self, at: Instant) {
+        self.own = self.own.map(|own| Period {
+            first: own.first.min(at),
+            last: own.last.min(at),
+        });
+    }
+
+    /// Records that another follower was in step at `at`.
+    pub(super) fn majority_worked(&mut self, at: Instant) {
+        Period::extend(&mut self.majority, at);
+    }
+
+    pub(super) fn in_step_at(&self) -> Option<Instant> {
+        self.own.map(|own| own.last)
+    }
+
+    pub(super) fn majority_worked_at(&self) -> Option<Instant> {
+        self.majority.map(|majority| majority.last)
+    }
+
+    pub(super) fn is_in_step(&self, now: Instant) -> bool {
+        self.own.is_some_and(|own| own.lasts(Duration::ZERO, now))
+    }
+
+    pub(super) fn is_behind(&self) -> bool {
+        self.hold.is_some()
+    }
+
+    /// Decides whether this member is behind at `now`.
+    pub(super) fn update(&mut self, now: Instant) {
+        let Some(majority) = self.majority else { return };
+        match self.hold {
+            None if now >= self.in_step_at().unwrap_or(self.started) + BEHIND_AFTER && majority.lasts(GRACE, now) => {
+                let is_relapse = self.returned_at.is_some_and(|at| now < at + RELAPSE_WITHIN);
+                self.hold = Some(if is_relapse { HOLD_AFTER_RELAPSE } else { HOLD });
+            }
+            Some(hold) if self.own.is_some_and(|own| own.lasts(hold, now)) => {
+                (self.hold, self.returned_at) = (None, Some(now));
+            }
+            Some(_) if now >= majority.last + NO_MAJORITY_AFTER => self.hold = None,
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use muster_runtime::Clock;
+
+    /// Each character is one second: `=` all are in step, `-` only the others are, ` ` nobody is. The result has `B` for each second
+    /// at whose end this member is behind.
+    fn behind(seconds: &str) -> String {
+        let start = Clock::system().now();
+        let mut lag = Lag::new(start);
+        let second = |(second, state)| {
+            let now = start + Duration::from_secs(second);
+            if state == '=' {
+                lag.was_in_step(now);
+            }
+            if state != ' ' {
+                lag.majority_worked(now);
+            }
+            lag.update(now);
+            if lag.is_behind() { 'B' } else { '.' }
+        };
+        (1..).zip(seconds.chars()).map(second).collect()
+    }
+
+    #[test]
+    fn a_member_is_behind_after_five_seconds_and_serves_again_after_three_in_step() {
+        assert_eq!(behind("==----=="), "........");
+        assert_eq!(behind("==------====="), "......BBBBB..");
+    }
+
+    #[test]
+    fn without_a_majority_no_member_is_behind() {
+        assert_eq!(behind("===          "), ".............");
+        assert_eq!(behind("=------      "), ".....BBBBBB..");
+    }
+
+    #[test]
+    fn after_a_time_without_a_majority_a_member_has_two_seconds_to_catch_up() {
+        assert_eq!(behind("===       --=="), "..............");
+        assert_eq!(behind("===       ----"), "............BB");
+    }
+
+    #[test]
+    fn a_member_that_is_in_step_only_at_times_stays_behind() {
+        assert_eq!(behind("=-----==---==---==---"), ".....BBBBBBBBBBBBBBBB");
+    }
+
+    #[test]
+    fn a_member_that_falls_behind_again_waits_longer_before_it_serves() {
+        let result = behind("=-----====-----=================");
+        assert_eq!(result, ".....BBBB.....BBBBBBBBBBBBBBBB..");
+    }
+
+    #[test]
+    fn a_member_that_starts_serves_as_soon_as_it_has_caught_up() {
+        let start = Clock::system().now();
+        let at = |seconds| start + Duration::from_secs(seconds);
+        let mut lag = Lag::new(start);
+        (1..=6).for_each(|second| lag.majority_worked(at(second)));
+        lag.update(at(6));
+        assert!(lag.is_behind());
+        lag.has_loaded(at(6));
+        lag.update(at(6));
+        assert!(!lag.is_behind());
+    }
+}

@@ -1,0 +1,109 @@
+//! Notices that the disk or the CPU of this member is slow.
+
+use muster_runtime::Clock;
+use muster_storage::Done;
+use parking_lot::Mutex;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// A disk is slow if the log waits this long for it.
+const SLOW_SYNC: Duration = Duration::from_secs(1);
+/// How long a slow sync counts if no other one follows.
+const SLOW_SYNC_KEPT: Duration = Duration::from_secs(60);
+/// A timer is late after this time. A process that has used up its CPU limit waits for up to 100 ms.
+const LATE_TIMER: Duration = Duration::from_millis(25);
+/// The process is starved if most of this many timers were late.
+const TIMERS_KEPT: u32 = 15;
+
+/// Measures how long the log waits for the disk. Clones share the times.
+#[derive(Clone)]
+pub(crate) struct SyncTimer {
+    clock: Clock,
+    syncs: Arc<Mutex<Syncs>>,
+}
+
+#[derive(Default)]
+struct Syncs {
+    waiting: usize,
+    /// Since when writes wait and none has ended.
+    waiting_since: Option<Instant>,
+    /// When the last write ended, if it was slow.
+    slow_at: Option<Instant>,
+}
+
+impl SyncTimer {
+    pub(crate) fn new(clock: Clock) -> Self {
+        Self {
+            clock,
+            syncs: Arc::default(),
+        }
+    }
+
+    /// Begins to time a write. It ends when the log calls the result.
+    pub(crate) fn timed(&self, done: Done) -> Done {
+        let (timer, begun) = (self.clone(), self.clock.now());
+        let mut syncs = self.syncs.lock();
+        syncs.waiting += 1;
+        syncs.waiting_since.get_or_insert(begun);
+        Box::new(move |result| {
+            timer.end(begun);
+            done(result);
+        })
+    }
+
+    fn end(&self, begun: Instant) {
+        let (now, mut syncs) = (self.clock.now(), self.syncs.lock());
+        syncs.waiting -= 1;
+        syncs.waiting_since = (syncs.waiting > 0).then_some(now);
+        syncs.slow_at = (now >= begun + SLOW_SYNC).then_some(now);
+    }
+
+    pub(crate) fn is_slow(&self) -> bool {
+        let (now, syncs) = (self.clock.now(), self.syncs.lock());
+        syncs.waiting_since.is_some_and(|since| now >= since + SLOW_SYNC)
+            || syncs.slow_at.is_some_and(|at| now < at + SLOW_SYNC_KEPT)
+    }
+}
+
+/// Which of the latest timers were late, one bit for each.
+#[derive(Default)]
+pub(super) struct Timers(u32);
+
+impl Timers {
+    pub(super) fn record(&mut self, late_by: Duration) {
+        self.0 = (self.0 << 1 | u32::from(late_by >= LATE_TIMER)) & ((1 << TIMERS_KEPT) - 1);
+    }
+
+    pub(super) fn is_starved(&self) -> bool {
+        self.0.count_ones() * 2 > TIMERS_KEPT
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_disk_is_slow_while_a_sync_hangs_and_until_one_is_quick() {
+        let timer = SyncTimer::new(Clock::manual(0));
+        let end = timer.timed(Box::new(drop));
+        assert!(!timer.is_slow());
+        tokio::time::advance(SLOW_SYNC).await;
+        assert!(timer.is_slow());
+        end(Ok(()));
+        assert!(timer.is_slow());
+        timer.timed(Box::new(drop))(Ok(()));
+        assert!(!timer.is_slow());
+    }
+
+    #[test]
+    fn one_long_pause_is_no_starvation_but_many_short_ones_are() {
+        let mut timers = Timers::default();
+        timers.record(Duration::from_secs(30));
+        assert!(!timers.is_starved());
+        (0..TIMERS_KEPT / 2).for_each(|_| timers.record(LATE_TIMER));
+        assert!(timers.is_starved());
+        (0..TIMERS_KEPT).for_each(|_| timers.record(Duration::from_millis(1)));
+        assert!(!timers.is_starved());
+    }
+}

@@ -1,0 +1,20 @@
+//! Finds partial failures: a member that runs, but is slow, far away or half cut off (docs/adr/027-partial-failures.md).
+//!
+//! Raft notices only a leader that is silent. So each follower also probes the leader twice a second, and tries what a write
+//! needs: it calls the leader with a message of several packets, the leader must be committing, and the follower must apply what
+//! the leader has committed. A member that succeeds is *in step*. The other links are probed less often.
+//!
+//! - A member that is out of step while others are in step is behind, and does not serve (`lag.rs`).
+//! - A leader that does not serve a majority hands over the leadership (`hand_over.rs`).
+//! - Each member names the faults of its links (`link.rs`) and of its machine (`machine.rs`).
+//!
+//! The rules are pure. `health_task.rs` sends the probes.
+
+mod hand_over;
+mod lag;
+mod link;
+mod machine;
+mod monitor;
+
+pub(crate) use machine::SyncTimer;
+pub(crate) use monitor::{Group, Monitor, Size};

@@ -1,0 +1,281 @@
+//! Collects what the probes have shown, and says what this member reports in its own probes.
+
+use super::hand_over::{HandOver, Leader, UNSERVED_AFTER};
+use super::lag::Lag;
+use super::link::Link;
+use super::machine::Timers;
+use crate::fault::{Fault, Health, LinkFault};
+use crate::proto::{Complaint, Probe};
+use crate::status::{Role, Status};
+use muster_model::MemberId;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+/// A link without a fault is probed in one of this many rounds, unless it leads to the leader.
+const QUIET_ROUNDS: u64 = 4;
+/// A leader does not work if entries wait and it has applied none for this time.
+const STALLED_AFTER: Duration = Duration::from_millis(1_500);
+/// How long the report of a follower counts for a change of the leader. A follower sends two in a second.
+const REPORT_KEPT: Duration = Duration::from_millis(1_500);
+/// A leader that is still there this long after it has handed over tries again.
+const HAND_OVER_AGAIN: Duration = Duration::from_secs(5);
+
+/// The size of a probe.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Size {
+    /// Several packets, like a write of a configuration.
+    Large,
+    /// Sent beside a large one while these fail.
+    Small,
+}
+
+/// This member and its group at one moment.
+pub(crate) struct Group {
+    pub(crate) local: MemberId,
+    pub(crate) status: Status,
+    /// Whether it leads, and Raft accepts its writes because a majority has answered lately.
+    pub(crate) has_lease: bool,
+    pub(crate) is_disk_full: bool,
+    pub(crate) is_disk_slow: bool,
+    pub(crate) now: Instant,
+}
+
+impl Group {
+    /// Returns the other members and their addresses. There are none for a member that the group has removed.
+    fn others(&self) -> impl Iterator<Item = (MemberId, &str)> {
+        let members = self.status.members.iter().map(|known| &known.member);
+        let belongs = members.clone().any(|member| member.id == self.local);
+        let others = members.filter(move |member| belongs && member.id != self.local);
+        others.map(|member| (member.id, &*member.peer_address))
+    }
+
+    fn voters(&self) -> impl Iterator<Item = MemberId> {
+        let voters = self.status.members.iter().filter(|known| known.voter);
+        voters.map(|known| known.member.id)
+    }
+}
+
+#[derive(Default)]
+struct Peer {
+    link: Link,
+    /// Its last report, without the padding.
+    report: Option<(Probe, Instant)>,
+}
+
+pub(crate) struct Monitor {
+    lag: Lag,
+    peers: BTreeMap<MemberId, Peer>,
+    timers: Timers,
+    rounds: u64,
+    /// The current term, and when it began here or its leader last served this member.
+    served: (u64, Instant),
+    /// The applied index, and when it last grew or no entry waited.
+    progress: (u64, Instant),
+    /// The last term in which this member has handed over, and when.
+    handed_over: Option<(u64, Instant)>,
+    faults: Vec<Fault>,
+}
+
+impl Monitor {
+    pub(crate) fn new(now: Instant) -> Self {
+        Self {
+            lag: Lag::new(now),
+            peers: BTreeMap::new(),
+            timers: Timers::default(),
+            rounds: 0,
+            served: (0, now),
+            progress: (0, now),
+            handed_over: None,
+            faults: Vec::new(),
+        }
+    }
+
+    pub(crate) fn health(&self) -> Health {
+        Health {
+            is_behind: self.lag.is_behind(),
+            faults: self.faults.clone(),
+        }
+    }
+
+    /// Begins a round, whose timer was late by `late_by`. Returns the probes to send.
+    pub(crate) fn begin_round(&mut self, group: &Group, late_by: Duration) -> Vec<(MemberId, Size)> {
+        self.rounds += 1;
+        self.timers.record(late_by);
+        self.peers.retain(|id, _| group.others().any(|(other, _)| other == *id));
+        if self.leads_well(group) {
+            self.lag.was_in_step(group.now);
+        }
+        self.lag.update(group.now);
+        self.update_faults(group);
+        let probes_all = self.rounds.is_multiple_of(QUIET_ROUNDS) || !self.lag.is_in_step(group.now);
+        let mut probes = Vec::new();
+        for (id, _) in group.others() {
+            let link = &self.peers.entry(id).or_default().link;
+            if probes_all || group.status.leader == Some(id) || link.is_suspect(group.now) {
+                probes.push((id, Size::Large));
+            }
+            if link.is_failing() {
+                probes.push((id, Size::Small));
+            }
+        }
+        probes
+    }
+
+    /// Returns what this member tells the others.
+    pub(crate) fn report(&mut self, group: &Group) -> Probe {
+        let leads_well = self.leads_well(group);
+        // Only the leader passes on what it has heard. Otherwise a report could circle and never get old.
+        let worked_at = match group.status.role {
+            Role::Leader => self.lag.majority_worked_at().filter(|_| leads_well),
+            _ => self.lag.in_step_at().filter(|_| !self.lag.is_behind()),
+        };
+        let is_slow = group.is_disk_slow || self.timers.is_starved();
+        Probe {
+            term: group.status.term,
+            committed: leads_well.then_some(group.status.committed_index),
+            in_step_ms_ago: worked_at.map(|at| group.now.saturating_duration_since(at).as_millis() as u64),
+            complaint: self.complaint(group).into(),
+            can_take_over: !is_slow && !group.is_disk_full && self.reaches_majority_of_followers(group),
+            is_starved: self.timers.is_starved(),
+            padding: bytes::Bytes::new(),
+        }
+    }
+
+    /// Records a probe that member `from` has sent.
+    pub(crate) fn called(&mut self, from: MemberId, report: Probe, now: Instant) {
+        if let Some(peer) = self.peers.get_mut(&from) {
+            peer.link.called(now);
+        }
+        self.learn(from, report, now);
+    }
+
+    /// Records how long a probe of this member took. `None` if it has failed.
+    pub(crate) fn probed(&mut self, to: MemberId, size: Size, round_trip: Option<Duration>) {
+        match (self.peers.get_mut(&to), size) {
+            (Some(peer), Size::Large) => peer.link.probed(round_trip),
+            (Some(peer), Size::Small) => peer.link.probed_small(round_trip.is_some()),
+            (None, _) => {}
+        }
+    }
+
+    /// Records the answer to a probe.
+    pub(crate) fn answered(&mut self, from: MemberId, report: Probe, now: Instant) {
+        if let Some(peer) = self.peers.get_mut(&from) {
+            peer.link.expect_call(now);
+        }
+        self.learn(from, report, now);
+    }
+
+    /// Records that the leader of `term` has answered a large probe, and works.
+    pub(crate) fn was_served(&mut self, term: u64, now: Instant) {
+        self.served = self.served.max((term, now));
+    }
+
+    /// See [`Lag::was_in_step`].
+    pub(crate) fn was_in_step(&mut self, at: Instant) {
+        self.lag.was_in_step(at);
+    }
+
+    /// See [`Lag::has_loaded`].
+    pub(crate) fn has_loaded(&mut self, at: Instant) {
+        self.lag.has_loaded(at);
+    }
+
+    /// Returns whom this member must hand over to, if it leads.
+    pub(crate) fn hand_over(&mut self, group: &Group) -> Option<HandOver> {
+        let (term, now) = (group.status.term, group.now);
+        if group.status.role != Role::Leader || self.is_handing_over(group) {
+            return None;
+        }
+        let report = |id: MemberId| {
+            let (report, at) = self.peers.get(&id)?.report.as_ref()?;
+            (now < *at + REPORT_KEPT).then_some((id.0, report))
+        };
+        let leader = Leader {
+            term,
+            voters: group.voters().count(),
+            is_starved: self.timers.is_starved(),
+            handed_over_at: self.handed_over.map(|(_, at)| at),
+        };
+        let hand_over = leader.hand_over(&group.voters().filter_map(report).collect::<Vec<_>>(), now)?;
+        self.handed_over = Some((term, now));
+        if hand_over.reason == Complaint::Unserved {
+            self.lag
+                .was_out_of_step_since(now.checked_sub(UNSERVED_AFTER).unwrap_or(now));
+        }
+        Some(hand_over)
+    }
+
+    fn is_handing_over(&self, group: &Group) -> bool {
+        self.handed_over
+            .is_some_and(|(term, at)| term == group.status.term && group.now < at + HAND_OVER_AGAIN)
+    }
+
+    fn learn(&mut self, from: MemberId, mut report: Probe, now: Instant) {
+        let Some(peer) = self.peers.get_mut(&from) else { return };
+        let age = report.in_step_ms_ago.map(Duration::from_millis);
+        if let Some(at) = age.and_then(|age| now.checked_sub(age)) {
+            self.lag.majority_worked(at);
+        }
+        report.padding = bytes::Bytes::new();
+        peer.report = Some((report, now));
+    }
+
+    /// Whether this member leads, and commits its entries.
+    fn leads_well(&mut self, group: &Group) -> bool {
+        let (status, (applied, since)) = (&group.status, self.progress);
+        if status.applied_index != applied || status.applied_index >= status.last_log_index {
+            self.progress = (status.applied_index, group.now);
+        } else if group.now >= since + STALLED_AFTER {
+            return false;
+        }
+        group.has_lease && !self.is_handing_over(group)
+    }
+
+    fn complaint(&mut self, group: &Group) -> Complaint {
+        if self.served.0 < group.status.term {
+            self.served = (group.status.term, group.now);
+        }
+        let to_leader = group.status.leader.and_then(|leader| self.peers.get(&leader));
+        match group.status.role {
+            Role::Follower if group.now >= self.served.1 + UNSERVED_AFTER => Complaint::Unserved,
+            Role::Follower if to_leader.is_some_and(|peer| peer.link.is_lossy()) => Complaint::Slow,
+            _ => Complaint::None,
+        }
+    }
+
+    /// Whether this member and the voters that it reaches are a majority without the leader.
+    fn reaches_majority_of_followers(&self, group: &Group) -> bool {
+        let works = |id: &MemberId| match self.peers.get(id) {
+            Some(peer) => peer.link.works() && group.status.leader != Some(*id),
+            None => *id == group.local,
+        };
+        group.status.initialized && group.voters().filter(works).count() * 2 > group.voters().count()
+    }
+
+    /// Names the faults again.
+    pub(crate) fn update_faults(&mut self, group: &Group) {
+        let is_starved = self.timers.is_starved();
+        let of_machine = [
+            group.is_disk_full.then_some(Fault::DiskFull),
+            group.is_disk_slow.then_some(Fault::SlowDisk),
+            is_starved.then_some(Fault::Starved),
+        ];
+        let local = group.status.members.iter().find(|known| known.member.id == group.local);
+        let of_link = |(member, address): (MemberId, &str)| {
+            let peer = self.peers.get(&member)?;
+            let is_waiting_for_cpu = is_starved || peer.report.as_ref().is_some_and(|(report, _)| report.is_starved);
+            let (fault, address) = match peer.link.fault()? {
+                LinkFault::Lossy | LinkFault::Far { .. } if is_waiting_for_cpu => return None,
+                LinkFault::NoCalls => (LinkFault::NoCalls, local?.member.peer_address.clone()),
+                fault => (fault, address.to_owned()),
+            };
+            Some(Fault::Link { member, address, fault })
+        };
+        let faults = of_machine
+            .into_iter()
+            .flatten()
+            .chain(group.others().filter_map(of_link));
+        self.faults = faults.collect();
+    }
+}

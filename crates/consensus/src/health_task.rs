@@ -1,0 +1,190 @@
+//! Sends and answers the probes of `health`, and acts on what they show.
+
+use crate::disk_space::Free;
+use crate::fault::{Fault, Health};
+use crate::health::{Group, Size};
+use crate::log_store::flushed;
+use crate::metrics;
+use crate::node::Node;
+use crate::proto::Probe;
+use crate::raft::current;
+use crate::status::Role;
+use crate::wire;
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use muster_model::MemberId;
+use muster_transport::{Error, HandlerError, Route};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::time::MissedTickBehavior;
+
+/// About twice a second. It is no multiple of 100 ms, the period of a CPU limit, so that the timer meets each part of that period.
+const PROBE_EVERY: Duration = Duration::from_millis(487);
+const PROBE_WITHIN: Duration = Duration::from_secs(2);
+/// How long a follower tries to apply what the leader has committed. Later, it would be behind all the same.
+const APPLIED_WITHIN: Duration = Duration::from_secs(5);
+/// Makes a probe and its answer larger than a packet of Ethernet.
+static PADDING: [u8; 2_000] = [0; 2_000];
+
+pub(crate) async fn run(node: Arc<Node>) {
+    for size in [Size::Large, Size::Small] {
+        serve(&node, size);
+    }
+    let mut rounds = tokio::time::interval(PROBE_EVERY);
+    rounds.set_missed_tick_behavior(MissedTickBehavior::Skip);
+    let mut under_way: FuturesUnordered<BoxFuture<'_, ()>> = FuturesUnordered::new();
+    let mut published = Health::default();
+    loop {
+        let due = tokio::select! {
+            due = rounds.tick() => due,
+            Some(()) = under_way.next() => continue,
+            () = node.ending.begun() => return,
+        };
+        let group = node.group();
+        let (probes, hand_over, health) = {
+            let mut monitor = node.monitor.lock();
+            let probes = monitor.begin_round(&group, due.elapsed());
+            (probes, monitor.hand_over(&group), monitor.health())
+        };
+        for (to, size) in probes {
+            under_way.push(Box::pin(node.send_probe(to, size)));
+        }
+        if let Some(hand_over) = hand_over {
+            tracing::warn!(reason = ?hand_over.reason, "the other members would lead better; handing over the raft leadership");
+            under_way.push(Box::pin(node.hand_over(hand_over.successors)));
+        }
+        if health != published {
+            publish(&published, &health);
+            published = health;
+        }
+    }
+}
+
+fn route(size: Size) -> Route {
+    match size {
+        Size::Large => Route::RaftProbe,
+        Size::Small => Route::RaftSmallProbe,
+    }
+}
+
+fn serve(node: &Arc<Node>, size: Size) {
+    let weak = Arc::downgrade(node);
+    let answer = move |from, body| {
+        let node = weak.upgrade().filter(|node| node.check_running().is_ok());
+        let node = node.ok_or(HandlerError::NotReady)?;
+        let report = wire::decode(body).map_err(|error| HandlerError::Failed(error.to_string()))?;
+        node.monitor.lock().called(from, report, node.clock.now());
+        Ok(node.report(size))
+    };
+    let handler = move |from, body| std::future::ready(answer(from, body));
+    node.transport.serve(route(size), Arc::new(handler));
+}
+
+/// Logs what has changed, and updates the metrics.
+fn publish(before: &Health, now: &Health) {
+    let labels = |fault: &Fault| (fault.cause(), fault.peer().map(|id| id.to_string()).unwrap_or_default());
+    for fault in &before.faults {
+        let (cause, peer) = labels(fault);
+        if !now.faults.iter().any(|other| labels(other) == labels(fault)) {
+            tracing::info!(cause, peer, "a fault has ended");
+            // It exists, unless a test runs several members in one process.
+            let _ = metrics::FAULTS.remove_label_values(&[cause, &peer]);
+        }
+    }
+    for fault in &now.faults {
+        let (cause, peer) = labels(fault);
+        if !before.faults.iter().any(|other| labels(other) == labels(fault)) {
+            tracing::warn!(cause, peer, "{fault}");
+            metrics::FAULTS.with_label_values(&[cause, &peer]).set(1);
+        }
+    }
+    metrics::BEHIND.set(now.is_behind.into());
+    match (before.is_behind, now.is_behind) {
+        (false, true) => tracing::warn!("a majority has gone on without this member; it does not serve clients"),
+        (true, false) => tracing::info!("this member has caught up, or hears of no majority; it serves again"),
+        _ => {}
+    }
+}
+
+impl Node {
+    fn group(&self) -> Group {
+        let status = self.current_status();
+        let is_alone = status.members.iter().filter(|known| known.voter).count() == 1;
+        // openraft's lease is the longest election timeout.
+        let has_lease = is_alone
+            || status
+                .quorum_silent
+                .is_some_and(|silent| silent < self.config.election_max);
+        Group {
+            local: self.local(),
+            has_lease: status.role == Role::Leader && has_lease,
+            status,
+            is_disk_full: self.space.free() != Free::Enough,
+            is_disk_slow: self.syncs.is_slow(),
+            now: self.clock.now(),
+        }
+    }
+
+    /// Returns the report of this member, as a probe or as the answer to one.
+    fn report(&self, size: Size) -> Bytes {
+        let group = self.group();
+        let mut report = self.monitor.lock().report(&group);
+        if size == Size::Large {
+            report.padding = Bytes::from_static(&PADDING);
+        }
+        wire::encode(&report)
+    }
+
+    async fn send_probe(&self, to: MemberId, size: Size) {
+        if self.check_running().is_err() {
+            return;
+        }
+        let sent = self.clock.now();
+        let answer = self
+            .transport
+            .call(to, route(size), self.report(size), PROBE_WITHIN)
+            .await;
+        let is_answered = matches!(answer, Ok(_) | Err(Error::NotReady(_) | Error::Failed { .. }));
+        self.monitor
+            .lock()
+            .probed(to, size, is_answered.then(|| self.waited(sent)));
+        let served = match answer.map(wire::decode::<Probe>) {
+            Ok(Ok(report)) => {
+                let served = report.committed.map(|committed| (report.term, committed));
+                self.monitor.lock().answered(to, report, self.clock.now());
+                served
+            }
+            // A leader before version 0.3.0 knows no probes. Its heartbeats say what it has committed.
+            Err(Error::Failed { .. }) if self.leader.leader() == Some(to) => {
+                let metrics = current(&self.raft);
+                Some((metrics.current_term, metrics.cluster_committed.map_or(0, |id| id.index)))
+            }
+            _ => None,
+        };
+        if let Some((term, committed)) = served.filter(|_| size == Size::Large) {
+            self.follow_leader(to, term, committed, sent).await;
+        }
+    }
+
+    /// Checks that this member follows `leader`, which has answered a probe that was sent at `sent`.
+    async fn follow_leader(&self, leader: MemberId, term: u64, committed: u64, sent: Instant) {
+        // A member forwards writes only to a leader that it hears.
+        if self.leader.leader() != Some(leader) {
+            return;
+        }
+        self.monitor.lock().was_served(term, self.clock.now());
+        if self.wait_applied(committed, sent + APPLIED_WITHIN).await {
+            self.monitor.lock().was_in_step(sent);
+        }
+    }
+
+    /// Syncs the log, so that a slow disk is noticed also while nothing is written.
+    pub(crate) async fn check_disk(&self, deadline: Instant) {
+        let synced = flushed(|done| self.log.flush(self.syncs.timed(done)));
+        // A disk that fails stops this member, and one that hangs is slow.
+        let _ = tokio::time::timeout_at(deadline.into(), synced).await;
+        let group = self.group();
+        self.monitor.lock().update_faults(&group);
+    }
+}

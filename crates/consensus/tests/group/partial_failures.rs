@@ -1,0 +1,116 @@
+//! Members that run, but are far away, half cut off, or cannot store anything.
+
+use crate::cluster::{Cluster, SILENCE, command, eventually};
+use crate::disks::{ALMOST_FULL_BYTES, on_faulty_disks};
+use bytes::Bytes;
+use muster_consensus::Fault;
+use muster_model::MemberId;
+use std::time::Duration;
+
+fn others(member: u64) -> impl Iterator<Item = u64> {
+    (1..=3).filter(move |id| *id != member)
+}
+
+async fn until_behind(cluster: &Cluster, id: u64, is_behind: bool) {
+    eventually(if is_behind { "behind" } else { "not behind" }, || async {
+        (cluster.status(id).health.is_behind == is_behind).then_some(())
+    })
+    .await;
+}
+
+async fn until_named(cluster: &Cluster, id: u64, cause: &str, peer: u64) {
+    let is_it = |fault: &Fault| fault.cause() == cause && fault.peer() == Some(MemberId(peer));
+    eventually(cause, || async {
+        cluster.status(id).health.faults.iter().any(is_it).then_some(())
+    })
+    .await;
+}
+
+/// Waits until member `id` can write. A write that is under way during a change of the leader can fail.
+async fn until_written(cluster: &Cluster, id: u64, command: Bytes) {
+    eventually("a write", || async {
+        let deadline = cluster.clock.now() + Duration::from_secs(3);
+        cluster.node(id).propose(command.clone(), deadline).await.ok()
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn writes_and_strong_reads_work_after_a_pause_with_round_trips_of_300_ms() {
+    let cluster = Cluster::started(3).await;
+    let leader = cluster.leader().await;
+    for from in 1..=3 {
+        for to in others(from) {
+            cluster
+                .network
+                .delay(MemberId(from), MemberId(to), Duration::from_millis(150));
+        }
+    }
+    tokio::time::sleep(SILENCE).await;
+    for id in 1..=3 {
+        until_written(&cluster, id, command("far")).await;
+        cluster.node(id).read_barrier(cluster.soon()).await.unwrap();
+    }
+    until_named(&cluster, cluster.follower_of(leader), "long_round_trip", leader).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_nobody_can_call_hands_over_and_is_behind_until_the_repair() {
+    let cluster = Cluster::started(3).await;
+    let old = cluster.leader().await;
+    others(old).for_each(|id| cluster.network.close(MemberId(id), MemberId(old)));
+    for id in others(old) {
+        until_written(&cluster, id, command("without it")).await;
+        until_named(&cluster, id, "no_answer", old).await;
+    }
+    until_behind(&cluster, old, true).await;
+    until_named(&cluster, old, "no_calls", cluster.follower_of(old)).await;
+    cluster.network.heal();
+    until_behind(&cluster, old, false).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_whose_links_pass_only_small_packets_is_replaced() {
+    let cluster = Cluster::started(3).await;
+    let old = cluster.leader().await;
+    for id in others(old) {
+        cluster.network.limit(MemberId(id), MemberId(old), 1_400);
+        cluster.network.limit(MemberId(old), MemberId(id), 1_400);
+    }
+    let large = Bytes::from(vec![7; 10_000]);
+    // The leader gets an entry that the others lack, so that none of them can take over at once.
+    let deadline = cluster.clock.now() + Duration::from_millis(300);
+    cluster.node(old).propose(large.clone(), deadline).await.unwrap_err();
+    for id in others(old) {
+        until_written(&cluster, id, large.clone()).await;
+        until_named(&cluster, id, "small_packets_only", old).await;
+    }
+    until_behind(&cluster, old, true).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_that_can_call_nobody_is_behind_although_it_gets_all_entries() {
+    let cluster = Cluster::started(3).await;
+    let follower = cluster.follower().await;
+    others(follower).for_each(|id| cluster.network.close(MemberId(follower), MemberId(id)));
+    until_behind(&cluster, follower, true).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_with_a_full_disk_is_behind_but_serves_again_when_the_others_are_gone() {
+    let mut cluster = on_faulty_disks(3).await;
+    let full = cluster.follower().await;
+    cluster.disks[&full].fill_up_after(ALMOST_FULL_BYTES);
+    until_written(&cluster, full, command("missed")).await;
+    until_behind(&cluster, full, true).await;
+    assert!(cluster.status(full).health.faults.contains(&Fault::DiskFull));
+    for id in others(full) {
+        cluster.crash(id).await;
+    }
+    until_behind(&cluster, full, false).await;
+    cluster.stop().await;
+}
