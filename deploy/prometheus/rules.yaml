@@ -34,6 +34,19 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot reach all members"
+      - alert: MusterNodeBehind
+        expr: muster_raft_behind == 1
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not serve clients, because a majority has gone on without it"
+      - alert: MusterNodeFault
+        # MusterDiskLow names a full disk. The fault of a link can be missing for some seconds.
+        expr: max_over_time(muster_raft_faults{cause!="disk_full"}[45s]) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has the fault {{ $labels.cause }}{{ with $labels.peer }} on its link to member {{ . }}{{ end }}"
       - alert: MusterNotOpened
         expr: muster_start_seconds == 0
         for: 2m

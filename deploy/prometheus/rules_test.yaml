@@ -315,3 +315,31 @@ tests:
           - exp_labels: { severity: warning, job: registry, instance: b }
             exp_annotations:
               summary: "muster and Nacos differ; run muster migrate status"
+
+  - name: a fault that lasts names its node, its cause and its link, and a short one does not fire
+    interval: 15s
+    input_series:
+      - series: muster_raft_faults{job="registry", instance="a", cause="packet_loss", peer="2"}
+        values: 1 1 stale 1x20
+      - series: muster_raft_faults{job="registry", instance="b", cause="slow_disk"}
+        values: 1x20
+      - series: muster_raft_faults{job="registry", instance="c", cause="no_answer", peer="1"}
+        values: _x4 1 stale
+      - series: muster_raft_behind{job="registry", instance="b"}
+        values: 1x20
+    alert_rule_test:
+      - eval_time: 90s
+        alertname: MusterNodeFault
+        exp_alerts:
+          - exp_labels: { severity: warning, job: registry, instance: a, cause: packet_loss, peer: "2" }
+            exp_annotations:
+              summary: "a has the fault packet_loss on its link to member 2"
+          - exp_labels: { severity: warning, job: registry, instance: b, cause: slow_disk }
+            exp_annotations:
+              summary: "b has the fault slow_disk"
+      - eval_time: 90s
+        alertname: MusterNodeBehind
+        exp_alerts:
+          - exp_labels: { severity: warning, job: registry, instance: b }
+            exp_annotations:
+              summary: "b does not serve clients, because a majority has gone on without it"

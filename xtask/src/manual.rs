@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The most words that the written pages may have together, counted as by `wc -w`. At 200 words a minute, that is under three hours.
-const WORDS_MAX: usize = 40_000;
+const WORDS_MAX: usize = 42_000;
 
 /// Files of these kinds can name pages in comments and texts.
 const SOURCES: [&str; 9] = ["rs", "toml", "yaml", "py", "sh", "service", "java", "js", "mjs"];

@@ -28,6 +28,9 @@ pub struct ClusterStatus {
     /// Absent from a node before version 0.2.0.
     #[serde(default)]
     pub feature_level: Option<FeatureLevel>,
+    /// Absent from a node before version 0.3.0.
+    #[serde(default)]
+    pub faults: Vec<Fault>,
     pub quorum: bool,
     pub epoch: u64,
     pub digest: String,
@@ -39,6 +42,18 @@ pub struct ClusterStatus {
     pub held_instances: u64,
     pub subscriptions: u64,
     pub members: Vec<MemberStatus>,
+}
+
+/// A fault of the machine of a node, or of its link to another member.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct Fault {
+    /// As in the metric `muster_raft_faults`.
+    pub cause: String,
+    /// The member at the other end of the link.
+    pub peer: Option<u64>,
+    /// What is wrong, and what to check.
+    pub text: String,
 }
 
 /// Which commands the cluster uses, and so which programs its members can run.

@@ -1,6 +1,6 @@
 //! `/v3/admin/muster/cluster`: the members, as Raft and the failure detector see them.
 
-use muster_admin_model::answers::{ClusterStatus, FeatureLevel};
+use muster_admin_model::answers::{ClusterStatus, Fault, FeatureLevel};
 use muster_admin_model::envelopes::{DONE, Done, NewLeader, NewLevel};
 use muster_http::extract::{Authorized, Json};
 use muster_http::failure::Failure;
@@ -11,6 +11,11 @@ pub(crate) async fn status(call: Authorized) -> Json<ClusterStatus> {
     let (naming, config) = (&call.naming, &call.state.config);
     let (readiness, counts, status) = (call.state.readiness(), naming.counts(), naming.raft_status());
     let view = naming.membership().view();
+    let fault = |fault: &muster_consensus::Fault| Fault {
+        cause: fault.cause().to_owned(),
+        peer: fault.peer().map(|id| id.0),
+        text: fault.to_string(),
+    };
     Json(ClusterStatus {
         members: call.members(&status, &view).into_iter().map(Into::into).collect(),
         local: view.local.0,
@@ -33,6 +38,7 @@ pub(crate) async fn status(call: Authorized) -> Json<ClusterStatus> {
             known: status.levels.known.0,
             outdated_members: status.levels.outdated.iter().map(|id| id.0).collect(),
         }),
+        faults: status.health.faults.iter().map(fault).collect(),
         quorum: view.quorum,
         epoch: view.epoch,
         digest: format!("{:016x}", naming.ephemeral().digest()),
@@ -43,6 +49,11 @@ pub(crate) async fn status(call: Authorized) -> Json<ClusterStatus> {
         held_instances: counts.held_instances as u64,
         subscriptions: counts.subscriptions as u64,
     })
+}
+
+pub(crate) async fn try_write(call: Authorized) -> Result<Json<Done>, Failure> {
+    call.naming.try_write(&call.context).await?;
+    Ok(Json(DONE))
 }
 
 pub(crate) async fn add_member(call: Authorized) -> Result<Json<Done>, Failure> {

@@ -59,7 +59,8 @@ pub fn apis(share: &SourceShare, link: Arc<Link>) -> Vec<Api> {
 
 static ADMIN: &[Endpoint] = &[
     Endpoint::get("/v3/admin/muster/cluster", ADMIN_READ, handler!(cluster::status))
-        .named("admin_cluster", "Shows the state of the cluster"),
+        .named("admin_cluster", "Shows the state of the cluster")
+        .while_behind(),
     Endpoint::post(
         "/v3/admin/muster/cluster/members",
         ADMIN_WRITE,
@@ -96,6 +97,14 @@ static ADMIN: &[Endpoint] = &[
         "Raises the feature level, after which no member can go back",
     )
     .fails_with(&[409, 504]),
+    Endpoint::post(
+        "/v3/admin/muster/cluster/try-write",
+        ADMIN_READ,
+        handler!(cluster::try_write),
+    )
+    .named("admin_try_write", "Tries a persistent write that changes nothing")
+    .while_behind()
+    .fails_with(&[504]),
     Endpoint::get("/v3/admin/muster/services", READ, handler!(services::list))
         .named("admin_services", "Lists services with counts")
         .fails_with(&[504]),

@@ -105,6 +105,9 @@ impl Follower {
                 changes = self.changes.next() => Some(changes),
                 () = &mut quiet => None,
             };
+            if self.naming.is_behind() {
+                return Err("the node is behind the others");
+            }
             // They can have changed at any time since the client was identified.
             self.naming.renew_rights(&mut self.context);
             if !self.naming.visible(&self.context).contains_namespace(&self.namespace) {

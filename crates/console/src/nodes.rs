@@ -129,7 +129,7 @@ impl NodesPage {
                         p.reason.(tone) { (texts.last_seen(&ago(ms))) }
                     }
                     @for reason in &node.reasons {
-                        p.reason.(if node.state == NodeState::Ready { "dim" } else { tone }) { (texts.reason_of(reason)) }
+                        p.reason.(if node.state == NodeState::Ready { "warn" } else { tone }) { (texts.reason_of(reason)) }
                     }
                 }
                 td.term { @if node.role == "leader" { b { (texts.role_of(node.role)) } } @else { (texts.role_of(node.role)) } }

@@ -51,6 +51,7 @@ static ENDPOINTS: &[Endpoint] = &[
     Endpoint::get("/eureka/apps/{app}/{id}", READ, Sync(instance)).named("eureka_instance", "Shows an instance"),
     Endpoint::put("/eureka/apps/{app}/{id}", WRITE, future!(renew))
         .named("eureka_renew", "Renews a lease")
+        .while_behind()
         .unlimited(),
     Endpoint::delete("/eureka/apps/{app}/{id}", WRITE, future!(cancel)).named("eureka_cancel", "Removes an instance"),
     Endpoint::put("/eureka/apps/{app}/{id}/status", WRITE, future!(set_status))

@@ -158,6 +158,9 @@ pub struct Endpoint {
     pub only_body: bool,
     /// Answers although the node does not serve.
     pub while_closed: bool,
+    /// Answers although a majority has gone on without the node, so that its permissions can be old. For beats, and for what an
+    /// operator needs to find the cause.
+    pub while_behind: bool,
     pub body: BodyKind,
     /// The body may have this length, also if the configured limit is lower.
     pub body_bytes_allowed: usize,
@@ -190,6 +193,7 @@ impl Endpoint {
             limit: None,
             only_body: false,
             while_closed: false,
+            while_behind: false,
             body: BodyKind::Form,
             body_bytes_allowed: 0,
             is_listing: false,
@@ -276,6 +280,11 @@ impl Endpoint {
 
     pub const fn while_closed(mut self) -> Self {
         self.while_closed = true;
+        self
+    }
+
+    pub const fn while_behind(mut self) -> Self {
+        self.while_behind = true;
         self
     }
 

@@ -62,6 +62,14 @@ impl Failure {
         }
     }
 
+    /// The node has started, and is not ready for these reasons.
+    pub(crate) fn down(reasons: Vec<String>) -> Self {
+        Failure::Unavailable {
+            status: "DOWN".to_owned(),
+            reasons,
+        }
+    }
+
     pub fn detailed(status: StatusCode, code: Code, text: impl Into<String>) -> Self {
         Failure::Detailed {
             status,

@@ -264,6 +264,8 @@ impl Guard {
         form: Form<'r>,
     ) -> Result<Reply, Failure> {
         let (state, head, endpoint) = (&*self.state, request.head, route.endpoint);
+        // Before the login: the node may not know a new user, and clients do not try another node after a refused login.
+        self.check_current(endpoint)?;
         let sender = Sender {
             headers: &head.headers,
             form: &form,
@@ -317,7 +319,7 @@ impl Guard {
         let state = &self.state;
         let naming = state.naming().ok_or_else(|| state.starting())?;
         if route.api.needs_serving && !route.endpoint.while_closed {
-            self.check_serving(naming)?;
+            self.check_serving(naming, route.endpoint)?;
         }
         Ok(Call {
             state: Cow::Borrowed(state),
@@ -334,18 +336,27 @@ impl Guard {
         })
     }
 
+    /// Fails if the node is behind, unless `endpoint` answers then. This holds for all APIs, because they share the permissions.
+    fn check_current(&self, endpoint: &Endpoint) -> Result<(), Failure> {
+        let is_exempt = endpoint.while_behind || endpoint.takes_spans || matches!(endpoint.handler, Handler::Always(_));
+        match self.state.naming() {
+            Some(naming) if !is_exempt && self.ready.check(&self.state.clock, naming).is_err() => {
+                self.state.check_current()
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Fails if the node is not ready, or if an operator has set another status than `UP`.
-    fn check_serving(&self, naming: &Naming) -> Result<(), Failure> {
+    fn check_serving(&self, naming: &Naming, endpoint: &Endpoint) -> Result<(), Failure> {
         let switches = naming.switches();
         if let Some(status) = switches.server_status.as_deref().filter(|status| *status != "UP") {
             return Err(Failure::unavailable(status));
         }
-        self.ready
-            .check(&self.state.clock, naming)
-            .map_err(|readiness| Failure::Unavailable {
-                status: "DOWN".to_owned(),
-                reasons: readiness.reasons,
-            })
+        match self.ready.check(&self.state.clock, naming) {
+            Err(readiness) if !(readiness.is_behind && endpoint.while_behind) => Err(Failure::down(readiness.reasons)),
+            _ => Ok(()),
+        }
     }
 }
 

@@ -98,6 +98,17 @@ impl AppState {
         }
     }
 
+    /// Checks that no majority has gone on without this node.
+    ///
+    /// # Errors
+    /// [`Failure::Unavailable`].
+    pub fn check_current(&self) -> Result<(), Failure> {
+        match self.naming() {
+            Some(naming) if naming.is_behind() => Err(Failure::down(naming.readiness().reasons)),
+            _ => Ok(()),
+        }
+    }
+
     pub fn readiness(&self) -> Readiness {
         let mut readiness = match (self.naming(), self.loading.get()) {
             (Some(naming), _) => naming.readiness(),

@@ -21,6 +21,7 @@ use std::time::Duration;
 const CLUSTER: &str = "/v3/admin/muster/cluster";
 const MEMBERS: &str = "/v3/admin/muster/cluster/members";
 const TRANSFER: &str = "/v3/admin/muster/cluster/transfer-leader";
+const TRY_WRITE: &str = "/v3/admin/muster/cluster/try-write";
 const FINISH_UPGRADE: &str = "/v3/admin/muster/cluster/finish-upgrade";
 const SERVICES: &str = "/v3/admin/muster/services";
 const SERVICE: &str = "/v3/admin/muster/service";
@@ -201,6 +202,16 @@ impl Client {
             .call(Method::POST, TRANSFER, &parameters, Repeat::IfNotDone)
             .await?;
         Ok(MemberId(answer.json::<NewLeader>()?.leader))
+    }
+
+    /// Lets the called node try a persistent write that changes nothing.
+    ///
+    /// # Errors
+    /// [`Error`]: what another write would get. A node before version 0.3.0 answers 404.
+    pub async fn try_write(&self) -> Result<(), Error> {
+        self.call(Method::POST, TRY_WRITE, &[], Repeat::IfNotDone)
+            .await
+            .map(drop)
     }
 
     /// Raises the feature level of the cluster to that of the called node, and returns it. Afterwards no member can go back to an

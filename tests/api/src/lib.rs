@@ -6,6 +6,7 @@ mod accounts;
 mod admin;
 mod bad_input;
 mod beats;
+mod behind;
 mod bypasses;
 mod changes;
 mod clients;

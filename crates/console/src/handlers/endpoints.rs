@@ -148,7 +148,9 @@ static ENDPOINTS: &[Endpoint] = &[
     Endpoint::get("/ui/statistics", ADMIN_READ, handler!(traces::statistics))
         .named("ui_statistics", "Shows rate, errors and durations of requests")
         .within(READ_WITHIN),
-    Endpoint::get("/ui/nodes", ADMIN_READ, handler!(nodes::show)).named("ui_nodes", "Shows the members of the cluster"),
+    Endpoint::get("/ui/nodes", ADMIN_READ, handler!(nodes::show))
+        .named("ui_nodes", "Shows the members of the cluster")
+        .while_behind(),
     Endpoint::get("/ui/compare", ADMIN_READ, handler!(compare::show))
         .named("ui_compare", "Shows which instances the members list differently"),
     Endpoint::get("/ui/leader", ADMIN_WRITE, handler!(nodes::ask_leader))
@@ -205,27 +207,34 @@ static ENDPOINTS: &[Endpoint] = &[
     Endpoint::post("/ui/signing-keys", ADMIN_WRITE, handler!(secrets::make_keys))
         .named("ui_signing_keys", "Lets new keys sign all tokens"),
     Endpoint::get("/ui/sign-in", PUBLIC, handler!(session::show_sign_in))
-        .named("ui_sign_in_page", "Shows the form to sign in"),
+        .named("ui_sign_in_page", "Shows the form to sign in")
+        .while_behind(),
     Endpoint::post("/ui/sign-in", PUBLIC, handler!(session::sign_in))
         .named("ui_sign_in", "Signs a person in")
+        .while_behind()
         .within(HASHING),
     Endpoint::get("/ui/sign-in-with", PUBLIC, handler!(provider::begin))
         .named("ui_sign_in_with", "Sends a person to an identity provider")
+        .while_behind()
         .within(provider::PROVIDER_WAIT),
     Endpoint::get("/ui/sign-in-callback", PUBLIC, handler!(provider::finish))
         .named(
             "ui_sign_in_callback",
             "Signs a person in who comes from an identity provider",
         )
+        .while_behind()
         .within(provider::PROVIDER_WAIT),
-    Endpoint::post("/ui/sign-out", PUBLIC, handler!(session::sign_out)).named("ui_sign_out", "Signs a person out"),
+    Endpoint::post("/ui/sign-out", PUBLIC, handler!(session::sign_out))
+        .named("ui_sign_out", "Signs a person out")
+        .while_behind(),
     Endpoint::get("/ui/password", AUTHENTICATED, handler!(session::ask_password))
         .named("ui_password_ask", "Shows the form for a new password of the visitor"),
     Endpoint::post("/ui/password", AUTHENTICATED, handler!(session::save_password))
         .named("ui_password", "Changes the password of the visitor")
         .within(HASHING),
     Endpoint::post("/ui/options", PUBLIC, handler!(session::set_options))
-        .named("ui_options", "Keeps language and theme"),
+        .named("ui_options", "Keeps language and theme")
+        .while_behind(),
     Endpoint::get(STYLE_PATH, PUBLIC, Always(|_, headers| asset(&STYLE, headers)))
         .named("ui_style", "Returns the style sheet"),
     Endpoint::get(SCRIPT_PATH, PUBLIC, Always(|_, headers| asset(&SCRIPT, headers)))

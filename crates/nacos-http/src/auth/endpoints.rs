@@ -51,6 +51,7 @@ pub(crate) fn apis() -> Vec<Api> {
 static OF_V1: &[Endpoint] = &[
     Endpoint::post("/v1/auth/users/login", PUBLIC, future!(login::login))
         .named("v1_login", "Checks a password and returns a token")
+        .while_behind()
         .also_at(&["/v1/auth/login"])
         .takes(&[&[USERNAME, PASSWORD]])
         .answers(Json(|| see("Token")))
@@ -139,6 +140,7 @@ static OF_V1: &[Endpoint] = &[
 static OF_V3: &[Endpoint] = &[
     Endpoint::post("/v3/auth/user/login", PUBLIC, future!(login::login))
         .named("v3_login", "Checks a password and returns a token")
+        .while_behind()
         .takes(&[&[USERNAME, PASSWORD, PERSON]])
         .answers(Json(|| see("Token")))
         .fails_with(&[403, 429])

@@ -92,6 +92,7 @@ pub(crate) fn apis() -> Vec<Api> {
 static NAMING: &[Endpoint] = &[
     Endpoint::put("/v1/ns/instance/beat", WRITE, Sync(beat::beat))
         .named("instance_beat", "Renews the lease of an instance")
+        .while_behind()
         .shortcut()
         .unlimited()
         .takes(&[

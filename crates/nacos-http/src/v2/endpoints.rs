@@ -70,6 +70,7 @@ static NAMING: &[Endpoint] = &[
         .limits("clusterName", cluster_names),
     Endpoint::put("/v2/ns/instance/beat", WRITE, Sync(instance::beat))
         .named("v2_instance_beat", "Renews the lease of an instance")
+        .while_behind()
         .unlimited()
         .takes(&[GROUPED, &[BEAT, BEAT_IP, BEAT_PORT, v2::CLUSTER]])
         .answers(Json(|| see("BeatAnswer")))

@@ -27,6 +27,7 @@ pub(crate) fn apis() -> Vec<Api> {
 static NAMING: &[Endpoint] = &[
     Endpoint::post("/v3/client/ns/instance", WRITE, future!(light::register))
         .named("v3_light_register", "Registers an instance, or renews its lease")
+        .while_behind()
         .unlimited()
         .takes(&[INSTANCE, &[HEART_BEAT]])
         .answers(Result(|| {

@@ -14,6 +14,8 @@ use muster_wire::{ListFilter, check_cluster_filter, v2};
 pub(crate) async fn register(call: &Call<'_>) -> Result<Reply, Failure> {
     let form = call.instance_form()?;
     if !HEART_BEAT.truth(&call.form)?.unwrap_or(false) {
+        // A node that is behind takes only beats.
+        call.state.check_current()?;
         call.naming
             .register(&call.context, &form.service, form.instance)
             .await?;

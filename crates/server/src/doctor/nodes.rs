@@ -1,9 +1,10 @@
 //! Examines a running cluster. Every member is asked, because each one knows best about itself.
 
 use super::{disabled, switches};
+use futures_util::future::join_all;
 use muster_cli::Connection;
 use muster_runtime::Clock;
-use muster_sdk::answers::ClusterStatus;
+use muster_sdk::answers::{ClusterStatus, Fault};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// As in the alert `MusterClockSkew`.
@@ -29,22 +30,30 @@ struct Told {
     status: ClusterStatus,
     /// The metrics, by name with labels.
     metrics: BTreeMap<String, f64>,
+    /// Why a write at this member has failed.
+    write_error: Option<String>,
 }
 
 /// Returns a sentence for each problem, and one about the feature level if a node reports it.
 pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<String>, Option<String>)> {
     let client = connection.client()?;
-    let mut nodes = Vec::new();
-    for member in client.cluster_status().await?.members {
-        nodes.push(Node {
+    let members = client.cluster_status().await?.members;
+    let nodes = join_all(members.into_iter().map(async |member| {
+        Node {
             id: member.id,
             is_alive: member.alive,
             told: ask(connection, &member.client_address)
                 .await
                 .map_err(|error| format!("{error:#}")),
             address: member.client_address,
-        });
-    }
+        }
+    }))
+    .await;
+    // A node that is behind answers nothing else.
+    let ready = nodes
+        .iter()
+        .find(|node| node.told.as_ref().is_ok_and(|told| told.status.ready));
+    let client = ready.map_or(Ok(client), |node| connection.client_of_member(&node.address))?;
     let now_ms = Clock::system().wall_ms();
     let mut found = problems(&nodes, now_ms / 1_000);
     let switches = switches::examine(&client).await;
@@ -60,7 +69,14 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
 
 async fn ask(connection: &Connection, address: &str) -> anyhow::Result<Told> {
     let client = connection.client_of_member(address)?;
+    // First, because the node also finds out whether its disk is slow.
+    let write_error = match client.try_write().await {
+        // A node before version 0.3.0 cannot try it.
+        Ok(()) | Err(muster_sdk::Error::Refused { status: 404, .. }) => None,
+        Err(error) => Some(error.to_string()),
+    };
     Ok(Told {
+        write_error,
         status: client.cluster_status().await?,
         metrics: parse(&client.metrics().await?),
     })
@@ -77,12 +93,28 @@ fn parse(text: &str) -> BTreeMap<String, f64> {
 fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
     let mut problems = Vec::new();
     let answers: Vec<_> = nodes.iter().filter_map(|node| node.told.as_ref().ok()).collect();
-    if !answers.is_empty() && answers.iter().all(|told| told.status.leader.is_none()) {
-        problems.push(
+    if let Some(first) = answers.first()
+        && answers.iter().all(|told| told.status.leader.is_none())
+    {
+        let addresses: Vec<_> = first
+            .status
+            .members
+            .iter()
+            .map(|member| &*member.peer_address)
+            .collect();
+        problems.push(format!(
             "there is no leader, so persistent writes are refused: start the nodes that do not run, and check that the nodes \
-             reach each other at port 9849"
-                .to_owned(),
-        );
+             reach each other at {}",
+            addresses.join(", ")
+        ));
+    } else {
+        problems.extend(answers.iter().filter_map(|told| {
+            let error = told.write_error.as_ref()?;
+            Some(format!(
+                "a persistent write at member {} has failed: {error}",
+                told.status.local
+            ))
+        }));
     }
     let held = answers.iter().map(|told| told.status.held_instances).max().unwrap_or(0);
     if held > 0 {
@@ -107,7 +139,11 @@ fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
     } in nodes
     {
         match told {
-            Ok(told) => problems.extend(of_node(*id, told, now_seconds)),
+            Ok(told) => {
+                problems.extend(of_node(*id, told, now_seconds));
+                let faults = told.status.faults.iter().filter(|fault| !is_named_elsewhere(fault, nodes));
+                problems.extend(faults.map(|fault| format!("member {id}: {}", fault.text)));
+            }
             Err(reason) if *is_alive => problems.push(format!(
                 "member {id} runs, but does not answer this command ({reason}): wait until it is ready, or run the command on a \
                  machine that reaches {address}"
@@ -120,8 +156,14 @@ fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
     problems
 }
 
+/// Whether another sentence names `fault`: that about a full disk, or that about a member which is down.
+fn is_named_elsewhere(fault: &Fault, nodes: &[Node]) -> bool {
+    let is_down = |node: &Node| Some(node.id) == fault.peer && !node.is_alive && node.told.is_err();
+    fault.cause == "disk_full" || nodes.iter().any(is_down)
+}
+
 /// What a node knows about itself.
-fn of_node(id: u64, Told { status, metrics }: &Told, now_seconds: u64) -> Vec<String> {
+fn of_node(id: u64, Told { status, metrics, .. }: &Told, now_seconds: u64) -> Vec<String> {
     let metric = |name: &str| metrics.get(name).copied().unwrap_or(0.0);
     let mut problems = Vec::new();
     let mut add = |is_problem: bool, sentence: String| problems.extend(is_problem.then_some(sentence));
@@ -131,16 +173,27 @@ fn of_node(id: u64, Told { status, metrics }: &Told, now_seconds: u64) -> Vec<St
             format!("member {id} has left the Raft group ({fatal}): read its log, and restart it"),
         );
     }
+    let is_fault = |reason: &&String| status.faults.iter().any(|fault| fault.text == **reason);
+    let reasons: Vec<_> = status
+        .reasons
+        .iter()
+        .filter(|reason| !is_fault(reason))
+        .cloned()
+        .collect();
     add(
         !status.ready,
         format!(
             "member {id} does not serve clients: {}. See \"A node does not become ready\" in the runbook",
-            status.reasons.join("; ")
+            reasons.join("; ")
         ),
     );
+    let own = status.members.iter().find(|member| member.id == id);
+    let address = own.map_or("its port for members", |member| &member.peer_address);
     add(
         !status.quorum,
-        format!("member {id} does not reach a majority of the members: check its network and port 9849"),
+        format!(
+            "member {id} does not reach a majority of the members: check its network, and that the others reach {address}"
+        ),
     );
     for outdated in status.feature_level.iter().flat_map(|level| &level.outdated_members) {
         add(
@@ -172,7 +225,7 @@ fn of_node(id: u64, Told { status, metrics }: &Told, now_seconds: u64) -> Vec<St
     );
     add(
         metric("muster_raft_disk_low") > 0.0,
-        format!("the disk of member {id} is almost full, so it refuses persistent writes: free some space"),
+        format!("the disk of member {id} is almost full, so it stores no persistent writes: free some space"),
     );
     add(
         metric("muster_raft_diverged_states") > 0.0,
@@ -236,6 +289,7 @@ mod tests {
         });
         let mut told = Told {
             status: serde_json::from_value(status).unwrap(),
+            write_error: None,
             metrics: parse("# HELP a b\nmuster_raft_disk_low 0\nmuster_tls_certificate_end_seconds 0\nc{d=\"e\"} 1\n"),
         };
         change(&mut told);
@@ -245,6 +299,41 @@ mod tests {
             is_alive: true,
             told: Ok(told),
         }
+    }
+
+    fn fault(peer: u64) -> Fault {
+        Fault {
+            cause: "no_answer".into(),
+            peer: Some(peer),
+            text: format!("calls to member {peer} fail"),
+        }
+    }
+
+    #[test]
+    fn the_address_for_members_is_the_one_that_the_node_has() {
+        let member = json!({
+            "id": 1, "client_address": "a:1", "peer_address": "a:7777", "role": "leader", "voter": true, "alive": true, "ready": true,
+        });
+        let cut_off = node(1, |told| {
+            told.status.members = vec![serde_json::from_value(member).unwrap()];
+            (told.status.leader, told.status.quorum) = (None, false);
+        });
+        let found = problems(&[cut_off], 0);
+        assert!(
+            found.len() == 2 && found.iter().all(|problem| problem.contains("a:7777")),
+            "{found:?}"
+        );
+    }
+
+    #[test]
+    fn a_member_that_is_down_is_named_once() {
+        let down = Node {
+            is_alive: false,
+            told: Err("connection refused".into()),
+            ..node(3, |_| {})
+        };
+        let found = problems(&[node(1, |told| told.status.faults = vec![fault(3)]), down], 0);
+        assert!(found.len() == 1 && found[0].contains("member 3 at"), "{found:?}");
     }
 
     #[test]
@@ -269,6 +358,14 @@ mod tests {
             (
                 with(Box::new(|told| told.status.quorum = false)),
                 "does not reach a majority",
+            ),
+            (
+                with(Box::new(|told| told.write_error = Some("outcome unknown".into()))),
+                "write at member 2 has failed: outcome unknown",
+            ),
+            (
+                with(Box::new(|told| told.status.faults = vec![fault(1)])),
+                "member 2: calls to member 1 fail",
             ),
             (
                 with(Box::new(|told| told.status.committed_index = 20_000)),
