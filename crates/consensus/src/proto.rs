@@ -159,12 +159,12 @@ pub(crate) struct Probe {
     /// About the leader of `term`.
     #[prost(enumeration = "Complaint", tag = "4")]
     pub complaint: i32,
-    /// The sender has no fault of its machine, and reaches a majority of the voters without the leader.
+    /// The sender has a disk that works, and reaches a majority of the voters without the leader.
     #[prost(bool, tag = "5")]
     pub can_take_over: bool,
-    /// The process gets too little CPU time, which makes its links seem slow.
-    #[prost(bool, tag = "6")]
-    pub is_starved: bool,
+    /// How many of its last 20 timers were late. A process that gets too little CPU time makes its links seem slow.
+    #[prost(uint32, tag = "6")]
+    pub late_timers: u32,
     /// Makes the message larger than a packet.
     #[prost(bytes = "bytes", tag = "7")]
     pub padding: ::prost::bytes::Bytes,

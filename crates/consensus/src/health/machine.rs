@@ -11,9 +11,11 @@ const SLOW_SYNC: Duration = Duration::from_secs(1);
 /// How long a slow sync counts if no other one follows.
 const SLOW_SYNC_KEPT: Duration = Duration::from_secs(60);
 /// A timer is late after this time. A process that has used up its CPU limit waits for up to 100 ms.
-const LATE_TIMER: Duration = Duration::from_millis(25);
-/// The process is starved if most of this many timers were late.
-const TIMERS_KEPT: u32 = 15;
+const LATE_TIMER: Duration = Duration::from_millis(50);
+/// The number of timers that are remembered: those of 10 s.
+const TIMERS_KEPT: u32 = 20;
+/// A process is starved if this many of them were late.
+pub(super) const STARVED_TIMERS: u32 = 6;
 
 /// Measures how long the log waits for the disk. Clones share the times.
 #[derive(Clone)]
@@ -74,8 +76,12 @@ impl Timers {
         self.0 = (self.0 << 1 | u32::from(late_by >= LATE_TIMER)) & ((1 << TIMERS_KEPT) - 1);
     }
 
+    pub(super) fn late(&self) -> u32 {
+        self.0.count_ones()
+    }
+
     pub(super) fn is_starved(&self) -> bool {
-        self.0.count_ones() * 2 > TIMERS_KEPT
+        self.late() >= STARVED_TIMERS
     }
 }
 
@@ -101,7 +107,7 @@ mod tests {
         let mut timers = Timers::default();
         timers.record(Duration::from_secs(30));
         assert!(!timers.is_starved());
-        (0..TIMERS_KEPT / 2).for_each(|_| timers.record(LATE_TIMER));
+        (1..STARVED_TIMERS).for_each(|_| timers.record(LATE_TIMER));
         assert!(timers.is_starved());
         (0..TIMERS_KEPT).for_each(|_| timers.record(Duration::from_millis(1)));
         assert!(!timers.is_starved());

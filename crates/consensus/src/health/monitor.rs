@@ -3,7 +3,7 @@
 use super::hand_over::{HandOver, Leader, UNSERVED_AFTER};
 use super::lag::Lag;
 use super::link::Link;
-use super::machine::Timers;
+use super::machine::{STARVED_TIMERS, Timers};
 use crate::fault::{Fault, Health, LinkFault};
 use crate::proto::{Complaint, Probe};
 use crate::status::{Role, Status};
@@ -129,14 +129,13 @@ impl Monitor {
             Role::Leader => self.lag.majority_worked_at().filter(|_| leads_well),
             _ => self.lag.in_step_at().filter(|_| !self.lag.is_behind()),
         };
-        let is_slow = group.is_disk_slow || self.timers.is_starved();
         Probe {
             term: group.status.term,
             committed: leads_well.then_some(group.status.committed_index),
             in_step_ms_ago: worked_at.map(|at| group.now.saturating_duration_since(at).as_millis() as u64),
             complaint: self.complaint(group).into(),
-            can_take_over: !is_slow && !group.is_disk_full && self.reaches_majority_of_followers(group),
-            is_starved: self.timers.is_starved(),
+            can_take_over: !group.is_disk_slow && !group.is_disk_full && self.reaches_majority_of_followers(group),
+            late_timers: self.timers.late(),
             padding: bytes::Bytes::new(),
         }
     }
@@ -264,7 +263,11 @@ impl Monitor {
         let local = group.status.members.iter().find(|known| known.member.id == group.local);
         let of_link = |(member, address): (MemberId, &str)| {
             let peer = self.peers.get(&member)?;
-            let is_waiting_for_cpu = is_starved || peer.report.as_ref().is_some_and(|(report, _)| report.is_starved);
+            let is_waiting_for_cpu = is_starved
+                || peer
+                    .report
+                    .as_ref()
+                    .is_some_and(|(report, _)| report.late_timers >= STARVED_TIMERS);
             let (fault, address) = match peer.link.fault()? {
                 LinkFault::Lossy | LinkFault::Far { .. } if is_waiting_for_cpu => return None,
                 LinkFault::NoCalls => (LinkFault::NoCalls, local?.member.peer_address.clone()),
