@@ -115,10 +115,11 @@ impl Section {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct ClusterStrip {
     pub members: usize,
-    /// Members that answer.
-    pub answering: usize,
+    /// Members that answer and are ready.
+    pub serving: usize,
     pub leader: Option<u64>,
-    /// The time since this node and the others that answer were last found to have the same instances. `None` if it is alone.
+    /// The time since this node and the others that answer were last found to have the same instances. `None` if it is alone,
+    /// or if one of them is not ready.
     pub differs_ms: Option<u64>,
 }
 
@@ -259,13 +260,13 @@ impl Frame {
 /// `has_page` says that the visitor may see the page of the nodes, which has the reasons.
 fn strip(texts: Texts, cluster: &ClusterStrip, has_page: bool) -> Markup {
     let differs = cluster.differs_ms.is_some_and(|ms| ms >= TRAVELLING_MS);
-    let is_well = cluster.answering == cluster.members && cluster.leader.is_some() && !differs;
+    let is_well = cluster.serving == cluster.members && cluster.leader.is_some() && !differs;
     html! {
         span #cluster .state-of-cluster .ill[!is_well] {
             span .well[is_well] { (icon(if is_well { "healthy" } else { "degraded" }, 12)) }
             @if has_page && !is_well {
-                a.ill href="nodes" { (texts.nodes_answer(cluster.answering, cluster.members)) }
-            } @else { span { (texts.nodes_answer(cluster.answering, cluster.members)) } }
+                a.ill href="nodes" { (texts.nodes_answer(cluster.serving, cluster.members)) }
+            } @else { span { (texts.nodes_answer(cluster.serving, cluster.members)) } }
             @match cluster.leader {
                 Some(leader) => span.dim.mid { "· " (texts.leader_is(leader)) },
                 None => span { "· " (texts.no_leader()) },
