@@ -9,11 +9,12 @@
 //! ```
 //! - [`Store`] is the handle. It checks all permissions, and records all changes in the audit. The APIs do neither.
 //! - [`Gray`] says which clients get a version instead of the main content.
-//! - [`Listener`] tells one client which of its configurations have changed.
+//! - [`Listener`] tells one client which of its configurations have changed. It does not lead a client back to an older content.
 //!
 //! The limits on number and size are checked by the member that receives a request, against its own state. Members that
 //! write at the same moment can exceed a limit by the writes that are on their way.
 
+mod barriers;
 mod cache;
 mod current;
 mod digest;
@@ -37,6 +38,7 @@ mod writes;
 #[cfg(test)]
 mod tests;
 
+pub use barriers::Barrier;
 pub use current::{Current, Served};
 pub use entry::{Content, Entry};
 pub use error::Error;

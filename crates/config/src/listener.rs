@@ -1,16 +1,23 @@
 //! [`Listener`] tells one client when its configurations change.
+//!
+//! A client that comes from another node can have a newer copy than this node. So a copy that differs is not reported at once, unless
+//! this node has seen the client with it before the change. The request waits for a read barrier. If none succeeds in time, the copy is
+//! reported only if the history has it. Otherwise the listener is held until a later barrier succeeds, or the node has that content.
 
-use crate::listeners::{Listening, Mailbox};
+use crate::listeners::{Listening, Mailbox, Named, State};
 use crate::store::resource;
-use crate::{Client, Error, Store};
+use crate::{Barrier, Client, Error, Store};
 use muster_model::ConfigKey;
 use muster_naming::Context;
 use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Most configurations of one listener, as in Nacos.
 const PER_LISTENER_MAX: usize = 10_000;
+/// How long a request waits for a read barrier. Clients give a request 3 s.
+const BARRIER_WAIT: Duration = Duration::from_secs(1);
 
 /// Tells one client which of its configurations have changed. When it is dropped, the client no longer listens.
 pub struct Listener {
@@ -18,6 +25,8 @@ pub struct Listener {
     store: Store,
     mailbox: Arc<Mailbox>,
     keys: Mutex<HashSet<ConfigKey>>,
+    /// The newest barrier that held configurations wait for, after their requests were answered.
+    awaited: Mutex<Option<Barrier>>,
 }
 
 impl Store {
@@ -28,6 +37,7 @@ impl Store {
             store: self.clone(),
             mailbox: Arc::default(),
             keys: Mutex::default(),
+            awaited: Mutex::default(),
         }
     }
 
@@ -41,13 +51,14 @@ impl Store {
 
 impl Listener {
     /// Listens to configurations, which need not exist. With each comes the MD5 of the client's copy, or an empty text if it has
-    /// none. Returns those whose version for `client` differs from the copy already.
+    /// none. Returns those whose version for `client` differs from the copy already, and is not older. It waits up to a second
+    /// to find that out. What it finds out later comes from [`Listener::changed`].
     ///
     /// Configurations that the caller may not read are left out, so that one of them does not keep a client from all others.
     ///
     /// # Errors
     /// [`Error::Full`], and [`Error::Denied`] if the caller may read none of them.
-    pub fn listen_to<'c, C>(
+    pub async fn listen_to<'c, C>(
         &self,
         context: &Context,
         client: &Arc<Client>,
@@ -55,6 +66,10 @@ impl Listener {
         parts: impl Fn(&C) -> (&ConfigKey, &str),
     ) -> Result<Vec<&'c C>, Error> {
         let (mut differing, mut denied, mut listens) = (Vec::new(), None, false);
+        let mut doubts = Doubts {
+            listener: self,
+            barrier: None,
+        };
         for config in configs {
             let (key, md5) = parts(config);
             if let Err(error) = self.store.check_read(context, resource(key)) {
@@ -62,36 +77,73 @@ impl Listener {
                 continue;
             }
             listens = true;
-            if self.listen(key, client, md5)? {
-                differing.push(config);
+            match self.add(Named { key, client, md5 }, &mut doubts.barrier)? {
+                State::Equal => {}
+                state => differing.push((config, state)),
             }
+        }
+        if let Some(barrier) = &mut doubts.barrier {
+            // Boxed, because it is rare.
+            let passed = Box::pin(self.wait_for(barrier)).await;
+            differing.retain(|(config, state)| {
+                let (key, _) = parts(config);
+                let is_sure = |number, md5: &str| number <= passed || self.store.is_replaced(key, md5);
+                *state == State::Told || self.release(key, is_sure)
+            });
+            doubts.barrier.take_if(|barrier| barrier.number <= passed);
         }
         match denied {
             Some(denied) if !listens => Err(denied),
-            _ => Ok(differing),
+            _ => Ok(differing.into_iter().map(|(config, _)| config).collect()),
         }
     }
 
-    fn listen(&self, key: &ConfigKey, client: &Arc<Client>, md5: &str) -> Result<bool, Error> {
-        self.add(key, client, md5)?;
-        // Read after the listener was added, so that no change is missed.
-        let differs = self.store.read_current(key).md5_of(client) != md5;
-        if differs {
-            self.store.listeners().told(key, self.id);
-        }
-        Ok(differs)
-    }
-
-    fn add(&self, key: &ConfigKey, client: &Arc<Client>, md5: &str) -> Result<(), Error> {
+    /// Requests `barrier` if the copy is the first one of its request that is in doubt.
+    fn add(&self, named: Named<'_>, barrier: &mut Option<Barrier>) -> Result<State, Error> {
+        let (store, key) = (&self.store, named.key);
         let mut keys = self.keys.lock();
         if keys.len() >= PER_LISTENER_MAX && !keys.contains(key) {
             let text = format!("a client can listen to {PER_LISTENER_MAX} configurations");
             return Err(Error::Full(text));
         }
-        let listened_max = self.store.limits().listened_max;
-        let listeners = self.store.listeners();
-        keys.insert(listeners.add(self.id, key, client, md5, &self.mailbox, listened_max)?);
-        Ok(())
+        let (key, state) = store.listeners().add(
+            self.id,
+            named,
+            &self.mailbox,
+            store.limits().listened_max,
+            || store.read_current(key),
+            || barrier.get_or_insert_with(|| store.barrier()).number,
+        )?;
+        keys.insert(key);
+        Ok(state)
+    }
+
+    /// Returns the result of [`Barrier::passed`], or 0 if it does not come in time.
+    async fn wait_for(&self, barrier: &mut Barrier) -> u64 {
+        if self.store.naming().raft_status().leader.is_none() {
+            return 0;
+        }
+        tokio::time::timeout(BARRIER_WAIT, barrier.passed()).await.unwrap_or(0)
+    }
+
+    fn release(&self, key: &ConfigKey, is_sure: impl FnOnce(u64, &str) -> bool) -> bool {
+        let current = || self.store.read_current(key);
+        self.store.listeners().release(key, self.id, is_sure, current)
+    }
+
+    /// Waits for `barrier`, and reports the held configurations that differ then.
+    async fn release_after(&self, mut barrier: Barrier) {
+        let passed = tokio::select! {
+            biased;
+            passed = barrier.passed() => passed,
+            () = self.mailbox.woken() => return,
+        };
+        self.awaited.lock().take_if(|awaited| awaited.number <= passed);
+        for key in self.keys.lock().iter() {
+            if self.release(key, |number, _| number <= passed) {
+                self.mailbox.put(key);
+            }
+        }
     }
 
     /// Notes that the client has read the content with this MD5. After a change, Python's client does not name its new copy for minutes.
@@ -116,7 +168,17 @@ impl Listener {
 
     /// Waits for a change. Returns each configuration that has changed since the last call once.
     pub async fn changed(&self) -> BTreeSet<ConfigKey> {
-        self.mailbox.take().await
+        loop {
+            let changed = self.mailbox.take();
+            if !changed.is_empty() {
+                return changed;
+            }
+            let awaited = self.awaited.lock().clone();
+            match awaited {
+                Some(barrier) => Box::pin(self.release_after(barrier)).await,
+                None => self.mailbox.woken().await,
+            }
+        }
     }
 
     /// Number of configurations that it listens to.
@@ -126,6 +188,24 @@ impl Listener {
 
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+}
+
+/// The barrier that a request needs. If the request ends before it has succeeded, in any way, the listener goes on waiting for it.
+struct Doubts<'a> {
+    listener: &'a Listener,
+    barrier: Option<Barrier>,
+}
+
+impl Drop for Doubts<'_> {
+    fn drop(&mut self) {
+        if let Some(barrier) = self.barrier.take() {
+            let mut awaited = self.listener.awaited.lock();
+            if awaited.as_ref().is_none_or(|awaited| awaited.number < barrier.number) {
+                *awaited = Some(barrier);
+            }
+            self.listener.mailbox.wake();
+        }
     }
 }
 

@@ -49,9 +49,26 @@ struct Listened {
     client: Arc<Client>,
     /// MD5 of the client's copy, empty if it has none.
     md5: Box<str>,
-    /// Whether the client was told of a change since it has last named its copy. Then it may have any copy.
-    is_told: bool,
+    state: State,
     mailbox: Arc<Mailbox>,
+}
+
+/// What this node knows about the copy of a client.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum State {
+    /// It is the content that this node has.
+    Equal,
+    /// The client was told of a change since it has last named its copy. It may have any copy that this node has served.
+    Told,
+    /// It differs, and may be newer. The client is told nothing until the read barrier with this number has succeeded.
+    Held(u64),
+}
+
+/// The copy that a client names in a request.
+pub(crate) struct Named<'a> {
+    pub(crate) key: &'a ConfigKey,
+    pub(crate) client: &'a Arc<Client>,
+    pub(crate) md5: &'a str,
 }
 
 /// What a listener has not been told yet.
@@ -62,29 +79,38 @@ pub(crate) struct Mailbox {
 }
 
 impl Mailbox {
-    fn put(&self, key: &ConfigKey) {
+    pub(crate) fn put(&self, key: &ConfigKey) {
         self.changed.lock().insert(key.clone());
+        self.wake();
+    }
+
+    pub(crate) fn take(&self) -> BTreeSet<ConfigKey> {
+        std::mem::take(&mut *self.changed.lock())
+    }
+
+    pub(crate) fn wake(&self) {
         self.filled.notify_one();
     }
 
-    /// Waits until there is something, and takes it.
-    pub(crate) async fn take(&self) -> BTreeSet<ConfigKey> {
-        loop {
-            let changed = std::mem::take(&mut *self.changed.lock());
-            if !changed.is_empty() {
-                return changed;
-            }
-            self.filled.notified().await;
-        }
+    pub(crate) async fn woken(&self) {
+        self.filled.notified().await;
     }
 }
 
 impl Listened {
-    /// Tells the listener of a change, unless the client has this content already.
+    fn has(&self, current: &Current) -> bool {
+        *self.md5 == *current.md5_of(&self.client)
+    }
+
+    /// Tells the listener of a change, unless the client has this content already, or may have a newer one.
     fn compare(&mut self, key: &ConfigKey, current: &Current) {
-        if self.is_told || *self.md5 != *current.md5_of(&self.client) {
-            self.is_told = true;
-            self.mailbox.put(key);
+        match self.state {
+            State::Equal | State::Held(_) if self.has(current) => self.state = State::Equal,
+            State::Held(_) => {}
+            State::Equal | State::Told => {
+                self.state = State::Told;
+                self.mailbox.put(key);
+            }
         }
     }
 }
@@ -98,21 +124,24 @@ impl Listeners {
     }
 
     /// Adds a configuration to a listener, or replaces its MD5. At most `listened_max` are accepted from all listeners. Returns
-    /// the key, whose text all listeners share.
+    /// the key, whose text all listeners share, and the state of the copy.
+    ///
+    /// `current` is called under the lock, so that no change is missed. `barrier` is called if the copy may be newer than that.
     pub(crate) fn add(
         &self,
         id: u64,
-        key: &ConfigKey,
-        client: &Arc<Client>,
-        md5: &str,
+        Named { key, client, md5 }: Named<'_>,
         mailbox: &Arc<Mailbox>,
         listened_max: usize,
-    ) -> Result<ConfigKey, Error> {
+        current: impl FnOnce() -> Current,
+        barrier: impl FnOnce() -> u64,
+    ) -> Result<(ConfigKey, State), Error> {
         let mut registry = self.0.lock();
         let is_full = registry.listened >= listened_max;
         let key = registry.by_key.get_key_value(key).map_or(key, |(held, _)| held).clone();
-        let of_key = registry.by_key.get(&key);
-        let is_new = !of_key.is_some_and(|listened| listened.contains_key(&id));
+        let before = registry.get_mut(&key, id);
+        let is_new = before.is_none();
+        let of_same_copy = before.filter(|before| *before.md5 == *md5).map(|before| before.state);
         if is_new {
             if is_full {
                 return Err(Error::Full(format!(
@@ -123,30 +152,52 @@ impl Listeners {
             registry.listened += 1;
             CONFIG_LISTENED.set(registry.listened as i64);
         }
+        let state = match of_same_copy {
+            _ if current().md5_of(client) == md5 => State::Equal,
+            // This node has had the copy, or has found it older.
+            Some(State::Equal | State::Told) => State::Told,
+            _ if md5.is_empty() => State::Told,
+            Some(State::Held(_)) | None => State::Held(barrier()),
+        };
         let listened = Listened {
             client: Arc::clone(client),
             md5: md5.into(),
-            is_told: false,
+            state,
             mailbox: Arc::clone(mailbox),
         };
         registry.by_key.entry(key.clone()).or_default().insert(id, listened);
-        Ok(key)
+        Ok((key, state))
     }
 
     pub(crate) fn remove(&self, key: &ConfigKey, id: u64) {
         self.0.lock().remove(key, id);
     }
 
-    /// Notes that a client is told that its copy differs. It reads the configuration, and may not name its new copy.
-    pub(crate) fn told(&self, key: &ConfigKey, id: u64) {
-        if let Some(listened) = self.0.lock().get_mut(key, id) {
-            listened.is_told = true;
+    /// Ends the hold of a listener if `is_sure` accepts the number of its barrier and the MD5 of its copy. Returns whether the caller
+    /// must tell the client of a change.
+    pub(crate) fn release(
+        &self,
+        key: &ConfigKey,
+        id: u64,
+        is_sure: impl FnOnce(u64, &str) -> bool,
+        current: impl FnOnce() -> Current,
+    ) -> bool {
+        if let Some(listened) = self.0.lock().get_mut(key, id)
+            && let State::Held(barrier) = listened.state
+            && is_sure(barrier, &listened.md5)
+        {
+            let differs = !listened.has(&current());
+            listened.state = if differs { State::Told } else { State::Equal };
+            return differs;
         }
+        false
     }
 
     /// Notes the copy that a client has read, if it was told of a change.
     pub(crate) fn served(&self, key: &ConfigKey, id: u64, md5: &str) {
-        if let Some(listened) = self.0.lock().get_mut(key, id).filter(|listened| listened.is_told) {
+        if let Some(listened) = self.0.lock().get_mut(key, id)
+            && listened.state == State::Told
+        {
             listened.md5 = md5.into();
         }
     }

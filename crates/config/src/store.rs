@@ -1,5 +1,6 @@
 //! [`Store`] is the handle to the configurations. It reads them, and follows the changes of the replicated table.
 
+use crate::barriers::{Barrier, Barriers};
 use crate::cache::Cache;
 use crate::current::Current;
 use crate::listeners::Listeners;
@@ -48,6 +49,7 @@ struct Inner {
     limits: Limits,
     usage: Mutex<Usage>,
     listeners: Listeners,
+    barriers: Barriers,
     cache: Cache,
 }
 
@@ -64,6 +66,7 @@ impl Store {
             limits,
             usage: Mutex::default(),
             listeners: Listeners::default(),
+            barriers: Barriers::default(),
             cache: Cache::default(),
         };
         let store = Self { inner: Arc::new(inner) };
@@ -78,7 +81,21 @@ impl Store {
                 }
             }
         });
+        let inner = Arc::clone(&store.inner);
+        tasks.spawn_until_shutdown("config barriers", TaskKind::Critical, async move {
+            inner.barriers.run(&inner.persistent, &inner.clock).await;
+        });
         store
+    }
+
+    /// Requests a read barrier, for a client that may know more than this node.
+    pub fn barrier(&self) -> Barrier {
+        self.inner.barriers.request()
+    }
+
+    #[cfg(test)]
+    pub(crate) fn barriers_begun(&self) -> u64 {
+        self.inner.barriers.begun()
     }
 
     pub(crate) fn persistent(&self) -> &Persistent {

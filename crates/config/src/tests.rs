@@ -1,5 +1,7 @@
 //! Tests of the store with the real replicated state, without Raft.
 
+mod going_back;
+
 use crate::cache;
 use crate::testing::store_with;
 use crate::{Client, Effect, Error, Expect, Gray, Limits, Listener, Operation, Policy, ROLLOUT, Rule, Search, Store};
@@ -56,9 +58,11 @@ impl Drop for Rig {
     }
 }
 
-fn listen(rig: &Rig, listener: &Listener, key: &ConfigKey, md5: &str) -> Result<bool, Error> {
+async fn listen(rig: &Rig, listener: &Listener, key: &ConfigKey, md5: &str) -> Result<bool, Error> {
     let configs = [(key.clone(), md5.to_owned())];
-    let differing = listener.listen_to(&rig.bed.context(), &Arc::default(), &configs, |(key, md5)| (key, md5))?;
+    let differing = listener
+        .listen_to(&rig.bed.context(), &Arc::default(), &configs, |(key, md5)| (key, md5))
+        .await?;
     Ok(!differing.is_empty())
 }
 
@@ -157,10 +161,10 @@ async fn a_listener_is_notified_of_configurations_that_differ_from_its_copy() {
     let rig = Rig::start(Limits::default());
     rig.publish("a", "one", None).await.unwrap();
     let listener = rig.store.listener();
-    assert!(!listen(&rig, &listener, &key("a"), &rig.md5("a")).unwrap());
-    assert!(!listen(&rig, &listener, &key("later"), "").unwrap());
+    assert!(!listen(&rig, &listener, &key("a"), &rig.md5("a")).await.unwrap());
+    assert!(!listen(&rig, &listener, &key("later"), "").await.unwrap());
     assert!(
-        listen(&rig, &listener, &key("b"), "old").unwrap(),
+        listen(&rig, &listener, &key("b"), "old").await.unwrap(),
         "the client has a copy, but the configuration does not exist"
     );
     rig.publish("a", "one", None).await.unwrap();
@@ -184,7 +188,7 @@ async fn writes_of_other_members_reach_listeners_and_the_sums() {
     };
     let rig = Rig::start(limits.clone());
     let listener = rig.store.listener();
-    listen(&rig, &listener, &key("a"), "").unwrap();
+    listen(&rig, &listener, &key("a"), "").await.unwrap();
     let other = store_with(&rig.bed, limits);
     let context = rig.bed.context();
     other
@@ -215,7 +219,7 @@ async fn the_listeners_of_a_change_share_one_response_for_each_version() {
         tag: "blue".to_owned(),
         ..Client::default()
     };
-    listen(&rig, &listener, &key("a"), "").unwrap();
+    listen(&rig, &listener, &key("a"), "").await.unwrap();
     rig.publish("a", "main", None).await.unwrap();
     listener.changed().await;
     assert!(is_shared(&rig, "a", &usual));
@@ -236,7 +240,7 @@ async fn the_listeners_of_a_change_share_one_response_for_each_version() {
 async fn a_shared_response_is_never_older_than_an_acknowledged_write() {
     let rig = Rig::start(Limits::default());
     let (listener, client) = (rig.store.listener(), Client::default());
-    listen(&rig, &listener, &key("a"), "").unwrap();
+    listen(&rig, &listener, &key("a"), "").await.unwrap();
     rig.publish("a", "one", None).await.unwrap();
     listener.changed().await;
     assert_eq!(response(&rig, "a", &client).unwrap(), "one");
@@ -253,7 +257,7 @@ async fn the_shared_responses_are_limited_in_bytes() {
     let rig = Rig::start(Limits::default());
     let (listener, client) = (rig.store.listener(), Client::default());
     let change = async |id: &str, letter: &str| {
-        listen(&rig, &listener, &key(id), &rig.md5(id)).unwrap();
+        listen(&rig, &listener, &key(id), &rig.md5(id)).await.unwrap();
         let content = letter.repeat(cache::BYTES_MAX / 5);
         rig.publish(id, &content, None).await.unwrap();
         listener.changed().await;
@@ -274,15 +278,18 @@ async fn listeners_are_limited_and_leave_nothing_behind() {
         ..Limits::default()
     });
     let (first, second) = (rig.store.listener(), rig.store.listener());
-    listen(&rig, &first, &key("a"), "").unwrap();
-    listen(&rig, &first, &key("a"), "again").unwrap();
-    listen(&rig, &second, &key("a"), "").unwrap();
-    assert!(matches!(listen(&rig, &second, &key("b"), ""), Err(Error::Full(_))));
+    listen(&rig, &first, &key("a"), "").await.unwrap();
+    listen(&rig, &first, &key("a"), "again").await.unwrap();
+    listen(&rig, &second, &key("a"), "").await.unwrap();
+    assert!(matches!(
+        listen(&rig, &second, &key("b"), "").await,
+        Err(Error::Full(_))
+    ));
     first.forget(&key("a"));
-    listen(&rig, &second, &key("b"), "").unwrap();
+    listen(&rig, &second, &key("b"), "").await.unwrap();
     drop(second);
-    listen(&rig, &first, &key("c"), "").unwrap();
-    listen(&rig, &first, &key("d"), "").unwrap();
+    listen(&rig, &first, &key("c"), "").await.unwrap();
+    listen(&rig, &first, &key("d"), "").await.unwrap();
 }
 
 #[tokio::test]
@@ -332,14 +339,15 @@ async fn nobody_reads_changes_or_listens_to_a_configuration_without_permission()
     let found = rig.store.search(&reader, &all, 0, 9).unwrap();
     assert_eq!((found.total, found.entries.len()), (1, 1));
     let listener = rig.store.listener();
-    let listen = |ids: &[&str]| {
+    let listen = async |ids: &[&str]| {
         let keys: Vec<_> = ids.iter().map(|id| key(id)).collect();
         listener
             .listen_to(&reader, &Arc::default(), &keys, |key| (key, ""))
+            .await
             .map(|differing| differing.len())
     };
-    assert_eq!(listen(&["a", "b"]), Ok(1));
-    assert!(denied(listen(&["b"]).map(drop)));
+    assert_eq!(listen(&["a", "b"]).await, Ok(1));
+    assert!(denied(listen(&["b"]).await.map(drop)));
     assert_eq!(listener.len(), 1);
 
     // The change puts the configuration into the cache.
@@ -517,12 +525,16 @@ async fn a_rollout_reaches_its_share_and_is_promoted_in_one_write() {
     let (store, context, a) = (&rig.store, rig.bed.context(), key("a"));
     rig.publish("a", "old", None).await.unwrap();
     let listener = store.listener();
-    listen(&rig, &listener, &a, &rig.md5("a")).unwrap();
+    listen(&rig, &listener, &a, &rig.md5("a")).await.unwrap();
     store
         .publish_gray(&context, &a, &Gray::rollout(0), &draft("new"), Expect::Any)
         .await
         .unwrap();
-    assert!(!listen(&rig, &listener, &a, &store.query(&context, &a).unwrap().unwrap().md5).unwrap());
+    assert!(
+        !listen(&rig, &listener, &a, &store.query(&context, &a).unwrap().unwrap().md5)
+            .await
+            .unwrap()
+    );
     store.set_rule(&context, &a, ROLLOUT, Rule::Share(100)).await.unwrap();
     assert_eq!(listener.changed().await, BTreeSet::from([a.clone()]));
     assert_eq!(rig.content("a").as_deref(), Some("old"));
@@ -595,10 +607,10 @@ async fn a_client_that_does_not_name_its_new_copy_counts_as_served_and_is_told_o
     let rig = Rig::start(Limits::default());
     rig.publish("a", "one", None).await.unwrap();
     let (one, listener) = (rig.md5("a"), rig.store.listener());
-    listen(&rig, &listener, &key("a"), &one).unwrap();
+    listen(&rig, &listener, &key("a"), &one).await.unwrap();
     rig.publish("a", "two", None).await.unwrap();
     listener.changed().await;
-    assert!(listen(&rig, &listener, &key("a"), &one).unwrap());
+    assert!(listen(&rig, &listener, &key("a"), &one).await.unwrap());
     listener.served(&key("a"), &rig.md5("a"));
     assert_eq!(rig.store.listening(None, None)[0].md5, rig.md5("a"));
     rig.publish("a", "one", None).await.unwrap();

@@ -54,7 +54,7 @@ impl ConfigListeners {
     ///
     /// # Errors
     /// [`Error::Full`]. Then some of them may be listened to. [`Error::Denied`].
-    pub(crate) fn listen<'c>(
+    pub(crate) async fn listen<'c>(
         &self,
         store: &Store,
         connection: &Arc<Connection>,
@@ -72,6 +72,7 @@ impl ConfigListeners {
         session
             .listener
             .listen_to(context, &Arc::new(client), configs, |config| (&config.key, &config.md5))
+            .await
     }
 
     /// Notes what a connection has read. `md5` is empty if there is no such configuration.

@@ -64,19 +64,22 @@ pub(super) async fn remove(call: &Call<'_>) -> HandlerResult {
 }
 
 /// `ConfigBatchListenRequest`, which also ends listening.
-pub(super) fn listen(call: &Call<'_>) -> HandlerResult {
+pub(super) async fn listen(call: &Call<'_>) -> HandlerResult {
     let request = ConfigListenRequest::decode(call.json)?;
     if !request.listen {
         call.config_listeners.forget(call.connection.id, &request.configs);
         return Ok(config_listen_response(std::iter::empty()));
     }
-    let changed = call.config_listeners.listen(
-        call.configs,
-        call.connection,
-        &call.context,
-        client(call, None),
-        &request.configs,
-    )?;
+    let changed = call
+        .config_listeners
+        .listen(
+            call.configs,
+            call.connection,
+            &call.context,
+            client(call, None),
+            &request.configs,
+        )
+        .await?;
     Ok(config_listen_response(changed.into_iter()))
 }
 

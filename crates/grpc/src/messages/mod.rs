@@ -79,7 +79,7 @@ pub(crate) static REQUEST_TYPES: [RequestType; 15] = [
     request("ConfigRemoveRequest", WRITE,
         Handler::Async(wire::CONFIG_REMOVE_RESPONSE, |call| Box::pin(config::remove(call)))),
     request("ConfigBatchListenRequest", READ,
-        Handler::Sync(wire::CONFIG_CHANGE_BATCH_LISTEN_RESPONSE, config::listen)),
+        Handler::Async(wire::CONFIG_CHANGE_BATCH_LISTEN_RESPONSE, |call| Box::pin(config::listen(call)))),
     request("ConfigFuzzyWatchRequest", READ,
         Handler::Async(wire::CONFIG_FUZZY_WATCH_RESPONSE, |call| Box::pin(fuzzy_watch::configs(call)))),
     // Its fixed response contains no data, so it needs no permission.

@@ -15,6 +15,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// Answered this much earlier than the client gives up, as in Nacos.
 const ANSWER_AHEAD: Duration = Duration::from_millis(500);
@@ -34,7 +35,10 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
     let configs = listening_configs(LISTENING.value(&call.form)?)?;
     let (store, client) = (call.configs()?, Arc::new(client(call)));
     let listener = store.listener();
-    let mut changed = listener.listen_to(&call.context, &client, &configs, |config| (&config.key, &config.md5))?;
+    let began = Instant::now();
+    let mut changed = listener
+        .listen_to(&call.context, &client, &configs, |config| (&config.key, &config.md5))
+        .await?;
     if changed.is_empty()
         && let Some(wait) = wait(call)
     {
@@ -48,7 +52,7 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
             })?;
         let keys = tokio::select! {
             keys = listener.changed() => keys,
-            () = tokio::time::sleep(wait) => Default::default(),
+            () = tokio::time::sleep_until(began + wait) => Default::default(),
             () = call.state.stopping.begun() => Default::default(),
         };
         let tells = |key: &ConfigKey| keys.contains(key) && store.may_still_read(&call.context, key);

@@ -83,7 +83,7 @@ async fn after_a_new_login_a_listener_is_told_what_changes() {
     let differing = rig
         .config_listeners
         .listen(&rig.configs, &one, &context, one.config_client(), &request.configs);
-    assert_eq!(differing.unwrap().len(), 0);
+    assert_eq!(differing.await.unwrap().len(), 0);
     logins.0.send_replace(2);
     rig.config_listeners.renew_login(one.id, &Logins::at(2));
     rig.ask(&one, "ConfigPublishRequest", PUBLISH).await;
