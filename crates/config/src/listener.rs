@@ -151,6 +151,11 @@ impl Listener {
         self.store.listeners().served(key, self.id, md5);
     }
 
+    /// Whether the client listens to a configuration that has changed, and has not named the new copy yet.
+    pub fn is_behind(&self, key: &ConfigKey) -> bool {
+        self.store.listeners().state(key, self.id) == Some(State::Told)
+    }
+
     /// Ends listening to a configuration.
     pub fn forget(&self, key: &ConfigKey) {
         if self.keys.lock().remove(key) {

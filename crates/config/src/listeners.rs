@@ -193,6 +193,10 @@ impl Listeners {
         false
     }
 
+    pub(crate) fn state(&self, key: &ConfigKey, id: u64) -> Option<State> {
+        Some(self.0.lock().get_mut(key, id)?.state)
+    }
+
     /// Notes the copy that a client has read, if it was told of a change.
     pub(crate) fn served(&self, key: &ConfigKey, id: u64, md5: &str) {
         if let Some(listened) = self.0.lock().get_mut(key, id)

@@ -1,11 +1,12 @@
 //! Tells clients which of the configurations that they listen to have changed.
 //!
-//! Each listening connection has a task, which sends one message at a time, each after the ack of the one before. It tells
-//! only that a configuration has changed. So changes that come in between are merged, and nothing grows if a client is slow.
+//! Each listening connection has a task, which sends [`Notifications`]. They tell only that a configuration has changed. So changes are
+//! merged while the queue of the stream is full, and nothing grows if a client is slow.
 
 use crate::connection::Connection;
-use crate::lifecycle::EndReason;
-use crate::requests::{Gone, request};
+use crate::notifications::Notifications;
+use crate::requests::Gone;
+use bytes::Bytes;
 use muster_config::{Client, Error, Listener, Store};
 use muster_model::{Caller, ConfigKey, ConnectionId, NamespaceId};
 use muster_naming::Context;
@@ -14,12 +15,9 @@ use muster_wire::ListenedConfig;
 use muster_wire::grpc::{CONFIG_CHANGE_NOTIFY_REQUEST, config_change_members};
 use parking_lot::Mutex;
 use std::collections::HashMap;
+use std::convert::Infallible;
 use std::sync::{Arc, Weak};
-use std::time::Duration;
 use tokio::sync::oneshot;
-
-/// Time that a connection has to end if its client acknowledges nothing.
-const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The listening connections of this node.
 pub(crate) struct ConfigListeners {
@@ -138,7 +136,7 @@ impl ConfigListeners {
         self.tasks.spawn("config listener", TaskKind::Contained, async move {
             tokio::select! {
                 _ = ended => {}
-                Gone = running.run(connection_of_task) => {}
+                Err(Gone) = running.run(connection_of_task) => {}
             }
         });
         let running = Running {
@@ -151,27 +149,31 @@ impl ConfigListeners {
 }
 
 impl Session {
-    async fn run(&self, connection: Weak<Connection>) -> Gone {
+    async fn run(&self, connection: Weak<Connection>) -> Result<Infallible, Gone> {
+        let mut notifications = Notifications::new(connection, "config", CONFIG_CHANGE_NOTIFY_REQUEST);
         loop {
-            for key in self.listener.changed().await {
-                let context = self.context.lock().clone();
-                if !self.store.may_still_read(&context, &key) {
-                    continue;
+            tokio::select! {
+                biased;
+                () = notifications.due() => {
+                    let again = |key: &ConfigKey| self.members(key).filter(|_| self.listener.is_behind(key));
+                    notifications.repeat(again).await?;
                 }
-                let members = config_change_members(&key, &self.tenant(&key));
-                match request(&connection, "config", CONFIG_CHANGE_NOTIFY_REQUEST, members).await {
-                    Ok(true) => {}
-                    Ok(false) => {
-                        // When it has connected again, the client compares all its configurations.
-                        if let Some(connection) = connection.upgrade() {
-                            connection.close(EndReason::Silent, CLOSE_TIMEOUT);
+                changed = self.listener.changed() => {
+                    for key in changed {
+                        if let Some(members) = self.members(&key) {
+                            notifications.send(key, members).await?;
                         }
-                        return Gone;
                     }
-                    Err(Gone) => return Gone,
                 }
             }
         }
+    }
+
+    /// Returns the notification of a change, unless the caller may not read the configuration any more.
+    fn members(&self, key: &ConfigKey) -> Option<Bytes> {
+        let context = self.context.lock().clone();
+        let may_read = self.store.may_still_read(&context, key);
+        may_read.then(|| config_change_members(key, &self.tenant(key)))
     }
 
     fn tenant(&self, key: &ConfigKey) -> Box<str> {

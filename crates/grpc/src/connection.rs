@@ -18,7 +18,7 @@ use muster_wire::grpc::{
     connect_reset_members,
 };
 use parking_lot::Mutex;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -88,6 +88,8 @@ struct ConnectionState {
     outboxes: Vec<(StreamId, Arc<Outbox>)>,
     /// The server's requests that wait for a response.
     requests: HashMap<u64, oneshot::Sender<Result<(), AskError>>>,
+    /// The ids from [`Connection::notify`] that have no ack yet.
+    unacked: BTreeSet<u64>,
     last_request: u64,
     /// Number of acks of pushes that are still accepted.
     expected_acks: u32,
@@ -173,6 +175,7 @@ impl Connection {
                 lifecycle: Lifecycle::new(opened),
                 outboxes: Vec::new(),
                 requests: HashMap::new(),
+                unacked: BTreeSet::new(),
                 last_request: 0,
                 expected_acks: SPARE_ACKS,
                 closing: None,
@@ -223,14 +226,7 @@ impl Connection {
             if state.requests.len() >= REQUESTS_MAX {
                 return Err(AskError::Busy);
             }
-            let (id, message) = state.next_request(name, &members);
-            // The Rust SDK listens to configurations over its stream for naming.
-            let has_stream = state
-                .lifecycle
-                .setups()
-                .any(|(_, setup)| setup.request.module() == module);
-            let module = if has_stream { module } else { "naming" };
-            state.queue(module, &message, None, "", now)?;
+            let id = state.queue_request(module, name, &members, now)?;
             state.requests.insert(id, sender);
             WaitingRequest { connection: self, id }
         };
@@ -241,6 +237,31 @@ impl Connection {
             Ok(Err(_)) => Err(AskError::Gone),
             Err(_) => Err(AskError::Silent(timeout)),
         }
+    }
+
+    /// As [`Connection::ask`], but does not wait. The caller must pass the returned id to [`Connection::forget_unacked`] later.
+    pub(crate) fn notify(&self, module: &str, name: &'static str, members: &Bytes) -> Result<u64, QueueError> {
+        #[cfg(test)]
+        if let Some(recorder) = &self.recorder {
+            return recorder
+                .send((name, members.clone()))
+                .map(|()| 0)
+                .map_err(|_| QueueError::Ended);
+        }
+        let mut state = self.state.lock();
+        let id = state.queue_request(module, name, members, self.clock.now())?;
+        state.unacked.insert(id);
+        Ok(id)
+    }
+
+    /// Whether a notification has no ack yet.
+    pub(crate) fn is_unacked(&self, id: u64) -> bool {
+        self.state.lock().unacked.contains(&id)
+    }
+
+    /// Ends the wait for the ack of a notification.
+    pub(crate) fn forget_unacked(&self, id: u64) {
+        self.state.lock().unacked.remove(&id);
     }
 
     /// Returns the name of the client's application, or an empty text.
@@ -398,6 +419,9 @@ impl Connection {
             return Acked::Other;
         };
         if id <= state.last_request {
+            if ack.is_success() {
+                state.unacked.remove(&id);
+            }
             if let Some(waiting) = state.requests.remove(&id) {
                 let result = match ack.is_success() {
                     true => Ok(()),
@@ -620,6 +644,19 @@ impl ConnectionState {
         json.extend_from_slice(members);
         json.push(b'}');
         (id, frame::payload(name, &json))
+    }
+
+    /// Queues a request of the server, and returns its id.
+    fn queue_request(&mut self, module: &str, name: &str, members: &[u8], now: Instant) -> Result<u64, QueueError> {
+        let (id, message) = self.next_request(name, members);
+        // The Rust SDK listens to configurations over its stream for naming.
+        let has_stream = self
+            .lifecycle
+            .setups()
+            .any(|(_, setup)| setup.request.module() == module);
+        let module = if has_stream { module } else { "naming" };
+        self.queue(module, &message, None, "", now)?;
+        Ok(id)
     }
 
     /// Queues a message on the streams of `module` whose clients use `namespace`, or on all streams of `module` if there is

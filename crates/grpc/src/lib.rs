@@ -34,6 +34,7 @@ mod lifecycle;
 mod message_reader;
 mod messages;
 mod metrics;
+mod notifications;
 mod outbox;
 mod pending_setups;
 mod registry;

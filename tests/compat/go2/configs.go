@@ -88,5 +88,37 @@ func configs() error {
 		return outcome{}, reads(other, "")
 	})
 	run("config_gray", gray)
+	run("config_cancel", func() (outcome, error) { return cancelled(one, other, named) })
 	return nil
+}
+
+// cancelled changes a configuration after CancelListenConfig, and then another one. The client does not tell the server that it has
+// cancelled, and does not acknowledge the push.
+func cancelled(publisher, listener config_client.IConfigClient, named vo.ConfigParam) (outcome, error) {
+	var lastOfGone, lastOfKept atomic.Value
+	gone, kept := named, named
+	gone.DataId, gone.OnChange = named.DataId+"-gone", func(_, _, _, text string) { lastOfGone.Store(text) }
+	kept.DataId, kept.OnChange = named.DataId+"-kept", func(_, _, _, text string) { lastOfKept.Store(text) }
+	publish := func(param vo.ConfigParam, text string) error {
+		param.Content = text
+		_, err := publisher.PublishConfig(param)
+		return err
+	}
+	err := errors.Join(listener.ListenConfig(gone), listener.ListenConfig(kept), publish(gone, "one"), publish(kept, "one"))
+	if err != nil {
+		return outcome{}, err
+	}
+	both := func() bool { return lastOfGone.Load() == "one" && lastOfKept.Load() == "one" }
+	if err := eventually("both listeners are called", 20*time.Second, both); err != nil {
+		return outcome{}, err
+	}
+	if err := errors.Join(listener.CancelListenConfig(gone), publish(gone, "two")); err != nil {
+		return outcome{}, err
+	}
+	start := time.Now()
+	if err := publish(kept, "two"); err != nil {
+		return outcome{}, err
+	}
+	err = eventually("the other listener is called", 15*time.Second, func() bool { return lastOfKept.Load() == "two" })
+	return outcome{since(start), "published after a push without an ack, until the listener was called"}, err
 }

@@ -1,7 +1,11 @@
 //! Fuzzy watches: clients watch the names of services or configurations by pattern.
 //!
 //! Each watching connection has a task, its session, which keeps the keys that the client knows. It receives an event
-//! for every key that appears or disappears, and sends one message at a time, each after the ack of the one before.
+//! for every key that appears or disappears, and notifies the client. A list of keys is sent in batches, each after the ack of
+//! the one before.
+//!
+//! A client that comes from another node can know more recent names of configurations. If they differ from those of this node, its watch
+//! begins only after a read barrier.
 
 mod registry;
 mod session;

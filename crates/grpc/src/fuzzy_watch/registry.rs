@@ -1,7 +1,7 @@
 //! The fuzzy watches of all connections.
 
 use super::Source;
-use super::session::{Command, Session};
+use super::session::{Command, Session, Watch};
 use crate::connection::Connection;
 use muster_model::{Caller, ConfigKey, ConnectionId, ServiceKey};
 use muster_naming::Context;
@@ -95,13 +95,13 @@ impl FuzzyWatches {
             }
         });
         let name = pattern.as_str().into();
-        let command = Command::Watch {
-            context: Box::new(context.clone()),
+        let watch = Watch {
             pattern,
             received,
             initializing,
             _permit: permit,
         };
+        let command = Command::Watch(Box::new(context.clone()), watch);
         watcher.commands.try_send(command).map_err(|_| WatchError::Busy)?;
         watcher.patterns.insert(name);
         Ok(())

@@ -3,27 +3,39 @@
 use super::Source;
 use super::state::{Sync, WatchState};
 use crate::connection::Connection;
+use crate::notifications::Notifications;
 use crate::requests::{Gone, request};
-use bytes::Bytes;
+use muster_config::Barrier;
 use muster_model::{Caller, Principal};
 use muster_naming::{Context, RightsChanges};
 use muster_runtime::Permit;
 use muster_wire::grpc::{FuzzyKey, FuzzyPattern, fuzzy_sync_members};
-use std::collections::HashSet;
+use std::collections::{HashSet, VecDeque};
 use std::sync::{Arc, Weak};
 use tokio::sync::mpsc;
 
+/// A request to begin or renew a watch.
+pub(super) struct Watch {
+    pub(super) pattern: FuzzyPattern,
+    /// Keys that the client already knows.
+    pub(super) received: HashSet<String>,
+    pub(super) initializing: bool,
+    /// For the memory of `received`.
+    pub(super) _permit: Permit,
+}
+
+impl Watch {
+    /// Whether the client has been told other keys than these before.
+    fn contradicts(&self, keys: &[impl FuzzyKey]) -> bool {
+        let starts = self.initializing && self.received.is_empty();
+        let is_known = |key| self.received.contains(&FuzzyKey::fuzzy_key(key));
+        !starts && (keys.len() != self.received.len() || !keys.iter().all(is_known))
+    }
+}
+
 pub(super) enum Command {
-    Watch {
-        /// The context of the request. From now on the whole session has its rights.
-        context: Box<Context>,
-        pattern: FuzzyPattern,
-        /// Keys that the client already knows.
-        received: HashSet<String>,
-        initializing: bool,
-        /// For the memory of `received`.
-        _permit: Permit,
-    },
+    /// From now on the whole session has the rights of this request.
+    Watch(Box<Context>, Watch),
     Cancel(FuzzyPattern),
     /// The client has a newer login.
     Login(Arc<Caller>),
@@ -39,6 +51,9 @@ pub(super) struct Session<S: Source> {
     watcher: Principal,
     rights: RightsChanges,
     state: WatchState<S::Key>,
+    /// Watches whose clients may know more than this node, oldest first. At most one for each pattern.
+    held: VecDeque<(Barrier, Watch)>,
+    changes: Notifications<S::Key>,
     events: S::Events,
     commands: mpsc::Receiver<Command>,
 }
@@ -57,6 +72,8 @@ impl<S: Source> Session<S> {
             watcher: context.caller.principal.clone().with_any_token(),
             rights: source.naming().rights_changes(),
             state: WatchState::new(),
+            held: VecDeque::new(),
+            changes: Notifications::new(Arc::downgrade(connection), S::Key::MODULE, S::Key::CHANGE_REQUEST),
             // Created before the keys are listed, so that no event is missed.
             events: source.events(),
             commands,
@@ -71,6 +88,15 @@ impl<S: Source> Session<S> {
         tokio::select! {
             biased;
             command = self.commands.recv() => self.execute(command.ok_or(Gone)?).await,
+            Some(watch) = released(&mut self.held) => {
+                self.source.naming().renew_rights(&mut self.context);
+                let keys = self.matching(&watch.pattern);
+                self.begin(watch, keys).await
+            }
+            () = self.changes.due() => {
+                let state = &self.state;
+                self.changes.repeat(|key| Some(key.change_members(state.told(key)?))).await
+            }
             event = S::next(&mut self.events) => match event.ok_or(Gone)? {
                 Ok((key, exists)) => self.send_change(&key, exists).await,
                 // Events were dropped.
@@ -97,6 +123,7 @@ impl<S: Source> Session<S> {
     async fn execute(&mut self, command: Command) -> Result<(), Gone> {
         match command {
             Command::Cancel(pattern) => {
+                self.held.retain(|(_, held)| held.pattern != pattern);
                 self.state.cancel(&pattern);
                 Ok(())
             }
@@ -107,29 +134,41 @@ impl<S: Source> Session<S> {
                 self.resync().await
             }
             Command::Login(_) => Ok(()),
-            Command::Watch {
-                context,
-                pattern,
-                received,
-                initializing,
-                _permit,
-            } => {
+            Command::Watch(context, watch) => {
                 self.context = *context;
                 self.watcher = self.context.caller.principal.clone().with_any_token();
                 // As above: the request was checked before it waited.
                 self.source.naming().renew_rights(&mut self.context);
                 // The handler has searched before, but this session has ignored the events of the pattern until now.
-                let keys = self.source.matching(&self.context, &pattern).unwrap_or_default();
-                let sync = self.state.watch(&pattern, received, initializing, keys.into_iter());
-                self.send_sync(sync).await
+                let keys = self.matching(&watch.pattern);
+                self.held.retain(|(_, held)| held.pattern != watch.pattern);
+                if watch.contradicts(&keys)
+                    && let Some(barrier) = self.source.barrier()
+                {
+                    self.state.cancel(&watch.pattern);
+                    self.held.push_back((barrier, watch));
+                    return Ok(());
+                }
+                self.begin(watch, keys).await
             }
         }
+    }
+
+    fn matching(&self, pattern: &FuzzyPattern) -> Vec<S::Key> {
+        self.source.matching(&self.context, pattern).unwrap_or_default()
+    }
+
+    async fn begin(&mut self, watch: Watch, keys: Vec<S::Key>) -> Result<(), Gone> {
+        let sync = self
+            .state
+            .watch(&watch.pattern, watch.received, watch.initializing, keys.into_iter());
+        self.send_sync(sync).await
     }
 
     async fn send_sync(&self, sync: Sync) -> Result<(), Gone> {
         for batch in sync.batches {
             let members = fuzzy_sync_members::<S::Key>(&sync.pattern, batch.sync, &batch.contexts, batch.number);
-            if !self.ask(S::Key::SYNC_REQUEST, members).await? {
+            if !request(&self.connection, S::Key::MODULE, S::Key::SYNC_REQUEST, members).await? {
                 // Without the remaining batches the client asks again.
                 break;
             }
@@ -139,12 +178,14 @@ impl<S: Source> Session<S> {
 
     async fn send_change(&mut self, key: &S::Key, exists: bool) -> Result<(), Gone> {
         if (!exists || self.source.shows(&self.context, key)) && self.state.apply(key, exists) {
-            self.ask(S::Key::CHANGE_REQUEST, key.change_members(exists)).await?;
+            self.changes.send(key.clone(), key.change_members(exists)).await?;
         }
         Ok(())
     }
+}
 
-    async fn ask(&self, name: &'static str, members: Bytes) -> Result<bool, Gone> {
-        request(&self.connection, S::Key::MODULE, name, members).await
-    }
+/// Waits for the barrier of the oldest held watch, and takes the watch. `None` if there is none.
+async fn released(held: &mut VecDeque<(Barrier, Watch)>) -> Option<Watch> {
+    held.front_mut()?.0.passed().await;
+    held.pop_front().map(|(_, watch)| watch)
 }

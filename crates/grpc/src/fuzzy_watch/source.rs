@@ -1,6 +1,6 @@
 //! What clients can watch: services and configurations.
 
-use muster_config::{KeyEvents, Store};
+use muster_config::{Barrier, KeyEvents, Store};
 use muster_model::{ConfigKey, ServiceKey};
 use muster_naming::{Context, Error, Lagged, Naming, ServiceEventStream, ServiceFilter};
 use muster_runtime::long_work;
@@ -24,6 +24,9 @@ pub(crate) trait Source: Clone + Send + Sync + 'static {
     fn next(events: &mut Self::Events) -> impl Future<Output = Option<Event<Self::Key>>> + Send;
 
     fn shows(&self, context: &Context, key: &Self::Key) -> bool;
+
+    /// Requests a barrier after which this node has all changes that a client can know. `None` if the keys must work without a leader.
+    fn barrier(&self) -> Option<Barrier>;
 
     /// Returns the keys that match and that the caller may read, in the order of listings. May search the whole namespace.
     ///
@@ -51,6 +54,10 @@ impl Source for Naming {
 
     fn shows(&self, context: &Context, service: &ServiceKey) -> bool {
         self.visible(context).contains(service)
+    }
+
+    fn barrier(&self) -> Option<Barrier> {
+        None
     }
 
     fn matching(&self, context: &Context, pattern: &FuzzyPattern) -> Result<Vec<ServiceKey>, Error> {
@@ -85,6 +92,10 @@ impl Source for Store {
 
     fn shows(&self, context: &Context, key: &ConfigKey) -> bool {
         Store::shows(self, context, key)
+    }
+
+    fn barrier(&self) -> Option<Barrier> {
+        Some(Store::barrier(self))
     }
 
     fn matching(&self, context: &Context, pattern: &FuzzyPattern) -> Result<Vec<ConfigKey>, Self::Error> {

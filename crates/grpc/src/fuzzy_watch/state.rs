@@ -79,6 +79,12 @@ impl<K: FuzzyKey> WatchState<K> {
         self.0.retain(|watch| watch.pattern != *pattern);
     }
 
+    /// Whether the client was last told that `key` exists. `None` if it does not watch the key.
+    pub(super) fn told(&self, key: &K) -> Option<bool> {
+        let matching = self.0.iter().filter(|watch| watch.pattern.matches(key));
+        matching.map(|watch| watch.known.contains(key)).max()
+    }
+
     /// Applies an event. Returns whether the client has to be told. One message is enough for all
     /// patterns, because clients check themselves which of them match.
     pub(super) fn apply(&mut self, key: &K, exists: bool) -> bool {

@@ -1,7 +1,16 @@
 //! The Go client of 2.x.
 
-use super::{CONFIG, Client, GRPC, GRPC_FAILOVER, GRPC_SKEW, GRPC_STOP};
+use super::{Client, GRPC, GRPC_FAILOVER, GRPC_SKEW, GRPC_STOP};
 use std::process::Command;
+
+const CONFIG: &[&str] = &[
+    "config_publish",
+    "config_listen",
+    "config_compare",
+    "config_remove",
+    "config_gray",
+    "config_cancel",
+];
 
 const TLS: &[&str] = &[
     "tls_register",

@@ -1,4 +1,4 @@
-//! Watchers on a real stream. The test decides when they acknowledge.
+//! Watchers and listeners on a real stream. The test decides when they acknowledge.
 
 use super::fuzzy_watches::{ok, register, watch};
 use super::*;
@@ -40,6 +40,18 @@ impl Client {
         let bytes = tokio::time::timeout(within, next).await.ok()?.expect("an open stream");
         let payload = Payload::decode(bytes).unwrap();
         Some(serde_json::from_slice(&payload.body.unwrap().value).unwrap())
+    }
+
+    async fn listen(&self, rig: &Rig, id: &str, listen: bool) {
+        let request = json!({ "listen": listen, "configListenContexts": [{ "dataId": id, "group": "G", "md5": "" }] });
+        rig.ask(&self.connection, "ConfigBatchListenRequest", &request.to_string())
+            .await;
+    }
+
+    async fn publish(&self, rig: &Rig, id: &str, content: &str) {
+        let request = json!({ "dataId": id, "group": "G", "content": content });
+        rig.ask(&self.connection, "ConfigPublishRequest", &request.to_string())
+            .await;
     }
 
     fn ack(&self, request: &Value) {
@@ -109,5 +121,98 @@ async fn a_message_that_is_never_acknowledged_is_sent_three_times_and_then_the_n
         client.told(&rig, LONG).await,
         None,
         "an acknowledged change is not sent again"
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_of_names_without_an_ack_holds_up_no_other_and_is_repeated_as_it_is_now() {
+    let rig = Rig::start();
+    let client = Client::connect(&rig);
+    let watch = json!({ "groupKeyPattern": "public>>G>>*", "watchType": "WATCH", "initializing": true });
+    rig.ask(&client.connection, "ConfigFuzzyWatchRequest", &watch.to_string())
+        .await;
+    client.ack(&client.told(&rig, LONG).await.unwrap());
+    let next = async |id: &str, change: &str| {
+        let told = client.told(&rig, LONG).await.unwrap();
+        assert_eq!(
+            [&told["groupKey"], &told["changeType"]],
+            [&format!("{id}+G+public"), change]
+        );
+        told
+    };
+    client.publish(&rig, "a", "one").await;
+    next("a", "CONFIG_CHANGED").await;
+    client.publish(&rig, "b", "one").await;
+    client.ack(&next("b", "CONFIG_CHANGED").await);
+    rig.ask(
+        &client.connection,
+        "ConfigRemoveRequest",
+        r#"{"dataId":"a","group":"G"}"#,
+    )
+    .await;
+    next("a", "DELETE_CONFIG").await;
+    client.ack(&next("a", "DELETE_CONFIG").await);
+    assert_eq!(client.told(&rig, LONG).await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn changed_configurations_without_an_ack_hold_up_no_other() {
+    let rig = Rig::start();
+    let client = Client::connect(&rig);
+    // More than the queue of a stream holds.
+    let ids: Vec<_> = (0..300).map(|n| format!("c{n:03}")).collect();
+    for id in &ids {
+        client.listen(&rig, id, true).await;
+        client.publish(&rig, id, "one").await;
+    }
+    for id in &ids {
+        assert_eq!(client.told(&rig, LONG).await.unwrap()["dataId"], **id);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_changed_configuration_without_an_ack_is_repeated_for_minutes_and_the_connection_stays() {
+    let rig = Rig::start();
+    let client = Client::connect(&rig);
+    for id in ["acknowledged", "forgotten", "ignored"] {
+        client.listen(&rig, id, true).await;
+        client.publish(&rig, id, "one").await;
+        let told = client.told(&rig, LONG).await.unwrap();
+        if id == "acknowledged" {
+            client.ack(&told);
+        }
+    }
+    client.listen(&rig, "forgotten", false).await;
+    let mut repeated = Vec::new();
+    while let Some(told) = client.told(&rig, 10 * LONG).await {
+        repeated.push(told["dataId"].clone());
+    }
+    assert_eq!(repeated, ["ignored"; 7]);
+    assert!(!client.connection.is_closing());
+    assert!(!(0..20).any(|id| client.connection.is_unacked(id)), "nothing is left");
+    client.publish(&rig, "ignored", "two").await;
+    assert_eq!(client.told(&rig, LONG).await.unwrap()["dataId"], "ignored");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_watcher_of_configurations_that_knows_other_names_is_told_nothing_until_a_barrier_succeeds() {
+    let rig = Rig::start();
+    let client = Client::connect(&rig);
+    rig.bed.set_leader(false);
+    let moved = json!({ "groupKeyPattern": "public>>G>>*", "watchType": "WATCH", "receivedGroupKeys": ["a+G+public", "b+G+public"] });
+    let starts = json!({ "groupKeyPattern": "public>>H>>*", "watchType": "WATCH", "initializing": true });
+    for watch in [moved, starts] {
+        rig.ask(&client.connection, "ConfigFuzzyWatchRequest", &watch.to_string())
+            .await;
+    }
+    let finish = client.told(&rig, LONG).await.unwrap();
+    assert_eq!(finish["syncType"], "FINISH_FUZZY_WATCH_INIT_NOTIFY");
+    client.ack(&finish);
+    assert_eq!(client.told(&rig, LONG).await, None);
+    rig.bed.set_leader(true);
+    client.publish(&rig, "a", "one").await;
+    assert_eq!(
+        client.told(&rig, LONG).await.unwrap()["contexts"],
+        json!([{ "groupKey": "b+G+public", "changedType": "DELETE_CONFIG" }])
     );
 }
