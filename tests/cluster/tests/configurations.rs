@@ -1,9 +1,10 @@
-//! The history of configurations while nodes are killed.
+//! The history and the listeners of configurations while nodes are killed or cut off.
 
 use anyhow::{Context, ensure};
 use futures_util::future::join_all;
-use muster_testkit::{Http, cluster, eventually};
-use serde_json::Value;
+use muster_cluster::cluster_on_hosts;
+use muster_testkit::{GrpcClient, Http, cluster, eventually};
+use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::sync::watch;
 
@@ -59,4 +60,72 @@ async fn after_kills_during_writes_all_nodes_have_one_row_for_each_acknowledged_
         }
         assert!(histories.iter().all(|history| *history == histories[0]));
     }
+}
+
+/// Returns the content and the MD5 that a node has.
+async fn read(client: &GrpcClient, id: &str) -> anyhow::Result<(String, String)> {
+    let found = client
+        .ok("ConfigQueryRequest", &json!({"dataId": id, "group": "G"}))
+        .await?;
+    let text = |name: &str| found[name].as_str().map(str::to_owned).context("no text");
+    Ok((text("content")?, text("md5")?))
+}
+
+/// Publishes a content, and returns its MD5 when the node at `address` serves it.
+async fn publish(address: &str, id: &str, content: &str) -> String {
+    let publishing = || async {
+        let client = GrpcClient::connect(address).await?;
+        let request = json!({"dataId": id, "group": "G", "content": content});
+        client.ok("ConfigPublishRequest", &request).await?;
+        let (found, md5) = read(&client, id).await?;
+        ensure!(found == content, "the node has {found}");
+        Ok(md5)
+    };
+    eventually(SOON, "a version is published", publishing).await.unwrap()
+}
+
+/// Whether a listener with this copy is told that it has changed.
+async fn is_reported(client: &GrpcClient, id: &str, md5: &str) -> bool {
+    let request = json!({"listen": true, "configListenContexts": [{"dataId": id, "group": "G", "md5": md5}]});
+    let answer = client.ok("ConfigBatchListenRequest", &request).await.unwrap();
+    answer["changedConfigs"] != json!([])
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_is_cut_off_leads_no_listener_back() {
+    let Some((cluster, hosts)) = cluster_on_hosts(3).await else {
+        return;
+    };
+    let leader = cluster.leader(SOON).await.unwrap();
+    let behind = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
+    let (current, stale) = (cluster.grpc_address(leader), cluster.grpc_address(behind));
+    let older = publish(&stale, "a", "1").await;
+    publish(&stale, "a", "2").await;
+    hosts.isolate(behind as u8).unwrap();
+    publish(&current, "a", "3").await;
+    let newer = publish(&current, "a", "4").await;
+    let created = publish(&current, "b", "1").await;
+
+    let mut moved = GrpcClient::connect(&stale).await.unwrap();
+    assert!(!is_reported(&moved, "a", &newer).await);
+    assert!(!is_reported(&moved, "b", &created).await);
+    let (address, copy) = (cluster.address(behind), format!("a\u{2}G\u{2}{newer}\u{1}"));
+    let form = [("Listening-Configs", &*copy)];
+    let polled = cluster
+        .http()
+        .post_form(&address, "/nacos/v1/cs/configs/listener", &form)
+        .await;
+    assert_eq!(polled.unwrap().ok().unwrap().body.trim(), "");
+    for md5 in ["", &older] {
+        let other = GrpcClient::connect(&stale).await.unwrap();
+        assert!(is_reported(&other, "a", md5).await, "{md5:?}");
+    }
+
+    publish(&current, "a", "5").await;
+    hosts.heal().unwrap();
+    let told = moved
+        .until(SOON, |heard| heard.kind == "ConfigChangeNotifyRequest")
+        .await;
+    assert_eq!(told.unwrap().json["dataId"], "a");
+    assert_eq!(read(&moved, "a").await.unwrap().0, "5");
 }
