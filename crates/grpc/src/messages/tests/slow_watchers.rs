@@ -165,8 +165,10 @@ async fn changed_configurations_without_an_ack_hold_up_no_other() {
         client.listen(&rig, id, true).await;
         client.publish(&rig, id, "one").await;
     }
+    // The clock is paused, and this is shorter than any wait for an ack.
+    let at_once = Duration::from_secs(2);
     for id in &ids {
-        assert_eq!(client.told(&rig, LONG).await.unwrap()["dataId"], **id);
+        assert_eq!(client.told(&rig, at_once).await.unwrap()["dataId"], **id);
     }
 }
 
