@@ -151,9 +151,10 @@ impl Listener {
         self.store.listeners().served(key, self.id, md5);
     }
 
-    /// Whether the client listens to a configuration that has changed, and has not named the new copy yet.
+    /// Whether the client listens to a configuration that has changed, and has neither read nor named the new content.
     pub fn is_behind(&self, key: &ConfigKey) -> bool {
-        self.store.listeners().state(key, self.id) == Some(State::Told)
+        let current = || self.store.read_current(key);
+        self.store.listeners().is_behind(key, self.id, current)
     }
 
     /// Ends listening to a configuration.

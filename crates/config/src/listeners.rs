@@ -193,8 +193,10 @@ impl Listeners {
         false
     }
 
-    pub(crate) fn state(&self, key: &ConfigKey, id: u64) -> Option<State> {
-        Some(self.0.lock().get_mut(key, id)?.state)
+    pub(crate) fn is_behind(&self, key: &ConfigKey, id: u64, current: impl FnOnce() -> Current) -> bool {
+        let mut registry = self.0.lock();
+        let listened = registry.get_mut(key, id);
+        listened.is_some_and(|listened| listened.state == State::Told && !listened.has(&current()))
     }
 
     /// Notes the copy that a client has read, if it was told of a change.

@@ -155,7 +155,8 @@ impl Session {
             tokio::select! {
                 biased;
                 () = notifications.due() => {
-                    let again = |key: &ConfigKey| self.members(key).filter(|_| self.listener.is_behind(key));
+                    // An ack is not enough: Go's client loses the notifications that arrive while it compares another copy.
+                    let again = |key: &ConfigKey, _is_acked| self.listener.is_behind(key).then(|| self.members(key))?;
                     notifications.repeat(again).await?;
                 }
                 changed = self.listener.changed() => {

@@ -8,16 +8,19 @@ use crate::connection::Connection;
 use crate::outbox::QueueError;
 use crate::requests::Gone;
 use bytes::Bytes;
+use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::hash::Hash;
 use std::sync::Weak;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// Interval of the checks for acks. A notification is repeated at its 2nd check, its 4th, its 8th, and so on.
+/// Interval of the checks. A notification is repeated at its 2nd check, its 4th, its 8th, and so on.
 const CHECK_EVERY: Duration = Duration::from_secs(3);
 /// Checks of one notification. They take 6 minutes, and Nacos's clients compare all their copies at least every 5.
 const CHECKS_MAX: u8 = 128;
+/// Pause between two repetitions. Of many notifications at once, Go's client loses all but a few.
+const REPEAT_PAUSE: Duration = Duration::from_millis(100);
 /// Limit on the keys that wait for an ack: as many as a client can listen to. Further notifications are sent only once.
 const UNACKED_MAX: usize = 10_000;
 /// Pauses while the queue of the stream is full, as for pushes.
@@ -31,6 +34,8 @@ pub(crate) struct Notifications<K> {
     module: &'static str,
     name: &'static str,
     sent: HashMap<K, Sent>,
+    /// What the last check has found to repeat, with the ids. The last one is next.
+    overdue: Vec<(u64, K)>,
     next_check: Option<Instant>,
 }
 
@@ -47,6 +52,7 @@ impl<K: Clone + Eq + Hash> Notifications<K> {
             module,
             name,
             sent: HashMap::new(),
+            overdue: Vec::new(),
             next_check: None,
         }
     }
@@ -64,33 +70,42 @@ impl<K: Clone + Eq + Hash> Notifications<K> {
         }
     }
 
-    /// Repeats the notifications that have waited long enough for an ack. `members` returns what to send now, or `None` if the client
-    /// no longer needs it.
-    pub(crate) async fn repeat(&mut self, members: impl Fn(&K) -> Option<Bytes>) -> Result<(), Gone> {
-        for (key, checks) in self.check()? {
-            match members(&key) {
-                Some(members) => self.attempt(key, members, checks).await?,
-                None => self.forget(&key),
-            }
+    /// Repeats the next notification that has waited long enough. `members` gets its key and whether it is acknowledged. It returns what
+    /// to send now, or `None` if the client needs nothing.
+    pub(crate) async fn repeat(&mut self, members: impl Fn(&K, bool) -> Option<Bytes>) -> Result<(), Gone> {
+        if self.overdue.is_empty() {
+            self.check();
         }
-        self.next_check = (!self.sent.is_empty()).then(|| Instant::now() + CHECK_EVERY);
+        while let Some((id, key)) = self.overdue.pop() {
+            // A later change may have replaced it.
+            let Some(&Sent { checks, .. }) = self.sent.get(&key).filter(|sent| sent.id == id) else {
+                continue;
+            };
+            let is_acked = !self.connection.upgrade().ok_or(Gone)?.is_unacked(id);
+            if let Some(members) = members(&key, is_acked) {
+                self.attempt(key, members, checks).await?;
+                break;
+            }
+            self.forget(&key);
+        }
+        self.next_check = if self.overdue.is_empty() {
+            self.overdue.shrink_to_fit();
+            self.sent.shrink_to_fit();
+            (!self.sent.is_empty()).then(|| Instant::now() + CHECK_EVERY)
+        } else {
+            Some(Instant::now() + REPEAT_PAUSE)
+        };
         Ok(())
     }
 
-    /// Forgets what is acknowledged. Returns the keys to repeat with their checks, in the order in which they were sent.
-    fn check(&mut self) -> Result<Vec<(K, u8)>, Gone> {
-        let connection = self.connection.upgrade().ok_or(Gone)?;
-        self.sent.retain(|_, sent| connection.is_unacked(sent.id));
-        self.sent.shrink_to_fit();
-        let mut due = Vec::new();
+    fn check(&mut self) {
         for (key, sent) in &mut self.sent {
             sent.checks += 1;
             if sent.checks > 1 && sent.checks.is_power_of_two() {
-                due.push((key.clone(), *sent));
+                self.overdue.push((sent.id, key.clone()));
             }
         }
-        due.sort_unstable_by_key(|(_, sent)| sent.id);
-        Ok(due.into_iter().map(|(key, sent)| (key, sent.checks)).collect())
+        self.overdue.sort_unstable_by_key(|(id, _)| Reverse(*id));
     }
 
     async fn attempt(&mut self, key: K, members: Bytes, checks: u8) -> Result<(), Gone> {

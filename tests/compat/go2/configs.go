@@ -88,13 +88,17 @@ func configs() error {
 		return outcome{}, reads(other, "")
 	})
 	run("config_gray", gray)
-	run("config_cancel", func() (outcome, error) { return cancelled(one, other, named) })
+	run("config_cancel", func() (outcome, error) { return cancelled(one, named) })
 	return nil
 }
 
 // cancelled changes a configuration after CancelListenConfig, and then another one. The client does not tell the server that it has
 // cancelled, and does not acknowledge the push.
-func cancelled(publisher, listener config_client.IConfigClient, named vo.ConfigParam) (outcome, error) {
+func cancelled(publisher config_client.IConfigClient, named vo.ConfigParam) (outcome, error) {
+	listener, err := configClient(nodes[1])
+	if err != nil {
+		return outcome{}, err
+	}
 	var lastOfGone, lastOfKept atomic.Value
 	gone, kept := named, named
 	gone.DataId, gone.OnChange = named.DataId+"-gone", func(_, _, _, text string) { lastOfGone.Store(text) }
@@ -104,7 +108,7 @@ func cancelled(publisher, listener config_client.IConfigClient, named vo.ConfigP
 		_, err := publisher.PublishConfig(param)
 		return err
 	}
-	err := errors.Join(listener.ListenConfig(gone), listener.ListenConfig(kept), publish(gone, "one"), publish(kept, "one"))
+	err = errors.Join(publish(gone, "one"), publish(kept, "one"), listener.ListenConfig(gone), listener.ListenConfig(kept))
 	if err != nil {
 		return outcome{}, err
 	}
@@ -112,6 +116,8 @@ func cancelled(publisher, listener config_client.IConfigClient, named vo.ConfigP
 	if err := eventually("both listeners are called", 20*time.Second, both); err != nil {
 		return outcome{}, err
 	}
+	// The client compares its copies once more, and loses a push that arrives meanwhile.
+	time.Sleep(time.Second)
 	if err := errors.Join(listener.CancelListenConfig(gone), publish(gone, "two")); err != nil {
 		return outcome{}, err
 	}

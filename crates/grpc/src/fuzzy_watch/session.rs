@@ -95,7 +95,10 @@ impl<S: Source> Session<S> {
             }
             () = self.changes.due() => {
                 let state = &self.state;
-                self.changes.repeat(|key| Some(key.change_members(state.told(key)?))).await
+                let again = |key: &S::Key, is_acked: bool| {
+                    state.told(key).filter(|_| !is_acked).map(|exists| key.change_members(exists))
+                };
+                self.changes.repeat(again).await
             }
             event = S::next(&mut self.events) => match event.ok_or(Gone)? {
                 Ok((key, exists)) => self.send_change(&key, exists).await,

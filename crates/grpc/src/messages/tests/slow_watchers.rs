@@ -173,10 +173,10 @@ async fn changed_configurations_without_an_ack_hold_up_no_other() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_changed_configuration_without_an_ack_is_repeated_for_minutes_and_the_connection_stays() {
+async fn a_change_that_is_not_read_is_repeated_for_minutes_and_the_connection_stays() {
     let rig = Rig::start();
     let client = Client::connect(&rig);
-    for id in ["acknowledged", "forgotten", "ignored"] {
+    for id in ["acknowledged", "read", "forgotten", "ignored"] {
         client.listen(&rig, id, true).await;
         client.publish(&rig, id, "one").await;
         let told = client.told(&rig, LONG).await.unwrap();
@@ -185,13 +185,19 @@ async fn a_changed_configuration_without_an_ack_is_repeated_for_minutes_and_the_
         }
     }
     client.listen(&rig, "forgotten", false).await;
+    rig.ask(
+        &client.connection,
+        "ConfigQueryRequest",
+        r#"{"dataId":"read","group":"G"}"#,
+    )
+    .await;
     let mut repeated = Vec::new();
     while let Some(told) = client.told(&rig, 10 * LONG).await {
         repeated.push(told["dataId"].clone());
     }
-    assert_eq!(repeated, ["ignored"; 7]);
+    assert_eq!(repeated, ["acknowledged", "ignored"].repeat(7));
     assert!(!client.connection.is_closing());
-    assert!(!(0..20).any(|id| client.connection.is_unacked(id)), "nothing is left");
+    assert!(!(0..30).any(|id| client.connection.is_unacked(id)), "nothing is left");
     client.publish(&rig, "ignored", "two").await;
     assert_eq!(client.told(&rig, LONG).await.unwrap()["dataId"], "ignored");
 }
