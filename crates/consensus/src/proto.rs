@@ -1,4 +1,4 @@
-// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 3f4b414dd08093e3
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 564b8e8c80c4dabf
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -385,7 +385,7 @@ impl AppendOutcome {
 #[repr(i32)]
 pub(crate) enum Complaint {
     None = 0,
-    /// Many calls to the leader are late.
+    /// Many calls to the leader are late, or it has not taken writes a short time ago.
     Slow = 1,
     /// The leader has not taken writes for some seconds.
     Unserved = 2,

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 pub(super) const UNSERVED_AFTER: Duration = Duration::from_secs(3);
 /// A member that is only slow hands over at most once in this time. If the load is the cause, the next leader is slow, too.
 const SLOW_PAUSE: Duration = Duration::from_secs(120);
-/// The successor of a slow leader must have CPU time to spare. Members that share a busy machine are equally slow.
+/// The successor of a starved leader must have CPU time to spare. Members that share a busy machine are equally slow.
 const LATE_TIMERS_MAX: u32 = 1;
 
 /// The members that can take over, and why they should.
@@ -41,8 +41,8 @@ impl Leader {
         let is_paused = self.handed_over_at.is_some_and(|at| now < at + SLOW_PAUSE);
         majority(Complaint::Unserved, &|report| report.complaint() == Complaint::Unserved).or_else(|| {
             majority(Complaint::Slow, &|report| {
-                let is_better = self.is_starved || report.complaint() != Complaint::None;
-                is_better && !is_paused && report.late_timers <= LATE_TIMERS_MAX
+                let has_more_cpu = self.is_starved && report.late_timers <= LATE_TIMERS_MAX;
+                !is_paused && (has_more_cpu || report.complaint() != Complaint::None)
             })
         })
     }

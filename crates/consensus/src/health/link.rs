@@ -77,13 +77,18 @@ impl Link {
         is_silent || self.late_runs() > 0
     }
 
-    pub(super) fn is_lossy(&self) -> bool {
+    fn is_lossy(&self) -> bool {
         self.late_runs() >= LATE_RUNS_MIN
     }
 
-    /// Whether a leader could replicate over this link.
+    /// Whether a leader could replicate over this link, even if slowly.
     pub(super) fn works(&self) -> bool {
-        !self.round_trips.is_empty() && !self.is_failing() && !self.is_lossy()
+        !self.round_trips.is_empty() && !self.is_failing()
+    }
+
+    /// Whether this link loses packets, and at least twice as often as `other`. On a busy machine all links seem to lose some.
+    pub(super) fn is_worse_than(&self, other: &Self) -> bool {
+        self.is_lossy() && self.late_runs() >= other.late_runs() * 2
     }
 
     pub(super) fn fault(&self) -> Option<LinkFault> {

@@ -17,6 +17,8 @@ const QUIET_ROUNDS: u64 = 4;
 const STALLED_AFTER: Duration = Duration::from_millis(1_500);
 /// How long the report of a follower counts for a change of the leader. A follower sends two in a second.
 const REPORT_KEPT: Duration = Duration::from_millis(1_500);
+/// How long a follower calls a leader slow that has not served it. A leader that loses packets fails its followers in turns.
+const COMPLAINT_KEPT: Duration = Duration::from_secs(30);
 /// A leader that is still there this long after it has handed over tries again.
 const HAND_OVER_AGAIN: Duration = Duration::from_secs(5);
 
@@ -69,6 +71,8 @@ pub(crate) struct Monitor {
     rounds: u64,
     /// The current term, and when it began here or its leader last served this member.
     served: (u64, Instant),
+    /// The last term whose leader has not served this member, and when.
+    unserved: Option<(u64, Instant)>,
     /// The applied index, and when it last grew or no entry waited.
     progress: (u64, Instant),
     /// The last term in which this member has handed over, and when.
@@ -84,6 +88,7 @@ impl Monitor {
             timers: Timers::default(),
             rounds: 0,
             served: (0, now),
+            unserved: None,
             progress: (0, now),
             handed_over: None,
             faults: Vec::new(),
@@ -134,7 +139,7 @@ impl Monitor {
             committed: leads_well.then_some(group.status.committed_index),
             in_step_ms_ago: worked_at.map(|at| group.now.saturating_duration_since(at).as_millis() as u64),
             complaint: self.complaint(group).into(),
-            can_take_over: !group.is_disk_slow && !group.is_disk_full && self.reaches_majority_of_followers(group),
+            can_take_over: !group.is_disk_slow && !group.is_disk_full && self.has_majority(group, Link::works),
             late_timers: self.timers.late(),
             padding: bytes::Bytes::new(),
         }
@@ -235,18 +240,30 @@ impl Monitor {
         if self.served.0 < group.status.term {
             self.served = (group.status.term, group.now);
         }
+        let (term, served_at) = self.served;
+        if group.status.role != Role::Follower {
+            return Complaint::None;
+        }
+        if group.now >= served_at + UNSERVED_AFTER {
+            self.unserved = Some((term, group.now));
+            return Complaint::Unserved;
+        }
+        let was_unserved = self
+            .unserved
+            .is_some_and(|(of, at)| of == term && group.now < at + COMPLAINT_KEPT);
         let to_leader = group.status.leader.and_then(|leader| self.peers.get(&leader));
-        match group.status.role {
-            Role::Follower if group.now >= self.served.1 + UNSERVED_AFTER => Complaint::Unserved,
-            Role::Follower if to_leader.is_some_and(|peer| peer.link.is_lossy()) => Complaint::Slow,
-            _ => Complaint::None,
+        let is_lossy = to_leader.is_some_and(|peer| self.has_majority(group, |link| peer.link.is_worse_than(link)));
+        if was_unserved || is_lossy {
+            Complaint::Slow
+        } else {
+            Complaint::None
         }
     }
 
-    /// Whether this member and the voters that it reaches are a majority without the leader.
-    fn reaches_majority_of_followers(&self, group: &Group) -> bool {
+    /// Whether this member and the other followers to which it has a `good` link are a majority of the voters.
+    fn has_majority(&self, group: &Group, good: impl Fn(&Link) -> bool) -> bool {
         let works = |id: &MemberId| match self.peers.get(id) {
-            Some(peer) => peer.link.works() && group.status.leader != Some(*id),
+            Some(peer) => good(&peer.link) && group.status.leader != Some(*id),
             None => *id == group.local,
         };
         group.status.initialized && group.voters().filter(works).count() * 2 > group.voters().count()
