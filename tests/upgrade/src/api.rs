@@ -1,6 +1,6 @@
 //! HTTP requests to one node.
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use muster_testkit::{Answer, Cluster, Http, eventually, login};
 use serde_json::Value;
 use std::time::Duration;
@@ -95,9 +95,15 @@ impl Api {
     /// Sends a request as [`Api::send`] does, and returns the answer: its JSON, or else its text.
     ///
     /// # Errors
-    /// Fails if the status is not 200.
+    /// Fails if the status is not 200 or 202.
     pub async fn ok(&self, request: &str) -> anyhow::Result<Value> {
-        let answer = self.send(request).await?.ok().with_context(|| request.to_owned())?;
+        let answer = self.send(request).await?;
+        ensure!(
+            matches!(answer.status, 200 | 202),
+            "{request}: {}: {}",
+            answer.status,
+            answer.body
+        );
         Ok(answer.json().unwrap_or(Value::String(answer.body)))
     }
 }

@@ -1,8 +1,9 @@
 //! The data in the fixtures: every kind that a release can store.
 
 use crate::api::{Api, NO_CHECKS, PASSWORD};
+use crate::program::Program;
 use anyhow::{Context, ensure};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// The same data is written under each of these names, so that it is in the snapshot, in the checkpoint and in the log alone.
@@ -44,6 +45,21 @@ const RECORD_WRITES: &[&str] = &[
     "POST /nacos/v3/admin/muster/access/rotate-key",
 ];
 
+/// A gray version of each kind, one that has ended, a rollback, and a span. `NUMBER` is that of the part.
+const LEVEL_3_WRITES: &[&str] = &[
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=gray&content=main",
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=gray&content=beta&betaIps=127.0.0.7,127.0.0.8",
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=gray&content=tag&tag=blue",
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=gray&content=labels&grayName=zones&grayRuleExp=zone=a,b&grayPriority=7",
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=gray&content=share&grayName=rollout&grayRuleExp=10&grayType=share",
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=undone&content=first",
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=undone&content=second",
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=undone&content=ended&tag=green",
+    "DELETE /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=undone&tag=green",
+    "POST /nacos/v3/admin/muster/config/rollback?namespaceId={}&groupName=SHOP&dataId=undone&version=1",
+    r#"POST /api/v2/spans [{"traceId":"00000000000000aNUMBER","id":"00000000000000b1","name":"get","kind":"SERVER","timestamp":1700000000000000,"duration":5,"localEndpoint":{"serviceName":"{}"},"tags":{"city":"東京"}}]"#,
+];
+
 /// A switch for each part, with a value that is not its default.
 const SWITCHES: [&str; 3] = [
     "defaultCacheMillis&value=4000",
@@ -51,7 +67,6 @@ const SWITCHES: [&str; 3] = [
     "clientBeatInterval&value=4000",
 ];
 
-/// Reads what an export contains.
 const SERVICE_READS: &[&str] = &[
     "GET /nacos/v3/admin/muster/services?consistency=strong",
     "GET /nacos/v3/admin/muster/service?serviceName={}",
@@ -68,6 +83,22 @@ const RECORD_READS: &[&str] = &[
     "GET /nacos/v3/admin/muster/access/clients",
 ];
 
+const LEVEL_3_READS: &[&str] = &[
+    "GET /nacos/v3/admin/muster/config?namespaceId={}&groupName=SHOP&dataId=gray",
+    "GET /nacos/v3/admin/muster/config/history?namespaceId={}&groupName=SHOP&dataId=gray",
+    "GET /nacos/v3/admin/muster/config/history?namespaceId={}&groupName=SHOP&dataId=undone",
+    "GET /nacos/v3/admin/muster/config/history?namespaceId={}&groupName=SHOP&dataId=deleted",
+    "GET /nacos/v3/admin/muster/config/version?namespaceId={}&groupName=SHOP&dataId=undone&version=2",
+    "GET /nacos/v3/admin/muster/config/version?namespaceId={}&groupName=SHOP&dataId=deleted&version=1",
+    // These two have the ids that Nacos's APIs show.
+    "GET /nacos/v3/admin/cs/history/configs?namespaceId={}",
+    "GET /nacos/v3/admin/cs/history/list?namespaceId={}&groupName=SHOP&dataId=app.yaml",
+    "GET /api/v2/traces?serviceName={}&endTs=1700000001000&lookback=2000",
+];
+
+/// Shows the link with Nacos. Only its servers are stored.
+const LINK_READ: &str = "GET /nacos/v3/admin/muster/migration";
+
 /// Fields whose values are not stored.
 const TRANSIENT: [&str; 3] = ["revision", "stamp_ms", "disabled_since_ms"];
 
@@ -75,13 +106,15 @@ const TRANSIENT: [&str; 3] = ["revision", "stamp_ms", "disabled_since_ms"];
 pub type Content = BTreeMap<String, Value>;
 
 /// Writes the part with this number. Returns the requests that succeed only as long as its passwords and secrets are stored.
-pub(crate) async fn write(api: &Api, number: usize, has_records: bool) -> anyhow::Result<Vec<String>> {
-    let part = PARTS[number];
+pub(crate) async fn write(api: &Api, number: usize, program: &Program) -> anyhow::Result<Vec<String>> {
+    let (part, has_records) = (PARTS[number], program.has_records());
     for request in SERVICE_WRITES
         .iter()
         .chain(if has_records { RECORD_WRITES } else { &[] })
+        .chain(if program.has_level_3() { LEVEL_3_WRITES } else { &[] })
     {
         let request = request.replace("{}", part).replace("NO_CHECKS", NO_CHECKS);
+        let request = request.replace("NUMBER", &number.to_string());
         api.ok(&request.replace("PASSWORD", PASSWORD)).await?;
     }
     api.ok(&format!(
@@ -114,13 +147,14 @@ pub(crate) async fn write(api: &Api, number: usize, has_records: bool) -> anyhow
 }
 
 /// Reads all parts.
-pub(crate) async fn read(api: &Api, has_records: bool) -> anyhow::Result<Content> {
+pub(crate) async fn read(api: &Api, program: &Program) -> anyhow::Result<Content> {
     let mut content = Content::new();
     let switches = ["GET /nacos/v1/ns/operator/switches"].iter();
     for request in SERVICE_READS
         .iter()
         .chain(switches)
-        .chain(if has_records { RECORD_READS } else { &[] })
+        .chain(if program.has_records() { RECORD_READS } else { &[] })
+        .chain(if program.has_level_3() { LEVEL_3_READS } else { &[] })
     {
         for request in PARTS.map(|part| request.replace("{}", part)) {
             let mut answer = api.ok(&request).await?;
@@ -128,23 +162,48 @@ pub(crate) async fn read(api: &Api, has_records: bool) -> anyhow::Result<Content
             content.insert(request, answer);
         }
     }
+    if program.has_level_3() {
+        let link = api.ok(LINK_READ).await?;
+        let servers = link["nacos"].get("servers").context("no link")?;
+        content.insert(LINK_READ.to_owned(), json!({"nacos": {"servers": servers}}));
+    }
     Ok(without_config_ids(content))
 }
 
-/// In the releases, the id of a configuration is the index of its last write, and namespaces count none. So neither is kept.
+fn has_level_3(content: &Content) -> bool {
+    content.contains_key(LINK_READ)
+}
+
+/// Below level 3, the id of a configuration is the index of its last write, and namespaces count none. So neither is kept.
 pub(crate) fn without_config_ids(mut content: Content) -> Content {
+    if has_level_3(&content) {
+        return content;
+    }
     for (request, answer) in &mut content {
         remove(answer, &[if request.contains("/cs/") { "id" } else { "configCount" }]);
     }
     content
 }
 
-/// Returns what an export has of `content`: services and namespaces, without selectors and without who has edited an instance.
+/// Returns what a backup has of `content`: all but the traces and the link with Nacos.
+pub fn saved(mut content: Content) -> Content {
+    content.retain(|request, _| request != LINK_READ && !request.contains("/traces"));
+    content
+}
+
+/// Returns what an export has of `content`: services and namespaces, without who has edited an instance. From level 3 on, it has
+/// format 2, with selectors and with the main contents of configurations.
 pub fn exported(mut content: Content) -> Content {
-    content.retain(|request, _| request.contains("/service") || request.contains("/namespace"));
-    for answer in content.values_mut() {
-        remove(answer, &["edited", "configCount", "selector"]);
-    }
+    let (kinds, lost): (&[&str], &[&str]) = if has_level_3(&content) {
+        (
+            &["/service", "/namespace", "/cs/config"],
+            &["edited", "id", "createTime", "modifyTime", "createUser", "createIp"],
+        )
+    } else {
+        (&["/service", "/namespace"], &["edited", "configCount", "selector"])
+    };
+    content.retain(|request, _| kinds.iter().any(|kind| request.contains(kind)));
+    content.values_mut().for_each(|answer| remove(answer, lost));
     content
 }
 

@@ -2,6 +2,7 @@
 
 use crate::api::{Api, WITHIN};
 use crate::content::{self, Content};
+use crate::nacos;
 use crate::program::{Program, output};
 use anyhow::{Context, ensure};
 use muster_testkit::{Cluster, eventually};
@@ -17,30 +18,43 @@ pub const BACKUP: &str = "backup";
 pub const ENCRYPTED_BACKUP: &str = "backup.encrypted";
 pub const BACKUP_KEY: &str = "backup.key";
 pub const EXPORT: &str = "export.jsonl";
+/// With this flag, a node has the folder of traces.
+pub const COLLECTOR: &str = "--set=collector.enabled=true";
 
 /// Lets a release write its files into `folder`, together with what it answers when it has this data.
 pub(crate) async fn record(program: &Program, folder: &Path) -> anyhow::Result<()> {
     let has_records = program.has_records();
-    let mut cluster = program.cluster(1, &["--set=raft.snapshot_every_entries=10"]).await?;
+    let with = |flag| Vec::from_iter(program.has_level_3().then_some(COLLECTOR).into_iter().chain(flag));
+    let mut cluster = program
+        .cluster(1, &with(Some("--set=raft.snapshot_every_entries=10")))
+        .await?;
     cluster.leader(WITHIN).await?;
     let mut api = if has_records {
         Api::first_admin(&cluster).await?
     } else {
         Api::of(&cluster, 1)
     };
-    let mut logins = content::write(&api, 0, has_records).await?;
+    if program.has_level_3() {
+        nacos::link(&api).await?;
+    }
+    let mut logins = content::write(&api, 0, program).await?;
     write_snapshot(&cluster, &api).await?;
 
-    restart(&mut cluster, program, &[]).await?;
-    logins.extend(content::write(&api, 1, has_records).await?);
+    restart(&mut cluster, program, &with(None)).await?;
+    logins.extend(content::write(&api, 1, program).await?);
     // A node that stops writes its checkpoint.
-    restart(&mut cluster, program, &["--set=persistent.checkpoint_every_ms=600000"]).await?;
+    restart(
+        &mut cluster,
+        program,
+        &with(Some("--set=persistent.checkpoint_every_ms=600000")),
+    )
+    .await?;
     if has_records {
         api.log_in("nacos").await?;
     }
-    logins.extend(content::write(&api, 2, has_records).await?);
+    logins.extend(content::write(&api, 2, program).await?);
 
-    let mut content = content::read(&api, has_records).await?;
+    let mut content = content::read(&api, program).await?;
     content.extend(logins.into_iter().map(|login| (login, json!({}))));
     let line = |(request, answer)| format!("{}: {answer}", json!(request));
     let lines: Vec<String> = content.iter().map(line).collect();

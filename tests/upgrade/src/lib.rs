@@ -13,6 +13,7 @@ pub mod content;
 pub mod fixtures;
 pub mod interfaces;
 pub mod load;
+mod nacos;
 pub mod program;
 pub mod rolling;
 

@@ -42,6 +42,11 @@ impl Program {
         self.has_command("user")
     }
 
+    /// Whether the program has the history and the gray versions of configurations, the link with Nacos, and traces on disk.
+    pub fn has_level_3(&self) -> bool {
+        self.has_command("migrate")
+    }
+
     /// Runs a command that asks no server, and returns its output.
     ///
     /// # Errors

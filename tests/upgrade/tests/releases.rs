@@ -4,7 +4,7 @@ use anyhow::{Context, ensure};
 use muster_testkit::{cluster_prepared, eventually};
 use muster_upgrade::api::{Api, WITHIN};
 use muster_upgrade::content::{self, Content};
-use muster_upgrade::fixtures::{self, BACKUP, BACKUP_KEY, ENCRYPTED_BACKUP, EXPORT};
+use muster_upgrade::fixtures::{self, BACKUP, BACKUP_KEY, COLLECTOR, ENCRYPTED_BACKUP, EXPORT};
 use muster_upgrade::interfaces::{self, Interfaces, SETTINGS};
 use muster_upgrade::program::Program;
 use muster_upgrade::{releases, workspace};
@@ -96,7 +96,7 @@ async fn check_content(mut api: Api, content: &Content) -> anyhow::Result<()> {
 /// Opens the data folder of each release after `change`, and once more after this program has written to it.
 async fn open_data_folders(change: impl Fn(&Path) -> std::io::Result<()>) -> anyhow::Result<()> {
     for release in releases()? {
-        let mut cluster = cluster_prepared(1, &[], |node| {
+        let mut cluster = cluster_prepared(1, &[COLLECTOR], |node| {
             fixtures::unpack(&release, &node.data_dir)?;
             Ok(change(&node.data_dir)?)
         })
@@ -148,7 +148,7 @@ async fn the_backups_of_every_release_are_restored_with_all_their_content() -> a
             let cluster = program.cluster(1, &[]).await?;
             let admin = Api::first_admin(&cluster).await?;
             program.ask(&admin, &[&["snapshot", "restore"], &file[..]].concat())?;
-            let content = fixtures::content(&release)?;
+            let content = content::saved(fixtures::content(&release)?);
             check_content(Api::of(&cluster, 1), &content)
                 .await
                 .context(file[0].to_owned())?;
