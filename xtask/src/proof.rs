@@ -20,6 +20,8 @@ const SUITES: &[(&str, &str, &str)] = &[
     ("overload", "", "overload --minutes 60"),
     // `cargo xtask cluster` replaces 20 instances.
     ("drains", "", "cluster --release --ignored a_thousand_instances"),
+    // `cargo xtask cluster` has a few of the faults.
+    ("partial", "", "cluster --include-ignored partial_failures"),
     // Builds each release. `cargo test` opens their files and compares their interfaces.
     ("upgrade", "", "upgrade"),
     // Needs a build of its own. `cargo test` replays what it has found.

@@ -12,7 +12,7 @@ use tokio::sync::{Mutex, MutexGuard};
 const SOON: Duration = Duration::from_secs(10);
 
 /// All clients of this process send the same token, so these tests run one after the other.
-static TURN: Mutex<()> = Mutex::const_new(());
+pub(crate) static TURN: Mutex<()> = Mutex::const_new(());
 
 struct Enforced {
     cluster: Cluster,

@@ -17,6 +17,7 @@ mod late;
 mod links;
 mod nacos;
 mod operators;
+mod partial_failures;
 mod pushes;
 mod restarts;
 mod sdk;

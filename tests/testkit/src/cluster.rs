@@ -80,9 +80,10 @@ pub async fn cluster_prepared(
 /// Fails as [`cluster_prepared`].
 pub async fn cluster_prepared_at(
     places: Vec<Place>,
+    arguments: &[&str],
     prepare: impl FnMut(&mut Node) -> anyhow::Result<()>,
 ) -> anyhow::Result<Cluster> {
-    found(places, &[], &[], prepare).await
+    found(places, arguments, &[], prepare).await
 }
 
 /// Starts a cluster on loopback whose nodes start one after the other, with these delays, and waits until all are ready.

@@ -7,7 +7,9 @@
 //! - [`Publisher`] keeps instances alive and moves to another node when its own fails. [`Writer`] registers persistent
 //!   instances and remembers which were acknowledged.
 //! - [`Hosts`] puts nodes into their own network namespaces and cuts the links between them. It needs root.
-//! - [`SmallDisk`] gives a node a disk that a test can fill. It needs root.
+//!   [`BadLink`] delays or loses the packets between two of them, and [`ClosedPort`] closes a port in one direction.
+//! - [`SmallDisk`] gives a node a disk that a test can fill. It needs root. A disk with slow syncs is in `muster_power`.
+//! - [`Starved`] gives a node only a small share of the time.
 //! - [`login`] switches access control on, and says which user the clients act as.
 //! - [`log_lines`] are the texts that tests look for in the log of a node.
 //! - [`Random`] makes a test repeatable that chooses at random.
@@ -16,7 +18,9 @@
 //! Two clusters run at a time in a process. Further tests wait, because the machine may be small. So a test drops its cluster
 //! before it starts another one: two tests that hold one each would wait for each other.
 
+mod bad_link;
 mod binary;
+mod closed_port;
 mod cluster;
 mod grpc;
 mod http;
@@ -28,12 +32,15 @@ mod ports;
 mod publisher;
 mod random;
 mod small_disk;
+mod starved;
 mod subscriber;
 mod v1;
 mod wait;
 mod writer;
 
+pub use bad_link::{BadLink, LinkFault};
 pub use binary::{build, muster};
+pub use closed_port::{Closed, ClosedPort};
 pub use cluster::{Cluster, cluster, cluster_at, cluster_prepared, cluster_prepared_at, cluster_staggered};
 pub use grpc::{Frames, GrpcClient, Heard, encode, list_of, naming_setup};
 pub use http::{Answer, Http};
@@ -43,6 +50,7 @@ pub use ports::{PEER_OFFSET, SDK_OFFSET, free_port};
 pub use publisher::Publisher;
 pub use random::Random;
 pub use small_disk::{SmallDisk, small_disks_missing};
+pub use starved::Starved;
 pub use subscriber::{Push, Subscriber};
 pub use v1::{Listed, Spec, V1};
 pub use wait::{always, eventually};

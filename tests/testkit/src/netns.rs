@@ -171,7 +171,7 @@ impl Hosts {
         Ok(())
     }
 
-    fn ip(&self, host: u8) -> Ipv4Addr {
+    pub(crate) fn ip(&self, host: u8) -> Ipv4Addr {
         let last = if host == 0 { 1 } else { 10 + host };
         Ipv4Addr::new(10, self.subnet.0, self.subnet.1, last)
     }
@@ -180,8 +180,12 @@ impl Hosts {
         format!("mub{}", self.tag)
     }
 
-    fn namespace(&self, host: u8) -> String {
+    pub(crate) fn namespace(&self, host: u8) -> String {
         format!("mus{}-{host}", self.tag)
+    }
+
+    pub(crate) fn tunnel(&self, from: u8, to: u8) -> String {
+        format!("mut{}-{from}{to}", self.tag)
     }
 
     fn outside(&self, host: u8) -> String {
@@ -204,7 +208,7 @@ impl Drop for Hosts {
     }
 }
 
-fn ip(arguments: &[&str]) -> anyhow::Result<()> {
+pub(crate) fn ip(arguments: &[&str]) -> anyhow::Result<()> {
     let output = Command::new("ip").args(arguments).stdin(Stdio::null()).output();
     let output = output.with_context(|| format!("ip {}", arguments.join(" ")))?;
     let said = String::from_utf8_lossy(&output.stderr);

@@ -34,7 +34,7 @@ pub async fn run(old: &Program) -> anyhow::Result<()> {
                     old.install(node, &[]);
                     Ok(())
                 };
-                let mut cluster = cluster_prepared_at(hosts.places(), install).await?;
+                let mut cluster = cluster_prepared_at(hosts.places(), &[], install).await?;
                 let ended = follow_the_advice(&mut cluster, &new).await;
                 keep_if_failed(cluster, ended)?;
             }
