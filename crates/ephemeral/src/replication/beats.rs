@@ -7,6 +7,7 @@ use crate::store::digest::LEAVES;
 use crate::store::record::Record;
 use crate::time::MonotonicMs;
 use bytes::Bytes;
+use muster_membership::View;
 use muster_model::MemberId;
 use muster_runtime::TaskKind;
 use muster_transport::{HandlerError, Route};
@@ -18,8 +19,11 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Largest number of reports in flight to one member. Reports beyond it are dropped: the next beats are reported again,
 /// and no lease is ended without a request.
 const REPORTS_IN_FLIGHT_MAX: usize = 64;
-/// A lease of 15 s must be ended by 16 s. Leases are checked twice a second, so this leaves some time.
-const REQUEST_TIMEOUT: Duration = Duration::from_millis(300);
+/// A member whose requests all time out ends no lease. So this is twice the longest round trip that must work (G16).
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(600);
+/// A member counts as dead if calls work in one direction only, but its clients still send beats to it. So beats are also exchanged
+/// with a member that has called or answered within this time.
+const HEARD_WITHIN: Duration = Duration::from_secs(3);
 
 /// Which members have answered a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -87,9 +91,18 @@ fn receive(node: &Arc<Node>, _from: MemberId, body: Bytes) -> Result<Bytes, Hand
     Ok(Bytes::new())
 }
 
-/// Reports beats to all living members. Does not wait for the responses.
+/// Returns the other members that are alive, or that calls may reach in one direction.
+fn heard_peers(node: &Node, view: &View) -> Vec<MemberId> {
+    let now = node.clock.instant();
+    let heard = view.members.iter().filter(|seen| {
+        seen.member.id != view.local && (seen.alive || seen.last_seen.is_some_and(|at| now < at + HEARD_WITHIN))
+    });
+    heard.map(|seen| seen.member.id).collect()
+}
+
+/// Reports beats to all members that this node hears. Does not wait for the responses.
 pub(crate) fn report(node: &Arc<Node>, beats: &[ReceivedBeat]) {
-    let view = node.membership.view();
+    let heard = heard_peers(node, &node.membership.view());
     for part in beats.chunks(HASHES_MAX) {
         let client_beats = part.iter().enumerate().filter(|(_, beat)| beat.is_client_beat);
         let body = messages::encode(&LastSeen {
@@ -99,8 +112,7 @@ pub(crate) fn report(node: &Arc<Node>, beats: &[ReceivedBeat]) {
             ..LastSeen::default()
         });
         for peer in node.peers.all().iter() {
-            if !view.is_living_peer(peer.id)
-                || peer.beat_reports_in_flight.load(Ordering::Acquire) >= REPORTS_IN_FLIGHT_MAX
+            if !heard.contains(&peer.id) || peer.beat_reports_in_flight.load(Ordering::Acquire) >= REPORTS_IN_FLIGHT_MAX
             {
                 continue;
             }
@@ -134,8 +146,8 @@ pub(crate) fn report_all(node: &Arc<Node>) {
     report(node, &beats);
 }
 
-/// Asks all living members when they have last seen these instances, and renews the leases of those that were seen
-/// later than known here. Also notes whose removal they hold. The result counts this node as a member that has answered.
+/// Asks all members that this node hears when they have last seen these instances, and renews the leases of those that were seen
+/// later than known here. Also notes whose removal they hold. The result counts this node, and the living members that have answered.
 pub(crate) async fn request(node: &Arc<Node>, hashes: &[u64]) -> Responses {
     let view = node.membership.view();
     let body = messages::encode(&LastSeen {
@@ -143,25 +155,21 @@ pub(crate) async fn request(node: &Arc<Node>, hashes: &[u64]) -> Responses {
         is_request: true,
         ..LastSeen::default()
     });
-    let calls: Vec<_> = view
-        .living_peers()
-        .map(|member| {
-            node.transport
-                .call(member.id, Route::EphemeralSeen, body.clone(), REQUEST_TIMEOUT)
-        })
-        .collect();
-    let living = 1 + calls.len();
-    let (sender, mut responses) = tokio::sync::mpsc::channel(calls.len().max(1));
-    for call in calls {
+    let (heard, living) = (heard_peers(node, &view), 1 + view.living_peers().count());
+    let (sender, mut responses) = tokio::sync::mpsc::channel(heard.len().max(1));
+    for id in heard {
+        let call = node
+            .transport
+            .call(id, Route::EphemeralSeen, body.clone(), REQUEST_TIMEOUT);
         let sender = sender.clone();
         node.tasks.spawn("ephemeral-ask", TaskKind::Contained, async move {
             // Fails only if the caller was cancelled.
-            let _ = sender.send(call.await).await;
+            let _ = sender.send((id, call.await)).await;
         });
     }
     drop(sender);
     let mut answered = 1;
-    while let Some(response) = responses.recv().await {
+    while let Some((id, response)) = responses.recv().await {
         let message = match response.map(messages::decode::<LastSeen>) {
             Ok(Ok(message)) if message.ages_ms.len() == hashes.len() => message,
             Ok(_) => {
@@ -170,7 +178,7 @@ pub(crate) async fn request(node: &Arc<Node>, hashes: &[u64]) -> Responses {
             }
             Err(_) => continue,
         };
-        answered += 1;
+        answered += usize::from(view.is_living_peer(id));
         let now = node.clock.now();
         for (hash, age_ms) in hashes.iter().zip(&message.ages_ms) {
             if *age_ms != u32::MAX {

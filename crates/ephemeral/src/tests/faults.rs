@@ -101,6 +101,47 @@ async fn one_broken_link_between_three_members_marks_no_instance() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn beats_count_at_a_member_whose_calls_work_in_one_direction_only() {
+    for can_call in [true, false] {
+        let network = Network::new();
+        let nodes = ready_cluster(&network, 3).await;
+        let s = service("a");
+        let ports: Vec<u16> = (1..=60).collect();
+        nodes[0].register_all(&s, ports.iter().copied());
+        millis(50).await;
+        let notified: Vec<_> = nodes.iter().map(|node| node.notified.count()).collect();
+        for other in [2, 3] {
+            let (from, to) = if can_call { (other, 1) } else { (1, other) };
+            network.close(MemberId(from), MemberId(to));
+        }
+        let beating = beats(nodes[0].store.clone(), s.clone(), ports, 5_000);
+        assert!(tokio::time::timeout(Duration::from_secs(120), beating).await.is_err());
+        let now: Vec<_> = nodes.iter().map(|node| node.notified.count()).collect();
+        assert_eq!(now, notified, "it can call: {can_call}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_at_a_round_trip_of_300_ms_ends_the_leases_of_its_clients() {
+    let network = Network::new();
+    let nodes = ready_cluster(&network, 3).await;
+    let s = service("a");
+    nodes.iter().for_each(|node| {
+        node.store.set_rules(Rules {
+            hold_percent: 0,
+            ..Rules::default()
+        })
+    });
+    for other in [2, 3] {
+        network.delay(MemberId(1), MemberId(other), Duration::from_millis(155));
+        network.delay(MemberId(other), MemberId(1), Duration::from_millis(155));
+    }
+    nodes[1].register_all(&s, 1..=60);
+    seconds(35).await;
+    assert_eq!(nodes[1].ports(&s), [0; 0]);
+}
+
 /// The link of the member is slow. Its reports arrive late, and so do its answers when others ask it for later beats.
 #[tokio::test(start_paused = true)]
 async fn no_instance_is_marked_while_a_slow_member_that_gets_its_beats_has_not_answered() {
