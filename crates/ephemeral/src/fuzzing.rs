@@ -144,6 +144,7 @@ impl Member {
             },
             alive: true,
             ready: true,
+            is_behind: false,
             last_seen: None,
             skew_ms: 0,
         };

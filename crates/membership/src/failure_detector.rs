@@ -19,6 +19,9 @@ struct PeerHealth {
     indirect_ack: Option<Instant>,
     alive: bool,
     ready: bool,
+    /// What its last ping says, and what the current epoch has of it.
+    says_behind: bool,
+    is_behind: bool,
     skew_ms: i64,
     known: Known,
 }
@@ -115,6 +118,10 @@ impl FailureDetector {
         self.is_behind = is_behind;
     }
 
+    pub(crate) fn is_behind(&self) -> bool {
+        self.is_behind
+    }
+
     pub(crate) fn is_ready(&self) -> bool {
         self.ready && !self.is_behind
     }
@@ -162,6 +169,7 @@ impl FailureDetector {
         };
         set(peer);
         peer.ready = ping.ready;
+        peer.says_behind = ping.behind;
         peer.skew_ms = skew_ms.unwrap_or(peer.skew_ms);
         peer.known.report.clone_from(&ping.report);
         if peer.alive {
@@ -198,13 +206,14 @@ impl FailureDetector {
         nearest.filter(|_| different.len() > same.len() + 1)
     }
 
-    /// Returns the view at `now`. Begins a new epoch if a member has died or returned since the last call.
+    /// Returns the view at `now`. Begins a new epoch if a member has died, fallen behind or returned since the last call.
     pub(crate) fn view(&mut self, now: Instant) -> View {
         let mut changed = false;
         for peer in self.peers.values_mut() {
             let alive = peer.is_alive(now, self.dead_after);
-            changed |= alive != peer.alive;
-            peer.alive = alive;
+            let is_behind = alive && peer.says_behind;
+            changed |= alive != peer.alive || is_behind != peer.is_behind;
+            (peer.alive, peer.is_behind) = (alive, is_behind);
         }
         if changed {
             self.begin_epoch(now);
@@ -217,6 +226,7 @@ impl FailureDetector {
                     member: member.clone(),
                     alive: peer.alive,
                     ready: peer.ready && peer.alive,
+                    is_behind: peer.is_behind,
                     last_seen: peer.last_seen(),
                     skew_ms: peer.skew_ms,
                 },
@@ -224,6 +234,7 @@ impl FailureDetector {
                     member: member.clone(),
                     alive: true,
                     ready: self.is_ready(),
+                    is_behind: self.is_behind,
                     last_seen: Some(now),
                     skew_ms: 0,
                 },
@@ -276,11 +287,27 @@ mod tests {
             stamp: 0,
             wall_ms: 0,
             report: None,
+            behind: false,
         }
     }
 
     fn alive(view: &View) -> Vec<u64> {
         view.living_peers().map(|member| member.id.0).collect()
+    }
+
+    #[test]
+    fn the_others_take_over_the_clients_of_a_member_that_is_behind() {
+        let (mut detector, start) = detector(2);
+        let mut view_after = |behind| {
+            let ping = Ping { behind, ..ping(&[1]) };
+            detector.record_answer(MemberId(2), &ping, 0, start);
+            detector.record_call(MemberId(2), &ping, None, start);
+            detector.view(start)
+        };
+        let has_all = |view: &View| (0..64).all(|hash| view.responsible_for_hash(hash) == crate::Responsibility::Here);
+        let views = [false, true, false].map(&mut view_after);
+        assert_eq!(views.each_ref().map(has_all), [false, true, false]);
+        assert!(views[0].epoch < views[1].epoch && views[1].epoch < views[2].epoch);
     }
 
     #[test]

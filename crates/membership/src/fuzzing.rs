@@ -16,6 +16,7 @@ pub fn sample() -> Bytes {
     let ping = Ping {
         heard: vec![1, 2, 3],
         ready: true,
+        behind: false,
         stamp: 1_700_000_000_000 << 16,
         wall_ms: 1_700_000_000_000,
         report: Some(crate::Report {

@@ -18,8 +18,8 @@
 //! - [`View`] lists the members with their state and says whether this node sees a majority of them ([`View::quorum`]).
 //! - [`View::responsible_for`] names the member that may end a client's lease. It is chosen by rendezvous hashing over
 //!   the living members, so when a member dies, only its own clients move.
-//! - [`View::epoch`] grows when a member joins, leaves, dies or returns. Responsibilities can only move at such a
-//!   moment.
+//! - [`View::epoch`] grows when a member joins, leaves, dies, falls behind or returns. Responsibilities can only move
+//!   at such a moment.
 //!
 //! Pings also carry the sender's hybrid time, so that writes are ordered correctly between nodes whose wall clocks
 //! differ, and a [`Report`] for operators.

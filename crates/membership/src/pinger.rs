@@ -132,6 +132,7 @@ impl Pinger {
             stamp: self.hybrid.tick().0,
             wall_ms: self.hybrid.clock().wall_ms(),
             report,
+            behind: detector.is_behind(),
         }
     }
 

@@ -1,4 +1,4 @@
-// Generated from proto/peer/membership.proto by `cargo xtask proto`. Hash: 4314e56749bbc100
+// Generated from proto/peer/membership.proto by `cargo xtask proto`. Hash: 588e3ed0596b3b07
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -15,6 +15,9 @@ pub struct Ping {
     pub wall_ms: u64,
     #[prost(message, optional, tag = "5")]
     pub report: ::core::option::Option<Report>,
+    /// Whether a majority has gone on without the sender. Members before version 0.3.0 do not send it.
+    #[prost(bool, tag = "6")]
+    pub behind: bool,
 }
 /// What a member reports about itself with each ping.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -19,6 +19,8 @@ pub struct MemberView {
     pub alive: bool,
     /// Whether it has loaded its state and serves clients, as it says itself.
     pub ready: bool,
+    /// Whether a majority has gone on without it, as it says itself.
+    pub is_behind: bool,
     pub last_seen: Option<Instant>,
     /// Its wall clock minus this node's, measured with the last ping.
     pub skew_ms: i64,
@@ -34,7 +36,7 @@ pub struct View {
     pub belongs: bool,
     /// Whether this node belongs to the group and sees a majority of its members alive, including itself.
     pub quorum: bool,
-    /// Grows when a member joins, leaves, dies or returns. Responsibilities can only move then.
+    /// Grows when a member joins, leaves, dies, falls behind or returns. Responsibilities can only move then.
     pub epoch: u64,
     /// When the current epoch began on this node.
     pub since: Instant,
@@ -55,6 +57,9 @@ impl View {
     ///
     /// Uses rendezvous hashing: each living member gets a weight, the hash of client and member together, and the
     /// highest weight wins. When a member dies, only its own clients move.
+    ///
+    /// The others also take over from a member that is behind, because it may lack instances or get no answers. It keeps its clients
+    /// nevertheless: members before version 0.3.0 do not take over.
     pub fn responsible_for_hash(&self, client_hash: u64) -> Responsibility {
         if !self.quorum {
             return Responsibility::Unknown;
@@ -63,7 +68,7 @@ impl View {
         let highest = self
             .members
             .iter()
-            .filter(|seen| seen.alive)
+            .filter(|seen| seen.alive && (!seen.is_behind || seen.member.id == self.local))
             .map(|seen| seen.member.id)
             .max_by_key(|id| (weight(*id), *id));
         match highest {
@@ -146,6 +151,7 @@ mod tests {
                 },
                 alive: *alive,
                 ready: true,
+                is_behind: false,
                 last_seen: None,
                 skew_ms: 0,
             })

@@ -420,6 +420,7 @@ pub fn members(ids: &[MemberId], clock: &Clock) -> Membership {
         member: member(*id),
         alive: true,
         ready: true,
+        is_behind: false,
         last_seen: None,
         skew_ms: 0,
     };

@@ -190,6 +190,7 @@ mod tests {
             member: member(id),
             alive,
             ready: alive,
+            is_behind: false,
             last_seen,
             skew_ms: 0,
         };

@@ -188,6 +188,7 @@ mod tests {
             member: member(id, host),
             alive,
             ready,
+            is_behind: false,
             last_seen: None,
             skew_ms: 0,
         };

@@ -31,6 +31,7 @@ pub(crate) fn node() -> Testbed {
         },
         alive: true,
         ready: true,
+        is_behind: false,
         last_seen: None,
         skew_ms: 0,
     };

@@ -154,6 +154,7 @@ fn two_members(clock: &Clock, local: u64, both_alive: bool) -> Membership {
         member,
         alive,
         ready: alive,
+        is_behind: false,
         last_seen: None,
         skew_ms: 0,
     };

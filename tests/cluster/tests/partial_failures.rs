@@ -208,12 +208,12 @@ impl Rig {
         self.note("after the repair, all nodes are ready and take writes");
         self.cluster.converged(SOON).await?;
         eventually(2 * SOON, "doctor finds no problem", || async {
-            sleep(Duration::from_millis(500)).await;
+            sleep(Duration::from_secs(1)).await;
             let (code, said) = self.doctor()?;
             let is_load = |line: &str| [LOSS, SLOW_DISK, STARVED].iter().any(|words| line.contains(words));
             let is_busy = is_load(&said) && said.lines().filter(|line| line.starts_with("- ")).all(is_load);
             ensure!(
-                code == Some(0) || is_busy && !said.contains(self.fault.cause()),
+                code == Some(0) || is_busy && (said.contains(STARVED) || !said.contains(self.fault.cause())),
                 "{said}"
             );
             Ok(())
@@ -260,7 +260,7 @@ impl Rig {
                 let written = self.write_at_ready_nodes().await;
                 ready = written.inspect_err(|error| self.note(&format!("failed: {error:#}")))?;
                 (rounds, slowest) = (rounds + 1, slowest.max(sent.elapsed()));
-                sleep(Duration::from_millis(200)).await;
+                sleep(Duration::from_millis(500)).await;
             }
             self.note(&format!(
                 "all writes since {begun:.1?} have succeeded, the slowest in {slowest:.1?}; ready: {ready:?}"
@@ -340,12 +340,16 @@ impl Rig {
     async fn doctor_names_the_fault(&self) -> anyhow::Result<()> {
         let At(node, others) = self.at;
         let ends = [node, if let [other] = others { *other } else { node }];
+        // A node that waits for a core cannot time its links, and names only that.
+        let is_timed = matches!(self.fault, Fault::Link(LinkFault::Delay(_) | LinkFault::Loss(_)));
         let names_it = |line: &&str| {
-            ends.iter().any(|end| line.contains(&format!("member {end}"))) && line.contains(self.fault.cause())
+            ends.iter().any(|end| line.contains(&format!("member {end}")))
+                && (line.contains(self.fault.cause()) || is_timed && line.contains(STARVED))
         };
         let said = eventually(SOON, "doctor names the node and the cause", || async {
             // Some faults show only while there are writes.
             let _ = self.write_at_ready_nodes().await;
+            sleep(Duration::from_secs(1)).await;
             let (code, said) = self.doctor()?;
             ensure!(code == Some(1) && said.lines().any(|line| names_it(&line)), "{said}");
             ensure!(!said.contains("9849"), "another port is named: {said}");
@@ -390,7 +394,7 @@ async fn observe(addresses: Vec<String>, beating: BTreeSet<String>) -> anyhow::R
                 ensure!(listed.all == beating, "node {node} lists only {:?}", listed.all);
             }
         }
-        sleep(Duration::from_millis(250)).await;
+        sleep(Duration::from_millis(500)).await;
     }
 }
 

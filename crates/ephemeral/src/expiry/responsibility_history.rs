@@ -91,6 +91,7 @@ mod tests {
             },
             alive,
             ready: true,
+            is_behind: false,
             last_seen: None,
             skew_ms: 0,
         });

@@ -139,7 +139,7 @@ async fn a_member_at_a_round_trip_of_300_ms_ends_the_leases_of_its_clients() {
     }
     nodes[1].register_all(&s, 1..=60);
     seconds(35).await;
-    assert_eq!(nodes[1].ports(&s), [0; 0]);
+    assert_eq!(nodes[1].ports(&s), [0_u16; 0]);
 }
 
 /// The link of the member is slow. Its reports arrive late, and so do its answers when others ask it for later beats.
