@@ -550,7 +550,7 @@ async fn a_follower_with_a_full_disk_serves_nothing_old_while_the_others_go_on()
 macro_rules! table {
     ($($when:ident $name:ident: $fault:expr, $at:expr;)*) => { $(table!(@$when $name, $fault, $at);)* };
     (@always $($row:tt)*) => { table!(@test [] $($row)*); };
-    (@long $($row:tt)*) => { table!(@test [#[ignore = "all rows together take 20 minutes"]] $($row)*); };
+    (@long $($row:tt)*) => { table!(@test [#[ignore = "all rows together take many minutes"]] $($row)*); };
     (@test [$(#[$ignore:meta])?] $name:ident, $fault:expr, $at:expr) => {
         #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
         $(#[$ignore])?
@@ -582,13 +582,13 @@ mod a_cluster_routes_around {
         long loss_at_the_leader: Link(Loss(20)), AT_THE_LEADER;
         long loss_at_a_follower: Link(Loss(20)), AT_A_FOLLOWER;
         long loss_on_one_link: Link(Loss(20)), ON_ONE_LINK;
-        always lost_large_packets_at_the_leader: Link(SmallPackets(1_000)), AT_THE_LEADER;
+        long lost_large_packets_at_the_leader: Link(SmallPackets(1_000)), AT_THE_LEADER;
         long lost_large_packets_at_a_follower: Link(SmallPackets(1_000)), AT_A_FOLLOWER;
         long lost_large_packets_on_one_link: Link(SmallPackets(1_000)), ON_ONE_LINK;
         long dropped_calls_to_the_leader: Incoming(Dropped), AT_THE_LEADER;
         long dropped_calls_to_a_follower: Incoming(Dropped), AT_A_FOLLOWER;
         long dropped_calls_to_the_leader_on_one_link: Incoming(Dropped), ON_ONE_LINK;
-        long dropped_calls_from_the_leader: Outgoing(Dropped), AT_THE_LEADER;
+        always dropped_calls_from_the_leader: Outgoing(Dropped), AT_THE_LEADER;
         long dropped_calls_from_a_follower: Outgoing(Dropped), AT_A_FOLLOWER;
         long dropped_calls_from_the_leader_on_one_link: Outgoing(Dropped), ON_ONE_LINK;
         long refused_calls_to_the_leader: Incoming(Refused), AT_THE_LEADER;
@@ -596,7 +596,7 @@ mod a_cluster_routes_around {
         long refused_calls_to_the_leader_on_one_link: Incoming(Refused), ON_ONE_LINK;
         long refused_calls_from_the_leader: Outgoing(Refused), AT_THE_LEADER;
         long refused_calls_from_a_follower: Outgoing(Refused), AT_A_FOLLOWER;
-        always refused_calls_from_the_leader_on_one_link: Outgoing(Refused), ON_ONE_LINK;
+        long refused_calls_from_the_leader_on_one_link: Outgoing(Refused), ON_ONE_LINK;
         always a_slow_disk_at_the_leader: SlowDisk, AT_THE_LEADER;
         long a_slow_disk_at_a_follower: SlowDisk, AT_A_FOLLOWER;
         long a_full_disk_at_the_leader: FullDisk, AT_THE_LEADER;
