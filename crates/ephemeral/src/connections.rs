@@ -4,12 +4,13 @@ use crate::error::Error;
 use crate::handle::Ephemeral;
 use crate::store::Applied;
 use crate::store::publishing::{Remaining, Unpublish};
-use crate::time::MonotonicMs;
+use crate::time::{MonotonicMs, ms};
 use muster_model::{ChangeId, ConnectionId, Instance, InstanceKey, Kind, ServiceKey};
 use muster_runtime::TaskKind;
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 /// Number of instances that are unpublished before other tasks may run. They take about a millisecond.
 const SLICE: usize = 256;
@@ -22,13 +23,16 @@ const SLICE: usize = 256;
 pub enum Ending {
     /// The client or the network closed it. The instances are removed.
     Closed,
+    /// As `Closed`, soon after it was opened. If the client had come from another connection, it may be moving again, and its
+    /// instances stay for this time.
+    ClosedEarly(Duration),
     /// It did not answer. The instances are removed, but stay if the client is probably alive: if this node has lost the
     /// majority and is cut off, or if many other instances of the service are silent, too.
     Silent,
     /// It did not answer, and neither did many other connections to this node. Probably the network is the cause, and not the
     /// clients. So the instances become unhealthy and stay, unless a member has died.
     SilentTogether,
-    /// This node closed it and told the client to connect to another node. The instances stay.
+    /// This node told the client to connect to another node, and one of them closed it. The instances stay.
     Evicted,
 }
 
@@ -121,7 +125,7 @@ impl Ephemeral {
         let (is_silent, is_held) = match ending {
             Ending::Silent => (true, self.node.brake.holds_any(remaining.services())),
             Ending::SilentTogether => (true, self.node.brake.holds_connections()),
-            Ending::Closed | Ending::Evicted => (false, false),
+            Ending::Closed | Ending::ClosedEarly(_) | Ending::Evicted => (false, false),
         };
         let clients_move = ending == Ending::Evicted
             || self.node.draining.load(Ordering::Acquire)
@@ -131,6 +135,8 @@ impl Ephemeral {
             Unpublish::LetExpire
         } else if is_held {
             Unpublish::Suspect
+        } else if let (Ending::ClosedEarly(wait), true) = (ending, remaining.has_moved) {
+            Unpublish::ReleaseAt(MonotonicMs(now.0.saturating_add(ms(wait))))
         } else {
             Unpublish::Release
         }

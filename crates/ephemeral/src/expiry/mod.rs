@@ -85,6 +85,7 @@ pub(crate) async fn run(node: Arc<Node>) {
         }
         let now = node.clock.now();
         note_progress(&node, &mut last, now);
+        node.replicate(&node.store.release_delayed(now), node.clock.instant());
         let view = node.membership.view();
         let since = node.clock.at(view.since);
         history.add(view, since);

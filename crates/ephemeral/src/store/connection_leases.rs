@@ -3,7 +3,8 @@
 //! - The newest registration of a key owns its lease, whether a connection or beats renew it.
 //! - When the owning connection ends, the instance is removed at once. There are three exceptions: another connection
 //!   to this node publishes the instance, too, and becomes the owner; a client sends beats for it, which renew the
-//!   lease from then on; or a newer registration has taken the lease over.
+//!   lease from then on; or a newer registration has taken the lease over. The removal waits if the client
+//!   [may be moving](super::moves).
 //! - While a connection to this node publishes a key, neither a missed beat nor the end of another connection removes
 //!   the instance: this node *reclaims* it with a newer write. A deregistration does remove it, whoever publishes it.
 //!   Every client may publish it again afterwards.

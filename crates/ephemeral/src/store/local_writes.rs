@@ -67,6 +67,9 @@ impl Store {
                 return Err(self.full());
             }
             let state = record.state();
+            if let Some(connection) = by.filter(|_| self.is_left_behind(record, &state)) {
+                self.publications.set_moved(connection);
+            }
             if let Some(kept) = self
                 .edited_before(&state)
                 .and_then(|known| instance.with_edits_of(known))

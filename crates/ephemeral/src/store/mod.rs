@@ -18,6 +18,7 @@ pub(crate) mod lease;
 mod listing;
 pub(crate) mod local_writes;
 pub(crate) mod merge;
+mod moves;
 mod older_members;
 mod publications;
 pub(crate) mod publishing;
@@ -32,6 +33,7 @@ use capacity::Capacity;
 use digest::{LEAVES, Leaf, leaf_of, minute_of};
 use lease::{Lease, lease_timings};
 use listing::Listings;
+use moves::DelayedReleases;
 use muster_membership::View;
 use muster_model::{
     BeatTimings, ChangeCause, ClientId, Instance, InstanceChange, InstanceKey, MemberId, Replaced, ServiceKey, Stamp,
@@ -106,6 +108,7 @@ pub(crate) struct Store {
     pub(crate) listings: Listings,
     pub(crate) publications: Publications,
     pub(crate) superseded: Superseded,
+    delayed_releases: DelayedReleases,
     /// Number of writes.
     writes: AtomicU64,
 }
@@ -123,6 +126,7 @@ impl Store {
             listings: Listings::default(),
             publications: Publications::new(instances_max),
             superseded: Superseded::default(),
+            delayed_releases: DelayedReleases::default(),
             writes: AtomicU64::new(0),
         }
     }

@@ -33,6 +33,8 @@ struct Publisher {
     lock: Arc<Mutex<()>>,
     /// May contain empty lists: the client has said that it publishes nothing under the service.
     services: HashMap<ServiceKey, Instances>,
+    /// The client has come from another connection: see [`moves`](super::moves).
+    has_moved: bool,
 }
 
 #[derive(Default)]
@@ -81,6 +83,17 @@ impl Publications {
             .publishers
             .get(&connection)
             .map(|publisher| publisher.lock.clone())
+    }
+
+    pub(crate) fn set_moved(&self, connection: ConnectionId) {
+        if let Some(publisher) = self.table.lock().publishers.get_mut(&connection) {
+            publisher.has_moved = true;
+        }
+    }
+
+    pub(crate) fn has_moved(&self, connection: ConnectionId) -> bool {
+        let table = self.table.lock();
+        table.publishers.get(&connection).is_some_and(|it| it.has_moved)
     }
 
     pub(crate) fn has_ended(&self, connection: ConnectionId) -> bool {

@@ -19,6 +19,8 @@ pub(crate) enum Unpublish {
     Deregister,
     /// The connection has ended. The instance is removed unless somebody else publishes it or sends beats for it.
     Release,
+    /// As `Release`, but at this time, and only if its client has not registered it again. See [`moves`](super::moves).
+    ReleaseAt(MonotonicMs),
     /// It stays listed until its lease ends, because its client is probably connecting to another node.
     LetExpire,
     /// As `LetExpire`, but its client does not answer, so it is marked unhealthy.
@@ -31,6 +33,8 @@ pub(crate) enum Unpublish {
 pub(crate) struct Remaining {
     connection: ConnectionId,
     lists: Vec<(ServiceKey, Vec<Arc<Instance>>)>,
+    /// The client had come from another connection.
+    pub(crate) has_moved: bool,
 }
 
 impl Remaining {
@@ -150,11 +154,16 @@ impl Store {
 
     fn take_all(&self, connection: ConnectionId, publisher: Option<Arc<Mutex<()>>>) -> Remaining {
         // Without a publisher there was nothing to take. An open connection may be publishing its first list now.
-        let lists = publisher.map_or_else(Vec::new, |publisher| {
+        let (has_moved, lists) = publisher.map_or_else(Default::default, |publisher| {
             let _publisher = publisher.lock();
-            self.publications.take_all(connection)
+            let has_moved = self.publications.has_moved(connection);
+            (has_moved, self.publications.take_all(connection))
         });
-        Remaining { connection, lists }
+        Remaining {
+            connection,
+            lists,
+            has_moved,
+        }
     }
 
     /// Unpublishes up to `count` of the remaining instances.
@@ -272,8 +281,13 @@ impl Store {
                 return None;
             }
             // From now on the client's beats renew the lease.
-            Unpublish::Release if sends_beats(client_beat, listed, now) => {
+            Unpublish::Release | Unpublish::ReleaseAt(_) if sends_beats(client_beat, listed, now) => {
                 self.continued(&state, Body::Listed(listed.clone()), None)
+            }
+            Unpublish::ReleaseAt(due) => {
+                record.lease.beat(now);
+                self.delayed_releases.add(hash, state.version, *due);
+                return None;
             }
             Unpublish::Release | Unpublish::Deregister => {
                 return Some(self.release(&mut leaf, record, Release::of(&state), now));

@@ -735,6 +735,42 @@ async fn instances_of_an_evicted_connection_stay_for_thirty_seconds() {
     all_list(&nodes, &s, &[2]);
 }
 
+const EARLY: Ending = Ending::ClosedEarly(Duration::from_secs(10));
+
+#[tokio::test(start_paused = true)]
+async fn instances_of_a_client_that_moves_twice_stay_until_it_had_the_time_to_register_again() {
+    for (first, second) in [(1, 2), (1, 1), (0, 0)] {
+        let nodes = ready_cluster(&Network::new(), 3).await;
+        let s = service("a");
+        nodes[0].publish(ONE, &s, &[1, 2]);
+        millis(20).await;
+        let before = notified(&nodes);
+        nodes[0].store.end(ONE, Ending::Evicted);
+        nodes[first].publish(TWO, &s, &[1, 2]);
+        nodes[first].store.end(TWO, EARLY);
+        seconds(9).await;
+        nodes[second].publish(ConnectionId(3), &s, &[2]);
+        millis(20).await;
+        assert_eq!(notified(&nodes), before, "no subscriber was notified");
+        seconds(2).await;
+        all_list(&nodes, &s, &[2]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn instances_of_a_client_that_has_not_moved_leave_at_once_however_early_it_stops() {
+    let nodes = ready_cluster(&Network::new(), 3).await;
+    let s = service("a");
+    // The second connection is that of the same program after a restart.
+    for (node, connection) in [(0, ONE), (1, TWO)] {
+        nodes[node].publish(connection, &s, &[1]);
+        nodes[node].publish(connection, &s, &[1]);
+        nodes[node].store.end(connection, EARLY);
+        millis(20).await;
+        all_list(&nodes, &s, &[]);
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_connection_that_leaves_loses_its_instances_and_keeps_those_that_it_publishes_afterwards() {
     let nodes = ready_cluster(&Network::new(), 2).await;

@@ -1,0 +1,52 @@
+//! Instances whose client has just moved to this node, and may move again at once.
+//!
+//! Nacos's clients queue their reasons to change the server. If the old connection breaks while the new one is being opened, they
+//! change twice. They close the connection in between, usually after they have registered over it. So its end is not taken for a
+//! departure before the client had the time to register elsewhere.
+
+use super::record::{InstanceState, Record, Release, Version};
+use super::{Applied, Store};
+use crate::time::MonotonicMs;
+use parking_lot::Mutex;
+use std::collections::HashMap;
+
+/// The registrations that are released later, and when. By key hash, so an instance has one entry at most.
+#[derive(Default)]
+pub(super) struct DelayedReleases(Mutex<HashMap<u64, (Version, MonotonicMs)>>);
+
+impl DelayedReleases {
+    pub(super) fn add(&self, hash: u64, registration: Version, due: MonotonicMs) {
+        self.0.lock().insert(hash, (registration, due));
+    }
+
+    fn take_due(&self, now: MonotonicMs) -> Vec<(u64, (Version, MonotonicMs))> {
+        let mut delayed = self.0.lock();
+        let due = delayed.extract_if(|_, (_, due)| *due <= now).collect();
+        if delayed.is_empty() {
+            delayed.shrink_to_fit();
+        }
+        due
+    }
+}
+
+impl Store {
+    /// Whether the lease of an instance is a connection to another member, or one that has ended. A client that registers it has moved.
+    pub(super) fn is_left_behind(&self, record: &Record, state: &InstanceState) -> bool {
+        state.held_by.is_some() && (state.held_by != self.here() || record.lease.connection().is_none())
+    }
+
+    /// Removes the instances that nobody has registered again in time. One that was edited meanwhile stays until its lease ends.
+    pub(crate) fn release_delayed(&self, now: MonotonicMs) -> Vec<Applied> {
+        let release = |(hash, (registration, _))| {
+            let mut leaf = self.leaf(hash);
+            let record = self.record(hash)?;
+            let state = record.state();
+            (state.version == registration).then(|| self.release(&mut leaf, record, Release::of(&state), now))
+        };
+        self.delayed_releases
+            .take_due(now)
+            .into_iter()
+            .filter_map(release)
+            .collect()
+    }
+}
