@@ -17,7 +17,7 @@ x-node: &node
   depends_on:
     key: { condition: service_completed_successfully }
   # Must be longer than the sum of the [shutdown] settings.
-  stop_grace_period: 40s
+  stop_grace_period: 60s
   healthcheck:
     test: ["CMD-SHELL", "curl -fsS http://127.0.0.1:8848/health/ready > /dev/null"]
     interval: 2s

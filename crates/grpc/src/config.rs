@@ -17,5 +17,7 @@ pub struct Config {
     pub message_bytes_max: usize,
     /// Time to wait for a persistent write.
     pub write_timeout: Duration,
+    /// Time that a client has to connect to another node when it is asked to.
+    pub move_timeout: Duration,
     pub tls: Option<Tls>,
 }

@@ -1,7 +1,7 @@
 //! One client connection: a TCP connection with its streams.
 
 use crate::frame::{self, Code, Status};
-use crate::lifecycle::{Action, EndReason, Lifecycle, SetupOutcome, StreamEnd, StreamId};
+use crate::lifecycle::{Action, EndReason, Lifecycle, NodeState, SetupOutcome, StreamEnd, StreamId};
 use crate::message_reader::Budget;
 use crate::outbox::{Outbox, QueueError};
 use crate::setup::Setup;
@@ -10,6 +10,7 @@ use bytes::Bytes;
 use muster_auth::LastToken;
 use muster_config::Client;
 use muster_model::{Caller, ConnectionId, Principal};
+use muster_naming::Ending;
 use muster_net::connections::ConnectionInfo;
 use muster_net::silence;
 use muster_runtime::{Clock, Quota};
@@ -461,8 +462,37 @@ impl Connection {
         }
     }
 
-    /// Asks the client to connect to another node. `server` is that node's main address, if one can be named.
-    pub(crate) fn redirect(&self, server: Option<SocketAddr>) {
+    /// Asks the client to connect to another node, unless it was asked before. `server` is that node's main address, if one can be named.
+    pub(crate) fn dismiss(&self, server: Option<SocketAddr>) {
+        let action = self.state.lock().lifecycle.dismiss();
+        if action == Action::Redirect {
+            self.redirect(server);
+        }
+    }
+
+    pub(crate) fn is_dismissed(&self) -> bool {
+        self.state.lock().lifecycle.is_dismissed()
+    }
+
+    /// As [`Lifecycle::refused`].
+    pub(crate) fn refused(&self) {
+        self.state.lock().lifecycle.refused(self.clock.now());
+    }
+
+    /// Returns what the end of the connection means for its instances. A client that moves closes its connection before it registers at
+    /// the next node.
+    pub(crate) fn ending(&self, reason: EndReason, move_timeout: Duration) -> Ending {
+        let now = self.clock.now();
+        match reason.ending() {
+            Ending::Closed if self.state.lock().lifecycle.is_sent_away(now, move_timeout) => Ending::Evicted,
+            Ending::Closed if now.saturating_duration_since(self.opened) <= move_timeout => {
+                Ending::ClosedEarly(move_timeout)
+            }
+            ending => ending,
+        }
+    }
+
+    fn redirect(&self, server: Option<SocketAddr>) {
         // A client of the main port is usually behind a load balancer. And Go's would add 1000 to the port of a named server.
         let server = server.filter(|_| self.main_port.get().is_none());
         let members = connect_reset_members(server, &self.name);
@@ -470,9 +500,7 @@ impl Connection {
     }
 
     /// Checks the connection and does what is due. Returns a reason if the connection must be closed.
-    ///
-    /// `is_unready`: the node was ready before and is not any more, so its clients must use another node.
-    pub(crate) fn check(&self, now: Instant, is_unready: bool) -> Option<EndReason> {
+    pub(crate) fn check(&self, now: Instant, node: NodeState, move_timeout: Duration) -> Option<EndReason> {
         let (action, overdue) = {
             let mut state = self.state.lock();
             if state.closing.is_some() {
@@ -484,11 +512,7 @@ impl Connection {
             }
             let overdue = state.lifecycle.overdue_setup(now);
             let overdue = overdue.and_then(|stream| state.outbox(stream).cloned());
-            let action = match is_unready && state.lifecycle.is_registered() {
-                true => state.lifecycle.redirect(now),
-                false => state.lifecycle.check(now),
-            };
-            (action, overdue)
+            (state.lifecycle.check_at(node, now, move_timeout), overdue)
         };
         if let Some(outbox) = overdue {
             outbox.end(Status::new(

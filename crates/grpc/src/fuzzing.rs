@@ -85,6 +85,7 @@ impl GrpcService {
             source_share: SourceShare::default(),
             message_bytes_max: 1 << 20,
             write_timeout: Duration::from_secs(3),
+            move_timeout: Duration::from_secs(10),
             tls: None,
         };
         let setup = Setup::new(

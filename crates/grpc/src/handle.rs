@@ -1,7 +1,7 @@
 //! The handle to all connections: lists them, pushes to them, redirects them to other nodes.
 
 use crate::connection::Connection;
-use crate::lifecycle::{EndReason, REDIRECT_TIMEOUT};
+use crate::lifecycle::EndReason;
 use crate::outbox::QueueError;
 use crate::registry::{Backend, ConnectionRegistry};
 use bytes::Bytes;
@@ -21,6 +21,9 @@ const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Pause between two groups of redirected clients.
 const STEP: Duration = Duration::from_millis(50);
+
+/// Time in which a client sets up a connection that it has just opened.
+const SETUP_TIME: Duration = Duration::from_secs(1);
 
 /// The longest message that Nacos's SDK for Rust reads. After a longer one it connects again, and its own instances are missing for
 /// some seconds. With the next push it would do so again.
@@ -46,28 +49,36 @@ impl Connections {
         self.0.len() == 0
     }
 
-    /// Asks every client to connect to one of `servers` (main HTTP addresses), a few at a time, and closes the connections
-    /// that remain. Ends after `timeout` at the latest. The clients' instances stay listed, and new connections are refused.
+    /// Asks every client to connect to one of `servers` (main HTTP addresses), a few at a time, and closes the connections of those that
+    /// have not moved in time. Ends with the last connection, and after `timeout` at the latest. The clients' instances stay listed, and
+    /// new connections are refused.
     pub async fn drain(&self, servers: Vec<SocketAddr>, timeout: Duration) {
         self.0.leave();
         let connections = self.0.all();
-        // The time that each client has, and the part of it before its connection is closed.
-        let per_client = (REDIRECT_TIMEOUT + CLOSE_TIMEOUT).min(timeout / 2);
-        let redirect_time = per_client.saturating_sub(CLOSE_TIMEOUT.min(timeout / 8));
-        let steps = (timeout.saturating_sub(per_client).as_millis() / STEP.as_millis()).max(1) as usize;
+        let move_timeout = self.0.config.move_timeout.min(timeout * 3 / 4);
+        let spread = timeout.saturating_sub(move_timeout + CLOSE_TIMEOUT);
+        let steps = (spread.as_millis() / STEP.as_millis()).max(1) as usize;
         let group_size = connections.len().div_ceil(steps).max(1);
         let servers = unambiguous(&servers, self.0.config.listen.ip());
         let mut servers = servers.iter().copied().cycle();
         let redirecting = async {
             for group in connections.chunks(group_size) {
                 for connection in group {
-                    connection.redirect(servers.next());
+                    connection.dismiss(servers.next());
                 }
                 tokio::time::sleep(STEP).await;
             }
+            // Connections that were not set up at their turn.
+            tokio::time::sleep(SETUP_TIME).await;
+            for connection in self.0.all() {
+                match connection.is_registered() {
+                    true => connection.dismiss(servers.next()),
+                    false => connection.close(EndReason::Reset, CLOSE_TIMEOUT),
+                }
+            }
         };
         let closing = async {
-            tokio::time::sleep(redirect_time).await;
+            tokio::time::sleep(move_timeout).await;
             for group in connections.chunks(group_size) {
                 for connection in group {
                     connection.close(EndReason::Reset, CLOSE_TIMEOUT);
@@ -75,20 +86,21 @@ impl Connections {
                 tokio::time::sleep(STEP).await;
             }
         };
-        let ended = async {
+        let moving = async {
             futures_util::future::join(redirecting, closing).await;
-            // Connections that were admitted at the same time as `leave` was called.
-            for connection in self.0.all() {
-                connection.close(EndReason::Reset, CLOSE_TIMEOUT);
-            }
+            std::future::pending().await
+        };
+        let ended = async {
             while !self.is_empty() {
                 tokio::time::sleep(STEP).await;
             }
         };
-        if tokio::time::timeout(timeout, ended).await.is_err() {
-            for connection in self.0.all() {
-                connection.close(EndReason::Reset, Duration::ZERO);
-            }
+        tokio::select! {
+            () = moving => {}
+            _ = tokio::time::timeout(timeout, ended) => {}
+        }
+        for connection in self.0.all() {
+            connection.close(EndReason::Reset, Duration::ZERO);
         }
     }
 }
@@ -142,7 +154,7 @@ impl ConnectionList for Connections {
     }
 
     fn redirect(&self, id: ConnectionId) {
-        self.0.get(id).inspect(|connection| connection.redirect(None));
+        self.0.get(id).inspect(|connection| connection.dismiss(None));
     }
 
     fn close(&self, id: ConnectionId) {

@@ -8,6 +8,9 @@
 //! does. They are marked earlier if the machine of the client does not acknowledge packets: see [`muster_net::silence`]. They are
 //! not marked if this node or the network is a more likely cause: see [`silence_guard`](crate::silence_guard).
 //!
+//! A client that is asked to use another node opens its next connection before it closes this one. If this one is closed under it, it
+//! changes the server twice, and can lose a registration. So it gets [`Config::move_timeout`](crate::Config::move_timeout).
+//!
 //! Pure: the time is an argument, and the result says what to do. The server checks every connection once a second, so a
 //! silent client is gone after 27 s at the latest.
 
@@ -42,10 +45,6 @@ pub(crate) const UNREGISTERED_MAX: Duration = Duration::from_secs(30);
 /// Time that a connection may exist after its last registered stream has ended. A client that continues opens the next
 /// stream at once.
 pub(crate) const STREAMLESS_MAX: Duration = Duration::from_secs(2);
-
-/// Time from asking a client to use another node to closing its connection. Java and Go have connected to the other node by
-/// then.
-pub(crate) const REDIRECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Limit on the streams of one connection. Python 2.0.0 opens one for each client object of a process, all others open one.
 pub(crate) const STREAMS_MAX: usize = 32;
@@ -107,6 +106,17 @@ pub(crate) enum Action {
     End(EndReason),
 }
 
+/// Whether the node keeps its clients.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum NodeState {
+    Serving,
+    /// The other members have gone on without this node. Clients are asked to move. Those that cannot stay connected, because their
+    /// connections keep their instances listed at all members.
+    Behind,
+    /// The node is not ready for another reason. Clients are asked to move, and then disconnected.
+    Unready,
+}
+
 /// Result of setting up a stream.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum SetupOutcome {
@@ -150,8 +160,12 @@ pub(crate) struct Lifecycle {
     silent_looks: u8,
     /// The instances of the client are marked unhealthy, because it does not answer.
     is_marked: bool,
-    /// When the client was asked to use another node.
+    /// When the client was asked to use another node, because this one is not ready.
     redirected: Option<Instant>,
+    /// The last time at which the client had a reason to move, because this node was not ready.
+    sent_away: Option<Instant>,
+    /// The client was asked to use another node for good.
+    is_dismissed: bool,
     /// `naming` may have instances or subscriptions of the connection.
     has_naming_state: bool,
     /// When the last registered stream ended.
@@ -169,6 +183,8 @@ impl Lifecycle {
             silent_looks: 0,
             is_marked: false,
             redirected: None,
+            sent_away: None,
+            is_dismissed: false,
             has_naming_state: false,
             streamless_since: None,
         }
@@ -309,21 +325,57 @@ impl Lifecycle {
         Action::Probe
     }
 
-    /// Returns what to do while the node is not ready: the client is asked to use another node, then the connection ends.
-    pub(crate) fn redirect(&mut self, now: Instant) -> Action {
+    /// Notes that the client must use another node. Returns what to do. It is asked only once, because it moves once for each request.
+    pub(crate) fn dismiss(&mut self) -> Action {
+        if !self.is_registered() || self.is_dismissed {
+            return Action::Nothing;
+        }
+        self.is_dismissed = true;
+        match self.redirected {
+            None => Action::Redirect,
+            Some(_) => Action::Nothing,
+        }
+    }
+
+    pub(crate) fn is_dismissed(&self) -> bool {
+        self.is_dismissed
+    }
+
+    /// Records that a request was refused because the node is not ready. The client is alive, and begins to move.
+    pub(crate) fn refused(&mut self, now: Instant) {
+        if self.is_registered() {
+            self.active(now);
+            self.sent_away = Some(now);
+        }
+    }
+
+    /// Whether the client may be moving because this node is not ready, or was not a moment ago.
+    pub(crate) fn is_sent_away(&self, now: Instant, move_timeout: Duration) -> bool {
+        self.sent_away
+            .is_some_and(|then| now.saturating_duration_since(then) <= move_timeout)
+    }
+
+    /// Returns what to do. While the node is not ready, the client is asked to use another node.
+    pub(crate) fn check_at(&mut self, node: NodeState, now: Instant, move_timeout: Duration) -> Action {
+        if node == NodeState::Serving || !self.is_registered() {
+            self.redirected = None;
+            return self.check(now);
+        }
+        self.sent_away = Some(now);
         match self.redirected {
             None => {
                 self.redirected = Some(now);
                 Action::Redirect
             }
-            Some(then) if now.saturating_duration_since(then) >= REDIRECT_TIMEOUT => Action::End(EndReason::Reset),
-            Some(_) => Action::Nothing,
+            Some(then) if node == NodeState::Unready && now.saturating_duration_since(then) >= move_timeout => {
+                Action::End(EndReason::Reset)
+            }
+            _ => self.check(now),
         }
     }
 
-    /// Returns what to do while the node is ready.
-    pub(crate) fn check(&mut self, now: Instant) -> Action {
-        self.redirected = None;
+    /// Returns what to do about the silence of the client.
+    fn check(&mut self, now: Instant) -> Action {
         let since = |then: Instant| now.saturating_duration_since(then);
         if !self.is_registered() {
             return match self.streamless_since {

@@ -4,7 +4,7 @@ use crate::Config;
 use crate::config_listeners::ConfigListeners;
 use crate::connection::{Connection, Limits};
 use crate::fuzzy_watch::FuzzyWatches;
-use crate::lifecycle::{EndReason, SetupOutcome, StreamEnd, StreamId};
+use crate::lifecycle::{EndReason, NodeState, SetupOutcome, StreamEnd, StreamId};
 use crate::message_reader::Budget;
 use crate::metrics::{GRPC_CONNECTIONS, GRPC_REFUSED, GRPC_UNANSWERED};
 use crate::outbox::queued_bytes;
@@ -35,9 +35,12 @@ const INCOMPLETE_BYTES_MAX: usize = 256 << 20;
 /// Limit for one connection, in messages of the maximum length.
 const INCOMPLETE_MESSAGES_MAX: usize = 2;
 
-/// Time that the node must be unready before its clients are asked to use another node. With
-/// [`REDIRECT_TIMEOUT`](crate::lifecycle::REDIRECT_TIMEOUT) all are gone within 8 s.
+/// Time that the node must be unready before its clients are asked to use another node.
 const UNREADY_MIN: Duration = Duration::from_secs(3);
+
+/// Time before a node that sends its clients away refuses a new connection. A Java or Go client that is moving tries its servers without
+/// a pause for as long as its old connection is open.
+pub(crate) const REFUSAL_DELAY: Duration = Duration::from_millis(250);
 
 /// A node that has heard from a majority of the members within this time is not cut off itself. Members send a message twice a
 /// second.
@@ -137,6 +140,12 @@ impl ConnectionRegistry {
         self.is_leaving.store(true, Ordering::Relaxed);
     }
 
+    /// If the node is leaving, returns the permit to keep a new socket open for [`REFUSAL_DELAY`].
+    pub(crate) fn delay_refusal(&self, peer: SocketAddr) -> Option<Permit> {
+        let is_leaving = self.is_leaving.load(Ordering::Relaxed);
+        is_leaving.then(|| self.admitted.take(peer.ip().to_canonical(), 1).ok())?
+    }
+
     /// Adds a connection. Returns `None` if there are too many or the node is leaving.
     pub(crate) fn admit(self: &Arc<Self>, peer: SocketAddr) -> Option<ConnectionGuard> {
         let peer = SocketAddr::new(peer.ip().to_canonical(), peer.port());
@@ -226,17 +235,24 @@ impl ConnectionRegistry {
         self.fuzzy_watches.ended(connection.id);
     }
 
-    /// Whether the node was ready before and has been unready for at least [`UNREADY_MIN`]. A node that is leaving redirects
-    /// its clients in [`Connections::drain`](crate::Connections::drain).
-    fn is_unready(&self, now: Instant) -> bool {
-        let is_leaving = self.is_leaving.load(Ordering::Relaxed);
-        let is_lost = self.backend.get().is_some() && !is_leaving && self.ready_backend().is_none();
+    /// Finds out whether the node keeps its clients. It does until it has been unready for [`UNREADY_MIN`]. A node that is leaving
+    /// redirects its clients in [`Connections::drain`](crate::Connections::drain).
+    fn check_node(&self, now: Instant) -> NodeState {
+        let check = |backend: &Backend| self.readiness.check(&self.clock, &backend.naming).err();
+        let unready = self.backend.get().and_then(check);
         let mut since = self.unready_since.lock();
-        if !is_lost {
+        let Some(readiness) = unready else {
             *since = None;
-            return false;
+            return NodeState::Serving;
+        };
+        let is_recent = now.saturating_duration_since(*since.get_or_insert(now)) < UNREADY_MIN;
+        if is_recent || self.is_leaving.load(Ordering::Relaxed) {
+            NodeState::Serving
+        } else if readiness.is_behind {
+            NodeState::Behind
+        } else {
+            NodeState::Unready
         }
-        now.saturating_duration_since(*since.get_or_insert(now)) >= UNREADY_MIN
     }
 
     /// Waits for connections whose instances were published again over other connections. Never ends before the backend is
@@ -261,12 +277,12 @@ impl ConnectionRegistry {
     pub(crate) async fn check_all(&self, close_timeout: Duration) {
         let now = self.clock.now();
         self.silence_guard.lock().check(now);
-        let is_unready = self.is_unready(now);
+        let node = self.check_node(now);
         for (checked, connection) in self.all().into_iter().enumerate() {
             if checked % CHECKS_PER_TURN == CHECKS_PER_TURN - 1 {
                 tokio::task::yield_now().await;
             }
-            if let Some(reason) = connection.check(now, is_unready) {
+            if let Some(reason) = connection.check(now, node, self.config.move_timeout) {
                 tracing::info!(client_id = %connection.name, reason = reason.label(), "closing a connection");
                 connection.close(reason, close_timeout);
             }
@@ -396,7 +412,7 @@ impl Drop for ConnectionGuard {
         }
         let reason = self.connection.ended().unwrap_or(self.reason);
         reason.count();
-        let ending = match reason.ending() {
+        let ending = match self.connection.ending(reason, self.registry.config.move_timeout) {
             Ending::Silent if self.registry.are_silent_together(self.registry.clock.now()) => Ending::SilentTogether,
             ending => ending,
         };

@@ -3,7 +3,7 @@
 use crate::Config;
 use crate::handle::Connections;
 use crate::lifecycle::EndReason;
-use crate::registry::ConnectionRegistry;
+use crate::registry::{ConnectionRegistry, REFUSAL_DELAY};
 use crate::{http2, messages, metrics};
 use muster_net::listener::{ACCEPT_PAUSE, listen};
 use muster_net::main_port::ServeGrpc;
@@ -114,7 +114,13 @@ fn admit(
     tasks: &Tasks,
 ) {
     let Some(guard) = registry.admit(peer) else {
-        // The socket is closed at once, so the client connects to its next server.
+        // The socket is closed, so the client connects to its next server.
+        if let Some(permit) = registry.delay_refusal(peer) {
+            tasks.spawn("grpc refusal", TaskKind::Contained, async move {
+                tokio::time::sleep(REFUSAL_DELAY).await;
+                drop((socket, permit));
+            });
+        }
         return EndReason::Refused.count();
     };
     if let Some(main_port) = main_port {

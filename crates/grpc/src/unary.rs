@@ -6,7 +6,7 @@ use crate::frame::{self, Code, Status};
 use crate::message_reader::{MessageReader, ReadError};
 use crate::messages::{Handler, RequestType};
 use crate::metrics::{GRPC_LIMITED, GRPC_PANICS};
-use crate::registry::{Backend, ConnectionRegistry};
+use crate::registry::{Backend, ConnectionRegistry, REFUSAL_DELAY};
 use crate::response::ResponseBody;
 use crate::sender;
 use hyper::Response;
@@ -148,6 +148,10 @@ async fn handle(
         return error(link::MISDIRECTED.into(), link::REFUSAL);
     }
     let Some(backend) = registry.ready_backend() else {
+        connection.refused();
+        if matches!(request_type.handler, Handler::ServerCheck) && registry.backend().is_some() {
+            tokio::time::sleep(REFUSAL_DELAY).await;
+        }
         return match is_health_check && connection.is_registered() {
             // Go and Python clients treat the codes 300 to 399 as healthy, and would stay with a node that is not ready.
             true => error(code::FAULT, "Server is not ready."),
@@ -174,6 +178,10 @@ async fn handle(
         return error(code, "Connection is unregistered.");
     }
     connection.active();
+    if is_health_check && connection.is_dismissed() {
+        // Go clients move only after a failed check, unless a server is named. Python and Rust clients ignore the request to move.
+        return error(code::FAULT, "Connect to another server.");
+    }
     if is_health_check {
         return ResponsePayload {
             name: HEALTH_CHECK_RESPONSE,

@@ -12,10 +12,11 @@ use muster_transport::Route;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
-/// Clients in Java connect again within this time. The others are not asked twice.
-const REDIRECT_WAIT: Duration = Duration::from_secs(2);
+/// The time that a client has to connect again. If its connection is closed while it does, it connects twice.
+const REDIRECT_WAIT: Duration = Duration::from_secs(10);
+const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// A question to another member, in JSON. The answer is a `Result` with an [`Error`].
 #[derive(Clone, Deserialize, Serialize)]
@@ -37,8 +38,8 @@ impl Question {
     fn timeout(&self) -> Duration {
         Duration::from_secs(match self {
             Question::Move(..) => 90,
-            Question::Status | Question::Fetched(_) => 20,
-            Question::Copies(_) | Question::Clients | Question::Published(_) | Question::Dismiss(_) => 5,
+            Question::Status | Question::Fetched(_) | Question::Dismiss(_) => 20,
+            Question::Copies(_) | Question::Clients | Question::Published(_) => 5,
         })
     }
 }
@@ -109,9 +110,13 @@ pub(crate) fn published(node: &Node, ids: &[String]) -> Vec<Sent> {
 /// Makes some clients of this node connect again. Returns their ids.
 pub(crate) async fn dismiss(node: &Node, ids: &[String]) -> Vec<String> {
     let (connections, chosen) = (&node.parts.connections, chosen(node, ids));
-    if !chosen.is_empty() {
-        chosen.iter().for_each(|connection| connections.redirect(connection.id));
-        sleep(REDIRECT_WAIT).await;
+    chosen.iter().for_each(|connection| connections.redirect(connection.id));
+    let moved = async {
+        while !self::chosen(node, ids).is_empty() {
+            sleep(LOOK_EVERY).await;
+        }
+    };
+    if timeout(REDIRECT_WAIT, moved).await.is_err() {
         chosen.iter().for_each(|connection| connections.close(connection.id));
     }
     chosen.iter().map(|connection| id_of(node, connection)).collect()

@@ -31,7 +31,7 @@ pub trait ConnectionList: Send + Sync {
     /// The number of open connections, registered or not.
     fn count(&self) -> usize;
 
-    /// Asks a client to connect again.
+    /// Asks a client to connect again. Its health checks fail from now on.
     fn redirect(&self, id: ConnectionId);
 
     /// Closes a connection. Its instances leave, as if the client had closed it.

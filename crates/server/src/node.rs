@@ -34,6 +34,8 @@ const CORES_PER_PEER_THREAD: usize = 4;
 const LEAVE_FILE: &str = "leave";
 /// How long a node tries to leave the cluster.
 const LEAVE_WITHIN: Duration = Duration::from_secs(10);
+/// How often a node that stops looks whether its clients still have a node to move to.
+const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// What the process does after its node has stopped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -294,6 +296,18 @@ impl Node {
         }
     }
 
+    /// If all nodes stop together, each one learns that only after it has asked its clients to move.
+    async fn until_no_peer_is_ready(&self) {
+        loop {
+            let view = self.core.membership.view();
+            let mut others = view.members.iter().filter(|seen| seen.member.id != view.local);
+            if !others.any(|seen| seen.alive && seen.ready) {
+                return;
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+    }
+
     fn until(&self, deadline: Duration) -> Instant {
         self.clock.now() + deadline
     }
@@ -318,7 +332,10 @@ impl Parts for Node {
         }
         let left = until.saturating_duration_since(self.clock.now());
         // The last tenth of the time is for closing the connections that are left.
-        self.listeners.connections.drain(servers, left * 9 / 10).await;
+        tokio::select! {
+            () = self.listeners.connections.drain(servers, left * 9 / 10) => {}
+            () = self.until_no_peer_is_ready() => tracing::info!("no other member is ready any more, gRPC clients cannot move"),
+        }
     }
 
     async fn stop_accepting(&self) {

@@ -156,6 +156,7 @@ impl Connected {
             source_share: SourceShare::default(),
             message_bytes_max: 100_000,
             write_timeout: Duration::from_secs(3),
+            move_timeout: Duration::from_secs(10),
             tls: None,
         };
         let tasks = Tasks::new(rig.shutdown.clone());

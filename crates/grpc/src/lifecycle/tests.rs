@@ -303,16 +303,56 @@ fn instances_of_clients_closed_by_the_node_stay_listed_and_others_do_not() {
     assert_eq!(EndReason::Silent.ending(), Ending::Silent);
 }
 
+const MOVE_TIMEOUT: Duration = Duration::from_secs(10);
+
 #[test]
 fn a_client_is_redirected_once_and_has_time_to_leave() {
     let start = start();
     let (mut lifecycle, _) = naming(start);
-    assert_eq!(lifecycle.redirect(start), Action::Redirect);
-    assert_eq!(lifecycle.redirect(start + seconds(2)), Action::Nothing);
-    assert_eq!(lifecycle.redirect(start + seconds(3)), Action::End(EndReason::Reset));
-    // The node is ready again.
-    assert_eq!(lifecycle.check(start + seconds(4)), Action::Nothing);
-    assert_eq!(lifecycle.redirect(start + seconds(5)), Action::Redirect);
+    let mut check = |node, after| {
+        lifecycle.refused(start + seconds(after));
+        lifecycle.check_at(node, start + seconds(after), MOVE_TIMEOUT)
+    };
+    assert_eq!(check(NodeState::Unready, 0), Action::Redirect);
+    assert_eq!(check(NodeState::Unready, 9), Action::Nothing);
+    assert_eq!(check(NodeState::Unready, 10), Action::End(EndReason::Reset));
+    assert_eq!(check(NodeState::Serving, 11), Action::Nothing);
+    assert_eq!(check(NodeState::Unready, 12), Action::Redirect);
+}
+
+#[test]
+fn a_node_that_is_behind_keeps_a_client_for_as_long_as_it_lives() {
+    let start = start();
+    let (mut lifecycle, _) = naming(start);
+    let check =
+        |lifecycle: &mut Lifecycle, after| lifecycle.check_at(NodeState::Behind, start + seconds(after), MOVE_TIMEOUT);
+    assert_eq!(check(&mut lifecycle, 0), Action::Redirect);
+    for after in (5..=600).step_by(5) {
+        lifecycle.refused(start + seconds(after));
+        assert_eq!(check(&mut lifecycle, after), Action::Nothing);
+    }
+    assert_eq!(check(&mut lifecycle, 620), Action::Probe);
+    assert_eq!(check(&mut lifecycle, 625), Action::End(EndReason::Silent));
+}
+
+#[test]
+fn a_client_may_still_be_moving_for_a_while_after_its_node_is_ready_again() {
+    let start = start();
+    let (mut lifecycle, _) = naming(start);
+    assert!(!lifecycle.is_sent_away(start, MOVE_TIMEOUT));
+    lifecycle.check_at(NodeState::Behind, start, MOVE_TIMEOUT);
+    lifecycle.check_at(NodeState::Serving, start + seconds(1), MOVE_TIMEOUT);
+    assert!(lifecycle.is_sent_away(start + seconds(10), MOVE_TIMEOUT));
+    assert!(!lifecycle.is_sent_away(start + seconds(11), MOVE_TIMEOUT));
+}
+
+#[test]
+fn a_client_is_dismissed_once_and_only_when_it_can_hear_it() {
+    let start = start();
+    assert_eq!(Lifecycle::new(start).dismiss(), Action::Nothing);
+    let (mut lifecycle, _) = naming(start);
+    assert_eq!(lifecycle.dismiss(), Action::Redirect);
+    assert_eq!(lifecycle.dismiss(), Action::Nothing);
 }
 
 #[test]

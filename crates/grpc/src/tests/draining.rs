@@ -1,13 +1,25 @@
 //! Redirecting clients to other nodes.
 
+use super::client::Stream;
 use super::rig::{Rig, StillTime};
 use crate::lifecycle::EndReason;
+use muster_naming::Ending;
 use muster_net::connections::ConnectionList;
 use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 use tonic::Code;
+
+/// Waits for the end of a stream, on which only probes may come. Returns the code of its status.
+async fn stay(stream: &mut Stream) -> Code {
+    loop {
+        match stream.try_next().await {
+            Ok(said) => assert_eq!(said.unwrap().name, "ClientDetectionRequest"),
+            Err(status) => return status.code(),
+        }
+    }
+}
 
 #[tokio::test]
 async fn draining_names_another_node_to_every_client_and_then_closes_its_connection() {
@@ -21,7 +33,7 @@ async fn draining_names_another_node_to_every_client_and_then_closes_its_connect
         .to_vec();
     tokio::time::pause();
     let begun = tokio::time::Instant::now();
-    let draining = rig.connections.drain(servers, Duration::from_secs(10));
+    let draining = rig.connections.drain(servers, Duration::from_secs(15));
     let moving = async {
         let mut named = Vec::new();
         for (_, stream, info) in &mut clients {
@@ -32,17 +44,56 @@ async fn draining_names_another_node_to_every_client_and_then_closes_its_connect
             named.push(format!("{}:{}", text("serverIp"), text("serverPort")));
         }
         for (_, stream, _) in &mut clients {
-            assert_eq!(stream.try_next().await.unwrap_err().code(), Code::Unavailable);
-            assert!(begun.elapsed() >= Duration::from_secs(3));
+            assert_eq!(stay(stream).await, Code::Unavailable);
+            assert!(
+                begun.elapsed() >= Duration::from_secs(10),
+                "the client had no time to move"
+            );
         }
         named
     };
     let (named, ()) = futures_util::future::join(moving, draining).await;
     let count = |server: &str| named.iter().filter(|named| *named == server).count();
     assert_eq!((count("10.0.0.2:8848"), count("10.0.0.3:8858")), (3, 3));
-    assert!(rig.connections.count() == 0 && begun.elapsed() <= Duration::from_secs(10));
+    assert!(rig.connections.count() == 0 && begun.elapsed() <= Duration::from_secs(15));
     let mut late = TcpStream::connect(rig.address).await.unwrap();
     assert_eq!(late.read(&mut [0; 16]).await.unwrap_or(0), 0);
+}
+
+#[tokio::test]
+async fn draining_ends_as_soon_as_the_last_client_has_moved() {
+    let rig = Rig::open().await;
+    let (client, mut stream, _) = rig.java().await;
+    let time = StillTime::begin();
+    let moving = async {
+        assert_eq!(stream.next().await.unwrap().0, "ConnectResetRequest");
+        drop((client, stream));
+        rig.until_still("it has moved", |rig| rig.connections.count() == 0)
+            .await;
+        time.pass(Duration::from_millis(100)).await;
+        for _ in 0..100 {
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::select! {
+        biased;
+        () = rig.connections.drain(Vec::new(), Duration::from_secs(15)) => {}
+        () = moving => panic!("the node waits although it has no client"),
+    }
+}
+
+/// Go and Python clients move only then. They treat the codes 300 to 399 as healthy.
+#[tokio::test]
+async fn a_client_that_was_asked_to_move_is_served_but_its_health_checks_fail() {
+    let rig = Rig::open().await;
+    let (mut client, mut stream, info) = rig.java().await;
+    rig.connections.redirect(info.id);
+    assert_eq!(stream.next().await.unwrap().0, "ConnectResetRequest");
+    let health = client.call("HealthCheckRequest", "{}").await;
+    health.is_error(500, "Connect to another server.");
+    let query = r#"{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"s"}"#;
+    assert_eq!(client.call("ServiceQueryRequest", query).await.codes(), (200, 0));
+    rig.serves().await;
 }
 
 #[tokio::test]
@@ -113,7 +164,7 @@ async fn closing_a_connection_with_two_modules_does_not_remove_its_instances_fir
 }
 
 #[tokio::test]
-async fn clients_of_a_node_that_is_not_ready_any_more_are_redirected_within_ten_seconds() {
+async fn clients_of_a_node_that_is_not_ready_any_more_are_redirected_and_later_disconnected() {
     for by_operator in [false, true] {
         let rig = Rig::open().await;
         let (_client, mut stream, info) = rig.java().await;
@@ -132,15 +183,28 @@ async fn clients_of_a_node_that_is_not_ready_any_more_are_redirected_within_ten_
         assert_eq!(json["connectionId"].as_str().unwrap(), info.name);
         let asked = begun.elapsed();
         assert!(asked >= Duration::from_secs(3), "asked after {asked:?}");
-        assert_eq!(stream.try_next().await.unwrap_err().code(), Code::Unavailable);
+        assert_eq!(stay(&mut stream).await, Code::Unavailable);
         assert!(
-            begun.elapsed() >= asked + Duration::from_secs(2),
+            begun.elapsed() >= Duration::from_secs(13),
             "the client had no time to connect to another node"
         );
         rig.until("it is closed", |rig| rig.connections.count() == 0).await;
-        assert!(begun.elapsed() <= Duration::from_secs(10));
         tokio::time::resume();
     }
+}
+
+#[tokio::test]
+async fn instances_stay_while_their_client_leaves_a_node_that_is_not_ready() {
+    let rig = Rig::open().await;
+    let (mut client, _stream, info) = rig.java().await;
+    let (connection, move_timeout) = (rig.connections.0.get(info.id).unwrap(), Duration::from_secs(600));
+    let ending = || connection.ending(EndReason::Closed, move_timeout);
+    assert_eq!(ending(), Ending::ClosedEarly(move_timeout));
+    rig.bed.set_loading(Some("raft has stopped"));
+    rig.until("not ready", |rig| rig.connections.0.ready_backend().is_none())
+        .await;
+    assert_eq!(client.call("HealthCheckRequest", "{}").await.codes(), (500, 500));
+    assert_eq!(ending(), Ending::Evicted);
 }
 
 #[tokio::test]

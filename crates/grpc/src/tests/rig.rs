@@ -44,6 +44,7 @@ impl Rig {
             source_share: SourceShare::default(),
             message_bytes_max: MESSAGE_BYTES_MAX,
             write_timeout: Duration::from_secs(3),
+            move_timeout: Duration::from_secs(10),
             tls: None,
         };
         change(&mut config);

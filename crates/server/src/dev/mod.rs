@@ -33,7 +33,7 @@ const POLL_TIMEOUT: Duration = Duration::from_secs(2);
 /// The interval for reporting why the nodes are not ready.
 const EXPLAIN_EVERY: Duration = Duration::from_secs(5);
 /// Longer than all shutdown steps of a node together.
-const STOP_TIMEOUT: Duration = Duration::from_secs(30);
+const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Debug, Args)]
 pub struct DevFlags {

@@ -212,6 +212,11 @@ impl Settings {
             "must be at least 1024",
         );
         wrong.refuse_if(
+            !(1_000..=600_000).contains(&self.grpc.move_timeout_ms),
+            "grpc.move_timeout_ms",
+            "must be between 1000 and 600000",
+        );
+        wrong.refuse_if(
             self.grpc.write_timeout_ms < self.raft.election_max_ms,
             "grpc.write_timeout_ms",
             "must not be below `raft.election_max_ms`, because writes would fail in every election",

@@ -289,6 +289,7 @@ impl Settings {
             source_share: self.source_share(),
             message_bytes_max: self.grpc.message_bytes_max,
             write_timeout: ms(self.grpc.write_timeout_ms),
+            move_timeout: ms(self.grpc.move_timeout_ms),
             tls,
         }
     }

@@ -158,6 +158,9 @@ section! {
         /// The longest time for a persistent write, as `http.write_timeout_ms`. Clients wait 3 s for all attempts
         /// together.
         write_timeout_ms: u64 = 2_500,
+        /// The time that a client has to connect to another node when this one stops or is not ready. A node that stops waits for at most
+        /// two thirds of `shutdown.grpc_ms`.
+        move_timeout_ms: u64 = 10_000,
     }
 }
 
@@ -419,10 +422,10 @@ section! {
 
 section! {
     /// The longest time for each step of a graceful stop. The sum should be below the time after which the supervisor
-    /// kills the process (Kubernetes: 30 s, systemd: 90 s). A node that leaves the cluster needs up to 10 s more.
+    /// kills the process (60 s with the files in `deploy/`). A node that leaves the cluster needs up to 10 s more.
     ShutdownSettings {
-        /// Ask gRPC clients to connect to another member, a few at a time.
-        grpc_ms: u64 = 5_000,
+        /// Ask gRPC clients to connect to another member, a few at a time, and wait until they have.
+        grpc_ms: u64 = 15_000,
         /// Finish running requests.
         http_ms: u64 = 5_000,
         /// Send pending pushes.
