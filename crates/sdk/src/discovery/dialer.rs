@@ -60,9 +60,15 @@ impl Dialer {
         None
     }
 
-    /// Connects to another server than `current`, if possible to `to`.
+    /// Connects to another server than `current`, if possible to `to`. The last attempt is at `current` again, because it can be a load
+    /// balancer.
     pub(super) async fn open_other(&mut self, current: &Address, to: Option<Address>) -> Option<Session> {
-        self.open(to.filter(|to| to != current), vec![current.clone()]).await
+        let other = self.open(to.filter(|to| to != current), vec![current.clone()]).await;
+        if other.is_some() || !self.servers.contains(current) {
+            return other;
+        }
+        let tried = self.addresses.borrow().clone();
+        self.open(Some(current.clone()), tried).await
     }
 
     /// Tries each server that is not in `tried` once, beginning with `first`.

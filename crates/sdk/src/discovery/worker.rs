@@ -15,7 +15,7 @@ use super::dialer::Dialer;
 use super::instance::endpoints;
 use super::publications::Publish;
 use super::service::Service;
-use super::session::{Failure, Session};
+use super::session::{Caller, Failure, Session};
 use super::shared::{Handle, Shared};
 use super::subscriptions::{Received, Subscribe};
 use super::watched_configs::{Compared, Listen};
@@ -29,7 +29,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 /// Requests that a server processes at the same time.
 const CALLS_MAX: usize = 32;
@@ -124,8 +124,11 @@ impl Worker {
             let next = match self.serve(&mut session).await {
                 End::Unused => return,
                 End::Move(to) => {
-                    self.slow_down().await;
-                    self.dialer.open_other(&session.server, to).await
+                    let moving = async {
+                        self.slow_down().await;
+                        self.dialer.open_other(&session.server, to).await
+                    };
+                    keeping_alive(&session.caller, moving).await
                 }
                 End::Lost(reason) => {
                     tracing::warn!(
@@ -136,8 +139,11 @@ impl Worker {
                     self.dialer.servers.failed(&session.server, Instant::now());
                     self.shared.connection.lock().server = None;
                     self.shared.link.send_replace(None);
-                    self.slow_down().await;
-                    let Some(next) = self.dialer.connect().await else {
+                    let connecting = async {
+                        self.slow_down().await;
+                        self.dialer.connect().await
+                    };
+                    let Some(next) = keeping_alive(&session.caller, connecting).await else {
                         return;
                     };
                     Some(next)
@@ -258,6 +264,7 @@ impl Worker {
             CompletedCall::Listen(_, answer) => answer.as_ref().err(),
         };
         let failure = failure.cloned();
+        let is_check = matches!(answer, CompletedCall::Check(_));
         let is_optional = matches!(answer, CompletedCall::Listen(..));
         match answer {
             CompletedCall::Publish(request, answer) => {
@@ -292,6 +299,11 @@ impl Worker {
                 self.silent += 1;
                 self.check_at = now;
                 return (self.silent >= SILENT_MAX).then_some(End::Lost(reason));
+            }
+            // The server is not ready, or wants its clients to move.
+            Some(Failure::Busy(_)) if is_check => {
+                self.heard(now);
+                return Some(End::Move(None));
             }
             _ => self.heard(now),
         }
@@ -370,6 +382,22 @@ impl Worker {
         self.dialer.learn_addresses();
         let should_leave = self.dialer.servers.should_leave(&session.server, now);
         should_leave.then_some(End::Move(None))
+    }
+}
+
+/// Shows the server of a session that the client is alive until `connecting` ends. The session does not answer the server meanwhile, but it
+/// keeps the instances listed, also at a server that is not ready.
+async fn keeping_alive<T>(caller: &Caller, connecting: impl Future<Output = T>) -> T {
+    let checking = async {
+        loop {
+            sleep(CHECK_AFTER).await;
+            // Whatever the answer is, the client wants another session.
+            let _ = caller.check().await;
+        }
+    };
+    tokio::select! {
+        connected = connecting => connected,
+        never = checking => never,
     }
 }
 
