@@ -16,6 +16,8 @@ from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
+INSTALLED = HERE / "../compat/.cache"
+JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{HERE}/.cache/classes:{INSTALLED}/java2/3/lib/*"]
 MUSTER = os.environ["MUSTER"]
 # Longer than anything takes on a busy machine.
 WAIT_SECONDS = 120
@@ -75,6 +77,25 @@ class Rig(unittest.TestCase):
 
     def ready(self, address: str = "") -> None:
         self.until(True, lambda: bool(get(f"http://{address or f'127.0.0.1:{self.port}'}/health/ready")))
+
+    def addresses(self) -> list[str]:
+        """The nodes of a cluster. With an IP address for each one, a node that stops can name another one to its clients."""
+        return [f"127.0.0.{index + 1}:{self.port + 10 * index}" for index in range(3)]
+
+    def member(self, index: int) -> subprocess.Popen[bytes]:
+        members = ",".join(f"{other + 1}@{address}" for other, address in enumerate(self.addresses()))
+        return self.node(flags=("--id", str(index + 1), "--members", members), address=self.addresses()[index])
+
+    def proxy(self, *rules: str) -> int:
+        """Starts HAProxy in front of the cluster, when that is ready. Returns its port."""
+        for address in self.addresses():
+            self.ready(address)
+        port = self.port + 1
+        lines = ["global", "maxconn 500", "listen muster", "mode tcp", f"bind 127.0.0.1:{port}", "option httpchk GET /health/ready"]
+        lines += ["timeout connect 10s", "timeout check 10s", "timeout client 5m", "timeout server 5m", "option redispatch", *rules]
+        lines += [f"server node{index} {address} check inter 500ms rise 1" for index, address in enumerate(self.addresses())]
+        self.start("haproxy", "haproxy", "-db", "-f", self.write("haproxy.cfg", "\n".join(lines) + "\n"))
+        return port
 
     def muster(self, *words: str) -> str:
         """Runs a command of operators at the first node."""

@@ -5,16 +5,17 @@
 #   test_dns         dig, unbound, HAProxy and nginx find instances by their names
 #   test_prometheus  Prometheus finds and scrapes instances
 #   test_one_port    Nacos's clients for Java, Go and Python use one port of HAProxy while all nodes restart; needs a JDK, mvn and go
+#   test_moves       24 Java clients that connect slowly stay listed while nodes restart; needs the same
 set -euo pipefail
 MUSTER=$(realpath "${1:?run.sh MUSTER [TEST ...]}")
 shift
 cd "$(dirname "$0")"
-[ $# -gt 0 ] || set -- test_dns test_prometheus test_one_port
+[ $# -gt 0 ] || set -- test_dns test_prometheus test_one_port test_moves
 ./install.sh
-if [[ $* == *test_one_port* ]]; then
+if [[ $* == *test_one_port* || $* == *test_moves* ]]; then
   ../compat/install.sh java2 go2 python-3
   clients=$PWD/../compat/.cache
-  javac --release 11 -cp "$clients/java2/3/lib/*" -d .cache/classes clients/Client.java
+  javac --release 11 -cp "$clients/java2/3/lib/*" -d .cache/classes clients/*.java
   # With the versions that the compatibility tests pin.
   (cd ../compat/go2 && GOPATH="$clients/go" GOFLAGS="-mod=readonly -modcacherw" GOTOOLCHAIN=local \
     go build -o ../../infra/.cache/go-client ../../infra/clients/client.go)

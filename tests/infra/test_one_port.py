@@ -6,10 +6,8 @@ Each client registers an instance of the service `shared`, and prints the ports 
 import re
 import subprocess
 
-from rig import HERE, Rig, get
+from rig import HERE, INSTALLED, JAVA, Rig, get
 
-INSTALLED = HERE / "../compat/.cache"
-JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{HERE}/.cache/classes:{INSTALLED}/java2/3/lib/*"]
 CLIENTS = {"java": 1, "go": 2, "python": 3}
 
 
@@ -31,21 +29,9 @@ class OnePort(Rig):
         self.until({name: [ports] for name in CLIENTS}, lambda: {name: self.pushed(name)[-1:] for name in CLIENTS})
 
     def test_no_instance_is_lost_during_a_rolling_restart_behind_a_proxy(self) -> None:
-        # With an address for each node, a node that stops can name another one to its clients.
-        addresses = [f"127.0.0.{index + 1}:{self.port + 10 * index}" for index in range(3)]
-        members = ",".join(f"{index + 1}@{address}" for index, address in enumerate(addresses))
-
-        def start(index: int) -> subprocess.Popen[bytes]:
-            return self.node(flags=("--id", str(index + 1), "--members", members), address=addresses[index])
-
-        nodes = [start(index) for index in range(3)]
-        for address in addresses:
-            self.ready(address)
-        proxy = self.port + 1
-        lines = ["global", "maxconn 100", "listen muster", "mode tcp", f"bind 127.0.0.1:{proxy}", "option httpchk GET /health/ready"]
-        lines += ["timeout connect 10s", "timeout check 10s", "timeout client 5m", "timeout server 5m", "option redispatch"]
-        lines += [f"server node{index} {address} check inter 500ms rise 1" for index, address in enumerate(addresses)]
-        self.start("haproxy", "haproxy", "-db", "-f", self.write("haproxy.cfg", "\n".join(lines) + "\n"))
+        addresses = self.addresses()
+        nodes = [self.member(index) for index in range(3)]
+        proxy = self.proxy()
         self.until(addresses, lambda: get(f"http://127.0.0.1:{proxy}/nacos/serverlist").split())
         self.clients(proxy)
         ports = set(CLIENTS.values())
@@ -55,7 +41,7 @@ class OnePort(Rig):
         for index, address in enumerate(addresses):
             nodes[index].terminate()
             self.assertEqual(nodes[index].wait(), 0)
-            nodes[index] = start(index)
+            nodes[index] = self.member(index)
             self.ready(address)
             self.register("shared", "127.0.0.1", 10 + index)
             ports.add(10 + index)

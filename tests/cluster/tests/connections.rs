@@ -11,12 +11,12 @@ const SOON: Duration = Duration::from_secs(15);
 const SERVICE: &str = "held";
 const LIVING: &str = "10.2.0.1:80";
 
-async fn client(cluster: &Cluster, node: u64) -> anyhow::Result<GrpcClient> {
+pub(crate) async fn client(cluster: &Cluster, node: u64) -> anyhow::Result<GrpcClient> {
     GrpcClient::connect(&cluster.node(node).grpc_address()).await
 }
 
 /// Fails unless each of the nodes lists exactly these addresses, all of them healthy.
-async fn lists(cluster: &Cluster, nodes: &[u64], service: &str, addresses: &[&str]) -> anyhow::Result<()> {
+pub(crate) async fn lists(cluster: &Cluster, nodes: &[u64], service: &str, addresses: &[&str]) -> anyhow::Result<()> {
     let wanted: BTreeSet<_> = addresses.iter().map(|&it| it.to_owned()).collect();
     for node in nodes {
         let listed = cluster.v1(*node).list(service).await?;
@@ -34,7 +34,12 @@ async fn lists(cluster: &Cluster, nodes: &[u64], service: &str, addresses: &[&st
     Ok(())
 }
 
-async fn soon_lists(cluster: &Cluster, service: &str, addresses: &[&str], within: Duration) -> anyhow::Result<()> {
+pub(crate) async fn soon_lists(
+    cluster: &Cluster,
+    service: &str,
+    addresses: &[&str],
+    within: Duration,
+) -> anyhow::Result<()> {
     let running = cluster.running();
     eventually(within, "all nodes list the same", || {
         lists(cluster, &running, service, addresses)

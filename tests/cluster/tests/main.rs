@@ -15,6 +15,7 @@ mod hostile;
 mod kills;
 mod late;
 mod links;
+mod moves;
 mod nacos;
 mod operators;
 mod partial_failures;

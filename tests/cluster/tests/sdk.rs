@@ -120,7 +120,7 @@ async fn lists(node: &V1, expected: &[u16]) {
 }
 
 /// The id of the node that a client uses.
-async fn node_of(cluster: &Cluster, naming: &Naming) -> u64 {
+pub(crate) async fn node_of(cluster: &Cluster, naming: &Naming) -> u64 {
     let connected = eventually(SOON, "the client is connected", || async {
         let server = naming.server().context("no server")?;
         let used = cluster.ids().into_iter().find(|id| cluster.address(*id) == server);
@@ -130,7 +130,7 @@ async fn node_of(cluster: &Cluster, naming: &Naming) -> u64 {
 }
 
 /// Waits until the client uses another node than `before`.
-async fn has_moved(cluster: &Cluster, naming: &Naming, before: u64) {
+pub(crate) async fn has_moved(cluster: &Cluster, naming: &Naming, before: u64) {
     let moved = eventually(SOON, "the client uses another node", || async {
         let used = node_of(cluster, naming).await;
         ensure!(used != before, "it still uses node {used}");
