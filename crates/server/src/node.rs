@@ -36,6 +36,8 @@ const LEAVE_FILE: &str = "leave";
 const LEAVE_WITHIN: Duration = Duration::from_secs(10);
 /// How often a node that stops looks whether its clients still have a node to move to.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// It stops waiting for them after this many looks in a row without one. A busy node can miss the others for a moment.
+const LOOKS_WITHOUT_PEER: u32 = 20;
 
 /// What the process does after its node has stopped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -298,12 +300,12 @@ impl Node {
 
     /// If all nodes stop together, each one learns that only after it has asked its clients to move.
     async fn until_no_peer_is_ready(&self) {
-        loop {
+        let mut looks = 0;
+        while looks < LOOKS_WITHOUT_PEER {
             let view = self.core.membership.view();
             let mut others = view.members.iter().filter(|seen| seen.member.id != view.local);
-            if !others.any(|seen| seen.alive && seen.ready) {
-                return;
-            }
+            let has_peer = others.any(|seen| seen.alive && seen.ready);
+            looks = if has_peer { 0 } else { looks + 1 };
             tokio::time::sleep(LOOK_EVERY).await;
         }
     }
