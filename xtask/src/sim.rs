@@ -17,6 +17,8 @@ const AT_ONCE: usize = 2;
 const SEED_WITHIN: Duration = Duration::from_secs(1_200);
 const FAILURES_SHOWN: usize = 20;
 const EACH: &str = "each";
+/// With this world, the seed chooses one of those with partial faults.
+const PARTIAL: &str = "partial";
 
 /// Runs simulated clusters, each from its seed
 #[derive(Parser)]
@@ -31,7 +33,8 @@ struct Options {
     /// Run only this seed
     #[arg(long)]
     seed: Option<u64>,
-    /// The kind of faults, or `each` to run each seed with each kind. Without it, each seed draws its world
+    /// The kind of faults, or `each` to run each seed with each kind, or `partial` for the partial faults in turn. Without it,
+    /// each seed draws one of the other worlds
     #[arg(long)]
     world: Option<String>,
     /// Start no further seed after this many minutes
@@ -191,12 +194,13 @@ fn play(
     }
 }
 
-/// Runs seeds 1 to `seeds` and returns the first violation found.
+/// Runs seeds 1 to `seeds`, each in its own world and with partial faults. Returns the first violation found.
 ///
 /// # Errors
 /// Fails if the program cannot be run.
 pub(crate) fn first_violation(program: &Path, seeds: u64) -> anyhow::Result<Option<String>> {
-    let waiting = (1..=seeds).map(|seed| Run { seed, world: None }).collect();
+    let runs = |seed| [None, Some(PARTIAL.to_owned())].map(|world| Run { seed, world });
+    let waiting = (1..=seeds).flat_map(runs).collect();
     let mut first = None;
     play(program, waiting, |ended| {
         first = first.take().or_else(|| ended.violation());

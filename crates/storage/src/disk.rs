@@ -130,6 +130,11 @@ pub trait Disk: Send + std::marker::Sync + 'static {
     fn pause(&self) -> Duration {
         Duration::ZERO
     }
+
+    /// How much longer than [`Disk::pause`] a sync takes in simulated time.
+    fn sync_delay(&self) -> Duration {
+        Duration::ZERO
+    }
 }
 
 /// The machine's file system.

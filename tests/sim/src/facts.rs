@@ -3,7 +3,7 @@
 //! The servers of the simulated nodes record each request when they execute it, so the checks do not have to guess.
 
 use crate::names::{Key, Service};
-use crate::requests::List;
+use crate::requests::{List, Reply};
 use muster_model::{ConnectionId, MemberId};
 use muster_push::Target;
 use std::collections::BTreeMap;
@@ -113,6 +113,23 @@ pub enum Outcome {
     Read(Option<u64>),
 }
 
+/// A write of the configuration that has ended.
+#[derive(Clone, Debug)]
+pub struct Publication {
+    pub at: MemberId,
+    pub called_ms: u64,
+    /// `None` if the client gave up.
+    pub reply: Option<Reply>,
+}
+
+/// A listener was told of a change, and has read this version.
+#[derive(Clone, Copy, Debug)]
+pub struct Update {
+    pub client: usize,
+    pub at: MemberId,
+    pub version: u64,
+}
+
 /// Everything that is recorded.
 #[derive(Default)]
 pub struct Facts {
@@ -120,6 +137,9 @@ pub struct Facts {
     pub operations: BTreeMap<Key, Vec<Operation>>,
     /// The facts of this step, in order.
     pub fresh: Vec<(Run, Fact)>,
+    /// In the order of their ends.
+    pub publications: Vec<Publication>,
+    pub updates: Vec<Update>,
     pub acknowledged_writes: u64,
     pub unknown_writes: u64,
     pub refused_writes: u64,

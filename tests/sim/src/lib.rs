@@ -7,8 +7,9 @@
 //! - [`world`]: time, the order of events, the nodes, and the kind of world that a seed draws
 //! - [`network`]: links and messages on their way
 //! - [`listeners`]: replaces the HTTP, gRPC and UDP servers
-//! - [`clients`]: publishers, connections, subscribers, writers, an operator
+//! - [`clients`]: publishers, connections, subscribers, writers, listeners, an operator
 //! - [`nemesis`]: causes faults
+//! - [`partial`]: faults that leave a node or a link half working
 //! - [`facts`] and [`invariants`]: what happened, and what must hold
 //!
 //! `README.md` describes the commands and the limits of the simulation.
@@ -21,6 +22,7 @@ pub mod listeners;
 pub mod names;
 pub mod nemesis;
 pub mod network;
+pub mod partial;
 pub mod random;
 pub mod requests;
 pub mod trace;

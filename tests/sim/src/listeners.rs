@@ -2,16 +2,17 @@
 //!
 //! They do the same as the dialects: they refuse requests while the node is not ready, make one call to `naming` for each request,
 //! and check connections by the rules of the gRPC server: a client that is silent for 20 s is asked, and the connection ends 5 s
-//! later.
+//! later. A node that is behind asks its connected clients to move. It still takes beats, and keeps the connections that stay.
 
 use crate::facts::{Fact, Run};
-use crate::names::{Key, Service, value_metadata, value_of};
+use crate::names::{Key, Service, config_key, value_metadata, value_of};
 use crate::network::{Posted, Wire};
-use crate::requests::{List, Reply, Request, RequestId};
+use crate::requests::{List, Reply, Request, RequestId, Version};
+use muster_config::{Expect, Store};
 use muster_consensus::{MemberChangeError, ProposeError, Role};
 use muster_model::{
-    ClusterName, ClusterSettings, ConnectionId, HealthChecker, InstanceEdit, Kind, MetadataEdit, Principal,
-    ServiceSettings, ServiceSnapshot,
+    ClusterName, ClusterSettings, ConfigDraft, ConnectionId, HealthChecker, InstanceEdit, Kind, MetadataEdit,
+    Principal, ServiceSettings, ServiceSnapshot,
 };
 use muster_naming::{Beat, BeatAnswer, Context, Ending, Error, Naming};
 use muster_push::{Delivery, SendOutcome, Sink, SubscriptionInfo, SubscriptionKey, Target};
@@ -31,6 +32,8 @@ const DETECTION: Duration = Duration::from_secs(5);
 const MOVE: Duration = Duration::from_secs(3);
 /// How long a persistent write may take; the product's default `write_timeout_ms`.
 pub const WRITE_WITHIN: Duration = Duration::from_secs(5);
+/// How long a long poll waits for a change. It is short, so that listeners move often.
+pub const POLL_HELD: Duration = Duration::from_secs(2);
 /// Adding a member can include a snapshot.
 const CHANGE_WITHIN: Duration = Duration::from_secs(20);
 
@@ -44,7 +47,7 @@ struct Connection {
 pub struct Listeners {
     pub run: Run,
     wire: Wire,
-    naming: OnceLock<Naming>,
+    configs: OnceLock<Store>,
     open: AtomicBool,
     connections: Mutex<BTreeMap<ConnectionId, Connection>>,
     connected: AtomicU64,
@@ -55,7 +58,7 @@ impl Listeners {
         Arc::new(Self {
             run,
             wire,
-            naming: OnceLock::new(),
+            configs: OnceLock::new(),
             open: AtomicBool::new(false),
             connections: Mutex::default(),
             // In the product, the numbers begin again with each run of a process. Here they differ, so that a trace can be read.
@@ -64,8 +67,9 @@ impl Listeners {
     }
 
     /// Connects the listeners to the node. They answer after [`Self::open`].
-    pub fn join(self: &Arc<Self>, naming: Naming, clock: Clock, tasks: &Tasks) {
-        assert!(self.naming.set(naming.clone()).is_ok(), "listeners are joined once");
+    pub fn join(self: &Arc<Self>, configs: Store, clock: Clock, tasks: &Tasks) {
+        let naming = configs.naming().clone();
+        assert!(self.configs.set(configs).is_ok(), "listeners are joined once");
         let (listeners, looking) = (self.clone(), clock.clone());
         tasks.spawn("sim-connections", TaskKind::Critical, async move {
             loop {
@@ -89,7 +93,16 @@ impl Listeners {
 
     /// Whether the node answers clients.
     pub fn serves(&self) -> bool {
-        self.open.load(Ordering::Acquire) && self.naming.get().is_some_and(|naming| naming.readiness().ready)
+        self.open.load(Ordering::Acquire) && self.naming().is_some_and(|naming| naming.readiness().ready)
+    }
+
+    /// Whether the node refuses clients only because the others have gone on without it.
+    pub fn is_behind(&self) -> bool {
+        self.open.load(Ordering::Acquire) && self.naming().is_some_and(|naming| naming.readiness().is_behind)
+    }
+
+    fn naming(&self) -> Option<&Naming> {
+        self.configs.get().map(Store::naming)
     }
 
     fn note(&self, fact: Fact) {
@@ -107,11 +120,13 @@ impl Listeners {
     }
 
     fn look(&self, now: Instant) {
-        let serves = self.serves();
+        let (serves, is_behind) = (self.serves(), self.is_behind());
         let mut ended = Vec::new();
         for (id, held) in self.connections.lock().iter_mut() {
             let since = |then: Instant| now.saturating_duration_since(then);
-            if !serves {
+            if is_behind {
+                self.wire.post(Posted::SendsAway { connection: *id });
+            } else if !serves {
                 let sent_away = *held.sent_away.get_or_insert(now);
                 if since(sent_away) >= MOVE {
                     ended.push((*id, Ending::Evicted));
@@ -137,7 +152,7 @@ impl Listeners {
         if self.connections.lock().remove(&connection).is_none() {
             return;
         }
-        if let Some(naming) = self.naming.get() {
+        if let Some(naming) = self.naming() {
             naming.connection_ended(connection, ending);
         }
         self.note(Fact::ConnectionEnded(connection));
@@ -167,14 +182,18 @@ impl Listeners {
             }
             _ => {}
         }
-        let reply = match self.naming.get() {
-            Some(naming) if self.serves() => self.answer(naming, request, now).await,
+        let keeps_alive = matches!(request, Request::Beat { .. } | Request::HealthCheck(_));
+        let reply = match self.configs.get() {
+            Some(configs) if self.serves() || (keeps_alive && self.is_behind()) => {
+                self.answer(configs, request, now).await
+            }
             _ => Reply::NotReady,
         };
         self.wire.post(Posted::Replied { request: id, reply });
     }
 
-    async fn answer(&self, naming: &Naming, request: Request, now: Instant) -> Reply {
+    async fn answer(&self, configs: &Store, request: Request, now: Instant) -> Reply {
+        let naming = configs.naming();
         let within = |limit: Duration| Context::unrestricted(now, now + limit);
         let context = within(WRITE_WITHIN);
         match request {
@@ -283,6 +302,9 @@ impl Listeners {
                 let target = Target::Connection { id: connection, peer };
                 Reply::List(self.subscribe(naming, &context, service, target))
             }
+            Request::PublishConfig { number, bytes } => publish_config(configs, &context, number, bytes).await,
+            Request::Listen(md5) => long_poll(configs, &within(POLL_HELD), md5).await,
+            Request::ReadConfig => Reply::Config(version_in(configs)),
             Request::AddMember(member) => {
                 let deadline = within(CHANGE_WITHIN).deadline;
                 changed(naming.consensus().add_member(member, deadline).await)
@@ -394,6 +416,41 @@ async fn unprobed(naming: &Naming, context: &Context, service: Service) -> Reply
         Ok(()) | Err(Error::ServiceExists(_)) => Reply::Done,
         Err(error) => failed(error),
     }
+}
+
+async fn publish_config(configs: &Store, context: &Context, number: u64, bytes: usize) -> Reply {
+    let draft = ConfigDraft {
+        content: format!("{number:0bytes$}"),
+        ..ConfigDraft::default()
+    };
+    match configs.publish(context, &config_key(), &draft, Expect::Any).await {
+        Ok(_) => Reply::Done,
+        Err(muster_config::Error::Consensus(error)) => failed(Error::Consensus(error)),
+        Err(error) => Reply::Refused(error.to_string()),
+    }
+}
+
+async fn long_poll(configs: &Store, context: &Context, md5: String) -> Reply {
+    let (listener, client, copies) = (configs.listener(), Arc::default(), [(config_key(), md5)]);
+    let differing = listener
+        .listen_to(context, &client, &copies, |(key, md5)| (key, md5.as_str()))
+        .await;
+    let changed = tokio::time::timeout_at(context.deadline.into(), listener.changed());
+    match !differing.expect("everything is allowed").is_empty() || changed.await.is_ok() {
+        true => Reply::Changed,
+        false => Reply::Done,
+    }
+}
+
+/// Returns the present version of the configuration.
+pub fn version_in(configs: &Store) -> Version {
+    let now = tokio::time::Instant::now().into_std();
+    let entry = configs.query(&Context::unrestricted(now, now), &config_key());
+    let version = entry.expect("everything is allowed").map(|entry| Version {
+        number: entry.version,
+        md5: entry.md5,
+    });
+    version.unwrap_or_default()
 }
 
 fn failed(error: Error) -> Reply {

@@ -6,18 +6,22 @@
 mod entropy;
 
 use anyhow::{Context, bail};
-use muster_sim::world::plan::WORLDS;
+use muster_sim::partial::Site;
+use muster_sim::world::plan::worlds;
 use muster_sim::world::{Plan, World};
 use std::process::ExitCode;
 use std::sync::Mutex;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
-const USAGE: &str = "muster-sim --seed N [--world NAME] [--short] [--trace] [--log], or muster-sim --worlds";
+const USAGE: &str =
+    "muster-sim --seed N [--world NAME] [--at SITE] [--short] [--trace] [--log], or muster-sim --worlds";
 
 struct Arguments {
     seed: u64,
     world: Option<String>,
+    /// Where all partial faults strike
+    site: Option<Site>,
     /// Use fewer faults and clients, and a shorter calm, for a test suite
     short: bool,
     trace: bool,
@@ -32,6 +36,7 @@ fn arguments() -> anyhow::Result<Arguments> {
     let mut arguments = Arguments {
         seed: 0,
         world: None,
+        site: None,
         short: false,
         trace: false,
         log: false,
@@ -42,6 +47,10 @@ fn arguments() -> anyhow::Result<Arguments> {
         match argument.as_str() {
             "--seed" => seed = Some(given.next().context(USAGE)?.parse().context("--seed wants a number")?),
             "--world" => arguments.world = Some(given.next().context(USAGE)?),
+            "--at" => {
+                let site = Site::parse(&given.next().context(USAGE)?);
+                arguments.site = Some(site.context("--at wants leader, follower, link or everywhere")?);
+            }
             "--short" => arguments.short = true,
             "--trace" => arguments.trace = true,
             "--log" => arguments.log = true,
@@ -71,7 +80,7 @@ fn main() -> ExitCode {
 fn run() -> anyhow::Result<ExitCode> {
     let arguments = arguments()?;
     if arguments.worlds {
-        for (name, what_for) in WORLDS {
+        for (name, what_for) in worlds() {
             println!("{name:<10}{what_for}");
         }
         return Ok(ExitCode::SUCCESS);
@@ -99,9 +108,12 @@ fn run() -> anyhow::Result<ExitCode> {
         }
     }));
     let Some(mut plan) = Plan::new(arguments.seed, arguments.world.as_deref()) else {
-        let names: Vec<&str> = WORLDS.iter().map(|(name, _)| *name).collect();
+        let names: Vec<&str> = worlds().map(|(name, _)| name).collect();
         bail!("no such world; there are {}", names.join(", "));
     };
+    for episode in &mut plan.episodes {
+        episode.site = arguments.site.unwrap_or(episode.site);
+    }
     if arguments.short {
         plan.shorten();
     }

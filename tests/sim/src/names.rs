@@ -1,6 +1,6 @@
 //! The names of the simulated services and instances.
 
-use muster_model::{Host, Instance, InstanceKey, Kind, Metadata, ServiceKey};
+use muster_model::{ConfigKey, Host, Instance, InstanceKey, Kind, Metadata, ServiceKey};
 
 /// One of the few services that all clients use.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -65,6 +65,11 @@ impl std::fmt::Display for Key {
         };
         write!(f, "{letter}{number}:{}", self.port)
     }
+}
+
+/// The one configuration that all clients use.
+pub fn config_key() -> ConfigKey {
+    ConfigKey::parse("public", "DEFAULT_GROUP", "c").expect("a plain name")
 }
 
 pub fn value_metadata(value: u64) -> Metadata {

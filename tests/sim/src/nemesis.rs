@@ -129,6 +129,11 @@ impl Nemesis {
         self.done
     }
 
+    /// Notes a reason for the end of this member's process.
+    pub fn allow_end(&mut self, id: MemberId) {
+        self.failing.insert(id);
+    }
+
     /// Whether there is a reason for the end of this member's process.
     pub fn excuse(&mut self, id: MemberId) -> bool {
         self.failing.remove(&id)

@@ -48,6 +48,14 @@ pub enum Request {
     Close(ConnectionId),
     /// The client answers the node's question. There is no answer to that.
     Alive(ConnectionId),
+    /// Publishes a content of the one configuration: this number, padded to this length.
+    PublishConfig {
+        number: u64,
+        bytes: usize,
+    },
+    /// A long poll with the MD5 of the client's copy.
+    Listen(String),
+    ReadConfig,
     AddMember(Member),
     RemoveMember(MemberId),
 }
@@ -82,6 +90,9 @@ impl Request {
             Request::Watch { .. } => "watch",
             Request::Close(_) => "close",
             Request::Alive(_) => "alive",
+            Request::PublishConfig { .. } => "publish config",
+            Request::Listen(_) => "listen",
+            Request::ReadConfig => "read config",
             Request::AddMember(_) => "add member",
             Request::RemoveMember(_) => "remove member",
         }
@@ -98,6 +109,14 @@ pub struct List {
     pub instances: Vec<(u16, bool, u64)>,
 }
 
+/// A version of the configuration. The default means that it does not exist.
+#[derive(Clone, Debug, Default)]
+pub struct Version {
+    /// Counts the writes in the order of the log.
+    pub number: u64,
+    pub md5: String,
+}
+
 #[derive(Clone, Debug)]
 pub enum Reply {
     Done,
@@ -107,6 +126,9 @@ pub enum Reply {
     NotFound,
     List(List),
     Connected(ConnectionId),
+    /// The configuration differs from the listener's copy.
+    Changed,
+    Config(Version),
     /// The node does not have this connection.
     Broken,
     /// 503: the node does not serve clients now. Nothing was changed.
@@ -127,6 +149,8 @@ impl Reply {
             Reply::NotFound => "not found",
             Reply::List(_) => "list",
             Reply::Connected(_) => "connected",
+            Reply::Changed => "changed",
+            Reply::Config(_) => "config",
             Reply::Broken => "broken",
             Reply::NotReady => "not ready",
             Reply::Refused(_) => "refused",

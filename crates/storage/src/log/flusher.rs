@@ -161,7 +161,11 @@ impl Flusher {
     pub(super) async fn run_as_task(mut self) {
         while let Some(batch) = self.queue.take_async().await {
             let mut written = self.write(&batch);
-            tokio::time::sleep(self.disk.pause()).await;
+            let mut pause = self.disk.pause();
+            if !batch.jobs.is_empty() {
+                pause += self.disk.sync_delay();
+            }
+            tokio::time::sleep(pause).await;
             if written.is_ok()
                 && let Err(error) = self.sync(&batch)
             {

@@ -39,6 +39,7 @@ pub(super) struct DiskState {
 pub(super) struct Faults {
     write_fails_after_bytes: Option<u64>,
     pub(super) syncs_fail: bool,
+    sync_delay: Duration,
     /// Number of operations until the power fails.
     operations_left: Option<u64>,
 }
@@ -116,6 +117,16 @@ impl FaultyDisk {
     /// Makes all syncs fail until the next power loss.
     pub fn fail_syncs(&self) {
         self.0.lock().faults.syncs_fail = true;
+    }
+
+    /// Makes each sync of the Raft log take `delay` longer, if its flusher runs in simulated time.
+    pub fn delay_syncs(&self, delay: Duration) {
+        self.0.lock().faults.sync_delay = delay;
+    }
+
+    /// Ends all faults: the disk has space again, and its syncs work.
+    pub fn repair(&self) {
+        self.0.lock().faults = Faults::default();
     }
 
     /// Returns the number of sync calls.
@@ -448,5 +459,9 @@ impl Disk for FaultyDisk {
             return Duration::from_millis(50);
         }
         Duration::from_micros(200 + random.below(4_800))
+    }
+
+    fn sync_delay(&self) -> Duration {
+        self.0.lock().faults.sync_delay
     }
 }

@@ -214,6 +214,14 @@ impl Client for Connected {
         !self.dead && self.connection == Some(connection)
     }
 
+    /// Every second client cannot move. The others move when they are idle, because the server asks again.
+    fn sent_away(&mut self, connection: ConnectionId, hands: &mut Hands<'_>) {
+        let can_move = self.publisher.index.is_multiple_of(2);
+        if can_move && self.connection == Some(connection) && self.stage == Stage::Idle {
+            self.reconnect(hands);
+        }
+    }
+
     fn closed(&mut self, _from: MemberId, connection: ConnectionId, now_ms: u64) {
         if self.connection == Some(connection) && !self.dead {
             self.connection = None;

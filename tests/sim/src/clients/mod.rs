@@ -5,6 +5,8 @@
 //! They know only what they were told. [`Facts`](crate::facts::Facts) records what happened.
 
 mod beater;
+mod config_listener;
+mod config_writer;
 mod connected;
 mod operator;
 mod publisher;
@@ -12,6 +14,8 @@ mod subscriber;
 mod writer;
 
 pub use beater::Beater;
+pub use config_listener::ConfigListener;
+pub use config_writer::ConfigWriter;
 pub use connected::Connected;
 pub use operator::{Change, Operator};
 pub use subscriber::Subscriber;
@@ -98,6 +102,14 @@ pub trait Client {
 
     /// The server asks whether the client lives. Returns whether it answers.
     fn asked(&mut self, _from: MemberId, _connection: ConnectionId) -> bool {
+        false
+    }
+
+    /// The server asks the client to move to another one.
+    fn sent_away(&mut self, _connection: ConnectionId, _hands: &mut Hands<'_>) {}
+
+    /// Whether its requests need the leader. Such clients rest while the world wants an idle leader.
+    fn writes(&self) -> bool {
         false
     }
 

@@ -117,6 +117,10 @@ impl Client for Writer {
         self.wakes_ms
     }
 
+    fn writes(&self) -> bool {
+        true
+    }
+
     fn act(&mut self, hands: &mut Hands<'_>) {
         if self
             .under_way

@@ -9,7 +9,7 @@
 //! - **Another node knows it**, and both have been connected for ten seconds: they run, belong to the group and have working links.
 //!   After ten seconds, all nodes list the same (G4). The beat must be 2.5 s old, because nodes tell each other of beats every
 //!   second. What the other node lists may take 1.5 s to arrive, for example if the end of an old connection arrives before the
-//!   registration over the new one.
+//!   registration over the new one. The other node may be one that is not ready because it is behind.
 
 use super::{Invariant, Violation};
 use crate::facts::{Claim, Run};
@@ -39,8 +39,8 @@ fn told_by_a_neighbour(world: &World, node: &Node, claims: &BTreeMap<Run, Claim>
     });
     let mut together = neighbours.filter(|(run, _)| {
         world.field.node(run.member).is_some_and(|other| {
-            let serves = other.serves().is_some_and(|running| running.run == **run);
-            serves
+            let running = other.moves().filter(|running| running.run == **run);
+            running.is_some_and(|running| running.listeners.serves() || running.listeners.is_behind())
                 && world
                     .field
                     .together_since(node, other)

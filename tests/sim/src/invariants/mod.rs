@@ -5,15 +5,21 @@
 
 mod dead_are_gone;
 mod deregistered_stay_gone;
+mod faults_are_named;
+mod leaders_stay;
 mod linearizable;
+mod listeners_go_forward;
 mod living_are_listed;
 mod never_older;
 mod opened_show_all;
+mod readiness_is_steady;
 mod ready_again;
+mod ready_are_current;
 mod ready_are_equal;
 mod same_order;
 mod stores_converge;
 mod subscribers_converge;
+mod writes_succeed;
 
 use crate::world::{Plan, World};
 
@@ -48,7 +54,7 @@ pub fn all(plan: &Plan) -> Vec<Box<dyn Invariant>> {
             Box::new(ready_again::ReadyAgain),
         ];
     }
-    vec![
+    let mut all: Vec<Box<dyn Invariant>> = vec![
         Box::new(same_order::SameOrder::default()),
         Box::new(linearizable::Linearizable::default()),
         Box::new(living_are_listed::LivingAreListed::default()),
@@ -59,5 +65,14 @@ pub fn all(plan: &Plan) -> Vec<Box<dyn Invariant>> {
         Box::new(subscribers_converge::SubscribersConverge::default()),
         Box::new(opened_show_all::OpenedShowAll::default()),
         Box::new(ready_again::ReadyAgain),
-    ]
+    ];
+    if plan.is_partial() {
+        all.push(Box::new(writes_succeed::WritesSucceed::default()));
+        all.push(Box::new(ready_are_current::ReadyAreCurrent::default()));
+        all.push(Box::new(listeners_go_forward::ListenersGoForward::default()));
+        all.push(Box::new(readiness_is_steady::ReadinessIsSteady::default()));
+        all.push(Box::new(leaders_stay::LeadersStay::default()));
+        all.push(Box::new(faults_are_named::FaultsAreNamed::default()));
+    }
+    all
 }

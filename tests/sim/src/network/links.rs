@@ -19,6 +19,22 @@ pub struct Link {
     pub slow_ms: u64,
     pub lost_per_mille: u64,
     pub doubled_per_mille: u64,
+    pub defect: Option<Defect>,
+}
+
+/// What a partial fault does to the packets of the connections between members.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Defect {
+    Far {
+        one_way_ms: u64,
+    },
+    Lossy,
+    /// The receiver's port drops packets. Connections that the receiver has opened still work.
+    Drops,
+    /// The same, but the sender gets a reset.
+    Refuses,
+    /// Full packets are lost, as when a tunnel has a smaller MTU and nobody is told.
+    SmallPackets,
 }
 
 impl Link {

@@ -11,6 +11,6 @@ mod travelling;
 mod wire;
 
 pub use end::End;
-pub use links::{Fate, Link, Links, Place};
+pub use links::{Defect, Fate, Link, Links, Place};
 pub use travelling::Travelling;
 pub use wire::{Answer, Posted, Wire};

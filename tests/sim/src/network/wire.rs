@@ -36,6 +36,8 @@ pub enum Posted {
     Probed { address: SocketAddr, token: u64 },
     /// The node asks whether the client of a connection lives.
     Detects { connection: ConnectionId },
+    /// The node asks the client of a connection to move to another node.
+    SendsAway { connection: ConnectionId },
     /// The node has closed a connection.
     Closes { connection: ConnectionId },
     /// A fact for the checks. It is sent to nobody.

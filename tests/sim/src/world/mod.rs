@@ -8,6 +8,7 @@ mod field;
 mod node;
 pub mod plan;
 mod population;
+mod strikes;
 mod traffic;
 
 pub use assembly::Parts;
@@ -22,6 +23,7 @@ use crate::listeners::listed_by;
 use crate::names::Key;
 use crate::nemesis::Nemesis;
 use crate::network::{Links, Wire};
+use crate::partial::Strike;
 use crate::random::Random;
 use crate::trace::Trace;
 use muster_consensus::Level;
@@ -56,6 +58,10 @@ pub struct World {
     pub facts: Facts,
     traffic: Traffic,
     nemesis: Nemesis,
+    /// The partial faults so far.
+    strikes: Vec<Strike>,
+    /// Whether the last of them still runs.
+    is_struck: bool,
     /// The lists of the nodes that answer, at this check.
     listings: BTreeMap<Run, BTreeMap<Key, bool>>,
     order: Random,
@@ -94,6 +100,8 @@ impl World {
         };
         Self {
             nemesis: Nemesis::new(&plan, Random::new(seed, "nemesis")),
+            strikes: Vec::new(),
+            is_struck: false,
             operator_index: clients.len(),
             clients_random: (0..=clients.len())
                 .map(|index| Random::new(seed, &format!("client {index}")))
@@ -104,7 +112,7 @@ impl World {
             operator: Operator::default(),
             servers,
             facts: Facts::default(),
-            traffic: Traffic::new(Random::new(seed, "datagrams")),
+            traffic: Traffic::new(seed),
             listings: BTreeMap::new(),
             order: Random::new(seed, "order"),
             calm_ms: None,
@@ -134,8 +142,9 @@ impl World {
         }
         let mut violations = self.bootstrap(&mut invariants);
         if violations.is_empty() {
-            let faults_until = self.now_ms() + self.plan.faults_ms;
-            while violations.is_empty() && self.now_ms() < faults_until {
+            let founded_ms = self.now_ms();
+            while violations.is_empty() && (self.is_struck || self.now_ms() < founded_ms + self.plan.faults_ms) {
+                self.play_episodes(founded_ms);
                 violations = self.turn(&mut invariants, true);
             }
         }
@@ -157,7 +166,7 @@ impl World {
             self.field.trace.note("VIOLATION", &[], || told);
         }
         let facts = &self.facts;
-        let summary = format!(
+        let mut summary = format!(
             "{} writes acknowledged, {} refused, {} unknown, {} strong reads, {} beats, {} lists shown, {} lives, {} faults",
             facts.acknowledged_writes,
             facts.refused_writes,
@@ -166,8 +175,11 @@ impl World {
             facts.beats,
             facts.lists_shown,
             facts.lives.len(),
-            self.nemesis.done(),
+            self.nemesis.done() + self.strikes.len() as u64,
         );
+        for strike in &self.strikes {
+            summary = format!("{summary}; {strike}");
+        }
         Outcome {
             violations,
             simulated_ms: self.now_ms(),
@@ -277,9 +289,11 @@ impl World {
     /// Lets the clients act whose time has come.
     fn act(&mut self) {
         let now_ms = self.field.now_ms;
+        let is_idle = self.strike().is_some_and(|strike| strike.is_idle(now_ms));
         for index in 0..=self.clients.len() {
             let wakes_ms = match index == self.operator_index {
                 true => self.operator.wakes_ms(),
+                false if is_idle && self.clients[index].writes() => continue,
                 false => self.clients[index].wakes_ms(),
             };
             if wakes_ms <= now_ms {

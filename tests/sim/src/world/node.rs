@@ -95,6 +95,11 @@ impl Node {
         self.moves().filter(|running| running.listeners.serves())
     }
 
+    /// Whether the process runs and says that it is ready. It may stand still.
+    pub fn is_ready(&self) -> bool {
+        self.running.as_ref().is_some_and(|running| running.listeners.serves())
+    }
+
     /// Starts the process again with the data on its disk.
     pub fn start(&mut self, wire: &Wire, now_ms: u64) {
         assert!(self.running.is_none(), "one run at a time");

@@ -1,6 +1,7 @@
 //! The kinds of worlds: how many nodes and clients they have, and which faults.
 
 use crate::names::Service;
+use crate::partial::{self, Episode};
 use crate::random::Random;
 use muster_model::ServiceKey;
 
@@ -37,6 +38,8 @@ pub struct Plan {
     /// Nodes that do not belong to the group in the beginning.
     pub spares: u64,
     pub faults: Weights,
+    /// The partial faults, in order. A world that has some has no other faults.
+    pub episodes: Vec<Episode>,
     /// The longest pause between two faults.
     pub pause_ms_max: u64,
     /// The longest time of a fault.
@@ -51,10 +54,15 @@ pub struct Plan {
     pub connected: usize,
     pub subscribers: usize,
     pub writers: usize,
+    /// Clients that listen to a configuration. If there are any, a writer at each node publishes versions of it.
+    pub config_listeners: usize,
 }
 
-/// The worlds and their purposes.
-pub const WORLDS: [(&str, &str); 11] = [
+/// As the name of a world: the seed chooses one of [`partial::WORLDS`].
+pub const PARTIAL: &str = "partial";
+
+/// The worlds that a seed draws from, and their purposes.
+const WORLDS: [(&str, &str); 11] = [
     ("calm", "no faults: clients come, go and move"),
     ("crash", "kills and losses of power: one, the leader, a majority, all"),
     (
@@ -74,18 +82,27 @@ pub const WORLDS: [(&str, &str); 11] = [
     ("storm", "everything at once"),
 ];
 
+/// Returns all worlds and their purposes.
+pub fn worlds() -> impl Iterator<Item = (&'static str, &'static str)> {
+    WORLDS.into_iter().chain(partial::WORLDS)
+}
+
 impl Plan {
     /// Returns the plan of `seed` in `world`. Without a name, the seed chooses the world.
     pub fn new(seed: u64, world: Option<&str>) -> Option<Self> {
         let mut random = Random::new(seed, "plan");
         let drawn = WORLDS[random.below(WORLDS.len() as u64) as usize].0;
-        let name = world.unwrap_or(drawn);
-        let (name, _) = WORLDS.into_iter().find(|(known, _)| *known == name)?;
+        let name = match world {
+            Some(PARTIAL) => partial::WORLDS[(seed % partial::WORLDS.len() as u64) as usize].0,
+            _ => world.unwrap_or(drawn),
+        };
+        let (name, _) = worlds().find(|(known, _)| *known == name)?;
         let mut plan = Self {
             world: name,
             members: if random.chance(300) { 5 } else { 3 },
             spares: 0,
             faults: Weights::default(),
+            episodes: Vec::new(),
             pause_ms_max: 9_000,
             lasts_ms_max: 20_000,
             faults_ms: 80_000,
@@ -98,7 +115,15 @@ impl Plan {
             connected: 4,
             subscribers: 4,
             writers: 5,
+            config_listeners: 0,
         };
+        if partial::WORLDS.iter().any(|(known, _)| *known == name) {
+            (plan.ephemeral_services, plan.persistent_services) = (1, 1);
+            (plan.beaters, plan.connected, plan.subscribers, plan.writers) = (3, 3, 1, 1);
+            plan.config_listeners = 3;
+            plan.set_episodes(Episode::draw(seed, name));
+            return Some(plan);
+        }
         let crashes = Weights {
             kill_one: 3,
             power_off_one: 3,
@@ -205,14 +230,28 @@ impl Plan {
         Some(plan)
     }
 
+    fn set_episodes(&mut self, episodes: Vec<Episode>) {
+        self.faults_ms = episodes.iter().map(|it| it.after_ms + it.lasts_ms).sum();
+        self.calm_ms = partial::CALM_MS;
+        self.episodes = episodes;
+    }
+
+    pub fn is_partial(&self) -> bool {
+        !self.episodes.is_empty()
+    }
+
     /// Whether the faults make states differ.
     pub fn diverges(&self) -> bool {
         self.faults.revert_disk + self.faults.forget_entries > 0
     }
 
-    /// Uses half of the clients and a third of the time.
+    /// Uses half of the clients and a third of the time. Of the partial faults, only the first remains.
     pub fn shorten(&mut self) {
         self.members = 3;
+        if let Some(mut first) = self.episodes.first().copied() {
+            first.shorten();
+            return self.set_episodes(vec![first]);
+        }
         self.faults_ms = 20_000;
         self.calm_ms = 26_000;
         self.pause_ms_max = 4_000;

@@ -1,7 +1,7 @@
 //! The clients of the cluster.
 
 use super::plan::Plan;
-use crate::clients::{Beater, Client, Connected, Subscriber, Writer};
+use crate::clients::{Beater, Client, ConfigListener, ConfigWriter, Connected, Subscriber, Writer};
 use crate::names::Service;
 use crate::random::Random;
 use muster_model::MemberId;
@@ -36,6 +36,12 @@ pub(super) fn population(plan: &Plan, servers: &[MemberId], random: &mut Random)
     for number in 0..plan.writers {
         let service = Service::Persistent((number % plan.persistent_services) as u16);
         clients.push(Box::new(Writer::new(clients.len(), service, server(random))));
+    }
+    for _ in 0..plan.config_listeners {
+        clients.push(Box::new(ConfigListener::new(clients.len(), server(random))));
+    }
+    for server in servers.iter().filter(|_| plan.config_listeners > 0) {
+        clients.push(Box::new(ConfigWriter::new(*server)));
     }
     clients
 }

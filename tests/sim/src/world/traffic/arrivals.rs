@@ -33,6 +33,7 @@ impl World {
             Arrival::Call { to, .. } | Arrival::Request { to, .. } => Some(*to),
             Arrival::Answer { call, .. } => self.traffic.calls.get(call).map(|calling| calling.caller),
             Arrival::Ack { to, .. } => Some(to.member),
+            Arrival::Frame(socket, _) => Some(socket.owner()),
             _ => None,
         };
         if let Some(to) = to
@@ -121,6 +122,10 @@ impl World {
                     self.send_request(client, id, from, request, 0);
                 }
             }
+            Arrival::SendsAway { client, connection } => {
+                self.with_client(client, |client, hands| client.sent_away(connection, hands));
+            }
+            Arrival::Frame(socket, frame) => self.arrive_frame(socket, frame),
             Arrival::Resent(way) => self.send_stuck(way),
             Arrival::Closes {
                 from,
@@ -133,7 +138,7 @@ impl World {
         }
     }
 
-    fn arrive_call(&mut self, to: MemberId, call: u64, from: MemberId, route: Route, body: Bytes) {
+    pub(super) fn arrive_call(&mut self, to: MemberId, call: u64, from: MemberId, route: Route, body: Bytes) {
         self.field
             .trace
             .note("call", &[from.0, to.0, route as u64, call, hash_of(&body)], || {

@@ -1,6 +1,7 @@
 //! The messages on their way between members and clients, and the calls without an answer yet.
 
 mod arrivals;
+mod lanes;
 mod sending;
 mod streams;
 
@@ -10,6 +11,7 @@ use crate::network::{Answer, Travelling};
 use crate::random::Random;
 use crate::requests::{Reply, Request, RequestId};
 use bytes::Bytes;
+use lanes::{Frame, Lanes, Socket};
 use muster_model::{ConnectionId, MemberId};
 use muster_push::Target;
 use muster_transport::{Error, Route};
@@ -61,6 +63,13 @@ enum Arrival {
     },
     /// It is time to send the lost data of a connection again.
     Resent(Way),
+    /// The node asks its client to connect to another one.
+    SendsAway {
+        client: usize,
+        connection: ConnectionId,
+    },
+    /// Something on a connection between members reaches this end.
+    Frame(Socket, Frame),
 }
 
 /// A call between members without an answer yet.
@@ -100,6 +109,7 @@ pub(super) struct Traffic {
     pub(super) requests_made: u64,
     connections: BTreeMap<(MemberId, ConnectionId), usize>,
     streams: BTreeMap<Way, Stream>,
+    lanes: Lanes,
     /// What arrived at a paused node.
     waiting: BTreeMap<MemberId, Vec<Arrival>>,
     /// The faults of datagrams: lost, repeated or late.
@@ -107,7 +117,7 @@ pub(super) struct Traffic {
 }
 
 impl Traffic {
-    pub(super) fn new(datagrams: Random) -> Self {
+    pub(super) fn new(seed: u64) -> Self {
         Self {
             travelling: Travelling::default(),
             calls: BTreeMap::new(),
@@ -117,7 +127,8 @@ impl Traffic {
             connections: BTreeMap::new(),
             streams: BTreeMap::new(),
             waiting: BTreeMap::new(),
-            datagrams,
+            lanes: Lanes::new(Random::new(seed, "lanes")),
+            datagrams: Random::new(seed, "datagrams"),
         }
     }
 }

@@ -79,6 +79,9 @@ impl World {
         let Some(calling) = self.traffic.calls.get(&call) else {
             return;
         };
+        if self.plan.is_partial() {
+            return self.answer_on_lane(call, result);
+        }
         let fate = self
             .field
             .links
@@ -111,7 +114,9 @@ impl World {
                     gone_ms: now_ms + within.as_millis() as u64 + 10,
                 };
                 self.traffic.calls.insert(call, calling);
-                if let Fate::Arrives {
+                if self.plan.is_partial() {
+                    self.call_on_lane(from, to, call, route, body);
+                } else if let Fate::Arrives {
                     after_ms,
                     again_after_ms,
                 } = self.field.links.fate(Place::Member(from), Place::Member(to))
@@ -136,6 +141,12 @@ impl World {
             Posted::Detects { connection } => {
                 self.tell_client(run.member, connection, |from, client| Arrival::Detects {
                     from,
+                    client,
+                    connection,
+                });
+            }
+            Posted::SendsAway { connection } => {
+                self.tell_client(run.member, connection, |_, client| Arrival::SendsAway {
                     client,
                     connection,
                 });
@@ -258,6 +269,9 @@ impl World {
             return;
         }
         self.traffic.calls.retain(|_, calling| calling.gone_ms > now_ms);
+        if self.plan.is_partial() {
+            return self.keep_lanes_alive();
+        }
         let field = &self.field;
         let broken = |calling: &Calling| {
             let ends = (Place::Member(calling.caller), Place::Member(calling.callee));
