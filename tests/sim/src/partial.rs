@@ -12,7 +12,7 @@ const LASTS_MS: (u64, u64) = (20_000, 40_000);
 /// After the longer two, already the first write must succeed.
 const IDLE_MS: [u64; 4] = [3_000, 4_000, 10_000, 12_000];
 /// Longer than a node may need to be ready again.
-pub const CALM_MS: u64 = 18_000;
+pub const CALM_MS: u64 = 21_000;
 
 /// The worlds and their purposes. Each has one kind of [`Fault`].
 pub const WORLDS: [(&str, &str); 7] = [

@@ -73,3 +73,31 @@ fn ready_nodes_are_equal_again_after_their_states_have_diverged() {
 fn no_promise_is_broken_while_members_run_different_versions() {
     run(1, "versions", FULL);
 }
+
+// One partial fault each. The seed chooses its details.
+
+/// Runs a short seed, and checks that it has the fault that the test is about.
+fn strike(seed: u64, world: &str, site: &str, fault: &str) {
+    let text = run(seed, world, &["--short", "--at", site]);
+    assert!(text.contains(fault), "{text}");
+}
+
+#[test]
+fn an_idle_leader_that_is_far_away_still_takes_writes() {
+    strike(9, "far", "leader", "idle for 10000");
+}
+
+#[test]
+fn writes_go_on_when_nobody_can_call_the_leader() {
+    strike(8, "closed", "leader", "(Drops, In)");
+}
+
+#[test]
+fn a_follower_with_a_full_disk_stops_serving_and_leads_no_listener_back() {
+    strike(2, "full-disk", "follower", "free_bytes: 1048576");
+}
+
+#[test]
+fn a_follower_that_can_send_only_small_packets_to_the_leader_stops_serving() {
+    strike(10, "mtu", "link", "(SmallPackets, In)");
+}

@@ -4,7 +4,8 @@
 //! - Only a victim of the fault stops being ready. If the fault is on one link, that can be either end.
 //! - A node that is isolated, or that sees no majority with space on its disks, keeps serving while the fault lasts. When it
 //!   learns afterwards how far behind it is, it may stop until it has caught up.
-//! - A node stops being ready at most once for each fault, and is ready 15 s after its end.
+//! - A node stops being ready at most once for each fault, and is ready 15 s after its end. After a later fault it has 20 s,
+//!   because a node that falls behind again waits for 15 s after it has caught up.
 //!
 //! A process whose disk has no byte left may end, because Raft cannot continue after a failed write. It is judged again when it
 //! has opened. If that happens to all, none is ready.
@@ -13,14 +14,17 @@ use super::{Invariant, Violation};
 use crate::partial::{Fault, Site, Strike};
 use crate::world::{Node, World};
 use muster_model::MemberId;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const BACK_WITHIN_MS: u64 = 15_000;
+const BACK_AGAIN_WITHIN_MS: u64 = 20_000;
 
 #[derive(Default)]
 pub(super) struct ReadinessIsSteady {
     /// When each node last stopped being ready, and whether it has come back since.
     left: BTreeMap<MemberId, (u64, bool)>,
+    /// The nodes that have stopped being ready in more than one fault.
+    relapsed: BTreeSet<MemberId>,
 }
 
 fn has_opened(node: &Node) -> bool {
@@ -30,7 +34,11 @@ fn has_opened(node: &Node) -> bool {
 impl ReadinessIsSteady {
     /// Returns what is wrong with a node that is not ready.
     fn judge(&mut self, node: &Node, strike: &Strike, now_ms: u64) -> Option<&'static str> {
-        if now_ms >= strike.ends_ms() + BACK_WITHIN_MS {
+        let within_ms = match self.relapsed.contains(&node.id()) {
+            true => BACK_AGAIN_WITHIN_MS,
+            false => BACK_WITHIN_MS,
+        };
+        if now_ms >= strike.ends_ms() + within_ms {
             return Some("has not come back");
         }
         if !has_opened(node) {
@@ -41,6 +49,7 @@ impl ReadinessIsSteady {
         let left = self.left.entry(node.id()).or_insert((now_ms, false));
         if left.0 < strike.begun_ms {
             *left = (now_ms, false);
+            self.relapsed.insert(node.id());
         }
         match *left {
             _ if !strike.victims.contains(&node.id()) => Some("is healthy, but not ready"),

@@ -3,13 +3,15 @@
 //! In the calm every member of the group answers clients within 15 s (a start takes a leader, elected within 2 s, a copy of
 //! the ephemeral instances and a read barrier; a copy after the loss of all waits for 3 s twice; a member with an emptied disk
 //! is taken out and in again), and from 20 s on every write is answered well. Of a member that the operator adds in the calm,
-//! both count from when he was told that it is one.
+//! both count from when he was told that it is one. A node that is behind has 20 s: if it was behind shortly before, it waits for
+//! 15 s after it has caught up, so that it does not flap.
 
 use super::{Invariant, Violation};
 use crate::facts::Outcome;
 use crate::world::World;
 
 const READY_WITHIN_MS: u64 = 15_000;
+const BEHIND_FOR_MS: u64 = 20_000;
 const WRITES_WITHIN_MS: u64 = 20_000;
 
 #[derive(Default)]
@@ -25,6 +27,9 @@ impl Invariant for ReadyAgain {
         for node in world.field.nodes.iter().filter(|node| node.belongs) {
             if node.serves().is_none() && now_ms >= node.changed_ms + READY_WITHIN_MS {
                 let running = node.running.as_ref();
+                if now_ms < calm_ms + BEHIND_FOR_MS && running.is_some_and(|running| running.listeners.is_behind()) {
+                    continue;
+                }
                 let readiness = running.and_then(|running| running.within(|parts| parts.core.naming.readiness()));
                 return Err(Violation {
                     promise: "G8 a node is ready again",
