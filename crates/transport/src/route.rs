@@ -57,6 +57,8 @@ pub enum Lane {
     Bulk,
     /// Probes of several packets. They must neither wait for other calls, nor block them on a link that loses large packets.
     Probe,
+    /// Reports of beats. Instances would be removed if these waited behind a large message that does not arrive.
+    Beats,
 }
 
 impl Route {
@@ -98,10 +100,10 @@ impl Route {
             | Route::RaftSmallProbe
             | Route::MembershipPing => Lane::Control,
             Route::RaftProbe => Lane::Probe,
+            Route::EphemeralSeen => Lane::Beats,
             Route::RaftAppend => Lane::Log,
             Route::RaftForward
             | Route::EphemeralDelta
-            | Route::EphemeralSeen
             | Route::EphemeralDigest
             | Route::EphemeralFetch
             | Route::Subscribers

@@ -16,7 +16,7 @@ fn fall_behind(rig: &Rig) {
 #[tokio::test]
 async fn a_node_that_is_behind_answers_only_beats_logins_spans_and_questions_about_itself() {
     let rig = Rig::enforced().await;
-    let headers = bearer(rig.admin_token().await);
+    let headers = bearer(rig.admin_token().await) + "Origin: http://localhost\r\n";
     fall_behind(&rig);
     let mut answering = Vec::new();
     for endpoint in endpoints(|_| true).filter(|endpoint| !matches!(endpoint.handler, Handler::Always(_))) {

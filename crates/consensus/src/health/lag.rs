@@ -1,7 +1,7 @@
 //! Decides whether a majority has gone on without this member.
 //!
-//! A member is behind only while it hears of a follower that is in step and not behind itself. So some member always serves, and
-//! without a majority all do.
+//! A member is behind only while it hears of another one that serves: a follower that is in step, or a leader that has committed
+//! more than this member has applied. So some member always serves, and without a majority all do.
 
 use std::time::{Duration, Instant};
 
@@ -11,13 +11,15 @@ const IN_STEP_WITHIN: Duration = Duration::from_millis(2_500);
 const BEHIND_AFTER: Duration = Duration::from_secs(5);
 /// How long this member must have seen the majority work. After an election or a cut, it needs this time to catch up.
 const GRACE: Duration = Duration::from_secs(2);
-/// A member that is behind serves again when it has heard of no majority for this time. An election takes less.
-const NO_MAJORITY_AFTER: Duration = Duration::from_secs(5);
+/// A member that is behind serves again when it has heard of no majority in this many rounds, which take 5 s. An election takes
+/// less. Rounds are counted and not seconds, because a process that does not run hears nothing either.
+const NO_MAJORITY_ROUNDS: u32 = 10;
 /// How long a member that was behind must be in step before it serves again.
 const HOLD: Duration = Duration::from_secs(3);
 /// The same for a member that has come back less than [`RELAPSE_WITHIN`] ago, so that it does not flap.
 const HOLD_AFTER_RELAPSE: Duration = Duration::from_secs(15);
 const RELAPSE_WITHIN: Duration = Duration::from_secs(60);
+const REPORT_JITTER: Duration = Duration::from_millis(100);
 
 pub(super) struct Lag {
     started: Instant,
@@ -25,6 +27,8 @@ pub(super) struct Lag {
     own: Option<Period>,
     /// The same for the other followers.
     majority: Option<Period>,
+    /// The rounds since `majority` last grew.
+    silent_rounds: u32,
     /// While this member is behind: how long it must be in step.
     hold: Option<Duration>,
     returned_at: Option<Instant>,
@@ -58,6 +62,7 @@ impl Lag {
             started: now,
             own: None,
             majority: None,
+            silent_rounds: 0,
             hold: None,
             returned_at: None,
         }
@@ -84,8 +89,18 @@ impl Lag {
         });
     }
 
-    /// Records that another follower was in step at `at`.
+    /// Records that this member leads a majority, so that none can be ahead of it.
+    pub(super) fn leads(&mut self, now: Instant) {
+        self.was_in_step(now);
+        self.hold = None;
+    }
+
+    /// Records that a majority has worked at `at`.
     pub(super) fn majority_worked(&mut self, at: Instant) {
+        // A member reports the same moment again and again, and each report is under way for another time.
+        if self.majority.is_none_or(|majority| at > majority.last + REPORT_JITTER) {
+            self.silent_rounds = 0;
+        }
         Period::extend(&mut self.majority, at);
     }
 
@@ -105,9 +120,10 @@ impl Lag {
         self.hold.is_some()
     }
 
-    /// Decides whether this member is behind at `now`.
+    /// Decides whether this member is behind at `now`. Call it once in each round.
     pub(super) fn update(&mut self, now: Instant) {
         let Some(majority) = self.majority else { return };
+        self.silent_rounds = self.silent_rounds.saturating_add(1);
         match self.hold {
             None if now >= self.in_step_at().unwrap_or(self.started) + BEHIND_AFTER && majority.lasts(GRACE, now) => {
                 let is_relapse = self.returned_at.is_some_and(|at| now < at + RELAPSE_WITHIN);
@@ -116,7 +132,7 @@ impl Lag {
             Some(hold) if self.own.is_some_and(|own| own.lasts(hold, now)) => {
                 (self.hold, self.returned_at) = (None, Some(now));
             }
-            Some(_) if now >= majority.last + NO_MAJORITY_AFTER => self.hold = None,
+            Some(_) if self.silent_rounds > NO_MAJORITY_ROUNDS => self.hold = None,
             _ => {}
         }
     }
@@ -140,6 +156,8 @@ mod tests {
             if state != ' ' {
                 lag.majority_worked(now);
             }
+            // A second has two rounds.
+            lag.update(now);
             lag.update(now);
             if lag.is_behind() { 'B' } else { '.' }
         };
@@ -173,6 +191,17 @@ mod tests {
     fn a_member_that_falls_behind_again_waits_longer_before_it_serves() {
         let result = behind("=-----====-----=================");
         assert_eq!(result, ".....BBBB.....BBBBBBBBBBBBBBBB..");
+    }
+
+    #[test]
+    fn a_member_that_was_paused_does_not_take_that_for_the_loss_of_the_majority() {
+        let start = Clock::system().now();
+        let at = |seconds| start + Duration::from_secs(seconds);
+        let mut lag = Lag::new(start);
+        (1..=6).for_each(|second| lag.majority_worked(at(second)));
+        lag.update(at(6));
+        lag.update(at(60));
+        assert!(lag.is_behind());
     }
 
     #[test]

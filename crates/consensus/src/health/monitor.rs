@@ -108,7 +108,7 @@ impl Monitor {
         self.timers.record(late_by);
         self.peers.retain(|id, _| group.others().any(|(other, _)| other == *id));
         if self.leads_well(group) {
-            self.lag.was_in_step(group.now);
+            self.lag.leads(group.now);
         }
         self.lag.update(group.now);
         self.update_faults(group);
@@ -220,6 +220,10 @@ impl Monitor {
         let age = report.in_step_ms_ago.map(Duration::from_millis);
         if let Some(at) = age.and_then(|age| now.checked_sub(age)) {
             self.lag.majority_worked(at);
+        }
+        // The other followers can be too slow to be in step, and still store what this member lacks.
+        if report.committed.is_some_and(|committed| committed > self.progress.0) {
+            self.lag.majority_worked(now);
         }
         report.padding = bytes::Bytes::new();
         peer.report = Some((report, now));

@@ -101,6 +101,20 @@ async fn a_follower_that_can_call_nobody_is_behind_although_it_gets_all_entries(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_that_hears_only_the_leader_knows_that_it_lacks_entries() {
+    let cluster = on_faulty_disks(3).await;
+    let leader = cluster.leader().await;
+    let full = cluster.follower_of(leader);
+    let third = 6 - leader - full;
+    cluster.disks[&full].fill_up_after(ALMOST_FULL_BYTES);
+    // The third member stores all entries, but cannot probe the leader. So it is not in step either.
+    cluster.network.close(MemberId(third), MemberId(leader));
+    until_written(&cluster, leader, command("missed")).await;
+    until_behind(&cluster, full, true).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_with_a_full_disk_is_behind_but_serves_again_when_the_others_are_gone() {
     let mut cluster = on_faulty_disks(3).await;
     let full = cluster.follower().await;

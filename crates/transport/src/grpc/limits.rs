@@ -23,6 +23,6 @@ pub(super) const CONNECTION_AGE_MAX: Duration = Duration::from_secs(15 * 60);
 /// messages have at most 1 MiB; the largest is a Raft entry with one command of 15 MiB.
 pub const BODY_BYTES_MAX: usize = 16 << 20;
 /// Open calls on one connection; further calls wait at the caller. A call whose answer nobody reads uses about 1,300
-/// bytes until its connection ends, so all unidentified connections together use at most 42 MiB. A member opens five
+/// bytes until its connection ends, so all unidentified connections together use at most 42 MiB. A member opens six
 /// connections.
 pub(super) const CALLS_PER_CONNECTION_MAX: u32 = 256;
