@@ -33,7 +33,7 @@ EXPOSE 8848/tcp 9848/tcp 9849/tcp 8848/udp
 ENV MUSTER_DATA_DIR=/var/lib/muster MUSTER_LISTEN=0.0.0.0:8848
 HEALTHCHECK --interval=5s --timeout=3s --start-period=30s \
     CMD curl -fsS http://127.0.0.1:8848/health/live > /dev/null || exit 1
-# On SIGTERM the node hands over its clients and stops. Docker kills it after 10 s, so use `docker run --stop-timeout 40`.
+# On SIGTERM the node hands over its clients and stops. Docker kills it after 10 s, so use `docker run --stop-timeout 60`.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["/usr/local/bin/muster"]
 CMD ["server"]

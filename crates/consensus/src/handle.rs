@@ -107,6 +107,11 @@ impl Consensus {
         !status.disputed && status.fatal.is_none()
     }
 
+    /// Returns [`Health::is_behind`](crate::Health::is_behind). Much cheaper than [`Consensus::status`].
+    pub fn is_behind(&self) -> bool {
+        self.node.monitor.lock().is_behind()
+    }
+
     /// Syncs the log, so that [`Status::health`] names a slow disk also while nothing is written.
     pub async fn check_disk(&self, deadline: Instant) {
         self.node.check_disk(deadline).await;

@@ -54,6 +54,9 @@ pub(crate) async fn run(node: Arc<Node>) {
             tracing::warn!(reason = ?hand_over.reason, "the other members would lead better; handing over the raft leadership");
             under_way.push(Box::pin(node.hand_over(hand_over.successors)));
         }
+        if node.syncs.needs_check() {
+            under_way.push(Box::pin(node.check_disk(group.now + PROBE_WITHIN)));
+        }
         if health != published {
             publish(&published, &health);
             published = health;

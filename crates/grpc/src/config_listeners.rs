@@ -160,6 +160,7 @@ impl Session {
                     notifications.repeat(again).await?;
                 }
                 changed = self.listener.changed() => {
+                    self.store.naming().until_current().await;
                     for key in changed {
                         if let Some(members) = self.members(&key) {
                             notifications.send(key, members).await?;

@@ -190,7 +190,14 @@ impl Guard {
         }
         match routed {
             Ok(route) => {
-                let handled = self.handle(route, request).await;
+                let handled = self.handle(route, request).await.map_err(|failure| {
+                    // Another node may accept the login. Only the console asks for a new one.
+                    let is_doubtful = failure.denial().is_some() && api.login != Login::Session;
+                    is_doubtful
+                        .then(|| self.state.check_current().err())
+                        .flatten()
+                        .unwrap_or(failure)
+                });
                 handled.unwrap_or_else(|failure| match failure.denial() {
                     Some(reason) => (api.dialect.deny)(&reason, &self.asked(head)),
                     None => self.refuse(api, head, failure),

@@ -55,9 +55,16 @@ pub(crate) async fn ask<T: DeserializeOwned>(node: &Node, member: MemberId, ques
     serde_json::from_slice(&answer).map_err(Error::failed)?
 }
 
-/// Asks the other members that serve clients, and joins their lists.
+/// Asks the other members that have clients, and joins their lists. A member that is behind keeps those that cannot move.
 pub(crate) async fn ask_others<T: DeserializeOwned>(node: &Node, question: Question) -> Result<Vec<T>, Error> {
-    let others = node.serving().into_iter().filter(|member| *member != node.id());
+    let view = node.parts.naming.membership().view();
+    let with_clients = view
+        .members
+        .iter()
+        .filter(|seen| seen.alive && (seen.ready || seen.is_behind));
+    let others = with_clients
+        .map(|seen| seen.member.id)
+        .filter(|member| *member != view.local);
     let asking: Vec<_> = others.map(|member| ask::<Vec<T>>(node, member, &question)).collect();
     let lists: Result<Vec<_>, _> = join_all(asking).await.into_iter().collect();
     Ok(lists?.into_iter().flatten().collect())

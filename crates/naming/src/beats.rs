@@ -79,6 +79,10 @@ impl Naming {
             }),
             ephemeral::Beat::Unknown => {
                 let interval = own_interval(&instance.metadata).unwrap_or_else(|| self.default_interval());
+                // The permission may be an old one. The client registers again, at another node.
+                if self.is_behind() {
+                    return Ok(BeatAnswer::Unknown { interval });
+                }
                 match self.config().check_beat(&instance) {
                     // Too long to be stored. The client registers again, and that answer says why it fails.
                     Err(Error::MetadataTooLong { .. }) => return Ok(BeatAnswer::Unknown { interval }),

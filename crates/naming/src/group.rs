@@ -12,6 +12,10 @@ pub type MemberChange<'a, T> = Pin<Box<dyn Future<Output = Result<T, MemberChang
 /// The Raft group: its status and its members. [`Consensus`] implements it; tests use a stand-in without Raft.
 pub trait RaftGroup: Send + Sync + 'static {
     fn status(&self) -> Status;
+    /// See [`Consensus::is_behind`].
+    fn is_behind(&self) -> bool {
+        self.status().health.is_behind
+    }
     /// See [`Consensus::check_disk`].
     fn check_disk(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
     /// See [`Consensus::add_member`].
@@ -25,6 +29,10 @@ pub trait RaftGroup: Send + Sync + 'static {
 impl RaftGroup for Consensus {
     fn status(&self) -> Status {
         self.status()
+    }
+
+    fn is_behind(&self) -> bool {
+        self.is_behind()
     }
 
     fn check_disk(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {

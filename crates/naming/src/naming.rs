@@ -15,9 +15,12 @@ use muster_model::{InstanceKey, NamespaceId, Resource, ServiceKey, ServiceSnapsh
 use muster_push::{Push, Subscribed, SubscriptionInfo, SubscriptionKey};
 use muster_runtime::{Shutdown, Tasks};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Committed entries that may wait to be applied before readiness mentions them: one second of writes at full load.
 const BEHIND_MAX: u64 = 10_000;
+/// How often a waiting stream checks whether this node is still behind.
+const BEHIND_CHECK_EVERY: Duration = Duration::from_millis(500);
 
 /// The naming service of this node. Cheap to clone.
 #[derive(Clone)]
@@ -276,7 +279,15 @@ impl Naming {
 
     /// Whether a majority has gone on without this node, so that its persistent data and its permissions can be old.
     pub fn is_behind(&self) -> bool {
-        self.raft_status().health.is_behind
+        self.consensus().is_behind()
+    }
+
+    /// Waits until this node is not behind. A stream calls it before it checks permissions, and sends something.
+    pub async fn until_current(&self) {
+        while self.is_behind() {
+            // Boxed, because it is rare.
+            Box::pin(tokio::time::sleep(BEHIND_CHECK_EVERY)).await;
+        }
     }
 
     /// Says whom this node waits for while it belongs to no Raft group.

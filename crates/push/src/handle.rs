@@ -35,7 +35,7 @@ struct Inner {
     other_address_logged: AtomicBool,
 }
 
-/// Conditions for pushing. Both must be true.
+/// Conditions for pushing.
 #[derive(Clone, Copy)]
 struct Gate {
     open: bool,

@@ -66,11 +66,25 @@ async fn a_node_that_is_behind_says_why_and_takes_beats_but_no_registrations() {
         0
     );
     assert_eq!(rig.call("POST", &light).await.status, 503);
+    let full = "serviceName=orders&beat=%7B%22ip%22:%2210.0.0.2%22,%22port%22:80%7D";
+    let beat = rig.call("PUT", &format!("/v1/ns/instance/beat?{full}")).await;
+    assert_eq!(beat.json()["code"], 20_404);
+    assert_eq!(rig.bed.naming.counts().instances, 1);
 
     let status = rig.call("GET", "/v3/admin/muster/cluster").await.json();
     assert_eq!(status["faults"][0]["cause"], "disk_full");
     let nodes = rig.call("GET", "/ui/nodes").await;
     assert!(nodes.body.contains("disk is almost full"), "{}", nodes.body);
+}
+
+#[tokio::test]
+async fn a_node_that_is_behind_sends_a_login_that_it_does_not_know_to_another_node() {
+    let rig = Rig::enforced().await;
+    fall_behind(&rig);
+    let login = rig.form("POST", "/v1/auth/login", "username=new&password=secret").await;
+    assert_eq!(login.status, 503, "{}", login.body);
+    let beat = "/nacos/v1/ns/instance/beat?serviceName=orders&ip=10.0.0.1&port=80";
+    assert_eq!(ask(&rig, "PUT", beat, &bearer("unknown")).await.status, 503);
 }
 
 #[tokio::test]

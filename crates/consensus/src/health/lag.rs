@@ -1,7 +1,7 @@
 //! Decides whether a majority has gone on without this member.
 //!
 //! A member is behind only while it hears of another one that serves: a follower that is in step, or a leader that has committed
-//! more than this member has applied. So some member always serves, and without a majority all do.
+//! more than this member has applied. So a fault never makes all members behind, and without a majority all serve.
 
 use std::time::{Duration, Instant};
 
@@ -104,6 +104,11 @@ impl Lag {
         Period::extend(&mut self.majority, at);
     }
 
+    /// Records that a leader serves, although nothing shows that a majority goes on. That only keeps this member behind.
+    pub(super) fn leader_works(&mut self) {
+        self.silent_rounds = 0;
+    }
+
     pub(super) fn in_step_at(&self) -> Option<Instant> {
         self.own.map(|own| own.last)
     }
@@ -191,6 +196,21 @@ mod tests {
     fn a_member_that_falls_behind_again_waits_longer_before_it_serves() {
         let result = behind("=-----====-----=================");
         assert_eq!(result, ".....BBBB.....BBBBBBBBBBBBBBBB..");
+    }
+
+    #[test]
+    fn a_member_stays_behind_between_writes_while_a_leader_serves() {
+        let start = Clock::system().now();
+        let mut lag = Lag::new(start);
+        for second in 1..=60 {
+            let now = start + Duration::from_secs(second);
+            if second <= 6 {
+                lag.majority_worked(now);
+            }
+            lag.leader_works();
+            lag.update(now);
+        }
+        assert!(lag.is_behind());
     }
 
     #[test]

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 /// A disk is slow if the log waits this long for it.
 const SLOW_SYNC: Duration = Duration::from_secs(1);
-/// How long a slow sync counts if no other one follows.
-const SLOW_SYNC_KEPT: Duration = Duration::from_secs(60);
+/// A slow disk is tried again if nothing was written for this time.
+const CHECK_AFTER: Duration = Duration::from_secs(3);
 /// A timer is late after this time. A process that has used up its CPU limit waits for up to 100 ms.
 const LATE_TIMER: Duration = Duration::from_millis(50);
 /// The number of timers that are remembered: those of 10 s.
@@ -62,8 +62,13 @@ impl SyncTimer {
 
     pub(crate) fn is_slow(&self) -> bool {
         let (now, syncs) = (self.clock.now(), self.syncs.lock());
-        syncs.waiting_since.is_some_and(|since| now >= since + SLOW_SYNC)
-            || syncs.slow_at.is_some_and(|at| now < at + SLOW_SYNC_KEPT)
+        syncs.waiting_since.is_some_and(|since| now >= since + SLOW_SYNC) || syncs.slow_at.is_some()
+    }
+
+    /// Whether the last sync was slow, and no write will show soon that the disk is quick again.
+    pub(crate) fn needs_check(&self) -> bool {
+        let (now, syncs) = (self.clock.now(), self.syncs.lock());
+        syncs.waiting == 0 && syncs.slow_at.is_some_and(|at| now >= at + CHECK_AFTER)
     }
 }
 
@@ -97,7 +102,9 @@ mod tests {
         tokio::time::advance(SLOW_SYNC).await;
         assert!(timer.is_slow());
         end(Ok(()));
-        assert!(timer.is_slow());
+        assert!(timer.is_slow() && !timer.needs_check());
+        tokio::time::advance(CHECK_AFTER).await;
+        assert!(timer.is_slow() && timer.needs_check());
         timer.timed(Box::new(drop))(Ok(()));
         assert!(!timer.is_slow());
     }

@@ -102,6 +102,10 @@ impl Monitor {
         }
     }
 
+    pub(crate) fn is_behind(&self) -> bool {
+        self.lag.is_behind()
+    }
+
     /// Begins a round, whose timer was late by `late_by`. Returns the probes to send.
     pub(crate) fn begin_round(&mut self, group: &Group, late_by: Duration) -> Vec<(MemberId, Size)> {
         self.rounds += 1;
@@ -221,9 +225,11 @@ impl Monitor {
         if let Some(at) = age.and_then(|age| now.checked_sub(age)) {
             self.lag.majority_worked(at);
         }
-        // The other followers can be too slow to be in step, and still store what this member lacks.
-        if report.committed.is_some_and(|committed| committed > self.progress.0) {
-            self.lag.majority_worked(now);
+        match report.committed {
+            // The other followers can be too slow to be in step, and still store what this member lacks.
+            Some(committed) if committed > self.progress.0 => self.lag.majority_worked(now),
+            Some(_) => self.lag.leader_works(),
+            None => {}
         }
         report.padding = bytes::Bytes::new();
         peer.report = Some((report, now));

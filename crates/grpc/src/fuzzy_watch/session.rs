@@ -115,6 +115,7 @@ impl<S: Source> Session<S> {
     /// Compares all keys with what the client knows, and sends the difference. To the client, a key that it may not
     /// read any more is a deleted one.
     async fn resync(&mut self) -> Result<(), Gone> {
+        self.until_current().await;
         let (source, context) = (&self.source, &self.context);
         let matching = |pattern: &FuzzyPattern| source.matching(context, pattern).unwrap_or_default();
         for sync in self.state.resync(matching) {
@@ -157,6 +158,15 @@ impl<S: Source> Session<S> {
         }
     }
 
+    /// Waits while the node is behind, because the rights of the watcher may have ended.
+    async fn until_current(&mut self) {
+        let naming = self.source.naming();
+        if naming.is_behind() {
+            naming.until_current().await;
+            naming.renew_rights(&mut self.context);
+        }
+    }
+
     fn matching(&self, pattern: &FuzzyPattern) -> Vec<S::Key> {
         self.source.matching(&self.context, pattern).unwrap_or_default()
     }
@@ -180,6 +190,7 @@ impl<S: Source> Session<S> {
     }
 
     async fn send_change(&mut self, key: &S::Key, exists: bool) -> Result<(), Gone> {
+        self.until_current().await;
         if (!exists || self.source.shows(&self.context, key)) && self.state.apply(key, exists) {
             self.changes.send(key.clone(), key.change_members(exists)).await?;
         }

@@ -13,7 +13,12 @@ pub(super) async fn login(call: &Call<'_>) -> Result<Reply, Failure> {
     let is_person = PERSON.truth(&call.form)?.unwrap_or(false);
     let (auth, source) = (call.auth()?, call.peer.ip());
     let login = auth.login(user, password, source, call.context.deadline);
-    let Session { token, ttl, is_admin } = login.await?;
+    let login = login.await;
+    if login.is_err() {
+        // A node that is behind may not know a new user or password.
+        call.state.check_current()?;
+    }
+    let Session { token, ttl, is_admin } = login?;
     if is_person && token != NO_TOKEN {
         auth.record_session(user, source, "log in", "command line");
     }

@@ -186,11 +186,16 @@ impl Running {
         let clock = self.prober.model.hybrid.clock().clone();
         let now = clock.now();
         let view = self.prober.membership.view();
+        // Its settings of checks can be old, and the others have taken over.
+        let is_behind = view
+            .members
+            .iter()
+            .any(|seen| seen.member.id == view.local && seen.is_behind);
         for _ in 0..probes_max.saturating_sub(self.probing).min(STEPS_PER_TURN) {
             let Some((id, target)) = self.schedule.pop_due(now) else {
                 return;
             };
-            if view.responsible_for(&ClientId::of_address(&target.instance)) != Responsibility::Here {
+            if is_behind || view.responsible_for(&ClientId::of_address(&target.instance)) != Responsibility::Here {
                 self.schedule.skipped(id, now);
                 continue;
             }

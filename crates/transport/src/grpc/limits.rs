@@ -6,7 +6,7 @@ use std::time::Duration;
 pub const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(1_000);
 /// How long a ping may take before the connection is closed.
 pub const KEEPALIVE_TIMEOUT: Duration = Duration::from_millis(1_500);
-/// How long it may take to open a connection. With TLS and the proof of membership, that needs four round trips.
+/// How long it may take to open a connection. With TLS it takes two round trips, and a second more if its first packet is lost.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(2_000);
 /// The age at which a member replaces a connection by a new one. So both ends prove again that they are members, with
 /// their current keys.

@@ -85,6 +85,21 @@ async fn a_watch_gets_all_services_then_the_end_of_the_list_and_then_changes() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_node_that_is_behind_tells_a_watch_nothing_until_it_knows_the_current_rights() {
+    let rig = Rig::start();
+    let (one, mut asked) = rig.connect(1);
+    ok(&rig, &one, &watch("public>>g>>*", &[], true)).await;
+    assert_eq!(next(&mut asked).await.0, SYNC);
+    rig.bed.set_status(|status| status.health.is_behind = true);
+    register(&rig, "g", "a").await;
+    tokio::time::timeout(Duration::from_secs(10), asked.recv())
+        .await
+        .unwrap_err();
+    rig.bed.set_status(|status| status.health.is_behind = false);
+    assert_eq!(next(&mut asked).await.1["serviceKey"], "public@@g@@a");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_renewed_watch_gets_the_difference_and_a_cancelled_one_nothing() {
     let rig = Rig::start();
     let (one, mut asked) = rig.connect(1);
