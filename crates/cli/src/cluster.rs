@@ -13,7 +13,7 @@ pub(crate) async fn run(command: ClusterCommand, client: &Client, output: &mut O
             let status = client.cluster_status().await?;
             output.show(&status, show)?;
             // Scripts see it by the exit code.
-            ensure!(status.leader.is_some(), "the cluster has no leader");
+            ensure!(status.leader.is_some(), "node {} knows no leader", status.local);
             Ok(())
         }
         ClusterCommand::Add { member } => {
@@ -75,7 +75,7 @@ fn show(status: &ClusterStatus, output: &mut Output) -> anyhow::Result<()> {
         }
     }
     if !status.quorum {
-        output.line("this node cannot reach a majority: it answers queries, but does not change the health of instances or remove any")?;
+        output.line("this node cannot reach a majority, so it does not change the health of instances or remove any; the others may work, so ask them too")?;
     }
     if let Some(fatal) = &status.fatal {
         output.line(&format!("this node has left the Raft group: {fatal}"))?;

@@ -8,6 +8,8 @@ use std::fmt;
 pub struct Health {
     /// Whether a majority has gone on without this member for 5 s. Then it must not serve.
     pub is_behind: bool,
+    /// Whether it is behind only because it has caught up too short a time ago.
+    pub is_returning: bool,
     pub faults: Vec<Fault>,
 }
 

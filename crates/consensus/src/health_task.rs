@@ -45,7 +45,7 @@ pub(crate) async fn run(node: Arc<Node>) {
         let (probes, hand_over, health) = {
             let mut monitor = node.monitor.lock();
             let probes = monitor.begin_round(&group, due.elapsed());
-            (probes, monitor.hand_over(&group), monitor.health())
+            (probes, monitor.hand_over(&group), monitor.health(group.now))
         };
         for (to, size) in probes {
             under_way.push(Box::pin(node.send_probe(to, size)));
@@ -91,8 +91,7 @@ fn publish(before: &Health, now: &Health) {
         let (cause, peer) = labels(fault);
         if !now.faults.iter().any(|other| labels(other) == labels(fault)) {
             tracing::info!(cause, peer, "a fault has ended");
-            // It exists, unless a test runs several members in one process.
-            let _ = metrics::FAULTS.remove_label_values(&[cause, &peer]);
+            metrics::FAULTS.with_label_values(&[cause, &peer]).set(0);
         }
     }
     for fault in &now.faults {

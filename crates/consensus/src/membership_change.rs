@@ -290,6 +290,27 @@ impl Node {
         }
     }
 
+    /// Hands the leadership to the voter that a caller has named, if it can lead. A transfer that fails deposes this leader all the same.
+    pub(crate) async fn transfer_to_named(&self, to: u64, deadline: Instant) -> Outcome {
+        // A new leader has not heard of every member yet.
+        let until = deadline.min(self.clock.now() + self.silence_max());
+        let answers = |metrics: &Metrics| !voters(metrics).contains(&to) || self.is_alive(metrics, to);
+        if !self.wait_until(until, answers).await {
+            return Outcome::Refused(format!("nothing was changed, because member {to} does not answer"));
+        }
+        if !self.space.has_space(to) {
+            return Outcome::Refused(format!(
+                "nothing was changed, because the disk of member {to} is almost full"
+            ));
+        }
+        match self.transfer_leader(Some(to), deadline).await {
+            Outcome::Member(other) if other != to => Outcome::Refused(format!(
+                "member {to} has not taken over the leadership, and member {other} leads"
+            )),
+            outcome => outcome,
+        }
+    }
+
     /// Hands the leadership to the one of `successors` that is alive and has the longest log.
     pub(crate) async fn hand_over(&self, successors: Vec<u64>) {
         let metrics = current(&self.raft);

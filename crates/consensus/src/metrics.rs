@@ -1,5 +1,6 @@
 //! Metrics of consensus. A process has one group.
 
+use crate::fault::Fault;
 use muster_runtime::metric;
 use prometheus::{
     IntCounter, IntCounterVec, IntGauge, IntGaugeVec, register_int_counter, register_int_counter_vec,
@@ -92,6 +93,9 @@ pub fn register() {
         "stopped",
     ] {
         PROPOSALS.with_label_values(&[outcome]);
+    }
+    for fault in [Fault::DiskFull, Fault::SlowDisk, Fault::Starved] {
+        FAULTS.with_label_values(&[fault.cause(), ""]);
     }
     for outcome in ["confirmed", "unknown", "different"] {
         STATE_CHECKS.with_label_values(&[outcome]);

@@ -92,7 +92,7 @@ impl Node {
         let vote = (metrics.vote.leader_id.term, metrics.vote.leader_id.node_id);
         status.disputed = self.is_disputed.load(Ordering::Acquire) || self.guard.refused_leader() >= Some(vote);
         status.diverged_states = self.guard.kept();
-        status.health = self.monitor.lock().health();
+        status.health = self.monitor.lock().health(self.clock.now());
         let followers = metrics.replication.iter().flat_map(BTreeMap::keys);
         status.levels = self.levels.status(followers.map(|id| MemberId(*id)));
         if self.is_removed.load(Ordering::Acquire) {

@@ -99,7 +99,8 @@ impl Node {
             Operation::AddMember(node) => self.add(node, true, deadline).await,
             Operation::MoveMember(node) => self.add(node, false, deadline).await,
             Operation::RemoveMember(member) => self.remove(member.id, deadline).await,
-            Operation::TransferLeader(to) => self.transfer_leader((to.id != 0).then_some(to.id), deadline).await,
+            Operation::TransferLeader(to) if to.id == 0 => self.transfer_leader(None, deadline).await,
+            Operation::TransferLeader(to) => self.transfer_to_named(to.id, deadline).await,
             Operation::Readmit(readmit) => self.readmit(readmit, deadline).await,
             Operation::CheckMembership(()) => self.is_member(from, deadline).await,
         };

@@ -90,6 +90,10 @@ const REASONS: &[(&str, &str)] = &[
         "该节点曾与集群数据不一致，已重新加载；留存的数据中可能有丢失的写入",
     ),
     ("this node is behind", "该节点已落后于多数成员，暂不提供服务"),
+    (
+        "this node has caught up",
+        "该节点已追上，确认稳定后（最多 15 秒）恢复服务",
+    ),
     ("the disk is almost full", "磁盘空间即将耗尽"),
     ("more than a second for a sync", "磁盘同步耗时超过 1 秒"),
     ("too little CPU time", "进程获得的 CPU 时间不足"),

@@ -199,7 +199,7 @@ texts! {
     lag_is "Committed changes that the node has not applied yet" "已提交但该节点尚未应用的变更数"
     skew "Clock" "时钟偏差"
     skew_is "How far its clock is ahead of the clock of this node" "相对本节点时钟的偏差"
-    no_quorum "This node cannot reach a majority: it answers queries, but does not change the health of instances or remove any." "本节点无法连接到多数节点：仍可查询，但不会改变实例健康状态，也不会移除实例。"
+    no_quorum "This node cannot reach a majority, so it does not change the health of instances or remove any. The others may work, so look at them too." "本节点无法连接多数成员，因此不会更改实例的健康状态或摘除实例。其他节点可能工作正常，请一并查看。"
     make_leader "Make leader" "设为 Leader"
     make_leader_ask "Make leader…" "设为 Leader…"
     make_leader_is "Persistent changes wait for some milliseconds while the leadership moves. Nothing is lost." "转移期间持久化写入会等待几毫秒，不会丢失数据。"

@@ -298,6 +298,7 @@ mod tests {
     #[test]
     fn the_others_take_over_the_clients_of_a_member_that_is_behind() {
         let (mut detector, start) = detector(2);
+        detector.set_members(vec![member(1), member(2)], start);
         let mut view_after = |behind| {
             let ping = Ping { behind, ..ping(&[1]) };
             detector.record_answer(MemberId(2), &ping, 0, start);

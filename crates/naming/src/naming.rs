@@ -250,7 +250,10 @@ impl Naming {
         }
         let is_behind = status.health.is_behind && not_ready.is_empty();
         if status.health.is_behind {
-            not_ready.push("this node is behind: a majority has gone on without it".to_owned());
+            not_ready.push(match status.health.is_returning {
+                true => "this node has caught up, and waits for up to 15 s to see whether that lasts".to_owned(),
+                false => "this node is behind: a majority has gone on without it".to_owned(),
+            });
         }
         let ready = not_ready.is_empty();
         let mut reasons = not_ready;

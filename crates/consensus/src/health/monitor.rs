@@ -95,9 +95,10 @@ impl Monitor {
         }
     }
 
-    pub(crate) fn health(&self) -> Health {
+    pub(crate) fn health(&self, now: Instant) -> Health {
         Health {
             is_behind: self.lag.is_behind(),
+            is_returning: self.lag.is_behind() && self.lag.is_in_step(now),
             faults: self.faults.clone(),
         }
     }

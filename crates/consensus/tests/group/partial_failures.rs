@@ -101,6 +101,21 @@ async fn a_follower_that_can_call_nobody_is_behind_although_it_gets_all_entries(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_leadership_is_not_transferred_to_a_member_that_does_not_answer() {
+    let cluster = Cluster::started(3).await;
+    let leader = cluster.leader().await;
+    let cut_off = cluster.follower_of(leader);
+    others(cut_off).for_each(|id| cluster.network.close(MemberId(id), MemberId(cut_off)));
+    until_behind(&cluster, cut_off, true).await;
+    let transfer = cluster
+        .node(leader)
+        .transfer_leader(Some(MemberId(cut_off)), cluster.soon());
+    let refused = transfer.await.unwrap_err().to_string();
+    assert!(refused.contains("nothing was changed"), "{refused}");
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_that_hears_only_the_leader_knows_that_it_lacks_entries() {
     let cluster = on_faulty_disks(3).await;
     let leader = cluster.leader().await;

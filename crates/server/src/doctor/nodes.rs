@@ -37,7 +37,8 @@ struct Told {
 /// Returns a sentence for each problem, and one about the feature level if a node reports it.
 pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<String>, Option<String>)> {
     let client = connection.client()?;
-    let members = client.cluster_status().await?.members;
+    let ClusterStatus { local, members, .. } = client.cluster_status().await?;
+    let is_member = members.iter().any(|member| member.id == local);
     let nodes = join_all(members.into_iter().map(async |member| {
         Node {
             id: member.id,
@@ -56,6 +57,11 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let client = ready.map_or(Ok(client), |node| connection.client_of_member(&node.address))?;
     let now_ms = Clock::system().wall_ms();
     let mut found = problems(&nodes, now_ms / 1_000);
+    if !is_member {
+        found.push(format!(
+            "node {local}, which you have asked, is not a member of the cluster: stop it, or add it"
+        ));
+    }
     let switches = switches::examine(&client).await;
     found.extend(switches.unwrap_or_else(|error| vec![format!("the switches cannot be examined: {error:#}")]));
     let disabled = disabled::examine(&client, now_ms).await;
@@ -93,6 +99,11 @@ fn parse(text: &str) -> BTreeMap<String, f64> {
 fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
     let mut problems = Vec::new();
     let answers: Vec<_> = nodes.iter().filter_map(|node| node.told.as_ref().ok()).collect();
+    problems.extend(common_end(&answers, nodes).map(|id| {
+        format!(
+            "all links with a fault lead to member {id}: begin with its machine, and its firewall in both directions"
+        )
+    }));
     if let Some(first) = answers.first()
         && answers.iter().all(|told| told.status.leader.is_none())
     {
@@ -107,6 +118,16 @@ fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
              reach each other at {}",
             addresses.join(", ")
         ));
+        let newest = answers.iter().map(|told| told.status.applied_index).max();
+        let old = answers
+            .iter()
+            .filter(|told| told.status.ready && Some(told.status.applied_index) < newest);
+        problems.extend(old.map(|told| {
+            format!(
+                "member {} serves older data and permissions than another one: stop it if the leader does not come back soon",
+                told.status.local
+            )
+        }));
     } else {
         problems.extend(answers.iter().filter_map(|told| {
             let error = told.write_error.as_ref()?;
@@ -156,6 +177,23 @@ fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
     problems
 }
 
+/// Returns the member that is at one end of all links with a fault, if there are several such links.
+fn common_end(answers: &[&Told], nodes: &[Node]) -> Option<u64> {
+    let links_of = |told: &&Told| -> Vec<BTreeSet<u64>> {
+        let faults = told
+            .status
+            .faults
+            .iter()
+            .filter(|fault| !is_named_elsewhere(fault, nodes));
+        faults
+            .filter_map(|fault| Some([told.status.local, fault.peer?].into()))
+            .collect()
+    };
+    let links: BTreeSet<_> = answers.iter().flat_map(links_of).collect();
+    let mut ends = links.first().filter(|_| links.len() > 1)?.iter().copied();
+    ends.find(|end| links.iter().all(|link| link.contains(end)))
+}
+
 /// Whether another sentence names `fault`: that about a full disk, or that about a member which is down.
 fn is_named_elsewhere(fault: &Fault, nodes: &[Node]) -> bool {
     let is_down = |node: &Node| Some(node.id) == fault.peer && !node.is_alive && node.told.is_err();
@@ -189,10 +227,11 @@ fn of_node(id: u64, Told { status, metrics, .. }: &Told, now_seconds: u64) -> Ve
     );
     let own = status.members.iter().find(|member| member.id == id);
     let address = own.map_or("its port for members", |member| &member.peer_address);
+    let effect = if status.ready { ", and may serve old data" } else { "" };
     add(
         !status.quorum,
         format!(
-            "member {id} does not reach a majority of the members: check its network, and that the others reach {address}"
+            "member {id} does not reach a majority of the members{effect}: check its calls to them, and theirs to {address}"
         ),
     );
     for outdated in status.feature_level.iter().flat_map(|level| &level.outdated_members) {
@@ -321,6 +360,27 @@ mod tests {
         let found = problems(&[cut_off], 0);
         assert!(
             found.len() == 2 && found.iter().all(|problem| problem.contains("a:7777")),
+            "{found:?}"
+        );
+    }
+
+    #[test]
+    fn the_member_at_which_all_faulty_links_end_is_named_first() {
+        let with_fault = |id| node(id, |told| told.status.faults = vec![fault(2)]);
+        let found = problems(&[with_fault(1), node(2, |_| {}), with_fault(3)], 0);
+        assert!(found.len() == 3 && found[0].contains("lead to member 2"), "{found:?}");
+    }
+
+    #[test]
+    fn without_a_leader_a_member_that_serves_older_data_is_named() {
+        let at = |id, index| {
+            node(id, |told| {
+                (told.status.leader, told.status.applied_index) = (None, index)
+            })
+        };
+        let found = problems(&[at(1, 9), at(2, 8)], 0);
+        assert!(
+            found.len() == 2 && found[1].contains("member 2 serves older data"),
             "{found:?}"
         );
     }
