@@ -13,6 +13,7 @@
 
 pub(crate) mod capacity;
 pub(crate) mod connection_leases;
+mod delayed_releases;
 pub(crate) mod digest;
 pub(crate) mod lease;
 mod listing;
@@ -30,10 +31,10 @@ mod tombstones;
 use crate::error::Error;
 use crate::time::{MonotonicMs, ms};
 use capacity::Capacity;
+use delayed_releases::DelayedReleases;
 use digest::{LEAVES, Leaf, leaf_of, minute_of};
 use lease::{Lease, lease_timings};
 use listing::Listings;
-use moves::DelayedReleases;
 use muster_membership::View;
 use muster_model::{
     BeatTimings, ChangeCause, ClientId, Instance, InstanceChange, InstanceKey, MemberId, Replaced, ServiceKey, Stamp,

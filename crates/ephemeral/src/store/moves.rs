@@ -4,30 +4,9 @@
 //! change twice. They close the connection in between, usually after they have registered over it. So its end is not taken for a
 //! departure before the client had the time to register elsewhere.
 
-use super::record::{InstanceState, Record, Release, Version};
+use super::record::{InstanceState, Record, Release};
 use super::{Applied, Store};
 use crate::time::MonotonicMs;
-use parking_lot::Mutex;
-use std::collections::HashMap;
-
-/// The registrations that are released later, and when. By key hash, so an instance has one entry at most.
-#[derive(Default)]
-pub(super) struct DelayedReleases(Mutex<HashMap<u64, (Version, MonotonicMs)>>);
-
-impl DelayedReleases {
-    pub(super) fn add(&self, hash: u64, registration: Version, due: MonotonicMs) {
-        self.0.lock().insert(hash, (registration, due));
-    }
-
-    fn take_due(&self, now: MonotonicMs) -> Vec<(u64, (Version, MonotonicMs))> {
-        let mut delayed = self.0.lock();
-        let due = delayed.extract_if(|_, (_, due)| *due <= now).collect();
-        if delayed.is_empty() {
-            delayed.shrink_to_fit();
-        }
-        due
-    }
-}
 
 impl Store {
     /// Whether the lease of an instance is a connection to another member, or one that has ended. A client that registers it has moved.
