@@ -102,8 +102,8 @@ impl fmt::Display for Fault {
             ),
             LinkFault::Far { round_trip_ms } => write!(
                 f,
-                "a round trip to member {member} at {address} takes {round_trip_ms} ms: check the network; writes need less \
-                 than 300 ms"
+                "a round trip to member {member} at {address} takes {round_trip_ms} ms: check the network; the default \
+                 settings work up to 300 ms"
             ),
         }
     }

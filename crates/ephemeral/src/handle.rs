@@ -254,6 +254,11 @@ impl Ephemeral {
         self.node.store.digest()
     }
 
+    /// Whether the beats that this node takes reach no other member, so that the others will remove their instances.
+    pub fn are_beat_reports_failing(&self) -> bool {
+        crate::replication::beats::are_reports_failing(&self.node)
+    }
+
     /// Returns the time since this member and another one were last found to have the same instances. They compare them every two
     /// seconds. `None` if it is not another member.
     pub fn last_equal(&self, member: MemberId) -> Option<Duration> {

@@ -112,7 +112,7 @@ fn status(failure: &Failure) -> StatusCode {
             StatusCode::GATEWAY_TIMEOUT
         }
         // Clients then ask another node.
-        Failure::Naming(Error::Full(_) | Error::Consensus(_)) | Failure::Unavailable { .. } => {
+        Failure::Naming(Error::Full(_) | Error::BeatNotShared | Error::Consensus(_)) | Failure::Unavailable { .. } => {
             StatusCode::SERVICE_UNAVAILABLE
         }
         Failure::NotOffered(_) => StatusCode::NOT_IMPLEMENTED,

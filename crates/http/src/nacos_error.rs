@@ -71,7 +71,7 @@ pub fn describe(error: &Error) -> (StatusCode, Code, String) {
             format!("namespaceId [ {id} ] not exist"),
         ),
         Error::BadNamespace(_) => (bad, Code::IllegalNamespace, error.to_string()),
-        Error::Full(_) => (StatusCode::SERVICE_UNAVAILABLE, Code::Server, error.to_string()),
+        Error::Full(_) | Error::BeatNotShared => (StatusCode::SERVICE_UNAVAILABLE, Code::Server, error.to_string()),
         Error::Consensus(propose) => (propose_status(propose), Code::Server, propose.to_string()),
         Error::Internal(_) => {
             tracing::error!(%error, "a request failed");

@@ -57,7 +57,7 @@ fn failed(error: &Error) -> Reply {
     let (status, _, text) = nacos_error::describe(error);
     match error {
         Error::MetadataTooLong { chars_max, .. } => refused(&metadata_too_long(*chars_max)),
-        Error::Full(_) | Error::Consensus(_) | Error::Internal(_) => caused(status, &text),
+        Error::Full(_) | Error::BeatNotShared | Error::Consensus(_) | Error::Internal(_) => caused(status, &text),
         _ => Reply::text(status, text),
     }
 }

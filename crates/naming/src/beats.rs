@@ -47,7 +47,8 @@ impl Naming {
     /// instance is unknown, the answer is [`BeatAnswer::Unknown`], because a beat never writes to the Raft log.
     ///
     /// # Errors
-    /// [`Error::Denied`]; those of [`Naming::register`], if the beat registers the instance.
+    /// [`Error::Denied`]; those of [`Naming::register`], if the beat registers the instance. [`Error::BeatNotShared`]
+    /// makes the client try another node. The lease is renewed all the same, for a client that knows no other one.
     pub fn beat(&self, context: &Context, service: &ServiceKey, beat: Beat) -> Result<BeatAnswer, Error> {
         let answer = self
             .check_write(context, Resource::Service(service))
@@ -58,6 +59,10 @@ impl Naming {
                 }
                 Beat::Full(instance) => self.full(context, service, *instance),
             });
+        // Without a majority, no node is behind, and each takes beats alone (G4).
+        if answer.is_ok() && self.ephemeral().are_beat_reports_failing() && self.is_behind() {
+            return REQUESTS.beat.count(Err(Error::BeatNotShared));
+        }
         REQUESTS.beat.count(answer)
     }
 

@@ -51,6 +51,8 @@ pub enum Error {
     BadSwitch { entry: String, problem: String },
     #[error("this node is full: {0}")]
     Full(String),
+    #[error("this node is behind, and the others do not get its beats: use another node")]
+    BeatNotShared,
     /// The write failed, or its outcome is unknown. See [`ProposeError`].
     #[error(transparent)]
     Consensus(#[from] ProposeError),

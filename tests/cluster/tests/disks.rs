@@ -1,7 +1,7 @@
 //! Disks that fill up, and files with flipped bits. The tests with full disks mount small file systems in memory. They need root,
 //! and are skipped without it.
 //!
-//! A node with an almost full disk refuses persistent writes and keeps running. A node with a damaged file names it in its log,
+//! A node with an almost full disk refuses persistent writes and keeps running. If it lacks a write, it says so. A node with a damaged file names it in its log,
 //! and continues without it. A damaged log is restored from the other nodes. No list lacks an acknowledged
 //! instance, and the other nodes keep running.
 
@@ -22,21 +22,22 @@ const DISK_MEBIBYTES: u32 = 48;
 /// The free space of a disk that is almost full. The reserve of such a small disk is a quarter of it, 12 MiB.
 const LEFT_BYTES: u64 = 1024 * 1024;
 
-/// Registers an ephemeral instance at a node and lists it there.
-async fn serves_ephemeral_instances(cluster: &Cluster, node: u64) -> anyhow::Result<()> {
+/// Registers an ephemeral instance at a node and lists it there. Returns false if the node is behind because of its disk.
+async fn serves_ephemeral_instances(cluster: &Cluster, node: u64) -> anyhow::Result<bool> {
     let name = format!("ephemeral-{node}");
-    cluster
-        .v1(node)
-        .register(&Spec::ephemeral(&name, "10.8.8.8", 8))
-        .await?
-        .ok()?;
+    let spec = Spec::ephemeral(&name, "10.8.8.8", 8);
+    let answer = cluster.v1(node).register(&spec).await?;
+    if answer.status == 503 && answer.body.contains("is behind") && answer.body.contains("disk is almost full") {
+        return Ok(false);
+    }
+    answer.ok()?;
     let listed = cluster.v1(node).list(&name).await?;
     ensure!(listed.all.len() == 1, "node {node} does not list it");
-    Ok(())
+    Ok(true)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_whose_disk_is_almost_full_goes_on_and_the_others_take_the_writes() {
+async fn a_node_whose_disk_is_almost_full_says_so_and_the_others_take_the_writes() {
     if let Some(why) = small_disks_missing() {
         eprintln!("skipped, small disks cannot be mounted: {why}");
         return;
@@ -52,9 +53,15 @@ async fn a_node_whose_disk_is_almost_full_goes_on_and_the_others_take_the_writes
     // Longer than the interval of the checkpoints.
     tokio::time::sleep(Duration::from_secs(8)).await;
     assert!(cluster.node(node).log().contains(log_lines::DISK_SPACE_LOW));
-    serves_ephemeral_instances(&cluster, node).await.unwrap();
+    eventually(SOON, "the node is behind", || async {
+        ensure!(!serves_ephemeral_instances(&cluster, node).await?, "it serves");
+        Ok(())
+    })
+    .await
+    .unwrap();
     written(&writer, 600).await.unwrap();
     disk.make_room().unwrap();
+    cluster.ready(node).await.unwrap();
     let (acknowledged, refused, last) = writer.stop().await;
     eprintln!("{} acknowledged, {refused} not, the last: {last}", acknowledged.len());
     nothing_lost(&cluster, "kept", &acknowledged).await.unwrap();
@@ -90,12 +97,16 @@ async fn when_all_disks_are_almost_full_only_persistent_writes_are_refused_and_n
     .await
     .unwrap();
     tokio::time::sleep(Duration::from_secs(8)).await;
+    // The node that has noticed it first can lack the last writes.
+    let mut serving = 0;
     for node in cluster.ids() {
-        serves_ephemeral_instances(&cluster, node).await.unwrap();
+        serving += usize::from(serves_ephemeral_instances(&cluster, node).await.unwrap());
     }
+    assert!(serving >= 2, "{serving} nodes serve");
     for disk in &disks {
         disk.make_room().unwrap();
     }
+    cluster.start_all().await.unwrap();
     eventually(SOON, "writes are accepted again", || async {
         let late = Spec::persistent("kept", "10.9.9.9", 9);
         cluster.v1(1).register(&late).await?.ok().map(drop)

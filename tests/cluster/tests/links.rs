@@ -7,7 +7,7 @@
 
 use anyhow::{Context, ensure};
 use muster_cluster::{Beating, Clients, Holders, Watch, Written, cluster_on_hosts};
-use muster_testkit::{Answer, Cluster, Hosts, Spec, always, eventually};
+use muster_testkit::{Cluster, Hosts, Spec, always, cluster, eventually};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -118,6 +118,21 @@ async fn play(cluster: &Cluster, hosts: &Hosts, cuts: &[Cut], cut_for: Duration)
     Ok(())
 }
 
+/// Waits until all nodes are ready, and none is about to notice that it was behind.
+async fn all_stay_ready(cluster: &Cluster) -> anyhow::Result<()> {
+    let are_ready = || async {
+        for node in cluster.ids() {
+            let address = cluster.address(node);
+            cluster.http().get(&address, "/health/ready", &[]).await?.ok()?;
+        }
+        Ok(())
+    };
+    eventually(2 * SOON, "all nodes are ready", || {
+        always(Duration::from_secs(1), "they stay ready", are_ready)
+    })
+    .await
+}
+
 /// Writes while the link is cut, until the last write is answered.
 async fn one_cut(cluster: &Cluster, hosts: &Hosts, number: u8, cut: Cut, cut_for: Duration) -> anyhow::Result<Written> {
     let clients = Clients::start(cluster, number);
@@ -126,6 +141,7 @@ async fn one_cut(cluster: &Cluster, hosts: &Hosts, number: u8, cut: Cut, cut_for
     tokio::time::sleep(cut_for).await;
     let written = clients.stop().await?;
     hosts.heal()?;
+    all_stay_ready(cluster).await?;
     Ok(written)
 }
 
@@ -234,117 +250,96 @@ async fn a_leader_acknowledges_nothing_from_the_moment_it_is_cut_off() {
     }
 }
 
-/// What a node shows that has become ready without a leader.
-struct Opened {
-    took: Duration,
-    persistent: BTreeSet<String>,
-    ephemeral: usize,
-    ready: Value,
-    strong: Answer,
-    kept: anyhow::Result<()>,
+/// The ports of the persistent instances of the service `kept`.
+fn ports(from: u16, to: u16) -> impl Iterator<Item = Spec> {
+    (from..=to).map(|port| Spec::persistent("kept", "10.2.0.1", port))
 }
 
-/// The ports of the persistent instances of `service`.
-fn ports(service: &str, from: u16, to: u16) -> impl Iterator<Item = Spec> {
-    (from..=to).map(move |port| Spec::persistent(service, "10.2.0.1", port))
-}
-
-/// Kills a follower, writes, and starts it again while the leader cannot reach it. Checks what it shows, and repairs the link.
-/// Returns `None` if another node has become the leader meanwhile, which can reach it.
-async fn opens_without_a_leader(cluster: &mut Cluster, hosts: &Hosts, service: &str) -> anyhow::Result<Option<Opened>> {
+/// Kills a follower after ten writes, and makes ten more. Returns the leader and this follower.
+async fn one_misses_writes(cluster: &mut Cluster) -> anyhow::Result<(u64, u64)> {
     let leader = cluster.leader(SOON).await?;
-    let late = cluster
-        .ids()
-        .into_iter()
-        .find(|id| *id != leader)
-        .context("a follower")?;
-    let third = cluster.ids().into_iter().find(|id| *id != leader && *id != late);
-    let third = third.context("another")?;
-    for spec in ports(service, 1, 10) {
+    let late = cluster.ids().into_iter().find(|id| *id != leader);
+    let late = late.context("a follower")?;
+    for spec in ports(1, 10) {
         cluster.v1(late).register(&spec).await?.ok()?;
     }
     cluster.converged(SOON).await?;
     cluster.kill(late).await?;
-    for spec in ports(service, 11, 20) {
+    for spec in ports(11, 20) {
         cluster.v1(leader).register(&spec).await?.ok()?;
     }
-    // No instance sends beats.
-    let living = Spec::ephemeral(&format!("{service}-living"), "10.2.0.2", 1).with_lease_ms(5_000, 120_000, 180_000);
-    cluster.v1(leader).register(&living).await?.ok()?;
-    let known = async |cluster: &Cluster| -> anyhow::Result<_> {
-        let status = cluster.status(third).await?;
-        Ok((status["leader"].as_u64(), status["term"].as_u64()))
-    };
-    let led = known(cluster).await?;
-    // It reaches the third node, which has the ephemeral instances, but not the leader.
-    hosts.cut(late as u8, leader as u8)?;
-    let started = Instant::now();
-    cluster.restart(late).await?;
-    let took = started.elapsed();
-    eprintln!("opened {took:?} after its start");
-    let (http, address) = (cluster.http(), cluster.address(late));
-    let persistent = cluster.v1(late).list(service).await?.all;
-    let ephemeral = cluster.v1(late).list(&living.service).await?.all.len();
-    let ready = http.get(&address, "/health/ready", &[]).await?.json()?;
-    let parameters = [("serviceName", service), ("consistency", "strong")];
-    let strong = http.get(&address, "/nacos/v3/admin/muster/service", &parameters);
-    let strong = strong.await?;
-    let kept = always(Duration::from_secs(2), "it keeps listing them", || async {
-        let count = cluster.v1(late).list(service).await?.all.len();
-        ensure!(count == persistent.len(), "{count}");
-        Ok(())
-    })
-    .await;
-    let same = led.0 == Some(leader) && led == known(cluster).await?;
-    hosts.heal()?;
-    Ok(same.then_some(Opened {
-        took,
-        persistent,
-        ephemeral,
-        ready,
-        strong,
-        kept,
-    }))
+    Ok((leader, late))
 }
 
 /// The lists of such a node may be old. It says so, and refuses strong reads.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_finds_no_leader_opens_with_what_is_on_its_disk_and_says_so() {
-    let Some((mut cluster, hosts)) = cluster_on_hosts(3).await else {
-        return;
-    };
-    let mut rounds = 1;
-    let (service, opened) = loop {
-        let service = format!("p-{rounds}");
-        if let Some(opened) = opens_without_a_leader(&mut cluster, &hosts, &service).await.unwrap() {
-            break (service, opened);
-        }
-        assert!(rounds < ROUNDS_MAX, "each time another one came to lead");
-        rounds += 1;
-        cluster.voters(SOON).await.unwrap();
-    };
-    assert!(opened.took >= Duration::from_secs(10), "it did not wait for a leader");
-    let known = |upto| {
-        ports(&service, 1, upto)
-            .map(|spec| spec.address())
-            .collect::<BTreeSet<_>>()
-    };
+async fn a_node_that_finds_no_majority_opens_with_what_is_on_its_disk_and_says_so() {
+    let mut cluster = cluster(5).await.unwrap();
+    let (leader, late) = one_misses_writes(&mut cluster).await.unwrap();
+    // One follower stays, which has the ephemeral instances. No instance sends beats.
+    let others = cluster.running();
+    let stays = *others.iter().find(|id| **id != leader).unwrap();
+    let living = Spec::ephemeral("living", "10.2.0.2", 1).with_lease_ms(5_000, 120_000, 180_000);
+    cluster.v1(stays).register(&living).await.unwrap().ok().unwrap();
+    for node in others.into_iter().filter(|id| *id != stays) {
+        cluster.kill(node).await.unwrap();
+    }
+    let started = Instant::now();
+    cluster.restart(late).await.unwrap();
+    assert!(
+        started.elapsed() >= Duration::from_secs(10),
+        "it did not wait for a leader"
+    );
+
+    let known = |upto| ports(1, upto).map(|spec| spec.address()).collect::<BTreeSet<_>>();
     // It may know that the last write is committed, but not have it on its disk, which can take 20 ms longer.
-    let listed = &opened.persistent;
-    assert!(*listed == known(10) || *listed == known(9), "{listed:?}");
-    assert_eq!(opened.ephemeral, 1);
-    let ready = &opened.ready;
+    let listed = cluster.v1(late).list("kept").await.unwrap().all;
+    assert!(listed == known(10) || listed == known(9), "{listed:?}");
+    assert_eq!(cluster.v1(late).list("living").await.unwrap().all.len(), 1);
+    let (http, address) = (cluster.http(), cluster.address(late));
+    let ready = http.get(&address, "/health/ready", &[]).await.unwrap().json().unwrap();
     assert_eq!(
         (&ready["ready"], &ready["has_leader"]),
         (&Value::Bool(true), &Value::Bool(false)),
         "{ready}"
     );
-    let strong = &opened.strong;
+    let parameters = [("serviceName", "kept"), ("consistency", "strong")];
+    let strong = http.get(&address, "/nacos/v3/admin/muster/service", &parameters);
+    let strong = strong.await.unwrap();
     assert!(strong.status == 503 && strong.body.contains("no_leader"), "{strong:?}");
-    opened.kept.unwrap();
+    let kept = always(Duration::from_secs(2), "it keeps listing them", || async {
+        let now = cluster.v1(late).list("kept").await?.all;
+        ensure!(now == listed, "{now:?}");
+        Ok(())
+    });
+    kept.await.unwrap();
+
+    cluster.start_all().await.unwrap();
     cluster.leader(SOON).await.unwrap();
     cluster.converged(SOON).await.unwrap();
+    all_stay_ready(&cluster).await.unwrap();
     for id in cluster.ids() {
-        assert_eq!(cluster.v1(id).list(&service).await.unwrap().all, known(20), "node {id}");
+        assert_eq!(cluster.v1(id).list("kept").await.unwrap().all, known(20), "node {id}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_starts_cut_off_from_a_working_leader_never_serves_its_old_lists() {
+    let Some((mut cluster, hosts)) = cluster_on_hosts(3).await else {
+        return;
+    };
+    let (leader, late) = one_misses_writes(&mut cluster).await.unwrap();
+    hosts.cut(late as u8, leader as u8).unwrap();
+    cluster.start(late).unwrap();
+    // Longer than a node waits for a leader. If the third node has begun to lead, the list is complete.
+    let never_old = always(Duration::from_secs(13), "it lists all or refuses", || async {
+        if let Ok(listed) = cluster.v1(late).list("kept").await {
+            ensure!(listed.all.len() == 20, "it lists {}", listed.all.len());
+        }
+        Ok(())
+    });
+    never_old.await.unwrap();
+    hosts.heal().unwrap();
+    cluster.ready(late).await.unwrap();
+    assert_eq!(cluster.v1(late).list("kept").await.unwrap().all.len(), 20);
 }

@@ -16,6 +16,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
+/// Reports fail if no member has acknowledged one for this time.
+const FAILING_AFTER_MS: u64 = 3_000;
 /// Largest number of reports in flight to one member. Reports beyond it are dropped: the next beats are reported again,
 /// and no lease is ended without a request.
 const REPORTS_IN_FLIGHT_MAX: usize = 64;
@@ -104,6 +106,9 @@ fn heard_peers(node: &Node, view: &View) -> Vec<MemberId> {
 pub(crate) fn report(node: &Arc<Node>, beats: &[ReceivedBeat]) {
     let heard = heard_peers(node, &node.membership.view());
     for part in beats.chunks(HASHES_MAX) {
+        let (since, now) = (&node.beats_unreported_since, node.clock.now().0.max(1));
+        // Fails if an older report still waits.
+        let _ = since.compare_exchange(0, now, Ordering::AcqRel, Ordering::Acquire);
         let client_beats = part.iter().enumerate().filter(|(_, beat)| beat.is_client_beat);
         let body = messages::encode(&LastSeen {
             hashes: part.iter().map(|beat| beat.hash).collect(),
@@ -121,15 +126,22 @@ pub(crate) fn report(node: &Arc<Node>, beats: &[ReceivedBeat]) {
             let call = node
                 .transport
                 .call(peer.id, Route::EphemeralSeen, body.clone(), REPORT_TIMEOUT);
-            let peer = peer.clone();
+            let (peer, sender) = (peer.clone(), node.clone());
             node.tasks.spawn("ephemeral-seen", TaskKind::Contained, async move {
-                if let Err(error) = call.await {
-                    tracing::debug!(member = %peer.id, %error, "a report of beats was not acknowledged");
+                match call.await {
+                    Ok(_) => sender.beats_unreported_since.store(0, Ordering::Release),
+                    Err(error) => tracing::debug!(member = %peer.id, %error, "a report of beats was not acknowledged"),
                 }
                 peer.beat_reports_in_flight.fetch_sub(1, Ordering::AcqRel);
             });
         }
     }
+}
+
+/// Whether this node has beats that no other member has acknowledged for seconds.
+pub(crate) fn are_reports_failing(node: &Node) -> bool {
+    let since = node.beats_unreported_since.load(Ordering::Acquire);
+    since != 0 && node.clock.now().since_ms(MonotonicMs(since)) >= FAILING_AFTER_MS
 }
 
 /// Reports all beats that were not reported yet. Called when the node stops.

@@ -63,6 +63,8 @@ pub(crate) struct Node {
     pub(crate) expiry: AtomicBool,
     pub(crate) draining: AtomicBool,
     pub(crate) brake: Brake,
+    /// When the oldest report of beats was due that no acknowledgement has followed. 0 if there is none.
+    pub(crate) beats_unreported_since: AtomicU64,
     /// Leases count missing beats from this time on at the earliest.
     leases_restarted: AtomicU64,
     pub(crate) stall: StallDetector,
@@ -103,6 +105,7 @@ impl Node {
             expiry: AtomicBool::new(true),
             draining: AtomicBool::new(false),
             brake: Brake::new(Rules::default().hold_percent),
+            beats_unreported_since: AtomicU64::new(0),
             leases_restarted: AtomicU64::new(now.0),
             stall: StallDetector::new(now),
             short_lease_warning: OncePerMinute::default(),

@@ -266,3 +266,21 @@ async fn a_drained_node_has_sent_all_its_changes() {
     nodes[0].store.drain(Duration::from_secs(2)).await;
     assert_eq!(nodes[1].ports(&s).len(), 10_000);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_node_knows_that_its_beats_reach_nobody_but_not_while_one_member_gets_them() {
+    let network = Network::new();
+    let nodes = ready_cluster(&network, 3).await;
+    let (s, store) = (service("a"), &nodes[0].store);
+    nodes[0].register_all(&s, [1]);
+    tokio::spawn(beats(store.clone(), s, vec![1], 500));
+    network.cut(MemberId(1), MemberId(2));
+    seconds(6).await;
+    assert!(!store.are_beat_reports_failing());
+    network.cut(MemberId(1), MemberId(3));
+    seconds(6).await;
+    assert!(store.are_beat_reports_failing());
+    network.heal();
+    seconds(6).await;
+    assert!(!store.are_beat_reports_failing());
+}

@@ -142,7 +142,9 @@ fn naming_failure(error: &Error) -> Report {
         Error::Full(_) => typed(OVER_THRESHOLD, error.to_string()),
         // A leader is elected within two seconds, and a write with an unknown outcome can be repeated.
         Error::Consensus(ProposeError::NoLeader { .. } | ProposeError::OutcomeUnknown { .. }) => Report::Retry(FAULT),
-        Error::Consensus(ProposeError::Overloaded { .. } | ProposeError::Stopped(_)) => Report::Retry(OVER_THRESHOLD),
+        Error::BeatNotShared | Error::Consensus(ProposeError::Overloaded { .. } | ProposeError::Stopped(_)) => {
+            Report::Retry(OVER_THRESHOLD)
+        }
         Error::Consensus(ProposeError::DiskFull { .. }) => typed(OVER_THRESHOLD, error.to_string()),
         Error::Consensus(ProposeError::UpgradeNeeded { .. }) => typed(CONFLICT, error.to_string()),
         Error::Consensus(ProposeError::TooLarge { .. }) => typed(BAD_REQUEST, error.to_string()),
