@@ -3,7 +3,7 @@ import js from '@eslint/js'
 import globals from 'globals'
 
 // The scripts that the server sends to browsers.
-const SERVED = ['crates/*/src/**', 'crates/*/assets/**']
+const SERVED = ['crates/*/*/src/**', 'crates/*/*/assets/**']
 
 export default [
   js.configs.recommended,
@@ -11,5 +11,5 @@ export default [
   // Clients, tests and tools run in Node.js.
   { ignores: SERVED, languageOptions: { globals: globals.node } },
   // Browser tests also contain functions that run in the page.
-  { files: ['tests/console/**', 'crates/console/tests/**', '**/browser/**'], languageOptions: { globals: globals.browser } },
+  { files: ['tests/console/**', 'crates/api/console/tests/**', '**/browser/**'], languageOptions: { globals: globals.browser } },
 ]

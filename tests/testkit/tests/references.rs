@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 fn sources(folder: &Path, into: &mut String) {
     for entry in fs::read_dir(folder).into_iter().flatten() {
         let path = entry.unwrap().path();
-        if path.is_dir() {
+        if path.is_dir() && !path.ends_with("crates/tools") {
             sources(&path, into);
         } else if path.extension().is_some_and(|it| it == "rs") {
             into.push_str(&fs::read_to_string(&path).unwrap());
@@ -60,7 +60,7 @@ fn every_text_that_tests_look_for_in_logs_is_in_the_product() {
 
 #[test]
 fn every_reason_that_the_console_translates_is_in_the_product() {
-    let file = include_str!("../../../crates/console/src/reasons.rs");
+    let file = include_str!("../../../crates/api/console/src/reasons.rs");
     let product = product().replace(file, "");
     let table = file.split_once("const REASONS").unwrap().1.split_once("];").unwrap().0;
     // Each text has its translation behind it.

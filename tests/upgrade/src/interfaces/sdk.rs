@@ -8,7 +8,7 @@ use quote::ToTokens;
 use regex_lite::Regex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use syn::{Attribute, Fields, FnArg, ImplItem, Item, Signature, Type, UseTree, Visibility};
 
@@ -22,6 +22,14 @@ type ItemPath = Vec<String>;
 #[derive(Default)]
 struct Modules(BTreeMap<ItemPath, Vec<Item>>);
 
+/// Returns the folder of a crate. Releases before 0.3.0 have no groups.
+fn crate_folder(source: &Path, name: &str) -> PathBuf {
+    let crates = source.join("crates");
+    let in_groups = ["base", "formats", "client"].map(|group| crates.join(group).join(name));
+    let found = in_groups.into_iter().find(|folder| folder.exists());
+    found.unwrap_or_else(|| crates.join(name))
+}
+
 /// Returns the interfaces of the kind `sdk` of the workspace in `source`.
 ///
 /// # Errors
@@ -29,7 +37,7 @@ struct Modules(BTreeMap<ItemPath, Vec<Item>>);
 pub fn of_sdk(source: &Path) -> anyhow::Result<Interfaces> {
     let mut modules = Modules::default();
     for name in CRATES {
-        let folder = source.join("crates").join(name).join("src");
+        let folder = crate_folder(source, name).join("src");
         if folder.exists() {
             modules.load(
                 vec![format!("muster_{}", name.replace('-', "_"))],
@@ -41,7 +49,7 @@ pub fn of_sdk(source: &Path) -> anyhow::Result<Interfaces> {
     let mut all = Interfaces::default();
     modules.add_exports(&mut all, "muster_sdk", &["muster_sdk".to_owned()], true);
     modules.add_model(&mut all);
-    let manifest = fs::read_to_string(source.join("crates/sdk/Cargo.toml"))?;
+    let manifest = fs::read_to_string(crate_folder(source, "sdk").join("Cargo.toml"))?;
     let features = manifest.lines().skip_while(|line| *line != "[features]").skip(1);
     let features = features
         .take_while(|line| !line.starts_with('['))

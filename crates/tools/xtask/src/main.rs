@@ -1,0 +1,245 @@
+//! `cargo xtask`: the tasks of this workspace.
+//!
+//! `verify` runs what a change must pass and writes no file; `fix` does. Each check prints what failed and the command that
+//! repeats it.
+#![allow(clippy::print_stdout, reason = "a program for the terminal")]
+
+mod api_pages;
+mod cargo;
+mod compat;
+mod console;
+mod deny;
+mod dist;
+mod docs;
+mod fuzz;
+mod histories;
+mod layers;
+mod manual;
+mod metrics_page;
+mod modules;
+mod mutate;
+mod oauth;
+mod openapi;
+mod overload;
+mod power;
+mod proof;
+mod protobuf;
+mod sim;
+mod steps;
+mod upgrade;
+
+use anyhow::{Context, bail};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use steps::{Step, run_all};
+
+const USAGE: &str = "\
+cargo xtask COMMAND
+
+Before each commit:
+  verify                    runs all checks and tests; writes no file
+  fix                       formats, applies the fixes of clippy, writes the generated files
+
+Single checks:
+  layers                    fails if a crate uses one that is not below it, or if files of a crate use each other in a cycle
+  layers --modules [CRATE]  only checks the files, of one crate or all
+  deny                      checks licences and security advisories of the dependencies
+  docs [--check]            writes the references in docs/, and checks the links and the length of all pages;
+                            with --check it fails if a reference is out of date
+  proto [--check]           writes or checks the Rust code of the messages in proto/
+
+Tests with real processes:
+  cluster [--release] [ARGS]  runs the tests in tests/cluster; passes ARGS to them
+  compat [NAME]             runs real clients of Nacos, Eureka and Zipkin against three nodes
+  oauth [spring]            uses the OAuth2 endpoints with Authlib and oauth4webapi, and with Spring Security
+  console [--test-name-pattern=NAME]
+                            tests the web console in Chromium
+  openapi                   compares the HTTP API with its OpenAPI document
+  histories                 checks the answers that clients get while nodes fail
+  power                     simulates power failures of a whole cluster
+  overload                  overloads nodes and checks that they keep working
+  upgrade [COMMIT ...]      upgrades a cluster of each release node by node while it serves, and rolls it back
+
+Other tests:
+  sim                       simulates a whole cluster in one thread, from one seed
+  fuzz [TARGET]             fuzzes everything that reads input from outside
+  mutate [NAME]             breaks one rule at a time and checks that a test fails; --sim: that the simulation fails;
+                            --check: only checks that the changes still fit the code
+  proof --short|--long [NAME ...]
+                            runs these suites one after another: two minutes, or a night
+
+Release:
+  upgrade --record COMMIT   records the interfaces and the files of a release in tests/upgrade/releases
+  dist [--static]           builds the program for production, and packs it in target/dist-packages; with --static it runs
+                            on every Linux, and the build needs musl-gcc and the musl target of rustup. It also builds for
+                            Windows and ARM if their tools are installed
+
+Benchmarks:
+  bench [NAME]              runs a benchmark; without a name it lists them
+  bench --check             compares the instructions of each call with the recorded ones; needs valgrind";
+
+fn main() -> ExitCode {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    match run(&arguments) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("xtask: {error:#}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn run(arguments: &[String]) -> anyhow::Result<()> {
+    let Some((command, rest)) = arguments.split_first() else {
+        bail!("no command\n{USAGE}");
+    };
+    match command.as_str() {
+        "verify" => run_all(verify(), rest.iter().any(|argument| argument == "--fail-fast")),
+        "fix" => run_all(fix(), true),
+        "layers" => match rest {
+            [] => layers::run().and_then(|()| modules::run(None)),
+            [option] if option == "--modules" => modules::run(None),
+            [option, name] if option == "--modules" => modules::run(Some(name)),
+            _ => bail!("layers takes only --modules [CRATE]"),
+        },
+        "docs" => docs::run(rest.iter().any(|argument| argument == "--check")),
+        "proto" => protobuf::run(rest),
+        "deny" => deny::run(),
+        "dist" => dist::run(rest),
+        "cluster" => run_all(cluster(rest), false),
+        "compat" => compat::run(rest),
+        "console" => console::run(rest),
+        "mutate" => mutate::run(rest),
+        "oauth" => oauth::run(rest),
+        "openapi" => openapi::run(rest),
+        "sim" => sim::run(rest),
+        "histories" => histories::run(rest),
+        "power" => power::run(rest),
+        "proof" => proof::run(rest),
+        "fuzz" => fuzz::run(rest),
+        "upgrade" => upgrade::run(rest),
+        "overload" => overload::run(rest),
+        "bench" => bench(rest),
+        "help" | "--help" | "-h" => {
+            println!("{USAGE}");
+            Ok(())
+        }
+        other => bail!("no command {other:?}\n{USAGE}"),
+    }
+}
+
+/// The fast checks come first.
+fn verify() -> Vec<Step> {
+    let checks = vec![
+        Step::cargo("format", "fmt --all --check"),
+        Step::cargo("layers", "xtask layers"),
+        Step::cargo("deny", "xtask deny"),
+        Step::cargo("lints", "clippy --workspace --all-targets --locked -- -D warnings"),
+        // `--all-targets` leaves this one out, as `cargo test` does.
+        Step::cargo(
+            "cluster lints",
+            "clippy --workspace --test cluster --locked -- -D warnings",
+        ),
+        Step::cargo("docs", "xtask docs --check"),
+        Step::cargo("proto", "xtask proto --check"),
+        Step::cargo("tests", "test --workspace --locked"),
+    ];
+    checks.into_iter().chain(cluster(&[])).collect()
+}
+
+fn fix() -> Vec<Step> {
+    vec![
+        Step::cargo(
+            "lints",
+            "clippy --workspace --all-targets --fix --allow-dirty --allow-staged",
+        ),
+        Step::cargo("format", "fmt --all"),
+        Step::cargo("docs", "xtask docs"),
+        Step::cargo("proto", "xtask proto"),
+    ]
+}
+
+/// Suites in `tests/cluster` with thousands of clients or instances.
+const BUSY: [&str; 2] = ["crowds::", "convergence::"];
+
+/// Each test starts a cluster, and the machine may have two cores. Most tests mostly wait, so two run at a time. The tests in
+/// [`BUSY`] run alone, and so do tests that are chosen by name.
+fn cluster(arguments: &[String]) -> Vec<Step> {
+    let (release, rest): (Vec<String>, Vec<String>) =
+        arguments.iter().cloned().partition(|argument| argument == "--release");
+    let step = |name, options: &str| {
+        let options: Vec<String> = options.split_whitespace().map(str::to_owned).collect();
+        Step::cargo(name, "test --workspace --test cluster --locked")
+            .with(&release)
+            .with(&["--".to_owned()])
+            .with(&options)
+    };
+    if !rest.is_empty() {
+        return vec![step("cluster", "--test-threads=1 --nocapture").with(&rest)];
+    }
+    let others: String = BUSY.iter().map(|suite| format!(" --skip {suite}")).collect();
+    vec![
+        step("cluster", &format!("--test-threads=2{others}")),
+        step(
+            "busy clusters",
+            &format!("--test-threads=1 --nocapture {}", BUSY.join(" ")),
+        ),
+    ]
+}
+
+fn bench(rest: &[String]) -> anyhow::Result<()> {
+    if rest == ["--check"] {
+        let counted = ["load", "instructions", "--check"];
+        return bench(&counted.map(str::to_owned));
+    }
+    if rest.first().is_some_and(|name| name == "all" || name == "fleet") {
+        return bench(&[&["load".to_owned()], rest].concat());
+    }
+    let programs = std::fs::read_dir(root().join("tests/benches/src/bin")).context("tests/benches/src/bin")?;
+    let names = programs
+        .flatten()
+        .filter_map(|entry| Some(entry.path().file_stem()?.to_str()?.to_owned()));
+    let mut names: Vec<String> = names.collect();
+    names.sort();
+    let Some((name, arguments)) = rest.split_first() else {
+        println!("benchmarks: all, fleet, {}", names.join(", "));
+        return Ok(());
+    };
+    if !names.contains(name) {
+        bail!("no benchmark {name:?}; there are {}", names.join(", "));
+    }
+    let run = format!("run --profile dist --locked --package muster-benches --bin {name} --");
+    let build = "build --profile dist --locked --package muster-server --features dist";
+    // `MUSTER_BIN` names a server that is built already.
+    let build = std::env::var_os("MUSTER_BIN")
+        .is_none()
+        .then(|| Step::cargo("build", build));
+    let steps = build
+        .into_iter()
+        .chain([Step::cargo("bench", &run).with(arguments)])
+        .collect();
+    run_all(steps, true)
+}
+
+/// The folder of the workspace.
+fn root() -> PathBuf {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3);
+    root.unwrap_or(Path::new(".")).to_path_buf()
+}
+
+/// Returns the names and folders of the crates of the product, by name.
+fn product_crates() -> anyhow::Result<BTreeMap<String, PathBuf>> {
+    let (mut left, mut crates) = (vec![root().join("crates")], BTreeMap::new());
+    while let Some(folder) = left.pop() {
+        let name = folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        if folder.join("Cargo.toml").exists() {
+            crates.insert(name, folder);
+        } else if folder.is_dir() && name != "tools" {
+            for entry in folder.read_dir()? {
+                left.push(entry?.path());
+            }
+        }
+    }
+    Ok(crates)
+}

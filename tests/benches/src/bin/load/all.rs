@@ -1,0 +1,282 @@
+//! Runs the parts of the benchmark, each in processes of its own, and keeps their figures in `tests/benches/results`.
+
+use crate::Started;
+use crate::page::{self, Column};
+use anyhow::{Context, Result, ensure};
+use clap::{Args, ValueEnum};
+use muster_benches::peers::Peer;
+use serde_json::{Value, json};
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+const JAVA_CLIENT: &str = "tests/compat/.cache/java2/3/lib";
+
+/// A table of the page.
+struct Part {
+    name: &'static str,
+    /// The label and the arguments of each run. It prints a line of JSON for each row.
+    runs: &'static [(&'static str, &'static str)],
+    /// The heading of the labels.
+    label: &'static str,
+    columns: &'static [Column],
+    /// The column that is drawn.
+    plot: Option<usize>,
+}
+
+const SERVER: Column = ("server", "/peer");
+
+const PARTS: &[Part] = &[
+    Part {
+        name: "calls",
+        runs: &[
+            ("beat", "beside beat --peers muster,nacos,rnacos,constant"),
+            ("list", "beside list --peers muster,nacos,rnacos,constant"),
+            ("register", "beside register --peers muster,nacos,rnacos,constant"),
+            (
+                "list, gRPC",
+                "beside list --protocol grpc --peers muster,nacos,rnacos,constant",
+            ),
+            (
+                "register, gRPC",
+                "beside register --protocol grpc --peers muster,nacos,rnacos,constant",
+            ),
+            ("renew, Eureka", "beside renew --peers muster,eureka,constant"),
+        ],
+        label: "call",
+        columns: &[
+            SERVER,
+            ("calls/s", "/outcome/per_second"),
+            ("of constant", "/of_constant"),
+            ("CPU µs a call", "/outcome/server_cpu_us_per_call"),
+        ],
+        plot: Some(1),
+    },
+    Part {
+        name: "pushes",
+        runs: &[
+            ("gRPC", "grpc-push --nodes 3 --changes 500"),
+            ("UDP", "push-delay --nodes 3"),
+        ],
+        label: "subscriber",
+        columns: &[
+            ("same node, p99 ms", "/places/0/p99_ms"),
+            ("other node, p99 ms", "/places/1/p99_ms"),
+        ],
+        plot: None,
+    },
+    Part {
+        name: "subscribers",
+        runs: &[("9,000", "grpc-push --subscribers 9000 --changes 10 --interval-ms 700")],
+        label: "gRPC subscribers",
+        columns: &[
+            ("all told, median ms", "/all_told_p50_ms"),
+            ("at most ms", "/all_told_max_ms"),
+            ("server's CPU µs a push", "/server_cpu_us_per_push"),
+        ],
+        plot: None,
+    },
+    Part {
+        name: "deployment",
+        runs: &[("", "deployment --seconds 20 --peers muster,nacos")],
+        label: "",
+        columns: &[
+            SERVER,
+            ("client", "/kind"),
+            ("KB/s", "/kb_per_s"),
+            ("first change, ms", "/first_ms"),
+            ("removal, median ms", "/removal_p50_ms"),
+            ("at most ms", "/removal_max_ms"),
+            ("small service, p99 ms", "/small_p99_ms"),
+            ("client's CPU s", "/cpu_s"),
+        ],
+        plot: Some(2),
+    },
+    Part {
+        name: "persistent",
+        runs: &[("", "import --nodes 3 --peers muster,etcd")],
+        label: "",
+        columns: &[
+            SERVER,
+            ("writes/s", "/per_second"),
+            ("p99 ms", "/p99_ms"),
+            ("CPU µs a write", "/cpu_us_each"),
+            ("at half load: median ms", "/half_p50_ms"),
+            ("p99 ms", "/half_p99_ms"),
+        ],
+        plot: Some(1),
+    },
+    Part {
+        name: "configs",
+        runs: &[
+            ("1", "config-speed --peers muster,nacos"),
+            ("3", "config-speed --nodes 3"),
+        ],
+        label: "nodes",
+        columns: &[
+            SERVER,
+            ("writes/s", "/writes_per_second"),
+            ("reads/s", "/reads_per_second"),
+            ("1,000 listeners: notice, p99 ms", "/notice_p99_ms"),
+            ("content, p99 ms", "/content_p99_ms"),
+        ],
+        plot: Some(1),
+    },
+    Part {
+        name: "config-memory",
+        runs: &[
+            ("1,000 of 100 KB", "configs"),
+            ("100,000 of 2 KB", "configs --configs 100000 --bytes 2000"),
+            ("1,000 of 1 KB", "configs --bytes 1000 --rounds 1000"),
+        ],
+        label: "configurations",
+        columns: &[
+            ("writes", "/writes"),
+            ("peak MiB", "/peak_mib"),
+            ("afterwards", "/settled_mib"),
+            ("after a restart", "/restarted_mib"),
+            ("snapshot MiB", "/snapshot_mib"),
+        ],
+        plot: None,
+    },
+    Part {
+        name: "memory",
+        runs: &[("ephemeral", "memory"), ("persistent", "restart")],
+        label: "a million instances",
+        columns: &[("MiB", "/full_mib"), ("start after a kill, s", "/start_after_kill_s")],
+        plot: None,
+    },
+    Part {
+        name: "fleet",
+        runs: &[("", "fleet --percent 10 --minutes 2"), ("", "fleet")],
+        label: "",
+        columns: &[
+            ("gRPC clients", "/grpc_clients"),
+            ("with beats", "/beating_clients"),
+            ("minutes", "/minutes"),
+            ("missing", "/missing"),
+            ("pushes/s", "/pushes_per_second"),
+            ("p99 ms", "/push_p99_ms"),
+            ("CPU % of the nodes", "/cpu_percent"),
+            ("peak MiB of a node", "/peak_mib"),
+            ("growth MiB", "/growth_mib"),
+        ],
+        plot: None,
+    },
+];
+
+#[derive(Args)]
+pub(crate) struct All {
+    /// The parts to run. Default: all, which takes about 80 minutes. The others keep their figures
+    #[arg(value_parser = clap::builder::PossibleValuesParser::new(PARTS.iter().map(|part| part.name)))]
+    parts: Vec<String>,
+    /// Runs nothing, and writes the page from the kept figures
+    #[arg(long)]
+    page: bool,
+    /// Arguments for the last run of each part, such as `fleet -- --percent 30`
+    #[arg(last = true, requires = "parts")]
+    last: Vec<String>,
+    #[command(flatten)]
+    started: Started,
+}
+
+impl All {
+    pub(crate) fn run(self) -> Result<()> {
+        std::fs::create_dir_all("tests/benches/results")?;
+        for part in PARTS {
+            let file = format!("tests/benches/results/{}.json", part.name);
+            if !self.page && (self.parts.is_empty() || self.parts.iter().any(|name| name == part.name)) {
+                let result = self.measure(part).context(part.name)?;
+                std::fs::write(&file, format!("{result:#}\n")).with_context(|| file.clone())?;
+            }
+            if Path::new(&file).exists() {
+                let result = serde_json::from_slice(&std::fs::read(&file)?).with_context(|| file.clone())?;
+                page::write(part.name, part.label, part.columns, part.plot, &result)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn measure(&self, part: &Part) -> Result<Value> {
+        let (program, mut rows, mut skipped) = (std::env::current_exe()?, Vec::new(), Vec::new());
+        let commit = output(Command::new("git").args(["rev-parse", "--short=8", "HEAD"]))?;
+        for (number, (label, arguments)) in (1..).zip(part.runs) {
+            let mut command = Command::new(&program);
+            match arguments.split_once(" --peers ") {
+                Some((before, peers)) => command
+                    .args(before.split(' '))
+                    .args(["--peers", &self.present(peers, &mut skipped)?]),
+                None => command.args(arguments.split(' ')),
+            };
+            command.arg("--json");
+            let Started {
+                rnacos, etcd, eureka, ..
+            } = &self.started;
+            command
+                .arg("--rnacos")
+                .arg(rnacos)
+                .arg("--etcd")
+                .arg(etcd)
+                .arg("--eureka")
+                .arg(eureka);
+            if part.name == "deployment" && Path::new(JAVA_CLIENT).exists() {
+                command.args(["--java", JAVA_CLIENT]);
+            }
+            if number == part.runs.len() {
+                command.args(&self.last);
+            }
+            eprintln!("load {arguments}");
+            for line in output(&mut command)?.lines() {
+                println!("{line}");
+                let mut row: Value = serde_json::from_str(line)?;
+                row["label"] = (*label).into();
+                rows.push(row);
+            }
+        }
+        // Cargo names the folder of a program after its profile.
+        let profile = program.parent().and_then(Path::file_name).context("the profile")?;
+        let dashes = (!self.last.is_empty()).then_some("--");
+        let words = [part.name]
+            .into_iter()
+            .chain(dashes)
+            .chain(self.last.iter().map(String::as_str));
+        Ok(
+            json!({"command": words.collect::<Vec<_>>().join(" "), "commit": commit.trim(), "profile": profile.to_str(), "machine": machine()?,
+                "skipped": skipped, "rows": rows}),
+        )
+    }
+
+    /// Returns the peers that are installed, and adds the others to `skipped`.
+    fn present(&self, peers: &str, skipped: &mut Vec<&str>) -> Result<String> {
+        let mut present = Vec::new();
+        for name in peers.split(',') {
+            let peer = Peer::from_str(name, false).map_err(anyhow::Error::msg)?;
+            match self.started.check(&[peer]) {
+                Ok(()) => present.push(name),
+                Err(_) if skipped.contains(&peer.name()) => {}
+                Err(error) => {
+                    eprintln!("skipped: {error:#}");
+                    skipped.push(peer.name());
+                }
+            }
+        }
+        Ok(present.join(","))
+    }
+}
+
+fn output(command: &mut Command) -> Result<String> {
+    let output = command.stderr(Stdio::inherit()).output()?;
+    ensure!(output.status.success(), "{command:?}: {}", output.status);
+    Ok(String::from_utf8(output.stdout)?)
+}
+
+fn machine() -> Result<String> {
+    let info = std::fs::read_to_string("/proc/cpuinfo")?;
+    let model = info
+        .lines()
+        .find_map(|line| line.strip_prefix("model name")?.split_once(": "));
+    let cores = std::thread::available_parallelism()?;
+    Ok(format!(
+        "{cores} cores of {}",
+        model.map_or(std::env::consts::ARCH, |(_, name)| name)
+    ))
+}
