@@ -149,7 +149,11 @@ impl Responder {
         if is_transfer || question.query_class != DNSClass::IN || !self.config.domain.0.zone_of(&question.name) {
             return Err(refused);
         }
-        let is_ready = |backend: &Backend| self.readiness.check(&self.clock, &backend.naming).is_ok();
+        let is_ready = |backend: &Backend| {
+            self.readiness
+                .check(&self.clock, || backend.naming.check_ready())
+                .is_ok()
+        };
         match self.backend.get().is_some_and(is_ready) {
             true => Ok(question),
             false => Err((Outcome::Unready, ResponseCode::ServFail)),

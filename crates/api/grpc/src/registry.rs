@@ -126,7 +126,9 @@ impl ConnectionRegistry {
     /// Returns the backend if the node is ready.
     pub(crate) fn ready_backend(&self) -> Option<&Backend> {
         let backend = self.backend.get()?;
-        self.readiness.check(&self.clock, &backend.naming).ok()?;
+        self.readiness
+            .check(&self.clock, || backend.naming.check_ready())
+            .ok()?;
         Some(backend)
     }
 
@@ -238,7 +240,7 @@ impl ConnectionRegistry {
     /// Finds out whether the node keeps its clients. It does until it has been unready for [`UNREADY_MIN`]. A node that is leaving
     /// redirects its clients in [`Connections::drain`](crate::Connections::drain).
     fn check_node(&self, now: Instant) -> NodeState {
-        let check = |backend: &Backend| self.readiness.check(&self.clock, &backend.naming).err();
+        let check = |backend: &Backend| self.readiness.check(&self.clock, || backend.naming.check_ready()).err();
         let unready = self.backend.get().and_then(check);
         let mut since = self.unready_since.lock();
         let Some(readiness) = unready else {

@@ -347,7 +347,7 @@ impl Guard {
     fn check_current(&self, endpoint: &Endpoint) -> Result<(), Failure> {
         let is_exempt = endpoint.while_behind || endpoint.takes_spans || matches!(endpoint.handler, Handler::Always(_));
         match self.state.naming() {
-            Some(naming) if !is_exempt && self.ready.check(&self.state.clock, naming).is_err() => {
+            Some(naming) if !is_exempt && self.ready.check(&self.state.clock, || naming.check_ready()).is_err() => {
                 self.state.check_current()
             }
             _ => Ok(()),
@@ -360,7 +360,7 @@ impl Guard {
         if let Some(status) = switches.server_status.as_deref().filter(|status| *status != "UP") {
             return Err(Failure::unavailable(status));
         }
-        match self.ready.check(&self.state.clock, naming) {
+        match self.ready.check(&self.state.clock, || naming.check_ready()) {
             Err(readiness) if !(readiness.is_behind && endpoint.while_behind) => Err(Failure::down(readiness.reasons)),
             _ => Ok(()),
         }

@@ -1,6 +1,5 @@
 //! Whether the node serves, cheap enough to check for every request.
 
-use muster_naming::{Naming, Readiness};
 use muster_runtime::Clock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
@@ -23,19 +22,16 @@ impl CachedReadiness {
         }
     }
 
-    /// Checks that the node serves.
+    /// Calls `check_ready`, unless it has just succeeded.
     ///
     /// # Errors
-    /// The reasons why it does not.
-    pub fn check(&self, clock: &Clock, naming: &Naming) -> Result<(), Readiness> {
+    /// Those of `check_ready`.
+    pub fn check<E>(&self, clock: &Clock, check_ready: impl FnOnce() -> Result<(), E>) -> Result<(), E> {
         let now_ms = clock.now().saturating_duration_since(self.began).as_millis() as u64;
         if now_ms < self.until_ms.load(Ordering::Relaxed) {
             return Ok(());
         }
-        let readiness = naming.readiness();
-        if !readiness.ready {
-            return Err(readiness);
-        }
+        check_ready()?;
         self.until_ms.store(now_ms + CACHED_MS, Ordering::Relaxed);
         Ok(())
     }

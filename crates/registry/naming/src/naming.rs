@@ -280,6 +280,15 @@ impl Naming {
         }
     }
 
+    /// Checks that this node serves clients.
+    ///
+    /// # Errors
+    /// Says why it does not.
+    pub fn check_ready(&self) -> Result<(), Readiness> {
+        let readiness = self.readiness();
+        if readiness.ready { Ok(()) } else { Err(readiness) }
+    }
+
     /// Whether a majority has gone on without this node, so that its persistent data and its permissions can be old.
     pub fn is_behind(&self) -> bool {
         self.consensus().is_behind()
