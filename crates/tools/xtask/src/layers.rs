@@ -1,138 +1,111 @@
-//! `cargo xtask layers`: checks that each crate uses only crates of lower layers.
+//! `cargo xtask layers`: checks that each crate uses only its own group and the groups before it.
 
 use crate::cargo::metadata;
-use crate::root;
+use crate::{product_crates, root};
 use anyhow::{Context, ensure};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
 const PACKAGE_PREFIX: &str = "muster-";
 
-const LAYERS: &[(&str, u8)] = &[
-    ("server", 12),
-    ("console", 11),
-    ("nacos-http", 10),
-    ("admin", 10),
-    ("oauth", 10),
-    ("eureka", 10),
-    ("collector", 10),
-    ("http", 9),
-    ("dns", 9),
-    ("link", 8),
-    ("operations", 8),
-    ("grpc", 8),
-    ("udp", 8),
-    ("net", 7),
-    ("config", 7),
-    ("naming", 6),
-    ("auth", 6),
-    ("ephemeral", 5),
-    ("persistent", 5),
-    ("cli", 5),
-    ("consensus", 4),
-    ("membership", 4),
-    ("sdk", 4),
-    ("calls", 3),
-    ("sdk-macros", 3),
-    ("config-files", 3),
-    ("push", 3),
-    ("transport", 3),
-    ("wire", 3),
-    ("storage", 3),
-    ("outbound", 3),
-    ("admin-model", 2),
-    ("certificates", 2),
-    ("runtime", 2),
-    ("telemetry", 2),
-    ("model", 1),
-    ("text", 1),
+/// The folders in `crates/`. A group uses only those before it.
+const GROUPS: [&str; 7] = ["base", "formats", "client", "stores", "registry", "api", "server"];
+
+/// Crates, and what they must not use although their group may.
+const APART: &[(&[&str], &[&str])] = &[
+    // Each store works without the other one.
+    (&["ephemeral", "membership"], &["consensus", "persistent"]),
+    (&["consensus", "persistent"], &["ephemeral", "membership"]),
+    // Nothing here knows services.
+    (&["storage"], &["model"]),
+    (
+        &["push"],
+        &["storage", "consensus", "persistent", "ephemeral", "naming"],
+    ),
 ];
 
-/// Each crate with the crates that it uses, without the prefix of the package names.
-type Dependencies = BTreeMap<String, Vec<String>>;
+#[derive(Debug)]
+struct Crate {
+    group: String,
+    /// The crates that it uses outside of tests, without the prefix of the package names.
+    uses: Vec<String>,
+}
 
-/// Prints the crates of each layer, the top one first.
+type Crates = BTreeMap<String, Crate>;
+
+/// Prints the crates of each group.
 ///
 /// # Errors
-/// Names the dependencies that do not point to a lower layer.
+/// Names the dependencies that break a rule.
 pub(crate) fn run() -> anyhow::Result<()> {
-    let dependencies = dependencies(&metadata(&["--no-deps"])?)?;
-    for layer in (1..=12).rev() {
-        let on_it = dependencies.keys().filter(|name| layer_of(name) == Some(layer));
-        println!("{layer}  {}", on_it.cloned().collect::<Vec<_>>().join("  "));
+    let crates = crates(&metadata(&["--no-deps"])?)?;
+    for group in GROUPS {
+        let members = crates.iter().filter(|(_, known)| known.group == group);
+        let names: Vec<_> = members.map(|(name, _)| name.as_str()).collect();
+        println!("{group:9} {}", names.join("  "));
     }
-    let wrong = violations(&dependencies);
+    let wrong = violations(&crates);
     ensure!(wrong.is_empty(), "{}", wrong.join("; "));
     Ok(())
 }
 
-fn layer_of(name: &str) -> Option<u8> {
-    LAYERS.iter().find(|(known, _)| *known == name).map(|(_, layer)| *layer)
-}
-
-fn violations(dependencies: &Dependencies) -> Vec<String> {
+fn violations(crates: &Crates) -> Vec<String> {
+    let rank = |known: &Crate| GROUPS.iter().position(|group| *group == known.group);
     let mut wrong = Vec::new();
-    for (user, used) in dependencies {
-        let Some(from) = layer_of(user) else {
-            wrong.push(format!(
-                "{user} has no layer; add it to crates/tools/xtask/src/layers.rs"
-            ));
+    for (user, known) in crates {
+        if rank(known).is_none() {
+            wrong.push(format!("{user} is in none of the groups {}", GROUPS.join(", ")));
             continue;
-        };
-        for name in used {
-            match layer_of(name) {
-                Some(to) if to < from => {}
-                Some(to) => wrong.push(format!("{user} (layer {from}) uses {name} (layer {to})")),
-                None => wrong.push(format!("{user} uses {name}, which has no layer")),
+        }
+        for name in &known.uses {
+            let is_apart = |(users, used): &(&[&str], &[&str])| users.contains(&&**user) && used.contains(&&**name);
+            match crates.get(name) {
+                None => wrong.push(format!("{user} uses {name}, which is not part of the product")),
+                Some(used) if rank(used) > rank(known) => {
+                    wrong.push(format!("{user} ({}) uses {name} ({})", known.group, used.group));
+                }
+                Some(_) if APART.iter().any(is_apart) => wrong.push(format!("{user} must work without {name}")),
+                Some(_) => {}
             }
         }
     }
     wrong
 }
 
-/// Returns the dependencies between the crates in `crates/`, without those of tests.
-fn dependencies(metadata: &Value) -> anyhow::Result<Dependencies> {
-    let crates = root().join("crates");
-    let packages = metadata["packages"]
-        .as_array()
-        .context("cargo metadata lists packages")?;
-    let mut dependencies = Dependencies::new();
-    for package in packages {
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        if !std::path::Path::new(&text(&package["manifest_path"])).starts_with(&crates)
-            || text(&package["manifest_path"]).contains("crates/tools/")
-        {
-            continue;
-        }
-        let short = |name: String| name.strip_prefix(PACKAGE_PREFIX).map(str::to_owned);
-        let name = text(&package["name"]);
-        let name = short(name.clone()).with_context(|| format!("package {name} is not called {PACKAGE_PREFIX}..."))?;
-        let used = package["dependencies"].as_array().map_or(&[][..], Vec::as_slice);
-        let used = used
-            .iter()
-            .filter(|dependency| dependency["kind"].as_str() != Some("dev"))
-            .filter_map(|dependency| short(text(&dependency["name"])));
-        dependencies.insert(name, used.collect());
+fn crates(metadata: &Value) -> anyhow::Result<Crates> {
+    let packages = metadata["packages"].as_array();
+    let packages = packages.context("cargo metadata lists packages")?;
+    let short = |package: &Value| Some(package["name"].as_str()?.strip_prefix(PACKAGE_PREFIX)?.to_owned());
+    let mut crates = Crates::new();
+    for (name, folder) in product_crates()? {
+        let package = packages.iter().find(|package| short(package).as_ref() == Some(&name));
+        let package = package.with_context(|| format!("the workspace has no package {PACKAGE_PREFIX}{name}"))?;
+        let used = package["dependencies"].as_array().into_iter().flatten();
+        let uses = used.filter(|used| used["kind"] != "dev").filter_map(short).collect();
+        let group = folder.strip_prefix(root().join("crates"))?.iter().next();
+        let group = group.unwrap_or_default().to_string_lossy().into_owned();
+        crates.insert(name, Crate { group, uses });
     }
-    Ok(dependencies)
+    Ok(crates)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn dependencies_of(of: &[(&str, &[&str])]) -> Dependencies {
-        let owned = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
-        of.iter()
-            .map(|(user, used)| ((*user).to_owned(), owned(used)))
-            .collect()
+    fn violations_of(crates: &[(&str, &str, &[&str])]) -> Vec<String> {
+        let owned = |(group, name, uses): &(&str, &str, &[&str])| {
+            let (group, uses) = (group.to_string(), uses.iter().map(ToString::to_string).collect());
+            (name.to_string(), Crate { group, uses })
+        };
+        violations(&crates.iter().map(owned).collect())
     }
 
     #[test]
-    fn crates_of_this_workspace_use_lower_layers_only() {
-        let dependencies = dependencies(&metadata(&["--no-deps"]).unwrap()).unwrap();
-        assert!(dependencies.len() >= 15, "{dependencies:?}");
-        assert_eq!(violations(&dependencies), [""; 0]);
+    fn the_crates_of_this_workspace_keep_to_their_groups() {
+        let crates = crates(&metadata(&["--no-deps"]).unwrap()).unwrap();
+        assert!(crates.len() >= 15, "{crates:?}");
+        assert_eq!(violations(&crates), [""; 0]);
     }
 
     /// CI builds only for Linux.
@@ -160,30 +133,24 @@ mod tests {
     }
 
     #[test]
-    fn a_dependency_on_the_same_or_a_higher_layer_is_named() {
-        let found = violations(&dependencies_of(&[
-            ("server", &["http", "model"]),
-            ("push", &["naming"]),
-            ("ephemeral", &["persistent"]),
-        ]));
-        assert_eq!(
-            found,
-            [
-                "ephemeral (layer 5) uses persistent (layer 5)",
-                "push (layer 3) uses naming (layer 6)"
-            ]
-        );
+    fn a_dependency_on_a_later_group_or_between_the_stores_is_named() {
+        let found = violations_of(&[
+            ("base", "net", &["naming"]),
+            ("registry", "naming", &["net", "ephemeral"]),
+            ("stores", "ephemeral", &["persistent"]),
+            ("stores", "persistent", &[]),
+        ]);
+        let expected = [
+            "ephemeral must work without persistent",
+            "net (base) uses naming (registry)",
+        ];
+        assert_eq!(found, expected);
     }
 
     #[test]
-    fn a_crate_without_a_layer_is_named() {
-        let found = violations(&dependencies_of(&[("http", &["util"]), ("util", &[])]));
-        assert_eq!(
-            found,
-            [
-                "http uses util, which has no layer",
-                "util has no layer; add it to crates/tools/xtask/src/layers.rs"
-            ]
-        );
+    fn a_crate_without_a_group_and_the_use_of_a_test_crate_are_named() {
+        let found = violations_of(&[("api", "http", &["testkit"]), ("util", "util", &[])]);
+        assert_eq!(found[0], "http uses testkit, which is not part of the product");
+        assert!(found[1].starts_with("util is in none of the groups base,"), "{found:?}");
     }
 }
