@@ -60,7 +60,7 @@ fn every_text_that_tests_look_for_in_logs_is_in_the_product() {
 
 #[test]
 fn every_reason_that_the_console_translates_is_in_the_product() {
-    let file = include_str!("../../../crates/api/console/src/reasons.rs");
+    let file = include_str!("../../../crates/api/console/src/html/reasons.rs");
     let product = product().replace(file, "");
     let table = file.split_once("const REASONS").unwrap().1.split_once("];").unwrap().0;
     // Each text has its translation behind it.

@@ -1,9 +1,40 @@
 //! The style sheet and the scripts. They are compressed once, and their paths contain a hash, so that browsers can keep them.
 
+use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use hyper::header::{self, HeaderMap, HeaderValue};
+use muster_http::endpoint::Handler::Always;
+use muster_http::endpoint::{Endpoint, PUBLIC};
+use muster_http::reply::Reply;
 use std::io::Write;
 use std::sync::LazyLock;
+
+pub(crate) static ENDPOINTS: &[Endpoint] = &[
+    Endpoint::get(STYLE_PATH, PUBLIC, Always(|_, headers| asset(&STYLE, headers)))
+        .named("ui_style", "Returns the style sheet"),
+    Endpoint::get(SCRIPT_PATH, PUBLIC, Always(|_, headers| asset(&SCRIPT, headers)))
+        .named("ui_script", "Returns the script"),
+    Endpoint::get(EDITOR_PATH, PUBLIC, Always(|_, headers| asset(&EDITOR, headers)))
+        .named("ui_editor", "Returns the editor"),
+];
+
+fn asset(asset: &'static Asset, headers: &HeaderMap) -> Reply {
+    let accepted = headers.get(header::ACCEPT_ENCODING).and_then(|text| text.to_str().ok());
+    let reply = if accepted.is_some_and(|accepted| accepted.contains("gzip")) {
+        Reply::of_type(asset.content_type, Bytes::from_static(&asset.gzip))
+            .with_header(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"))
+    } else {
+        Reply::of_type(asset.content_type, Bytes::from_static(asset.plain))
+    };
+    // The path changes with the content.
+    reply
+        .with_header(
+            header::CACHE_CONTROL,
+            HeaderValue::from_static("public, max-age=31536000, immutable"),
+        )
+        .with_header(header::VARY, HeaderValue::from_static("Accept-Encoding"))
+}
 
 /// The folder of the console below the prefix of the server.
 const FOLDER: &str = "/ui/";
@@ -14,12 +45,12 @@ const DIGITS: usize = 16;
 const STYLE_BYTES: &[u8] = include_bytes!("console.css");
 const SCRIPT_BYTES: &[u8] = include_bytes!("console.js");
 /// The path of [`STYLE`] below the prefix of the server.
-pub const STYLE_PATH: &str = text(&path::<{ STEM.len() + DIGITS + 4 }>(STYLE_BYTES, b".css"));
+pub(crate) const STYLE_PATH: &str = text(&path::<{ STEM.len() + DIGITS + 4 }>(STYLE_BYTES, b".css"));
 /// The path of [`SCRIPT`] below the prefix of the server.
-pub const SCRIPT_PATH: &str = text(&path::<{ STEM.len() + DIGITS + 3 }>(SCRIPT_BYTES, b".js"));
+pub(crate) const SCRIPT_PATH: &str = text(&path::<{ STEM.len() + DIGITS + 3 }>(SCRIPT_BYTES, b".js"));
 
 /// The style sheet of all pages.
-pub static STYLE: Asset = Asset {
+pub(crate) static STYLE: Asset = Asset {
     path: STYLE_PATH,
     content_type: "text/css; charset=utf-8",
     plain: STYLE_BYTES,
@@ -27,7 +58,7 @@ pub static STYLE: Asset = Asset {
 };
 
 /// The script of all pages.
-pub static SCRIPT: Asset = Asset {
+pub(crate) static SCRIPT: Asset = Asset {
     path: SCRIPT_PATH,
     content_type: "text/javascript; charset=utf-8",
     plain: SCRIPT_BYTES,
@@ -47,7 +78,7 @@ pub(crate) static EDITOR: Asset = Asset {
 };
 
 /// A file that pages refer to.
-pub struct Asset {
+pub(crate) struct Asset {
     path: &'static str,
     pub content_type: &'static str,
     pub plain: &'static [u8],
@@ -98,7 +129,7 @@ fn gzip(bytes: &[u8], level: Compression) -> Vec<u8> {
 }
 
 /// Compresses a page. Quickly, because each page is sent once.
-pub fn compressed(page: &[u8]) -> Vec<u8> {
+pub(crate) fn compressed(page: &[u8]) -> Vec<u8> {
     gzip(page, Compression::fast())
 }
 

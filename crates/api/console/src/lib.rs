@@ -1,96 +1,68 @@
-//! The web console.
+//! The web console, below `/ui/`.
 //!
-//! A function in `handlers` fills a view such as [`ServicesPage`], and the pure function `render` returns its HTML.
-//! `maud` escapes every text, so names
-//! and metadata of hostile clients are shown as they are.
+//! Each page or area has a folder with its `routes.rs`, its handlers, its views and its `texts.rs`. The main page of a folder is
+//! in `handlers.rs` and `view.rs`; a smaller page has both in one file. `html` and `request` have what all pages share.
 //!
-//! - A [`Frame`] surrounds each page: navigation, the state of the cluster, the options of the visitor.
-//! - [`Texts`] has all texts in all languages.
-//! - `configs` has the pages for configurations.
-//! - [`STYLE`] and [`SCRIPT`] are inside the binary.
+//! A handler reads the parameters, calls the same functions as the admin API, and fills a view, whose pure function `render`
+//! returns the HTML. A visitor is an ordinary caller with the same permissions. `maud` escapes every text, so names and metadata
+//! of hostile clients are shown as they are.
 //!
 //! Every page works without the script. The content security policy allows no inline script and no `style` attribute.
 
 mod access;
-mod address;
-mod ask;
 mod assets;
-mod bars;
-mod basis;
 mod changes;
-mod checks;
-mod compare;
 mod configs;
 mod connect;
-mod drain;
-mod examples;
-mod format;
-mod handlers;
-mod hour;
-mod icons;
-mod layout;
-mod many;
+mod html;
+mod instances;
 mod map;
-mod members;
-mod metadata;
 mod migration;
 mod namespaces;
-mod new_service;
 mod nodes;
-mod notice;
-mod number;
-mod page;
-mod password;
-mod permissions;
-mod reasons;
-mod secrets;
+mod request;
 mod service;
 mod services;
-mod statistics;
-mod subscribers;
-mod switcher;
+mod session;
 mod switches;
-mod target;
-mod texts;
-mod tokens;
-mod trace;
 mod traces;
-mod why;
 
-pub use access::{
-    AccessPage, AccessRows, AccountKind, AccountQuestion, ClientRow, EventRow, RoleRow, UserRow, client_secret,
-    delete_account,
-};
-pub use address::AddressPage;
-pub use ask::{Act, InstanceQuestion, delete_service};
-pub use assets::{Asset, SCRIPT, SCRIPT_PATH, STYLE, STYLE_PATH, compressed};
-pub use changes::{ChangeList, ChangePage, ChangeRow, ChangedValue, ChangesPage, Delivery, DeliveryRow, Told};
-pub use checks::{CheckQuestion, CheckView};
-pub use compare::{ComparePage, DifferenceRow, Listed};
-pub use connect::ConnectPage;
-pub use drain::{DrainPage, Serving};
-pub use examples::{Connection, Library};
-pub use handlers::{RegisteredBy, api};
-pub use many::{Effect, ManyQuestion};
-pub use map::{MapEdge, MapNode, MapPage, MapQuery, Relation};
-pub use maud::Markup;
-pub use members::{NewNode, NodeRemoval};
-pub use namespaces::{NamespaceQuestion, NamespaceView, NamespacesPage, delete_namespace};
-pub use new_service::NewService;
-pub use nodes::{NodeRow, NodeState, NodesPage, transfer_leader};
-pub use notice::{Notice, Refused, SignIn, to_sign_in};
-pub use page::{ClusterStrip, Frame, Options, Section, Theme, Visitor};
-pub use password::change_password;
-pub use secrets::{new_client_secret, new_signing_keys};
-pub use service::{InstanceRow, ServicePage, SettingsView, Tab};
-pub use services::{Cause, ServiceRow, ServicesPage, ServicesQuery};
-pub use statistics::StatisticsPage;
-pub use subscribers::SubscriberRow;
-pub use switcher::{Finder, NamespaceRow};
-pub use switches::{SwitchQuestion, SwitchRow, SwitchesPage};
-pub use target::{ManyAct, Target, page_of};
-pub use texts::Texts;
-pub use tokens::{TokenRow, end_tokens};
-pub use trace::{SpanEvent, SpanRow, TracePage};
-pub use traces::{MissingSpans, TraceRow, TracesPage, TracesQuery};
-pub use why::WhyPage;
+use muster_collector::Collector;
+use muster_http::api::{Api, Login};
+use muster_http::endpoint::Endpoint;
+use muster_link::Link;
+use request::state::State;
+use request::{failure, visit};
+use std::sync::{Arc, LazyLock};
+
+pub use request::state::RegisteredBy;
+
+static ENDPOINTS: LazyLock<Vec<Endpoint>> = LazyLock::new(|| {
+    [
+        services::routes::ENDPOINTS,
+        connect::routes::ENDPOINTS,
+        service::routes::ENDPOINTS,
+        namespaces::routes::ENDPOINTS,
+        instances::routes::ENDPOINTS,
+        changes::routes::ENDPOINTS,
+        configs::routes::ENDPOINTS,
+        map::routes::ENDPOINTS,
+        traces::routes::ENDPOINTS,
+        nodes::routes::ENDPOINTS,
+        migration::routes::ENDPOINTS,
+        switches::routes::ENDPOINTS,
+        access::routes::ENDPOINTS,
+        session::routes::ENDPOINTS,
+        assets::ENDPOINTS,
+    ]
+    .concat()
+});
+
+/// The pages of the console. Those about traces need a `collector`.
+pub fn api(collector: Option<Arc<Collector>>, registered_by: RegisteredBy, link: Arc<Link>) -> Api {
+    Api::new(&ENDPOINTS, failure::DIALECT, Login::Session)
+        .with_state(Arc::new(State::new(collector, registered_by, link)))
+        .claims(&["/ui"])
+        .finishes(|call, handled| Ok(visit::packed(&call.headers, failure::shown(call, handled)?)))
+        .fallback(session::welcome::welcome)
+}

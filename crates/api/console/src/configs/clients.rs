@@ -1,10 +1,10 @@
 //! Shows which clients have the version that they should have.
 
 use super::parts::nothing;
-use crate::Texts;
-use crate::format::or_dash;
-use crate::icons::icon;
-use crate::number::grouped;
+use crate::html::Texts;
+use crate::html::format::or_dash;
+use crate::html::icons::icon;
+use crate::html::number::grouped;
 use maud::{Markup, html};
 use muster_operations::config_listeners::{Delivery, Listening};
 

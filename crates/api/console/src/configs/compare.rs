@@ -3,10 +3,10 @@
 use super::difference::{difference, draft_of, reveal_link};
 use super::parts::{Names, author, frame, gray_named, link_in, link_to, may_write, namespaces, nothing, page, path};
 use super::selection::selector;
-use crate::format::{hidden_fields, time};
-use crate::handlers::switcher::namespace;
-use crate::number::grouped;
-use crate::switcher::options;
+use crate::html::format::{hidden_fields, time};
+use crate::html::number::grouped;
+use crate::html::switcher::options;
+use crate::request::namespace::namespace;
 use maud::html;
 use muster_config::{Entry, Operation, Search};
 use muster_http::extract::{Authorized, Params};

@@ -1,7 +1,7 @@
 //! Shows how two versions of a configuration differ.
 
-use crate::Texts;
-use crate::number::grouped;
+use crate::html::Texts;
+use crate::html::number::grouped;
 use maud::{Markup, html};
 use muster_config::Entry;
 use muster_config_files::{Change, Line, Secrets, diff};

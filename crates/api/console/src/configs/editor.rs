@@ -6,11 +6,12 @@ use super::parts::{
     Names, audience, author, code, editor_script, find_gray, frame, gray_named, link_in, link_to, page, path,
     rule_kinds,
 };
-use crate::bars::short_id;
-use crate::format::hidden_fields;
-use crate::handlers::switcher::namespace;
-use crate::handlers::visit::see_other;
-use crate::{Refused, Texts};
+use crate::html::Texts;
+use crate::html::bars::short_id;
+use crate::html::format::hidden_fields;
+use crate::html::notice::Refused;
+use crate::request::namespace::namespace;
+use crate::request::visit::see_other;
 use hyper::StatusCode;
 use maud::{Markup, html};
 use muster_config::{Entry, Expect, Gray, Rule};

@@ -1,8 +1,8 @@
 //! The versions of a configuration.
 
 use super::parts::{audience, author, key_fields, link_to, nothing};
-use crate::Texts;
-use crate::format::{age, or_dash};
+use crate::html::Texts;
+use crate::html::format::{age, or_dash};
 use maud::{Markup, html};
 use muster_config::{Operation, Version};
 use muster_model::ConfigKey;

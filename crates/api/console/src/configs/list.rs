@@ -2,13 +2,13 @@
 
 use super::parts::{author, frame, link_in, link_to, may_write, namespaces, nothing, page};
 use super::selection::{Wanted, selector};
-use crate::Texts;
-use crate::bars::short_id;
-use crate::format::{age, hidden_fields};
-use crate::handlers::switcher::listed_namespace;
-use crate::handlers::visit::may;
-use crate::number::grouped;
-use crate::switcher::options;
+use crate::html::Texts;
+use crate::html::bars::short_id;
+use crate::html::format::{age, hidden_fields};
+use crate::html::number::grouped;
+use crate::html::switcher::options;
+use crate::request::namespace::listed_namespace;
+use crate::request::visit::may;
 use maud::{Markup, html};
 use muster_config::{Entry, Page};
 use muster_config_files::mask;

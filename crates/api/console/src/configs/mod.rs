@@ -3,16 +3,17 @@
 //! Every change is shown before it is made, with its secrets masked. The form then carries a digest of what the visitor has seen,
 //! and the change is made only if that is still true. So a node keeps nothing between two requests.
 
-pub(crate) mod acts;
+mod acts;
 mod clients;
-pub(crate) mod compare;
+mod compare;
 mod difference;
-pub(crate) mod editor;
+mod editor;
 mod history;
 mod line_ends;
-pub(crate) mod list;
-pub(crate) mod one;
+mod list;
+mod one;
 pub(crate) mod parts;
+pub(crate) mod routes;
 mod selection;
 mod texts;
-pub(crate) mod transfer;
+mod transfer;

@@ -1,10 +1,12 @@
 //! What the pages for configurations share: their addresses, their frame, and small pieces of HTML.
 
 use crate::assets::EDITOR;
-use crate::format::{hidden_fields, link};
-use crate::handlers::{switcher, visit};
-use crate::services::parameters_of;
-use crate::{Frame, NamespaceRow, Section, Texts};
+use crate::html::Texts;
+use crate::html::format::{hidden_fields, link};
+use crate::html::frame::{Frame, Section};
+use crate::html::switcher::NamespaceRow;
+use crate::request::{namespace, visit};
+use crate::services::view::parameters_of;
 use maud::{Markup, html};
 use muster_config::{Entry, Rule};
 use muster_http::call::Call;
@@ -79,7 +81,7 @@ pub(super) fn may_write(call: &Call<'_>, key: &ConfigKey) -> bool {
 pub(crate) fn namespaces(call: &Call<'_>, chosen: &NamespaceId) -> Result<Vec<NamespaceRow>, Failure> {
     let counts = call.configs()?.namespaces(&call.context).into_iter();
     let mut counts: std::collections::BTreeMap<_, _> = counts.map(|(id, count)| (id.to_string(), count)).collect();
-    let mut rows = switcher::namespaces(call, chosen)?;
+    let mut rows = namespace::namespaces(call, chosen)?;
     for row in &mut rows {
         row.services = counts.remove(&row.id).unwrap_or(0);
     }

@@ -1,7 +1,7 @@
 //! The texts of the pages for configurations. The Chinese words are those of Nacos's console.
 
-use crate::Texts;
-use crate::texts::{sentences, texts};
+use crate::html::Texts;
+use crate::html::texts::{sentences, texts};
 
 texts! {
     config "Configuration" "配置"

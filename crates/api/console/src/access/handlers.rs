@@ -1,0 +1,354 @@
+//! Handles the pages for users, roles and OAuth2 clients, and for the events of access control.
+
+use super::permissions;
+use super::tokens_view::TokenRow;
+use super::view::{
+    AccessPage, AccessRows, AccountKind, AccountQuestion, ClientRow, EventRow, RoleRow, UserRow, client_secret,
+    delete_account,
+};
+use crate::configs::parts::namespaces;
+use crate::html::frame::Section;
+use crate::html::notice::Refused;
+use crate::request::failure::why_refused;
+use crate::request::visit::{frame, page, see_other};
+use hyper::StatusCode;
+use muster_auth::{
+    ADMIN_ROLE, AuditEntry, Authorization, Credentials, Grant, LoginError, OAuthClient, OAuthClientEdit, Request, User,
+};
+use muster_http::call::Call;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_http::sender::session_token;
+use muster_model::{NamespaceId, Permission};
+use muster_wire::{Form, Refusal};
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+/// The newest events that a page shows.
+const EVENTS_SHOWN: usize = 200;
+
+/// The visitor as the author of a change, whatever the mode of access control allows.
+pub(crate) async fn author(call: &Call<'_>) -> Result<Request, Failure> {
+    let (source, deadline) = (call.peer.ip(), call.context.deadline);
+    let credentials = session_token(&call.headers).map_or(Credentials::None, Credentials::Token);
+    let caller = match call.auth()?.identify(credentials, source, deadline).await {
+        Ok(caller) => caller,
+        Err(error @ (LoginError::TokenInvalid | LoginError::TokenExpired)) => {
+            return Err(Failure::Denied(error.to_string()));
+        }
+        Err(error) => return Err(error.into()),
+    };
+    Ok(Request {
+        caller,
+        source,
+        deadline,
+    })
+}
+
+/// The visitor, if it is an administrator. Accounts need one in every mode.
+pub(super) async fn administrator(call: &Call<'_>) -> Result<Request, Failure> {
+    let visitor = author(call).await?;
+    match call.auth()?.check_admin(&visitor, "manage accounts") {
+        Ok(()) => Ok(visitor),
+        Err(denied) => Err(Failure::Denied(denied.to_string())),
+    }
+}
+
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let (visitor, auth) = (administrator(&call).await?, call.auth()?);
+    let outcome = call.form.optional("is").unwrap_or_default();
+    let search = call.form.optional("q").unwrap_or_default();
+    let view = AccessPage {
+        rows: match call.form.optional("tab") {
+            Some("roles") => AccessRows::Roles(roles(
+                &auth.users(&visitor)?,
+                &auth.clients(&visitor)?,
+                auth.grants(&visitor)?,
+                search,
+            )),
+            Some("clients") => {
+                let clients = auth.clients(&visitor)?;
+                let found = clients.iter().filter(|client| client.id.contains(search));
+                AccessRows::Clients(found.take(AccessPage::SHOWN).map(client).collect())
+            }
+            Some("tokens") => {
+                let wanted = |held: &Authorization| held.user.contains(search) || held.client.contains(search);
+                // There can be many.
+                let find = || auth.authorizations(&visitor, AccessPage::SHOWN, wanted);
+                let found = call.state.listings.in_turn(call.peer.ip(), find).await??;
+                AccessRows::Tokens(found.into_iter().map(token).collect())
+            }
+            Some("events") => {
+                let wanted = |entry: &AuditEntry| outcome.is_empty() || entry.event.outcome.as_str() == outcome;
+                AccessRows::Events(auth.audit(EVENTS_SHOWN, wanted).iter().map(event).collect())
+            }
+            _ => {
+                let users = auth.users(&visitor)?.into_iter();
+                let found = users.filter(|user| user.name.contains(search));
+                AccessRows::Users(found.take(AccessPage::SHOWN).map(user).collect())
+            }
+        },
+        outcome: outcome.to_owned(),
+        search: search.to_owned(),
+        now_ms: call.state.clock.wall_ms(),
+    };
+    Ok(page(view.render(&frame(&call, Some(Section::Access)))))
+}
+
+fn user(user: User) -> UserRow {
+    UserRow {
+        name: user.name,
+        roles: user.roles.join(", "),
+    }
+}
+
+/// The first roles with this text in their name that have a permission, a user or a client.
+fn roles(users: &[User], clients: &[OAuthClient], grants: Vec<Grant>, search: &str) -> Vec<RoleRow> {
+    let mut permissions: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    let of_clients = clients.iter().flat_map(|client| &client.roles);
+    for role in users.iter().flat_map(|user| &user.roles).chain(of_clients) {
+        permissions.entry(role.clone()).or_default();
+    }
+    for grant in grants {
+        permissions.entry(grant.role.clone()).or_default().push(line(&grant));
+    }
+    let mut holders: HashMap<&str, usize> = HashMap::new();
+    for role in users.iter().flat_map(|user| &user.roles) {
+        *holders.entry(role).or_default() += 1;
+    }
+    let row = |(name, permissions): (String, _)| RoleRow {
+        users: holders.get(&*name).copied().unwrap_or(0),
+        is_admin: name == ADMIN_ROLE,
+        name,
+        permissions,
+    };
+    let found = permissions.into_iter().filter(|(name, _)| name.contains(search));
+    found.take(AccessPage::SHOWN).map(row).collect()
+}
+
+fn client(client: &OAuthClient) -> ClientRow {
+    ClientRow {
+        id: client.id.clone(),
+        roles: client.roles.join(", "),
+        scopes: client.scopes.join(" "),
+        audiences: client.audiences.join(" "),
+    }
+}
+
+pub(super) fn token(held: Authorization) -> TokenRow {
+    TokenRow {
+        id: held.id,
+        user: held.user,
+        client: held.client,
+        scope: held.scope,
+        began_ms: held.began_ms,
+        expires_ms: held.expires_ms,
+    }
+}
+
+fn event(entry: &AuditEntry) -> EventRow {
+    EventRow {
+        at_ms: entry.last_ms,
+        count: entry.count,
+        principal: entry.event.principal.to_string(),
+        source: entry.event.source.map_or_else(String::new, |source| source.to_string()),
+        action: entry.event.action.clone(),
+        resource: entry.event.resource.clone(),
+        outcome: entry.event.outcome.as_str(),
+    }
+}
+
+fn kind(form: &Form<'_>) -> Result<AccountKind, Refusal> {
+    let text = form.required("kind")?;
+    AccountKind::parse(text).ok_or_else(|| Refusal::Text(format!("kind cannot be {text:?}")))
+}
+
+/// Shows the form for an account: empty for a new one.
+pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+    let visitor = administrator(&call).await?;
+    let (kind, name) = (kind(&call.form)?, call.form.optional("name").unwrap_or_default());
+    let question = present(&call, &visitor, kind, name)?;
+    Ok(page(question.render(&frame(&call, Some(Section::Access)))))
+}
+
+/// The form with what the account contains now.
+fn present(call: &Call<'_>, visitor: &Request, kind: AccountKind, name: &str) -> Result<AccountQuestion, Failure> {
+    let auth = call.auth()?;
+    let known = roles(
+        &auth.users(visitor)?,
+        &auth.clients(visitor)?,
+        auth.grants(visitor)?,
+        "",
+    );
+    let mut question = AccountQuestion {
+        known_roles: known.into_iter().map(|role| role.name).collect(),
+        namespaces: match kind {
+            AccountKind::Role => namespaces(call, &NamespaceId::public())?,
+            AccountKind::User | AccountKind::Client => Vec::new(),
+        },
+        kind,
+        is_new: name.is_empty(),
+        name: name.to_owned(),
+        roles: String::new(),
+        permissions: String::new(),
+        scopes: String::new(),
+        audiences: String::new(),
+        basis: String::new(),
+        refused: None,
+    };
+    match kind {
+        AccountKind::User => {
+            if let Some(found) = auth.users(visitor)?.into_iter().find(|user| user.name == name) {
+                question.roles = found.roles.join(", ");
+            }
+        }
+        AccountKind::Role => {
+            let grants = auth.grants(visitor)?.into_iter().filter(|grant| grant.role == name);
+            question.permissions = grants.map(|grant| line(&grant)).collect::<Vec<_>>().join("\n");
+        }
+        AccountKind::Client => {
+            if let Some(found) = auth.clients(visitor)?.iter().find(|client| client.id == name) {
+                let row = client(found);
+                (question.roles, question.scopes, question.audiences) = (row.roles, row.scopes, row.audiences);
+            }
+        }
+    }
+    question.basis = question.digest();
+    Ok(question)
+}
+
+/// Creates or changes an account.
+pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
+    let (visitor, form) = (administrator(&call).await?, &call.form);
+    let (kind, name) = (kind(form)?, form.required("name")?);
+    let now = present(&call, &visitor, kind, name)?;
+    let frame = frame(&call, Some(Section::Access));
+    let (status, refused) = if form.optional("basis").is_some_and(|basis| basis != now.basis) {
+        (StatusCode::CONFLICT, now.overtaken())
+    } else {
+        let saved = match kind {
+            AccountKind::User => save_user(&call, &visitor, name).await.map(|()| None),
+            AccountKind::Role => save_role(&call, &visitor, name).await.map(|()| None),
+            AccountKind::Client => save_client(&call, &visitor, name).await,
+        };
+        match saved {
+            Ok(None) => return Ok(see_other(&kind.page())),
+            // Browsers may keep other pages on disk.
+            Ok(Some(secret)) => return Ok(page(client_secret(&frame, name, &secret)).not_cached()),
+            Err(failure) => why_refused(failure)?,
+        }
+    };
+    let typed = |name| form.verbatim(name).unwrap_or_default().to_owned();
+    let question = AccountQuestion {
+        is_new: is_new(form),
+        roles: parts(form, "roles", ',').join(", "),
+        permissions: permissions::typed(form),
+        scopes: typed("scopes"),
+        audiences: typed("audiences"),
+        refused: Some(refused),
+        // It may have been saved, if the outcome is unknown.
+        ..present(&call, &visitor, kind, name)?
+    };
+    Ok(page(question.render(&frame)).with_status(status))
+}
+
+fn is_new(form: &Form<'_>) -> bool {
+    form.is_true("new")
+}
+
+/// The parts of a field, without blank ones, and once each.
+fn parts(form: &Form<'_>, name: &str, by: char) -> Vec<String> {
+    let parts = form.all(name).flat_map(|value| value.split(by)).map(str::trim);
+    let mut seen = HashSet::new();
+    let wanted = parts.filter(|part| !part.is_empty() && seen.insert(*part));
+    wanted.map(str::to_owned).collect()
+}
+
+async fn save_user(call: &Call<'_>, visitor: &Request, name: &str) -> Result<(), Failure> {
+    let password = call.form.verbatim("password").unwrap_or_default();
+    let roles = parts(&call.form, "roles", ',');
+    let saved = call
+        .auth()?
+        .save_user(visitor, name, is_new(&call.form), password, &roles);
+    Ok(saved.await?)
+}
+
+fn line(grant: &Grant) -> String {
+    format!("{} {}", grant.resource, grant.action)
+}
+
+async fn save_role(call: &Call<'_>, visitor: &Request, role: &str) -> Result<(), Failure> {
+    let mut held = call.auth()?.grants(visitor)?;
+    held.retain(|grant| grant.role == role);
+    if is_new(&call.form) && (!held.is_empty() || role == ADMIN_ROLE) {
+        return Err(Refusal::Text(format!("the role {role} already exists")).into());
+    }
+    let meaning = |grant: &Grant| Permission::parse(&grant.resource, &grant.action).map(|read| read.to_string());
+    // A permission that stays keeps its spelling, by which Nacos's API removes it.
+    let held: HashMap<_, _> = held
+        .iter()
+        .filter_map(|grant| Some((meaning(grant).ok()?, grant)))
+        .collect();
+    let (mut wanted, mut seen) = (Vec::new(), HashSet::new());
+    for line in permissions::typed(&call.form).lines() {
+        let (resource, action) = line.rsplit_once(char::is_whitespace).unwrap_or((line, ""));
+        let grant = Grant {
+            role: role.to_owned(),
+            resource: resource.trim().to_owned(),
+            action: action.to_owned(),
+        };
+        let meant = meaning(&grant).map_err(|error| Refusal::Text(format!("{line}: {error}")))?;
+        if seen.insert(meant.clone()) {
+            wanted.push(held.get(&meant).map_or(grant, |held| (*held).clone()));
+        }
+    }
+    if wanted.is_empty() {
+        return Err(Refusal::Required("permissions").into());
+    }
+    Ok(call.auth()?.set_permissions(visitor, role, &wanted).await?)
+}
+
+/// Returns the secret of a new client.
+async fn save_client(call: &Call<'_>, visitor: &Request, id: &str) -> Result<Option<String>, Failure> {
+    // Without scopes or audiences, a new client gets the defaults and another one keeps its own.
+    let words = |name| Some(parts(&call.form, name, ' ')).filter(|words| !words.is_empty());
+    let edit = OAuthClientEdit {
+        roles: Some(parts(&call.form, "roles", ',')),
+        scopes: words("scopes"),
+        audiences: words("audiences"),
+        ..OAuthClientEdit::default()
+    };
+    if is_new(&call.form) {
+        return Ok(call.auth()?.create_client(visitor, id, false, &edit).await?);
+    }
+    call.auth()?.edit_client(visitor, id, &edit).await?;
+    Ok(None)
+}
+
+pub(super) async fn ask_delete(call: Authorized) -> Result<Reply, Failure> {
+    administrator(&call).await?;
+    question(&call, None)
+}
+
+fn question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
+    let frame = frame(call, Some(Section::Access));
+    let (kind, name) = (kind(&call.form)?, call.form.required("name")?);
+    Ok(page(delete_account(&frame, kind, name, refused)))
+}
+
+pub(super) async fn delete(call: Authorized) -> Result<Reply, Failure> {
+    let (visitor, auth) = (administrator(&call).await?, call.auth()?);
+    let (kind, name) = (kind(&call.form)?, call.form.required("name")?);
+    let deleted = match kind {
+        AccountKind::User => auth.delete_user(&visitor, name).await,
+        AccountKind::Role => auth.remove_role(&visitor, name, None).await,
+        AccountKind::Client => auth.delete_client(&visitor, name).await,
+    };
+    match deleted {
+        Ok(()) => Ok(see_other(&kind.page())),
+        Err(error) => {
+            let (status, refused) = why_refused(error)?;
+            Ok(question(&call, Some(&refused))?.with_status(status))
+        }
+    }
+}

@@ -1,0 +1,10 @@
+//! Users, roles, OAuth2 clients, their tokens and secrets, and the events of access control.
+
+pub(crate) mod handlers;
+mod permissions;
+pub(crate) mod routes;
+mod secrets;
+mod texts;
+mod tokens;
+mod tokens_view;
+mod view;

@@ -1,0 +1,99 @@
+//! New secrets of OAuth2 clients, and new keys that sign all tokens.
+
+use super::handlers::administrator;
+use super::view::{AccountKind, client_secret};
+use crate::html::frame::{Frame, Section};
+use crate::html::notice::Refused;
+use crate::html::question::question;
+use crate::request::failure::why_refused;
+use crate::request::visit::{frame, page, see_other};
+use maud::{Markup, html};
+use muster_http::call::Call;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+
+pub(super) async fn ask_secret(call: Authorized) -> Result<Reply, Failure> {
+    administrator(&call).await?;
+    secret_question(&call, None)
+}
+
+fn secret_question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
+    let frame = frame(call, Some(Section::Access));
+    Ok(page(new_client_secret(&frame, call.form.required("name")?, refused)))
+}
+
+/// Shows the new secret. The one before stays valid, unless the visitor ends it.
+pub(super) async fn make_secret(call: Authorized) -> Result<Reply, Failure> {
+    let (visitor, id) = (administrator(&call).await?, call.form.required("name")?);
+    let ends_others = call.form.is_true("end");
+    match call.auth()?.create_client_secret(&visitor, id, ends_others).await {
+        Ok(secret) => {
+            let frame = frame(&call, Some(Section::Access));
+            // Browsers may keep other pages on disk.
+            Ok(page(client_secret(&frame, id, &secret)).not_cached())
+        }
+        Err(error) => {
+            let (status, refused) = why_refused(error)?;
+            Ok(secret_question(&call, Some(&refused))?.with_status(status))
+        }
+    }
+}
+
+pub(super) async fn ask_keys(call: Authorized) -> Result<Reply, Failure> {
+    administrator(&call).await?;
+    Ok(keys_question(&call, None))
+}
+
+fn keys_question(call: &Call<'_>, refused: Option<&Refused>) -> Reply {
+    page(new_signing_keys(&frame(call, Some(Section::Access)), refused))
+}
+
+/// Lets new keys sign all tokens. The visitor can end all tokens of the old ones, also its own.
+pub(super) async fn make_keys(call: Authorized) -> Result<Reply, Failure> {
+    let visitor = administrator(&call).await?;
+    match call.auth()?.rotate_key(&visitor, call.form.is_true("end")).await {
+        Ok(()) => Ok(see_other(&AccountKind::Client.page())),
+        Err(error) => {
+            let (status, refused) = why_refused(error)?;
+            Ok(keys_question(&call, Some(&refused)).with_status(status))
+        }
+    }
+}
+
+/// Asks whether an OAuth2 client gets a new secret.
+pub(crate) fn new_client_secret(frame: &Frame, id: &str, refused: Option<&Refused>) -> Markup {
+    let texts = frame.texts();
+    let fields = html! {
+        input type="hidden" name="name" value=(id);
+        p { (texts.new_secret_is()) }
+    };
+    let title = texts.new_secret_title(id);
+    let buttons = buttons(texts.new_secret(), texts.end_client());
+    let back = AccountKind::Client.page();
+    question(frame, "client-secret", &title, refused, &fields, &back, &buttons)
+}
+
+/// Asks whether new keys sign all tokens.
+pub(crate) fn new_signing_keys(frame: &Frame, refused: Option<&Refused>) -> Markup {
+    let (texts, back) = (frame.texts(), AccountKind::Client.page());
+    let fields = html! { p { (texts.new_keys_are()) } };
+    let buttons = buttons(texts.new_keys(), texts.end_everybody());
+    question(
+        frame,
+        "signing-keys",
+        texts.new_keys(),
+        refused,
+        &fields,
+        &back,
+        &buttons,
+    )
+}
+
+/// The second button also ends what the old secret has allowed.
+fn buttons(make: &str, end: &str) -> Markup {
+    html! {
+        button.main autofocus { (make) }
+        button.main.bad name="end" value="true" { (end) }
+    }
+}

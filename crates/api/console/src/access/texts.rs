@@ -1,0 +1,58 @@
+//! The texts of the pages in this folder.
+
+use crate::html::Texts;
+use crate::html::texts::{sentences, texts};
+
+texts! {
+    users "Users" "用户"
+    roles "Roles" "角色"
+    permissions "Permissions" "权限"
+    clients_of_oauth "OAuth2 clients" "OAuth2 客户端"
+    events "Events" "审计事件"
+    tokens "Tokens" "令牌"
+    tokens_are "What users have allowed OAuth2 clients, and the stored tokens of clients. Logins and other tokens of clients are not stored: a new password or a new secret can end them." "用户对 OAuth2 客户端的授权，以及客户端已存储的令牌。登录令牌和客户端的其他令牌不会存储，可通过修改密码或新建密钥使其失效。"
+    search_tokens "Search by user or client" "按用户或客户端查询"
+    client_itself "the client itself" "客户端自身"
+    valid_for "Valid for" "剩余有效期"
+    only_newest "Only the newest ones are shown. Search for a user or a client to see others." "仅显示最新的部分，可按用户或客户端查询其他令牌。"
+    search_names "Search by name" "按名称查询"
+    only_first "Only the first ones are shown. Search for a part of a name to see others." "仅显示前一部分，可按名称查询其他条目。"
+    revoke "Revoke" "吊销"
+    revoke_is "All these tokens end on all nodes within a second. The client can ask for new ones." "这些令牌会在一秒内于所有节点失效。客户端可以重新申请。"
+    new_user "New user" "新建用户"
+    new_role "New role" "新建角色"
+    new_client "New client" "新建客户端"
+    password_stays "Leave it empty to keep the present one." "留空则保持不变。"
+    roles_are "Separated by commas." "用逗号分隔。"
+    words_are "Separated by spaces." "用空格分隔。"
+    permissions_are "A resource and an action on each line, such as dev-*:*:* rw." "每行一个资源和操作，例如 dev-*:*:* rw。"
+    allows "Allows" "允许"
+    no_access "nothing" "无"
+    may_read "read" "只读"
+    may_write "write" "只写"
+    may_both "read and write" "读写"
+    both_kinds "Services and configurations" "服务和配置"
+    the_cluster "Nodes, switches and traces" "节点、开关和链路"
+    add_permission "Add a permission" "添加权限"
+    stars_are "In a group or a name, * stands for any text. To remove a permission, let it allow nothing." "分组和名称中的 * 表示任意文本。要移除权限，请将“允许”设为“无”。"
+    more_as_text "More permissions as text" "以文本输入更多权限"
+    other_roles "Other roles" "其他角色"
+    scopes "Scopes" "作用域"
+    audiences "Audiences" "受众"
+    delete_account_is "All its rights end on all nodes within a second." "其所有权限会在一秒内于所有节点失效。"
+    secret_is "This is the secret. Copy it now: nobody can read it later." "这是客户端密钥，请立即复制：之后无法再次查看。"
+    new_secret "New secret" "新建密钥"
+    new_secret_is "The secret before stays valid, so that you can change the application without a pause. If somebody has copied it, end the others: then all tokens of the client end, too." "原密钥仍然有效，您可以不中断地更新应用。如果原密钥已泄露，请使其他密钥失效，该客户端的全部令牌也会随之失效。"
+    end_client "New secret, end the others" "新建并使其他密钥失效"
+    new_keys "New signing keys" "新建签名密钥"
+    new_keys_are "New keys sign all tokens from now on. Tokens of the old keys stay valid until they expire. If somebody has copied the keys, end all tokens: then everybody must log in again, also you." "此后由新密钥签发令牌，旧密钥签发的令牌在到期前仍然有效。如果密钥已泄露，请使全部令牌失效：所有人（包括您）都需要重新登录。"
+    end_everybody "New keys, end all tokens" "新建并使全部令牌失效"
+    close "Close" "关闭"
+    action "Event" "事件"
+    outcome "Outcome" "结果"
+}
+
+sentences! {
+    new_secret_title(id: &str) "New secret for {id}?" "为 {id} 新建密钥？"
+    revoke_title(client: &str) "Revoke the tokens of {client}?" "吊销 {client} 的令牌？"
+}

@@ -1,0 +1,428 @@
+//! Who may do what: users, roles, OAuth2 clients, and what they have done.
+
+use super::permissions;
+use super::tokens_view::{self, TokenRow};
+use crate::html::Texts;
+use crate::html::bars::short_id;
+use crate::html::format::{age, link};
+use crate::html::frame::Frame;
+use crate::html::notice::Refused;
+use crate::html::number::grouped;
+use crate::html::question::question;
+use crate::html::switcher::NamespaceRow;
+use maud::{Markup, html};
+
+/// The rows of one tab.
+#[derive(Clone, Debug)]
+pub(crate) enum AccessRows {
+    Users(Vec<UserRow>),
+    Roles(Vec<RoleRow>),
+    Clients(Vec<ClientRow>),
+    Tokens(Vec<TokenRow>),
+    Events(Vec<EventRow>),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct UserRow {
+    pub name: String,
+    /// Separated by commas.
+    pub roles: String,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct RoleRow {
+    pub name: String,
+    /// How many users have the role.
+    pub users: usize,
+    /// Whether the role has all permissions.
+    pub is_admin: bool,
+    /// A resource and an action in each text.
+    pub permissions: Vec<String>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct ClientRow {
+    pub id: String,
+    /// Separated by commas.
+    pub roles: String,
+    pub scopes: String,
+    pub audiences: String,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct EventRow {
+    pub at_ms: u64,
+    /// Equal refusals are one row.
+    pub count: u64,
+    pub principal: String,
+    pub source: String,
+    pub action: String,
+    pub resource: String,
+    /// `done`, `failed`, `refused` or `observed`.
+    pub outcome: &'static str,
+}
+
+/// The outcomes that the list of events can be limited to.
+const OUTCOMES: [&str; 4] = ["done", "refused", "observed", "failed"];
+
+#[derive(Clone, Debug)]
+pub(crate) struct AccessPage {
+    pub rows: AccessRows,
+    /// The outcome that the events are limited to, or nothing.
+    pub outcome: String,
+    /// What the accounts or tokens are searched for.
+    pub search: String,
+    pub now_ms: u64,
+}
+
+impl AccessPage {
+    /// The most accounts or tokens on a page.
+    pub(crate) const SHOWN: usize = tokens_view::SHOWN;
+
+    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+        let texts = frame.texts();
+        frame.live(
+            texts.access(),
+            &html! {
+                div.head { h1 { (texts.access()) } }
+                (self.tabs(texts))
+                section #list {
+                    @match &self.rows {
+                        AccessRows::Users(rows) => {
+                            (add(AccountKind::User, texts.new_user()))
+                            (self.accounts(texts, "", [texts.user(), texts.roles()], rows, |row| {
+                                (Some((AccountKind::User, &row.name)), [text(&row.name), text(&row.roles)])
+                            }))
+                        }
+                        AccessRows::Roles(rows) => {
+                            (add(AccountKind::Role, texts.new_role()))
+                            (self.accounts(texts, "roles", [texts.role(), texts.users(), texts.permissions()], rows, |row| {
+                                let permissions = html! {
+                                    @if row.is_admin { (texts.all()) " " }
+                                    @for permission in &row.permissions { span.pair { (permission) } " " }
+                                };
+                                (Some((AccountKind::Role, &row.name)), [text(&row.name), text(&grouped(row.users)), permissions])
+                            }))
+                        }
+                        AccessRows::Clients(rows) => {
+                            (add(AccountKind::Client, texts.new_client()))
+                            p.add { a.btn href="signing-keys" data-dialog { (texts.new_keys()) "…" } }
+                            (self.accounts(texts, "clients", [texts.client(), texts.roles(), texts.scopes(), texts.audiences()], rows, |row| {
+                                let cells = [&row.id, &row.roles, &row.scopes, &row.audiences].map(|cell| text(cell));
+                                (Some((AccountKind::Client, &row.id)), cells)
+                            }))
+                        }
+                        AccessRows::Tokens(rows) => (tokens_view::list(texts, rows, &self.search, self.now_ms)),
+                        AccessRows::Events(rows) => {
+                            (self.outcomes(texts))
+                            (table(texts, [texts.action(), texts.outcome(), texts.who(), texts.time()], rows, |row| {
+                                (None, self.event(texts, row))
+                            }))
+                        }
+                    }
+                }
+            },
+        )
+    }
+
+    fn tabs(&self, texts: Texts) -> Markup {
+        let tab = |name: &str, label: &str, is_current: bool| {
+            html! { a href=(link("access", &[("tab", name)])) aria-current=[is_current.then_some("page")] { (label) } }
+        };
+        html! {
+            nav.tabs aria-label=(texts.access()) {
+                (tab("", texts.users(), matches!(self.rows, AccessRows::Users(_))))
+                (tab("roles", texts.roles(), matches!(self.rows, AccessRows::Roles(_))))
+                (tab("clients", texts.clients_of_oauth(), matches!(self.rows, AccessRows::Clients(_))))
+                (tab("tokens", texts.tokens(), matches!(self.rows, AccessRows::Tokens(_))))
+                (tab("events", texts.events(), matches!(self.rows, AccessRows::Events(_))))
+            }
+        }
+    }
+
+    /// A table of accounts, with a search if there are many.
+    fn accounts<'r, R, const N: usize>(
+        &self,
+        texts: Texts,
+        tab: &str,
+        heads: [&str; N],
+        rows: &'r [R],
+        cells: impl Fn(&'r R) -> (Option<(AccountKind, &'r String)>, [Markup; N]),
+    ) -> Markup {
+        let is_searched = !self.search.is_empty();
+        html! {
+            @if is_searched || rows.len() > 10 { (tokens_view::search_form(texts, tab, texts.search_names(), &self.search)) }
+            @if is_searched && rows.is_empty() { div.card { div.none { h2 { (texts.nothing_found()) } } } } @else {
+                (table(texts, heads, rows, cells))
+            }
+            @if rows.len() == Self::SHOWN { p.centre.dim { (texts.only_first()) } }
+        }
+    }
+
+    fn outcomes(&self, texts: Texts) -> Markup {
+        let choice = |outcome: &str, label: &str| {
+            let is_current = self.outcome == outcome;
+            let target = link("access", &[("tab", "events"), ("is", outcome)]);
+            html! { li { a href=(target) aria-current=[is_current.then_some("true")] { (label) } } }
+        };
+        html! {
+            ul.sieve aria-label=(texts.outcome()) {
+                (choice("", texts.all()))
+                @for outcome in OUTCOMES { (choice(outcome, texts.outcome_of(outcome))) }
+            }
+        }
+    }
+
+    fn event(&self, texts: Texts, row: &EventRow) -> [Markup; 4] {
+        let tone = if row.outcome == "done" { "well" } else { "warn" };
+        [
+            html! { (row.action) " " span.dim { (row.resource) } },
+            html! { span.(tone) { (texts.outcome_of(row.outcome)) } @if row.count > 1 { " × " (grouped(row.count as usize)) } },
+            html! { (row.principal) " " span.dim { (row.source) } },
+            age(texts, row.at_ms, self.now_ms),
+        ]
+    }
+}
+
+fn text(text: &str) -> Markup {
+    html! { (text) }
+}
+
+fn add(kind: AccountKind, label: &str) -> Markup {
+    html! { p.add { a.btn href=(link("account", &[("kind", kind.as_str())])) data-dialog { (label) "…" } } }
+}
+
+/// A table in which an account can be edited in each row that has one.
+fn table<'r, R, const N: usize>(
+    texts: Texts,
+    heads: [&str; N],
+    rows: &'r [R],
+    cells: impl Fn(&'r R) -> (Option<(AccountKind, &'r String)>, [Markup; N]),
+) -> Markup {
+    let row = |row: &'r R| {
+        let (account, cells) = cells(row);
+        let id = account.map(|(kind, name)| short_id('a', &(kind.as_str(), name)));
+        html! {
+            tr id=[id.as_ref()] {
+                @for (place, cell) in cells.iter().enumerate() {
+                    @if place == 0 { th.long scope="row" { (cell) } } @else { td { (cell) } }
+                }
+                @if let Some((kind, name)) = account {
+                    td.acts-column { div.acts {
+                        a.btn.small href=(link("account", &[("kind", kind.as_str()), ("name", name)])) data-dialog { (texts.edit_ask()) }
+                    } }
+                }
+            }
+        }
+    };
+    html! {
+        div.card {
+            @if rows.is_empty() { div.none { h2 { (texts.none_yet()) } } } @else {
+                table.fit {
+                    thead { tr {
+                        @for head in heads { th scope="col" { (head) } }
+                        @if cells(&rows[0]).0.is_some() { th.acts-column scope="col" { span.hidden { (texts.actions()) } } }
+                    } }
+                    tbody { @for one in rows { (row(one)) } }
+                }
+            }
+        }
+    }
+}
+
+/// What a form can create, change and delete.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum AccountKind {
+    User,
+    Role,
+    Client,
+}
+
+impl AccountKind {
+    pub(crate) fn as_str(self) -> &'static str {
+        match self {
+            AccountKind::User => "user",
+            AccountKind::Role => "role",
+            AccountKind::Client => "client",
+        }
+    }
+
+    /// Parses what [`AccountKind::as_str`] returns.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let all = [AccountKind::User, AccountKind::Role, AccountKind::Client];
+        all.into_iter().find(|kind| kind.as_str() == text)
+    }
+
+    /// The tab with accounts of this kind.
+    pub(crate) fn page(self) -> String {
+        let tab = match self {
+            AccountKind::User => "",
+            AccountKind::Role => "roles",
+            AccountKind::Client => "clients",
+        };
+        link("access", &[("tab", tab)])
+    }
+
+    fn name_label(self, texts: Texts) -> &'static str {
+        match self {
+            AccountKind::User => texts.user(),
+            AccountKind::Role => texts.role(),
+            AccountKind::Client => texts.client(),
+        }
+    }
+}
+
+/// The form for an account, with what it contains now.
+#[derive(Clone, Debug)]
+pub(crate) struct AccountQuestion {
+    pub kind: AccountKind,
+    pub is_new: bool,
+    pub name: String,
+    /// Of users and clients, separated by commas.
+    pub roles: String,
+    /// Of roles, one on each line.
+    pub permissions: String,
+    /// Of clients, separated by spaces.
+    pub scopes: String,
+    pub audiences: String,
+    /// What [`AccountQuestion::digest`] returned for the account as it is. The form carries it, so that nobody undoes a change that
+    /// they have not seen.
+    pub basis: String,
+    pub refused: Option<Refused>,
+    /// The roles and the namespaces to choose from.
+    pub known_roles: Vec<String>,
+    pub namespaces: Vec<NamespaceRow>,
+}
+
+impl AccountQuestion {
+    /// Tells somebody who has saved too late what the account contains.
+    pub(crate) fn overtaken(self) -> Refused {
+        Refused::Overtaken(match self.kind {
+            AccountKind::User => vec![(Texts::roles, self.roles)],
+            AccountKind::Role => vec![(Texts::permissions, self.permissions)],
+            AccountKind::Client => vec![
+                (Texts::roles, self.roles),
+                (Texts::scopes, self.scopes),
+                (Texts::audiences, self.audiences),
+            ],
+        })
+    }
+
+    fn role_fields(&self, texts: Texts) -> Markup {
+        let held = self.roles.split(", ");
+        let (known, others): (Vec<_>, Vec<_>) =
+            held.partition(|role| self.known_roles.iter().any(|known| known == role));
+        html! {
+            fieldset {
+                legend { b { (texts.roles()) } }
+                div.choices { @for role in &self.known_roles {
+                    label { input type="checkbox" name="roles" value=(role) checked[known.contains(&role.as_str())]; (role) }
+                } }
+            }
+            label { b { (texts.other_roles()) }
+                input name="roles" value=(others.join(", ")) autocomplete="off" spellcheck="false";
+                small { (texts.roles_are()) }
+            }
+        }
+    }
+
+    /// Changes with the content of the account.
+    pub(crate) fn digest(&self) -> String {
+        short_id('b', &(&self.roles, &self.permissions, &self.scopes, &self.audiences))
+    }
+
+    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+        let (texts, kind) = (frame.texts(), self.kind);
+        let title = match kind {
+            AccountKind::User if self.is_new => texts.new_user().to_owned(),
+            AccountKind::Client if self.is_new => texts.new_client().to_owned(),
+            AccountKind::Role if self.is_new => texts.new_role().to_owned(),
+            _ => texts.edit_title(&self.name),
+        };
+        let line = |name: &str, label: &str, value: &str, hint: &str| {
+            html! { label { b { (label) } input name=(name) value=(value) autocomplete="off" spellcheck="false"; small { (hint) } } }
+        };
+        let fields = html! {
+            input type="hidden" name="kind" value=(kind.as_str());
+            @if self.is_new {
+                input type="hidden" name="new" value="true";
+                label { b { (kind.name_label(texts)) }
+                    input name="name" value=(self.name) autocomplete="off" autocapitalize="none" spellcheck="false" required autofocus;
+                }
+            } @else {
+                input type="hidden" name="name" value=(self.name);
+                input type="hidden" name="basis" value=(self.basis);
+            }
+            @match kind {
+                AccountKind::User => {
+                    label { b { (texts.password()) }
+                        input type="password" name="password" autocomplete="new-password" required[self.is_new];
+                        @if !self.is_new { small { (texts.password_stays()) } }
+                    }
+                    (self.role_fields(texts))
+                }
+                AccountKind::Role => (permissions::fields(texts, &self.permissions, &self.namespaces)),
+                AccountKind::Client => {
+                    (self.role_fields(texts))
+                    (line("scopes", texts.scopes(), &self.scopes, texts.words_are()))
+                    (line("audiences", texts.audiences(), &self.audiences, texts.words_are()))
+                }
+            }
+            @if !self.is_new && kind == AccountKind::Client {
+                p { a href=(link("client-secret", &[("name", &self.name)])) data-dialog { (texts.new_secret()) "…" } }
+            }
+            @if !self.is_new {
+                p { a.ill href=(link("delete-account", &[("kind", kind.as_str()), ("name", &self.name)])) data-dialog {
+                    (texts.delete()) "…"
+                } }
+            }
+        };
+        let confirm = html! { button.main { (texts.save()) } };
+        question(
+            frame,
+            "account",
+            &title,
+            self.refused.as_ref(),
+            &fields,
+            &kind.page(),
+            &confirm,
+        )
+    }
+}
+
+/// Asks whether to delete an account.
+pub(crate) fn delete_account(frame: &Frame, kind: AccountKind, name: &str, refused: Option<&Refused>) -> Markup {
+    let texts = frame.texts();
+    let fields = html! {
+        input type="hidden" name="kind" value=(kind.as_str());
+        input type="hidden" name="name" value=(name);
+        p { (texts.delete_account_is()) }
+    };
+    let confirm = html! { button.main.bad autofocus { (texts.delete()) } };
+    question(
+        frame,
+        "delete-account",
+        &texts.delete_title(name),
+        refused,
+        &fields,
+        &kind.page(),
+        &confirm,
+    )
+}
+
+/// Shows the secret of a new client. Nobody can read it later.
+pub(crate) fn client_secret(frame: &Frame, id: &str, secret: &str) -> Markup {
+    let texts = frame.texts();
+    let page = AccountKind::Client.page();
+    frame.around(
+        id,
+        &html! {
+            form #ask .ask action=(page) {
+                h2 #ask-title .long { (id) }
+                p { (texts.secret_is()) }
+                pre.long { (secret) }
+                div.acts { a.btn.main href=(page) { (texts.close()) } }
+            }
+        },
+    )
+}

@@ -1,0 +1,65 @@
+//! Finds out which subscribers have the newest list of a service.
+
+use super::view::{Delivery, DeliveryRow};
+use muster_model::MemberId;
+use muster_operations::subscribers::{OfMember, SubscriberInfo, SubscriberKey, whole_ms};
+use std::collections::BTreeMap;
+
+/// Whether a subscriber has the newest list.
+fn state(told: &OfMember, info: &SubscriberInfo) -> Delivery {
+    match info.acked_ms {
+        Some(acked_ms) if acked_ms >= told.head.newest_ms => Delivery::Confirmed,
+        _ if info.is_too_large => Delivery::TooLarge,
+        _ if info.failures > 0 => Delivery::Unanswered,
+        _ => Delivery::Behind,
+    }
+}
+
+/// Which list a subscriber has.
+pub(crate) fn delivery(
+    member: MemberId,
+    told: &OfMember,
+    (key, info): (&SubscriberKey, &SubscriberInfo),
+) -> DeliveryRow {
+    let push = info.last_push.filter(|push| push.list_ms == told.head.newest_ms);
+    let sent = push.and_then(|push| push.sent_after);
+    let acked = push.and_then(|push| push.acked_after);
+    DeliveryRow {
+        address: key.target.to_string(),
+        application: info.app.to_string(),
+        member: member.0,
+        delivery: state(told, info),
+        attempts: push.map_or(0, |push| push.attempts),
+        sent_ms: sent.map(whole_ms),
+        confirmed_ms: sent.zip(acked).map(|(sent, acked)| whole_ms(sent + acked)),
+    }
+}
+
+/// What a member knows about a subscriber.
+#[derive(Clone, Copy)]
+pub(crate) struct Known<'a> {
+    pub(crate) member: MemberId,
+    pub(crate) told: &'a OfMember,
+    pub(crate) info: &'a SubscriberInfo,
+}
+
+/// Returns the subscribers on all members that have answered. A subscriber of several members is returned once. It has the newest
+/// list if one of these members knows that.
+pub(crate) fn each_once(members: &BTreeMap<MemberId, Result<OfMember, String>>) -> BTreeMap<&SubscriberKey, Known<'_>> {
+    let mut found = BTreeMap::new();
+    for (id, told) in members {
+        let Ok(told) = told else { continue };
+        for (key, info) in &told.subscribers {
+            let here = Known {
+                member: *id,
+                told,
+                info,
+            };
+            let best = found.entry(key).or_insert(here);
+            if state(told, info) > state(best.told, best.info) {
+                *best = here;
+            }
+        }
+    }
+    found
+}

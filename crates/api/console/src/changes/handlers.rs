@@ -1,0 +1,88 @@
+//! Handles the pages of the latest changes, and of one change with its deliveries.
+
+use super::deliveries::delivery;
+use super::rows::{SHOWN, list, row};
+use super::view::{ChangePage, ChangesPage, DeliveryRow};
+use crate::html::frame::Section;
+use crate::request::namespace::{listed_namespace, namespaces};
+use crate::request::visit::{frame, options, page};
+use crate::service::handlers::key;
+use hyper::StatusCode;
+use muster_http::code::Code;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::Resource;
+use muster_operations::change_progress;
+use muster_operations::recent_changes::{CHANGES_MAX, Query};
+use muster_operations::subscribers::{self, by_member};
+
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let namespace = listed_namespace(&call)?;
+    call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
+    let query = Query {
+        namespace: namespace.to_string(),
+        ..Query::default()
+    };
+    let search = call.form.optional("q").unwrap_or_default();
+    let is_long = call.form.is_true("all") || !search.is_empty();
+    let mut changes = list(&call, query, if is_long { CHANGES_MAX } else { SHOWN }).await?;
+    changes.search(options(&call.headers).texts, search);
+    let view = ChangesPage {
+        namespaces: namespaces(&call, &namespace)?,
+        namespace: namespace.to_string(),
+        search: search.to_owned(),
+        changes,
+        is_long,
+    };
+    Ok(page(view.render(&frame(&call, Some(Section::Changes)))))
+}
+
+fn not_found(text: String) -> Failure {
+    Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text)
+}
+
+/// Shows one change, and which subscribers have the newest list.
+pub(super) async fn show_one(call: Authorized) -> Result<Reply, Failure> {
+    let key = key(&call.form)?;
+    call.naming.check_read(&call.context, Resource::Service(&key))?;
+    let id = call.form.required("id")?;
+    let found = call.latest_changes(Query::of(&key), CHANGES_MAX).await?;
+    let place = found.changes.iter().position(|change| change.id().to_string() == id);
+    let place = place.ok_or_else(|| not_found("no node remembers this change".to_owned()))?;
+    let newest = if place == 0 { &found.changes[..1] } else { &[] };
+    let progress = change_progress::of_newest(&call.operations, &call.naming, newest).await?;
+    let change = &found.changes[place];
+    let members = by_member(
+        &call.operations,
+        &call.naming,
+        &subscribers::Query::exactly(&key, Vec::new()),
+        None,
+    )
+    .await?;
+    let mut rows: Vec<DeliveryRow> = members
+        .iter()
+        .filter_map(|(id, told)| Some((*id, told.as_ref().ok()?)))
+        .flat_map(|(id, told)| {
+            told.subscribers
+                .iter()
+                .map(move |subscriber| delivery(id, told, subscriber))
+        })
+        .collect();
+    rows.sort_by(|a, b| (a.delivery, &a.address).cmp(&(b.delivery, &b.address)));
+    let total = rows.len();
+    rows.truncate(ChangePage::SIZE);
+    let view = ChangePage {
+        change: row(change, progress.get(&change.id())),
+        is_newest: place == 0,
+        subscribers: rows,
+        total,
+        silent: members
+            .iter()
+            .filter(|(_, told)| told.is_err())
+            .map(|(id, _)| id.0)
+            .collect(),
+        now_ms: call.state.clock.wall_ms(),
+    };
+    Ok(page(view.render(&frame(&call, Some(Section::Changes)))))
+}

@@ -1,0 +1,24 @@
+//! The texts of the pages in this folder.
+
+use crate::html::Texts;
+use crate::html::texts::{sentences, texts};
+
+texts! {
+    told_to "Told" "已通知"
+    told_nobody "no subscribers" "没有订阅者"
+    search_changes "Search changes" "查询变更"
+    search_changes_hint "Service, address or user" "服务、地址或用户"
+    earlier_changes "Show earlier changes" "显示更早的变更"
+    sent "Sent" "发送耗时"
+    confirmed "Confirmed" "已确认"
+    unanswered "Does not answer pushes" "推送无响应"
+    too_large "List too large to push" "列表过大，无法推送"
+    attempts "Attempts" "发送次数"
+    covered "The service has changed again since then. Its subscribers get the newest list." "此后服务又有变更，订阅者收到的是最新列表。"
+}
+
+sentences! {
+    known_since(time: &str) "Known since {time}" "记录始于 {time}"
+    told(confirmed: u64, subscribers: u64) "{confirmed} of {subscribers}" "{confirmed}/{subscribers}"
+    told_in(confirmed: u64, subscribers: u64, ms: u64) "{confirmed} of {subscribers} in {ms} ms" "{confirmed}/{subscribers}，{ms} 毫秒"
+}

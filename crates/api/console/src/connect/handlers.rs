@@ -1,0 +1,37 @@
+//! Handles the page that shows how to connect an application to this cluster.
+
+use super::examples::{Connection, Library};
+use super::view::ConnectPage;
+use crate::html::frame::Section;
+use crate::request::namespace::namespace;
+use crate::request::visit::{frame, page};
+use crate::service::handlers::group;
+use muster_auth::Mode;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::Resource;
+
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    call.naming.check_read(&call.context, Resource::Anything)?;
+    let (form, config) = (&call.form, &call.state.config);
+    let members = call.naming.membership().view();
+    let connection = Connection {
+        nodes: members
+            .members
+            .iter()
+            .map(|seen| seen.member.client_address.clone())
+            .collect(),
+        prefix: config.prefix.trim_end_matches('/').to_owned(),
+        has_tls: config.tls.is_some(),
+        needs_login: config.access == Mode::Enforced,
+        namespace: namespace(form)?,
+        group: group(form)?,
+        name: form.optional("name").unwrap_or_default().to_owned(),
+    };
+    let view = ConnectPage {
+        connection,
+        library: Library::parse(form.optional("with").unwrap_or_default()),
+    };
+    Ok(page(view.render(&frame(&call, Some(Section::Services)))))
+}

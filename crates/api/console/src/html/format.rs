@@ -1,0 +1,103 @@
+//! Formats times and links as text.
+
+use super::Texts;
+use maud::{Markup, html};
+use muster_model::utc_date_time;
+
+/// How long ago a time is. The time itself appears under the pointer.
+pub(crate) fn age(texts: Texts, at_ms: u64, now_ms: u64) -> Markup {
+    let text = time_ago(texts, now_ms.saturating_sub(at_ms) / 1_000);
+    html! { time datetime={ (utc_date_time(at_ms)) "Z" } title=(time(at_ms)) { (text) } }
+}
+
+/// A time as in logs, such as `2026-01-01 00:00:00 UTC`.
+pub(crate) fn time(at_ms: u64) -> String {
+    utc_date_time(at_ms).replace('T', " ") + " UTC"
+}
+
+/// A time with one unit. Less than 5 s is `now`, so that a page with beats is mostly the same when it is asked for again.
+pub(crate) fn time_ago(texts: Texts, seconds: u64) -> String {
+    let units: Vec<_> = texts.ages().split('|').collect();
+    match seconds {
+        0..5 => units[0].to_owned(),
+        5..60 => format!("{seconds}{}", units[1]),
+        60..3_600 => format!("{}{}", seconds / 60, units[2]),
+        3_600..172_800 => format!("{}{}", seconds / 3_600, units[3]),
+        _ => format!("{}{}", seconds / 86_400, units[4]),
+    }
+}
+
+pub(crate) fn or_dash(texts: Texts, text: &str) -> Markup {
+    html! { @if text.is_empty() { span.dim { (texts.no_details()) } } @else { (text) } }
+}
+
+/// A duration in microseconds, with three digits.
+pub(crate) fn duration(us: u64) -> String {
+    let (value, unit) = match us {
+        0..1_000 => return format!("{us} µs"),
+        1_000..1_000_000 => (us as f64 / 1e3, "ms"),
+        _ => (us as f64 / 1e6, "s"),
+    };
+    let digits = match value {
+        ..10.0 => 2,
+        ..100.0 => 1,
+        _ => 0,
+    };
+    format!("{value:.digits$} {unit}")
+}
+
+/// Hidden fields with parameters. Empty ones are left out.
+pub(crate) fn hidden_fields(parameters: &[(&str, &str)]) -> Markup {
+    html! {
+        @for (name, value) in parameters.iter().filter(|(_, value)| !value.is_empty()) {
+            input type="hidden" name=(name) value=(value);
+        }
+    }
+}
+
+/// A link to a page with parameters. Empty ones are left out.
+pub(crate) fn link(page: &str, parameters: &[(&str, &str)]) -> String {
+    let mut query = form_urlencoded::Serializer::new(String::new());
+    for (name, value) in parameters.iter().filter(|(_, value)| !value.is_empty()) {
+        query.append_pair(name, value);
+    }
+    let query = query.finish();
+    if query.is_empty() {
+        page.to_owned()
+    } else {
+        format!("{page}?{query}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ages_have_one_unit() {
+        let text = |seconds: u64| age(Texts::English, 0, seconds * 1_000).into_string();
+        for (seconds, expected) in [
+            (4, ">now<"),
+            (59, ">59 s<"),
+            (61, ">1 min<"),
+            (7_200, ">2 h<"),
+            (200_000, ">2 d<"),
+        ] {
+            assert!(text(seconds).contains(expected), "{}", text(seconds));
+        }
+        assert!(text(0).contains("title=\"1970-01-01 00:00:00 UTC\""), "{}", text(0));
+    }
+
+    #[test]
+    fn durations_have_three_digits() {
+        let texts = [999, 1_234, 45_678, 999_000, 12_345_678].map(duration);
+        assert_eq!(texts, ["999 µs", "1.23 ms", "45.7 ms", "999 ms", "12.3 s"]);
+    }
+
+    #[test]
+    fn links_escape_names_and_leave_out_what_is_empty() {
+        let parameters = [("ns", ""), ("name", "providers:a/b&c")];
+        assert_eq!(link("service", &parameters), "service?name=providers%3Aa%2Fb%26c");
+        assert_eq!(link("services", &[]), "services");
+    }
+}

@@ -1,0 +1,305 @@
+//! What all pages have in common: head, navigation, options.
+
+use super::Texts;
+use super::format::link;
+use super::icons::{self, icon};
+use super::switcher::Finder;
+use crate::assets::{SCRIPT, STYLE};
+use maud::{DOCTYPE, Markup, html};
+
+const FAVICON: &str = "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Cg fill='%232d50c8'%3E\
+    %3Cpath d='M1 1h6v6H1zm8 0h6v6H9zM1 9h6v6H1z'/%3E%3Ccircle cx='12' cy='12' r='3'/%3E%3C/g%3E%3C/svg%3E";
+
+/// Younger differences between nodes are usually changes that are still on their way.
+pub(crate) const TRAVELLING_MS: u64 = 10_000;
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub(crate) enum Theme {
+    #[default]
+    System,
+    Light,
+    Dark,
+}
+
+impl Theme {
+    pub(crate) const ALL: [Theme; 3] = [Theme::System, Theme::Light, Theme::Dark];
+
+    pub(crate) fn as_str(self) -> &'static str {
+        match self {
+            Theme::System => "system",
+            Theme::Light => "light",
+            Theme::Dark => "dark",
+        }
+    }
+
+    /// Parses what [`Theme::as_str`] returns.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|theme| theme.as_str() == text)
+    }
+
+    fn label(self, texts: Texts) -> &'static str {
+        match self {
+            Theme::System => texts.theme_system(),
+            Theme::Light => texts.theme_light(),
+            Theme::Dark => texts.theme_dark(),
+        }
+    }
+}
+
+/// How a person wants to see the pages. A cookie keeps it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Options {
+    pub texts: Texts,
+    pub theme: Theme,
+    pub single_keys: bool,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self {
+            texts: Texts::default(),
+            theme: Theme::default(),
+            single_keys: true,
+        }
+    }
+}
+
+/// The entries of the navigation.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum Section {
+    Services,
+    Configs,
+    Changes,
+    Map,
+    Traces,
+    Nodes,
+    Access,
+}
+
+impl Section {
+    fn page(self) -> &'static str {
+        match self {
+            Section::Services => "services",
+            Section::Configs => "configs",
+            Section::Changes => "changes",
+            Section::Map => "map",
+            Section::Traces => "traces",
+            Section::Nodes => "nodes",
+            Section::Access => "access",
+        }
+    }
+
+    /// The key that leads to it, after `g`.
+    fn key(self) -> &'static str {
+        if self == Section::Configs {
+            "f"
+        } else {
+            &self.page()[..1]
+        }
+    }
+
+    fn label(self, texts: Texts) -> &'static str {
+        match self {
+            Section::Services => texts.services(),
+            Section::Configs => texts.configs(),
+            Section::Changes => texts.changes(),
+            Section::Map => texts.map(),
+            Section::Traces => texts.traces(),
+            Section::Nodes => texts.nodes(),
+            Section::Access => texts.access(),
+        }
+    }
+}
+
+/// The state of the cluster, which every page shows.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct ClusterStrip {
+    pub members: usize,
+    /// Members that answer and are ready.
+    pub serving: usize,
+    pub leader: Option<u64>,
+    /// The time since this node and the others that answer were last found to have the same instances. `None` if it is alone,
+    /// or if one of them is not ready.
+    pub differs_ms: Option<u64>,
+}
+
+/// Who looks at a page.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum Visitor {
+    /// Access control is off, so nobody needs to sign in.
+    Anybody,
+    SignedOut,
+    User(String),
+    /// A person who has signed in at an identity provider, and has no password here.
+    External(String),
+}
+
+impl Visitor {
+    /// `None` unless the visitor has signed in.
+    pub(crate) fn name(&self) -> Option<&str> {
+        match self {
+            Visitor::User(name) | Visitor::External(name) => Some(name),
+            Visitor::Anybody | Visitor::SignedOut => None,
+        }
+    }
+}
+
+/// What surrounds the content of a page.
+#[derive(Clone, Debug)]
+pub(crate) struct Frame {
+    pub options: Options,
+    pub visitor: Visitor,
+    /// The entries of the navigation that this visitor may use.
+    pub sections: Vec<Section>,
+    pub current: Option<Section>,
+    /// The namespace of the page, which the links to other pages keep. Empty for `public`.
+    pub namespace: String,
+    pub cluster: Option<ClusterStrip>,
+    /// `None` if the page has a search of its own.
+    pub finder: Option<Finder>,
+    /// The page with its query, to come back to.
+    pub here: String,
+}
+
+impl Frame {
+    pub(crate) fn texts(&self) -> Texts {
+        self.options.texts
+    }
+
+    /// A link to a page about the same namespace.
+    pub(crate) fn link(&self, page: &str) -> String {
+        link(page, &[("ns", &self.namespace)])
+    }
+
+    /// Puts the content of a page into its frame.
+    pub(crate) fn around(&self, title: &str, content: &Markup) -> Markup {
+        self.whole(title, content, false)
+    }
+
+    /// The same for a page that the script keeps up to date.
+    pub(crate) fn live(&self, title: &str, content: &Markup) -> Markup {
+        self.whole(title, content, true)
+    }
+
+    fn whole(&self, title: &str, content: &Markup, is_live: bool) -> Markup {
+        let texts = self.texts();
+        html! {
+            (document(self.options, title, &html! {
+                a.skip href="#main" { (texts.skip()) }
+                header.top {
+                    a.brand href="services" { (icon("mark", 16)) "muster" }
+                    nav #pages aria-label=(texts.pages()) {
+                        @for section in &self.sections {
+                            a href=(self.link(section.page())) data-go=(section.key()) aria-current=[(self.current == Some(*section)).then_some("page")] {
+                                (section.label(texts))
+                            }
+                        }
+                    }
+                    div.strip {
+                        @if let Some(cluster) = &self.cluster { (strip(texts, cluster, self.sections.contains(&Section::Nodes))) }
+                        button #live .quiet.well type="button" hidden { (texts.live()) }
+                        button.quiet type="button" popovertarget="options" title=(texts.options()) {
+                            @match &self.visitor {
+                                Visitor::User(name) | Visitor::External(name) => (name),
+                                _ => { (icon("options", 14)) span.hidden { (texts.options()) } }
+                            }
+                        }
+                        @if self.visitor == Visitor::SignedOut && !self.here.starts_with("sign-in") {
+                            a #enter .btn.quiet href=(link("sign-in", &[("to", &self.here)])) { (texts.sign_in()) }
+                        }
+                    }
+                    @if let Some(finder) = &self.finder { (finder.render(texts)) }
+                }
+                (self.options_box())
+                main #main data-live[is_live] { (content) }
+                p #moved .toast role="status" hidden { (texts.order_changed()) " – " a #show href=(self.here) { (texts.show()) } }
+                p #lost .toast role="status" hidden {}
+                dialog #dialog aria-labelledby="ask-title" {}
+            }))
+        }
+    }
+
+    fn options_box(&self) -> Markup {
+        let (texts, options) = (self.texts(), self.options);
+        html! {
+            div #options .card popover {
+                form method="post" action="options" data-reload {
+                    input type="hidden" name="to" value=(self.here);
+                    label { (texts.theme()) select name="theme" {
+                        @for theme in Theme::ALL {
+                            option value=(theme.as_str()) selected[theme == options.theme] { (theme.label(texts)) }
+                        }
+                    } }
+                    label { (texts.language()) select name="language" {
+                        @for other in [Texts::English, Texts::Chinese] {
+                            option value=(other.code()) lang=(other.code()) selected[other == texts] { (other.language_name()) }
+                        }
+                    } }
+                    label { (texts.single_keys())
+                        input type="checkbox" name="keys" value="on" checked[options.single_keys];
+                    }
+                    p { small { (texts.keys_are()) } }
+                    div.acts { button.main { (texts.save()) } }
+                }
+                @if self.visitor == Visitor::Anybody {
+                    p.leave { a.btn.quiet href=(link("sign-in", &[("to", &self.here)])) { (texts.sign_in()) } }
+                }
+                @if self.visitor.name().is_some() {
+                    form.leave method="post" action="sign-out" data-reload {
+                        @if matches!(self.visitor, Visitor::User(_)) {
+                            a.btn.quiet href="password" data-dialog { (texts.change_password()) "…" } " "
+                        }
+                        button.quiet { (texts.sign_out()) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// `has_page` says that the visitor may see the page of the nodes, which has the reasons.
+fn strip(texts: Texts, cluster: &ClusterStrip, has_page: bool) -> Markup {
+    let differs = cluster.differs_ms.is_some_and(|ms| ms >= TRAVELLING_MS);
+    let is_well = cluster.serving == cluster.members && cluster.leader.is_some() && !differs;
+    html! {
+        span #cluster .state-of-cluster .ill[!is_well] {
+            span .well[is_well] { (icon(if is_well { "healthy" } else { "degraded" }, 12)) }
+            @if has_page && !is_well {
+                a.ill href="nodes" { (texts.nodes_answer(cluster.serving, cluster.members)) }
+            } @else { span { (texts.nodes_answer(cluster.serving, cluster.members)) } }
+            @match cluster.leader {
+                Some(leader) => span.dim.mid { "· " (texts.leader_is(leader)) },
+                None => span { "· " (texts.no_leader()) },
+            }
+            @if differs && has_page { a.ill href="compare" { (texts.data_differs()) } }
+            @else if differs { span { "· " (texts.data_differs()) } }
+            @else if cluster.differs_ms.is_some() { span.dim.mid { "· " (texts.data_equal()) } }
+        }
+    }
+}
+
+/// A whole HTML document. The texts that the script needs are in attributes of the body.
+pub(crate) fn document(options: Options, title: &str, body: &Markup) -> Markup {
+    let texts = options.texts;
+    let theme = (options.theme != Theme::System).then(|| options.theme.as_str());
+    html! {
+        (DOCTYPE)
+        html lang=(texts.code()) data-theme=[theme] {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width";
+                title { (title) " · muster" }
+                link rel="icon" href=(FAVICON);
+                link rel="stylesheet" href=(STYLE.link());
+                script defer src=(SCRIPT.link()) {}
+            }
+            body data-keys=[options.single_keys.then_some("on")] data-live=(texts.live()) data-paused=(texts.paused())
+                data-not-live=(texts.not_live()) data-lost=(texts.lost()) data-no-answer=(texts.no_answer())
+                data-unknown=(texts.outcome_unknown()) data-done=(texts.done()) data-signed-out=(texts.signed_out())
+            {
+                (icons::all())
+                (body)
+            }
+        }
+    }
+}

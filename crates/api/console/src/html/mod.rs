@@ -1,0 +1,14 @@
+//! What the HTML of all pages shares: the frame, questions, notices, icons, formats and texts.
+
+pub(crate) mod bars;
+pub(crate) mod format;
+pub(crate) mod frame;
+pub(crate) mod icons;
+pub(crate) mod notice;
+pub(crate) mod number;
+pub(crate) mod question;
+mod reasons;
+pub(crate) mod switcher;
+pub(crate) mod texts;
+
+pub(crate) use texts::Texts;

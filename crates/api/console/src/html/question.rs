@@ -1,0 +1,40 @@
+//! Asks for confirmation before something is changed. The script shows the question in a dialog; without it, each question is a
+//! page.
+
+use super::Texts;
+use super::frame::Frame;
+use super::notice::Refused;
+use maud::{Markup, html};
+
+/// Asks to type a name. `is_first` says that the visitor begins there.
+pub(crate) fn typed_name(texts: Texts, name: &str, is_first: bool) -> Markup {
+    html! {
+        label { b.long { (texts.type_name(name)) }
+            input name="confirm" autocomplete="off" spellcheck="false" required autofocus[is_first];
+        }
+    }
+}
+
+/// A form with a title, the reason of a refusal, fields, and two buttons.
+pub(crate) fn question(
+    frame: &Frame,
+    action: &str,
+    title: &str,
+    refused: Option<&Refused>,
+    fields: &Markup,
+    back: &str,
+    confirm: &Markup,
+) -> Markup {
+    let texts = frame.texts();
+    frame.around(
+        title,
+        &html! {
+            form #ask .ask method="post" action=(action) {
+                h2 #ask-title .long { (title) }
+                @if let Some(refused) = refused { (refused.note(texts)) }
+                (fields)
+                div.acts { a.btn href=(back) data-close { (texts.cancel()) } (confirm) }
+            }
+        },
+    )
+}

@@ -1,0 +1,137 @@
+//! Why something was refused, or does not work. The server says it in English.
+
+use super::Texts;
+
+/// Parts of the server's sentences, and what they mean in Chinese. The first one that fits counts.
+const REASONS: &[(&str, &str)] = &[
+    // The link with Nacos
+    (
+        "its client uses Nacos",
+        "该实例是从 Nacos 同步的副本，请在 Nacos 中修改",
+    ),
+    ("leads to muster", "该地址指向 muster，而不是 Nacos"),
+    ("cannot reach Nacos", "无法连接 Nacos"),
+    ("refuses the login of", "Nacos 拒绝登录，请检查密码"),
+    ("Nacos does not list", "Nacos 中缺少该实例的副本"),
+    ("Nacos still lists a copy", "Nacos 中仍有已下线实例的副本"),
+    ("Nacos does not show the change yet", "变更尚未在 Nacos 中生效"),
+    (
+        "it left Nacos while the link was down",
+        "同步中断期间已从 Nacos 消失，请在 muster 中删除或在 Nacos 中重新添加",
+    ),
+    ("muster refuses", "muster 不接受该内容"),
+    // Logins and permissions
+    ("unknown user or wrong password", "用户名或密码错误"),
+    ("too many failed logins", "登录失败次数过多，请稍后再试"),
+    ("there is no such identity provider", "没有该身份提供方"),
+    (
+        "this browser has not begun this login",
+        "此次登录不是由本浏览器发起的，或已超时，请重试",
+    ),
+    (
+        "the identity provider does not answer",
+        "身份提供方没有正常响应，请查看节点日志",
+    ),
+    ("the identity provider has refused", "身份提供方拒绝了登录"),
+    ("the ID token of the identity provider", "身份提供方的 ID 令牌无效"),
+    ("your account has no role", "您的账号没有角色，请联系管理员"),
+    ("too many role rules", "适用于您账号的角色规则过多，请联系管理员"),
+    ("has no permission", "没有权限"),
+    ("sign in first", "请先登录"),
+    ("only administrators may do this", "仅管理员可以执行该操作"),
+    ("is the last administrator", "这是最后一个管理员"),
+    ("a password or secret must have", "密码长度不符合要求"),
+    (
+        "web pages of this origin",
+        "不接受来自该网页地址的请求，请检查浏览器地址栏中的控制台地址",
+    ),
+    // What was typed
+    ("metadata needs key=value", "元数据的每一行应为 key=value"),
+    ("metadata is not a JSON object", "元数据不是有效的 JSON 对象"),
+    ("metadata has the key", "元数据中有重复的键"),
+    ("the protection threshold is from 0 to 1", "保护阈值应在 0 到 1 之间"),
+    ("must not contain", "包含不允许的字符"),
+    ("should not exceed", "内容过长"),
+    ("For input string", "不是有效的数字"),
+    ("is required", "缺少必填内容"),
+    ("neither true nor false", "应为 true 或 false"),
+    ("the configuration has changed", "配置已被其他人修改"),
+    ("there is no configuration in it", "文件中没有配置"),
+    ("the import is too large", "导入的文件过大"),
+    ("still has instances", "服务中仍有实例"),
+    ("already exists", "名称已存在"),
+    (
+        "the instances have changed since then",
+        "实例已再次变更，或修改时间过久，无法撤销",
+    ),
+    // Writes
+    ("did not find the Leader node", "没有 Leader，无法进行持久化写入"),
+    ("outcome unknown", "结果未知，操作可能已生效"),
+    ("disk almost full", "磁盘空间即将耗尽"),
+    ("this node is full", "节点已达到上限"),
+    ("too many instances", "实例过多，请在各服务的页面中修改"),
+    ("too many", "请求过多，请稍后再试"),
+    // Nodes
+    ("the node is starting", "节点正在启动"),
+    ("the node is stopping", "节点正在停止"),
+    ("its status is", "节点当前状态"),
+    ("ephemeral instances are not loaded", "临时实例尚未加载"),
+    ("persistent instances are not loaded", "持久化实例尚未加载"),
+    ("the clock of this node is", "节点时钟偏差过大"),
+    ("times from before the clock", "列表中仍有时钟校正之前的时间"),
+    ("belongs to no raft group yet", "尚未加入 Raft 组"),
+    ("not a member of the cluster any more", "已不是集群成员"),
+    (
+        "other members hold different data",
+        "与其他成员的数据不一致，正在等待多数成员确认",
+    ),
+    (
+        "had different data and has reloaded",
+        "该节点曾与集群数据不一致，已重新加载；留存的数据中可能有丢失的写入",
+    ),
+    ("this node is behind", "该节点已落后于多数成员，暂不提供服务"),
+    (
+        "this node has caught up",
+        "该节点已追上，确认稳定后（最多 15 秒）恢复服务",
+    ),
+    ("the disk is almost full", "磁盘空间即将耗尽"),
+    ("more than a second for a sync", "磁盘同步耗时超过 1 秒"),
+    ("too little CPU time", "进程获得的 CPU 时间不足"),
+    ("only small packets pass", "链路只能通过小数据包，请检查 MTU"),
+    ("for packet loss", "许多调用延迟过高，请检查网络丢包"),
+    ("a round trip to member", "与该成员之间的往返延迟过高"),
+    ("calls to member", "无法调用该成员，请检查其是否运行以及防火墙设置"),
+    ("calls from member", "收不到该成员的调用，请检查防火墙设置"),
+    ("raft has stopped", "Raft 已停止"),
+    ("overriddenServerStatus is", "系统开关已更改节点状态"),
+    ("no raft leader", "没有 Leader，无法进行持久化写入"),
+    ("are not applied yet", "有已提交的变更尚未应用"),
+    ("does not answer", "没有响应"),
+    ("not found", "未找到"),
+];
+
+impl Texts {
+    /// Translates why something was refused or does not work. The sentence of the server follows, because it names the details.
+    pub(crate) fn reason_of(self, reason: &str) -> String {
+        let known = REASONS.iter().find(|(english, _)| reason.contains(english));
+        match known.filter(|_| self == Texts::Chinese) {
+            Some((_, chinese)) => format!("{chinese}（{reason}）"),
+            None => reason.to_owned(),
+        }
+    }
+
+    /// Why a health check has failed. `HTTP 500` is the same in both languages.
+    pub(crate) fn check_error_of(self, error: &str) -> &str {
+        match (self, error) {
+            (Texts::Chinese, "connection refused") => "连接被拒绝",
+            (Texts::Chinese, "timed out") => "超时",
+            (Texts::Chinese, "host unreachable") => "主机不可达",
+            (Texts::Chinese, "network unreachable") => "网络不可达",
+            (Texts::Chinese, "the host has no address") => "主机名没有对应的地址",
+            (Texts::Chinese, "the address must not be checked") => "不允许检查该地址",
+            (Texts::Chinese, "no valid HTTP answer") => "没有有效的 HTTP 响应",
+            (Texts::Chinese, "the path or a header of the check is not valid") => "检查的路径或请求头无效",
+            _ => error,
+        }
+    }
+}

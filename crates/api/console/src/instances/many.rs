@@ -1,0 +1,336 @@
+//! Changing several instances at once: the question with its consequence, and the answer.
+
+use super::drain::{self, Serving};
+use super::one::weight;
+use super::selection::{self, Chosen};
+use super::target::{ManyAct, Target};
+use super::undo;
+use crate::html::Texts;
+use crate::html::frame::{Frame, Section};
+use crate::html::notice::Refused;
+use crate::html::question::{question, typed_name};
+use crate::request::failure::why_refused;
+use crate::request::visit::{frame, page, see_other};
+use crate::service::handlers::metadata;
+use futures_util::future::join_all;
+use hyper::StatusCode;
+use maud::{Markup, html};
+use muster_http::call::Call;
+use muster_http::code::Code;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::nacos_error::sentence;
+use muster_http::reply::Reply;
+use muster_model::{InstanceEdit, MetadataEdit, Resource};
+use muster_operations::selection::{preview, select, serving};
+use muster_wire::Refusal;
+use std::collections::BTreeMap;
+
+pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+    let (question, _) = read(&call).await?;
+    Ok(show(&call, &question))
+}
+
+fn show(call: &Call<'_>, question: &ManyQuestion) -> Reply {
+    page(question.render(&frame(call, Some(Section::Services))))
+}
+
+async fn read(call: &Call<'_>) -> Result<(ManyQuestion, Vec<Chosen>), Failure> {
+    let (target, chosen) = selection::read(call).await?;
+    // All of them first, so that nothing is changed if one is refused.
+    for Chosen { service, .. } in &chosen {
+        call.naming.check_write(&call.context, Resource::Service(service))?;
+    }
+    let text = call.form.required("act")?;
+    let act = ManyAct::parse(text).ok_or_else(|| Refusal::Text(format!("act cannot be {text:?}")))?;
+    let question = ManyQuestion {
+        act,
+        target,
+        effects: chosen
+            .iter()
+            .map(|chosen| effect(call, act, chosen))
+            .collect::<Result<_, Failure>>()?,
+        weight: call.form.optional("weight").unwrap_or("1").to_owned(),
+        metadata: call.form.verbatim("metadata").unwrap_or_default().to_owned(),
+        refused: None,
+    };
+    Ok((question, chosen))
+}
+
+fn set_enabled(enabled: bool) -> InstanceEdit {
+    InstanceEdit {
+        enabled: Some(enabled),
+        ..InstanceEdit::default()
+    }
+}
+
+fn effect(call: &Call<'_>, act: ManyAct, chosen: &Chosen) -> Result<Effect, Failure> {
+    let before = call.naming.snapshot(&call.context, &chosen.service)?;
+    let selection = select(&before, Some(chosen.addresses.clone()))?;
+    let edit = match act {
+        // Deregistering leaves as many serving instances as disabling does.
+        ManyAct::Disable | ManyAct::Enable | ManyAct::Deregister => set_enabled(act == ManyAct::Enable),
+        // The visitor has not entered the new value yet.
+        ManyAct::Weight | ManyAct::Metadata => InstanceEdit::default(),
+    };
+    Ok(Effect {
+        serving: Serving {
+            service: chosen.service.clone(),
+            now: serving(&before.instances),
+            total: before.instances.len(),
+        },
+        after: serving(&preview(&call.naming, &before, &selection, &edit)?),
+        changed: chosen.addresses.len(),
+    })
+}
+
+/// Does what the form says. If more is at stake now than the visitor has confirmed, the question comes again.
+pub(super) async fn act(call: Authorized) -> Result<Reply, Failure> {
+    let (mut question, chosen) = read(&call).await?;
+    let form = &call.form;
+    let (status, refused) = if form.optional("basis").is_some_and(|basis| question.is_outdated(basis)) {
+        (StatusCode::CONFLICT, Refused::Outdated)
+    } else if question.needs_name() && form.optional("confirm") != Some(question.target.name()) {
+        (StatusCode::CONFLICT, Refused::Unconfirmed)
+    } else {
+        let _turn = match question.act {
+            ManyAct::Disable => selection::turn(&call, &question.target).await?,
+            _ => None,
+        };
+        match change(&call, question.act, &chosen).await {
+            Ok(()) if question.act == ManyAct::Disable => return Ok(see_other(&question.target.link("drain"))),
+            Ok(()) => return Ok(see_other(&question.target.page())),
+            Err(failure) => why_refused(failure)?,
+        }
+    };
+    question.refused = Some(refused);
+    Ok(show(&call, &question).with_status(status))
+}
+
+/// Changes the instances of each service, also if others fail.
+async fn change(call: &Call<'_>, act: ManyAct, chosen: &[Chosen]) -> Result<(), Failure> {
+    let edit = match act {
+        ManyAct::Enable => set_enabled(true),
+        ManyAct::Disable | ManyAct::Deregister => InstanceEdit::default(),
+        ManyAct::Weight => InstanceEdit {
+            weight: Some(weight(&call.form)?),
+            ..InstanceEdit::default()
+        },
+        ManyAct::Metadata => {
+            call.form.required("metadata")?;
+            InstanceEdit {
+                metadata: metadata(&call.form)?.map(MetadataEdit::Merge),
+                ..InstanceEdit::default()
+            }
+        }
+    };
+    let all: Vec<_> = chosen.iter().map(|one| change_one(call, act, &edit, one)).collect();
+    let results = chosen.iter().zip(join_all(all).await);
+    let failed = results.filter_map(|(one, result)| Some((one, result.err()?)));
+    joined(failed.collect(), chosen.len()).map_or(Ok(()), Err)
+}
+
+async fn change_one(call: &Call<'_>, act: ManyAct, edit: &InstanceEdit, chosen: &Chosen) -> Result<(), Failure> {
+    match act {
+        ManyAct::Disable => drain::disable(call, chosen).await,
+        ManyAct::Deregister => deregister(call, chosen).await,
+        ManyAct::Enable | ManyAct::Weight | ManyAct::Metadata => undo::edit(call, chosen, edit).await,
+    }
+}
+
+async fn deregister(call: &Call<'_>, Chosen { service, addresses }: &Chosen) -> Result<(), Failure> {
+    let present = call.naming.snapshot(&call.context, service)?;
+    let leaving = present
+        .instances
+        .iter()
+        .filter(|instance| addresses.contains(&instance.key));
+    for instance in leaving {
+        let left = call
+            .naming
+            .deregister_by_operator(&call.context, service, &instance.key, instance.kind);
+        left.await?;
+    }
+    Ok(())
+}
+
+/// Makes one failure of those of several services, which names them. `total` is the number of all services.
+fn joined(mut failed: Vec<(&Chosen, Failure)>, total: usize) -> Option<Failure> {
+    if total == 1 {
+        return failed.pop().map(|(_, failure)| failure);
+    }
+    let (status, _) = sentence(&failed.first()?.1);
+    let mut reasons: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for (chosen, failure) in &failed {
+        let services = reasons.entry(sentence(failure).1).or_default();
+        services.push(chosen.service.name().as_str());
+    }
+    let reasons = reasons
+        .into_iter()
+        .map(|(reason, services)| format!("{}: {reason}", services.join(", ")));
+    let text = format!(
+        "{} of {total} services were not changed: {}",
+        failed.len(),
+        reasons.collect::<Vec<_>>().join("; ")
+    );
+    Some(Failure::detailed(status, Code::Server, text))
+}
+
+/// What a change does to a service.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Effect {
+    /// As it is before.
+    pub serving: Serving,
+    /// How many instances get requests after it.
+    pub after: usize,
+    /// How many instances are changed.
+    pub changed: usize,
+}
+
+/// A question about several instances, with what would follow.
+#[derive(Clone, Debug)]
+pub(crate) struct ManyQuestion {
+    pub act: ManyAct,
+    pub target: Target,
+    /// One for each service.
+    pub effects: Vec<Effect>,
+    /// The weight in the form.
+    pub weight: String,
+    /// The metadata in the form.
+    pub metadata: String,
+    pub refused: Option<Refused>,
+}
+
+impl ManyQuestion {
+    /// Whether fewer instances serve after the act.
+    fn ends_some(&self) -> bool {
+        matches!(self.act, ManyAct::Disable | ManyAct::Deregister)
+    }
+
+    /// Whether the name of the service or of the host must be typed: after the act nobody serves, or perhaps nothing registers the
+    /// instances again.
+    pub(crate) fn needs_name(&self) -> bool {
+        let is_last = |effect: &Effect| effect.serving.now > 0 && effect.after == 0;
+        self.act == ManyAct::Deregister || (self.ends_some() && self.effects.iter().any(is_last))
+    }
+
+    /// What the answer of the visitor depends on. The form carries it.
+    fn basis(&self) -> String {
+        let after = self.effects.iter().map(|effect| effect.after.to_string());
+        after.collect::<Vec<_>>().join(",")
+    }
+
+    /// Whether fewer instances remain than the visitor has seen when it answered.
+    pub(crate) fn is_outdated(&self, basis: &str) -> bool {
+        let seen: Vec<usize> = basis.split(',').filter_map(|after| after.parse().ok()).collect();
+        let are_fewer = seen
+            .iter()
+            .zip(&self.effects)
+            .any(|(seen, effect)| effect.after < *seen);
+        self.ends_some() && (are_fewer || seen.len() != self.effects.len())
+    }
+
+    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+        let (texts, instances) = (frame.texts(), self.target.title());
+        let (title, word) = match self.act {
+            ManyAct::Disable => (texts.disable_title(&instances), texts.disable()),
+            ManyAct::Enable => (texts.enable_title(&instances), texts.enable()),
+            ManyAct::Weight => (texts.weight_title(&instances), texts.save()),
+            ManyAct::Metadata => (texts.metadata_title(&instances), texts.save()),
+            ManyAct::Deregister => (texts.deregister_title(&instances), texts.deregister()),
+        };
+        let needs_name = self.needs_name();
+        let fields = html! {
+            (self.target.fields())
+            input type="hidden" name="basis" value=(self.basis());
+            @if self.act == ManyAct::Disable { p { (texts.disable_them()) " " span.dim { (texts.disable_lasts()) } } }
+            @if self.act == ManyAct::Deregister { p { (texts.deregister_them()) } }
+            @if self.act == ManyAct::Weight {
+                label { b { (texts.weight()) }
+                    input type="number" name="weight" min="0" max="10000" step="any" required value=(self.weight) autofocus;
+                    small { (texts.weight_is()) }
+                }
+            }
+            @if self.act == ManyAct::Metadata {
+                label { b { (texts.metadata()) }
+                    textarea name="metadata" rows="5" spellcheck="false" required autofocus { (self.metadata) }
+                    small { (texts.metadata_is()) " " (texts.metadata_is_added()) }
+                }
+            }
+            ul.facts { @for effect in &self.effects {
+                li { b.long { (effect.serving.service.name().as_str()) } (self.consequence(texts, effect)) }
+            } }
+            @if needs_name { (typed_name(texts, self.target.name(), true)) }
+        };
+        let is_first = !needs_name && !matches!(self.act, ManyAct::Weight | ManyAct::Metadata);
+        let confirm = html! {
+            button.main .bad[needs_name] name="act" value=(self.act.as_str()) autofocus[is_first] { (word) }
+        };
+        question(
+            frame,
+            "instances",
+            &title,
+            self.refused.as_ref(),
+            &fields,
+            &self.target.page(),
+            &confirm,
+        )
+    }
+
+    fn consequence(&self, texts: Texts, effect: &Effect) -> Markup {
+        let total = effect.serving.total;
+        html! {
+            @match self.act {
+                ManyAct::Disable | ManyAct::Deregister if effect.after == 0 => span.ill { (texts.last_one()) },
+                ManyAct::Disable | ManyAct::Deregister => span { (texts.stay_serving(effect.after, total)) },
+                ManyAct::Enable => span { (texts.serve_then(effect.after, total)) },
+                ManyAct::Weight | ManyAct::Metadata => span { (texts.changed_of(effect.changed, total)) },
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use muster_model::{GroupName, NamespaceId, ServiceKey, ServiceName};
+
+    fn disable(remaining: &[usize]) -> ManyQuestion {
+        let effect = |after: &usize| Effect {
+            serving: Serving {
+                service: ServiceKey::new(
+                    NamespaceId::public(),
+                    GroupName::default_group(),
+                    ServiceName::parse("orders").unwrap(),
+                ),
+                now: 3,
+                total: 3,
+            },
+            after: *after,
+            changed: 1,
+        };
+        ManyQuestion {
+            act: ManyAct::Disable,
+            target: Target::AtHost("10.0.0.1".to_owned()),
+            effects: remaining.iter().map(effect).collect(),
+            weight: String::new(),
+            metadata: String::new(),
+            refused: None,
+        }
+    }
+
+    #[test]
+    fn a_confirmation_is_outdated_if_fewer_instances_remain_or_the_services_differ() {
+        let basis = disable(&[2, 1]).basis();
+        let cases: [(&[usize], bool); 5] = [
+            (&[2, 1], false),
+            (&[2, 2], false),
+            (&[1, 1], true),
+            (&[2], true),
+            (&[2, 1, 1], true),
+        ];
+        for (now, is_outdated) in cases {
+            assert_eq!(disable(now).is_outdated(&basis), is_outdated, "{now:?}");
+        }
+        assert!(disable(&[2, 0]).needs_name() && !disable(&[2, 1]).needs_name());
+    }
+}

@@ -1,0 +1,86 @@
+//! Reads which instances a request of the console is about.
+
+use super::target::Target;
+use crate::service::handlers::key;
+use hyper::StatusCode;
+use muster_http::call::Call;
+use muster_http::code::Code;
+use muster_http::endpoint::READ;
+use muster_http::failure::Failure;
+use muster_model::{InstanceKey, ServiceKey};
+use muster_naming::Context;
+use muster_net::turns::Turn;
+use muster_operations::selection::{FOUND_MAX, at_host, parse_address};
+use muster_wire::Refusal;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most services whose instances are changed together. All members are asked for the subscribers of each.
+const SERVICES_MAX: usize = 50;
+
+/// Instances of one service.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Chosen {
+    pub(super) service: ServiceKey,
+    pub(super) addresses: BTreeSet<InstanceKey>,
+}
+
+impl Chosen {
+    pub(super) fn target(&self) -> Target {
+        let addresses = self.addresses.iter().map(InstanceKey::to_string);
+        Target::OfService(self.service.clone(), addresses.collect())
+    }
+}
+
+/// Reads which instances are meant: some of one service, or all at a host.
+pub(super) async fn read(call: &Call<'_>) -> Result<(Target, Vec<Chosen>), Failure> {
+    let form = &call.form;
+    if let Some(host) = form.optional("host") {
+        let services = of_host(call, host).await?;
+        return Ok((Target::AtHost(host.to_owned()), services));
+    }
+    let addresses = form.all("address").map(parse_address);
+    let chosen = Chosen {
+        service: key(form)?,
+        addresses: addresses.collect::<Result<_, Refusal>>()?,
+    };
+    if chosen.addresses.is_empty() {
+        return Err(Refusal::Required("address").into());
+    }
+    Ok((chosen.target(), vec![chosen]))
+}
+
+/// Waits until all members may be asked who subscribes. A host can have many services, and they are asked about each, so they work for
+/// one such request after the other.
+pub(super) async fn turn<'c>(call: &'c Call<'_>, target: &Target) -> Result<Option<Turn<'c>>, Failure> {
+    match target {
+        Target::AtHost(_) => Ok(Some(call.state.listings.turn_to_ask(call.peer.ip()).await?)),
+        Target::OfService(..) => Ok(None),
+    }
+}
+
+async fn of_host(call: &Call<'_>, host: &str) -> Result<Vec<Chosen>, Failure> {
+    // All that the visitor may read, also for a change. Otherwise, instances that it may not change would be left out silently.
+    let context = Context {
+        access: READ,
+        ..call.context.clone()
+    };
+    let find = || at_host(&call.naming, &context, host);
+    let found = call.state.listings.in_turn(call.peer.ip(), find).await??;
+    if found.is_empty() {
+        let text = format!("there is no instance at {host}");
+        return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text));
+    }
+    let is_cut = found.len() == FOUND_MAX;
+    let mut services: BTreeMap<ServiceKey, BTreeSet<InstanceKey>> = BTreeMap::new();
+    for (service, instance) in found {
+        services.entry(service).or_default().insert(instance.key.clone());
+    }
+    if is_cut || services.len() > SERVICES_MAX {
+        let text = format!("there are too many instances at {host}: change those of each service");
+        return Err(Refusal::Text(text).into());
+    }
+    let services = services.into_iter();
+    Ok(services
+        .map(|(service, addresses)| Chosen { service, addresses })
+        .collect())
+}

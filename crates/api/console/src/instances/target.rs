@@ -1,0 +1,160 @@
+//! The instances that a page is about, and what can be done to several of them.
+
+use crate::html::Texts;
+use crate::html::format::{hidden_fields, link};
+use crate::services::view::{parameters_of, service_link};
+use maud::Markup;
+use muster_model::ServiceKey;
+use muster_operations::latest_edits::Edit;
+
+/// The most addresses in a title.
+const TITLED_MAX: usize = 3;
+
+/// Instances, as the address of a page names them.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Target {
+    /// Some instances of a service, by their addresses.
+    OfService(ServiceKey, Vec<String>),
+    /// All instances at a host, or at `host:port`, in all namespaces.
+    AtHost(String),
+}
+
+/// Namespace, group and name, for links.
+pub(crate) fn names(service: &ServiceKey) -> [&str; 3] {
+    [
+        service.namespace().as_str(),
+        service.group().as_str(),
+        service.name().as_str(),
+    ]
+}
+
+/// The address of a service's page.
+pub(crate) fn page_of(service: &ServiceKey) -> String {
+    let [namespace, group, name] = names(service);
+    service_link(namespace, group, name)
+}
+
+impl Target {
+    /// The instances that an edit has changed.
+    pub(crate) fn of_edit(edit: &Edit) -> Self {
+        let (service, addresses) = edit.changed();
+        Target::OfService(service, addresses)
+    }
+
+    fn parameters(&self) -> Vec<(&str, &str)> {
+        match self {
+            Target::OfService(service, addresses) => {
+                let addresses = addresses.iter().map(|address| ("address", address.as_str()));
+                parameters_of(names(service)).into_iter().chain(addresses).collect()
+            }
+            Target::AtHost(host) => vec![("host", host.as_str())],
+        }
+    }
+
+    /// The address of a page about these instances.
+    pub(crate) fn link(&self, page: &str) -> String {
+        link(page, &self.parameters())
+    }
+
+    /// Hidden fields that name them.
+    pub(crate) fn fields(&self) -> Markup {
+        hidden_fields(&self.parameters())
+    }
+
+    /// The page that lists them.
+    pub(crate) fn page(&self) -> String {
+        match self {
+            Target::OfService(service, _) => page_of(service),
+            Target::AtHost(_) => self.link("address"),
+        }
+    }
+
+    /// What they have in common: the name of the service, or the host.
+    pub(crate) fn name(&self) -> &str {
+        match self {
+            Target::OfService(service, _) => service.name().as_str(),
+            Target::AtHost(host) => host,
+        }
+    }
+
+    /// The addresses, for a title.
+    pub(crate) fn title(&self) -> String {
+        match self {
+            Target::OfService(_, addresses) if addresses.len() > TITLED_MAX => {
+                let more = addresses.len() - TITLED_MAX;
+                format!("{} +{more}", addresses[..TITLED_MAX].join(", "))
+            }
+            Target::OfService(_, addresses) => addresses.join(", "),
+            Target::AtHost(host) => host.clone(),
+        }
+    }
+}
+
+/// What can be done to several instances at once.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum ManyAct {
+    Disable,
+    Enable,
+    Weight,
+    Metadata,
+    Deregister,
+}
+
+impl ManyAct {
+    pub(crate) const ALL: [ManyAct; 5] = [
+        ManyAct::Disable,
+        ManyAct::Enable,
+        ManyAct::Weight,
+        ManyAct::Metadata,
+        ManyAct::Deregister,
+    ];
+
+    pub(crate) fn as_str(self) -> &'static str {
+        match self {
+            ManyAct::Disable => "disable",
+            ManyAct::Enable => "enable",
+            ManyAct::Weight => "weight",
+            ManyAct::Metadata => "metadata",
+            ManyAct::Deregister => "deregister",
+        }
+    }
+
+    /// Parses what [`ManyAct::as_str`] returns.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|act| act.as_str() == text)
+    }
+
+    /// The button that asks whether to do it.
+    pub(crate) fn ask(self, texts: Texts) -> &'static str {
+        match self {
+            ManyAct::Disable => texts.disable_ask(),
+            ManyAct::Enable => texts.enable_ask(),
+            ManyAct::Weight => texts.weight_ask(),
+            ManyAct::Metadata => texts.metadata_ask(),
+            ManyAct::Deregister => texts.deregister_ask(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use muster_model::{GroupName, NamespaceId, ServiceName};
+
+    #[test]
+    fn a_link_names_each_instance_and_a_title_the_first_ones() {
+        let name = ServiceName::parse("orders").unwrap();
+        let service = ServiceKey::new(NamespaceId::public(), GroupName::default_group(), name);
+        let of = |count: usize| {
+            let addresses = (1..=count).map(|host| format!("10.0.0.{host}:80"));
+            Target::OfService(service.clone(), addresses.collect())
+        };
+        assert_eq!(of(1).link("drain"), "drain?name=orders&address=10.0.0.1%3A80");
+        assert_eq!(of(2).title(), "10.0.0.1:80, 10.0.0.2:80");
+        assert_eq!(of(5).title(), "10.0.0.1:80, 10.0.0.2:80, 10.0.0.3:80 +2");
+        assert_eq!(
+            Target::AtHost("10.0.0.1".to_owned()).link("drain"),
+            "drain?host=10.0.0.1"
+        );
+    }
+}

@@ -1,0 +1,208 @@
+//! The page that says whether clients use an instance, and why.
+
+use super::target::Target;
+use crate::changes::rows::list;
+use crate::changes::view::ChangeList;
+use crate::html::Texts;
+use crate::html::format::age;
+use crate::html::frame::{Frame, Section};
+use crate::html::icons::icon;
+use crate::request::visit::{frame, page};
+use crate::service::basis;
+use crate::service::handlers::{instance_row, key, read};
+use crate::service::view::{InstanceRow, kind_of, pairs};
+use crate::services::view::{ServiceRow, service_link};
+use hyper::StatusCode;
+use maud::{Markup, html};
+use muster_http::code::Code;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_operations::failed_checks;
+use muster_operations::recent_changes::{CHANGES_MAX, Query};
+use muster_operations::why::Why;
+
+/// The changes of one instance on its page.
+const OF_INSTANCE: usize = 20;
+
+/// Shows whether clients use an instance, why, and what has happened to it.
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let key = key(&call.form)?;
+    let shown = read(&call, &key).await?;
+    let address = call.form.required("address")?;
+    let snapshot = &shown.overview.snapshot;
+    let mut instances = snapshot.instances.iter();
+    let listed = match instances.find(|instance| instance.key.to_string() == address) {
+        Some(instance) => {
+            let lease = call.naming.lease(&call.context, &key, &instance.key)?;
+            let checks = failed_checks::of_instance(&call.operations, &call.naming, snapshot, instance).await?;
+            let why = muster_operations::why::why(snapshot, instance, lease.as_ref(), &checks);
+            Some((instance_row(instance), why))
+        }
+        None => None,
+    };
+    let mut changes = list(&call, Query::of(&key), CHANGES_MAX).await?;
+    changes.rows.retain(|row| row.address == address);
+    if changes.rows.len() > OF_INSTANCE {
+        changes.rows.truncate(OF_INSTANCE);
+        // The page does not show all since then.
+        changes.known_since_ms = None;
+    }
+    if listed.is_none() && changes.rows.is_empty() {
+        let text = format!("service {key} has no instance {address}");
+        return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text));
+    }
+    // The page of an instance that has left says when and why.
+    let status = match listed {
+        Some(_) => StatusCode::OK,
+        None => StatusCode::NOT_FOUND,
+    };
+    let view = WhyPage {
+        service: shown.row,
+        address: address.to_owned(),
+        listed,
+        changes,
+    };
+    Ok(page(view.render(&frame(&call, Some(Section::Services)))).with_status(status))
+}
+
+/// The reason as a sentence without a full stop.
+fn sentence(why: &Why, texts: Texts) -> String {
+    match texts {
+        Texts::English => why.to_string(),
+        Texts::Chinese => in_chinese(why),
+    }
+}
+
+fn in_chinese(why: &Why) -> String {
+    match why {
+        Why::Disabled(Some(operator)) => format!("客户端看不到它：{operator} 已将其下线"),
+        Why::Disabled(None) => "客户端看不到它：它注册时即为下线状态".to_owned(),
+        Why::NoWeight(operator) => {
+            let who = operator.as_deref().unwrap_or("其客户端");
+            format!("客户端不会向它发送请求：{who} 已将权重设为 0")
+        }
+        Why::Healthy(basis) => format!("客户端正在使用它：{}", basis::in_chinese(basis)),
+        Why::Unhealthy(basis) => format!("客户端不会使用它：{}", basis::in_chinese(basis)),
+        Why::Protected { http, grpc, basis } => {
+            let clients = match (http, grpc) {
+                (true, false) => "仅 HTTP 客户端",
+                (false, true) => "仅 gRPC 客户端",
+                _ => "客户端",
+            };
+            format!("健康实例过少，{clients}仍会使用它，尽管{}", basis::in_chinese(basis))
+        }
+    }
+}
+
+/// An instance, whether clients use it, and what has happened to it.
+#[derive(Clone, Debug)]
+pub(crate) struct WhyPage {
+    pub service: ServiceRow,
+    pub address: String,
+    /// `None` if the instance has left.
+    pub listed: Option<(InstanceRow, Why)>,
+    pub changes: ChangeList,
+}
+
+impl WhyPage {
+    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+        frame.live(&self.address, &self.content(frame))
+    }
+
+    fn content(&self, frame: &Frame) -> Markup {
+        let (texts, service) = (frame.texts(), &self.service);
+        html! {
+            p.path {
+                a href=(frame.link("services")) { (texts.services()) } " / "
+                a href=(service_link(&service.namespace, &service.group, &service.name)) { (service.name) }
+            }
+            div.head { h1.long { (self.address) } }
+            @match &self.listed {
+                Some((instance, why)) => (self.instance(texts, instance, why)),
+                None => p.sum { span.badge.off { (icon("empty", 14)) } span { (texts.has_left_list()) (texts.full_stop()) } },
+            }
+            @if let Some((host, _)) = self.address.rsplit_once(':') {
+                p.sum { a href=(Target::AtHost(host.to_owned()).page()) { (texts.everything_at(host)) } }
+            }
+            h2.part { (texts.changes()) }
+            (self.changes.render(texts, false, texts.no_changes()))
+        }
+    }
+
+    fn instance(&self, texts: Texts, instance: &InstanceRow, why: &Why) -> Markup {
+        let (tone, shape) = match why {
+            Why::Healthy(_) => ("well", "healthy"),
+            Why::Protected { .. } => ("warn", "protected"),
+            Why::Unhealthy(_) => ("ill", "down"),
+            Why::Disabled(_) | Why::NoWeight(_) => ("off", "draining"),
+        };
+        html! {
+            p.sum { span.badge.(tone) { (icon(shape, 14)) } span { (capitalized(sentence(why, texts))) (texts.full_stop()) } }
+            @if let Some((who, at_ms)) = &instance.edited {
+                p.sum.dim { span { (texts.edited_by(who)) " · " (age(texts, *at_ms, self.changes.now_ms)) } }
+            }
+            dl.card.figures.first {
+                div { dt { (texts.cluster()) } dd { (instance.cluster) } }
+                div { dt { (texts.weight()) } dd { (instance.weight) } }
+                div { dt { (texts.kind()) } dd { (kind_of(texts, instance.kind)) } }
+            }
+            @if !instance.metadata.is_empty() { p.sum.long { (pairs(&instance.metadata, usize::MAX)) } }
+        }
+    }
+}
+
+/// Begins with a capital letter, if the language has them.
+fn capitalized(mut sentence: String) -> String {
+    if let Some(first) = sentence.get_mut(..1) {
+        first.make_ascii_uppercase();
+    }
+    sentence
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use muster_operations::why::Basis;
+
+    #[test]
+    fn a_sentence_begins_with_a_capital_letter_in_english() {
+        let sentences = ["clients use it", "客户端", ""].map(|text| capitalized(text.to_owned()));
+        assert_eq!(sentences, ["Clients use it", "客户端", ""]);
+    }
+
+    #[test]
+    fn a_reason_is_a_sentence_in_both_languages() {
+        let late = Basis::NoBeats {
+            seconds: 17,
+            allowed: 15,
+            removed: 30,
+        };
+        assert_eq!(
+            sentence(&Why::Unhealthy(late.clone()), Texts::English),
+            "clients do not use it: it has sent no beat for 17 s, and 15 s are allowed; after 30 s it is removed"
+        );
+        assert_eq!(
+            sentence(&Why::Unhealthy(late), Texts::Chinese),
+            "客户端不会使用它：已 17 秒没有心跳，上限为 15 秒；满 30 秒将被移除"
+        );
+        let refused = Basis::FailedCheck {
+            protocol: "TCP",
+            member: 3,
+            seconds: 4,
+            error: "connection refused".to_owned(),
+        };
+        assert_eq!(
+            sentence(&Why::Unhealthy(refused.clone()), Texts::English),
+            "clients do not use it: its TCP health check by member 3 failed 4 s ago: connection refused"
+        );
+        assert_eq!(
+            sentence(&Why::Unhealthy(refused), Texts::Chinese),
+            "客户端不会使用它：节点 3 在 4 秒前的 TCP 健康检查失败：连接被拒绝"
+        );
+        assert_eq!(
+            sentence(&Why::NoWeight(None), Texts::English),
+            "clients send it no requests: its client has set its weight to 0"
+        );
+    }
+}

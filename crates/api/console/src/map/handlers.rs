@@ -1,0 +1,91 @@
+//! The map of a namespace: who subscribes to which service, and what traces show of it.
+
+use super::graph::Graph;
+use super::subscriptions::Subscriptions;
+use super::view::{MapPage, MapQuery};
+use crate::html::frame::Section;
+use crate::request::namespace::{listed_namespace, namespaces};
+use crate::request::state::State;
+use crate::request::visit::{frame, may, page};
+use crate::traces::search_view::MissingSpans;
+use muster_collector::{Reader, Window};
+use muster_http::endpoint::ADMIN_READ;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{GroupName, Resource, ServiceOrder};
+use muster_naming::{OverviewQuery, ServiceSearch, SubscriptionCounts};
+use muster_operations::subscribers::Query;
+
+/// Calls that are older than a day say little about what depends on what now.
+const LOOKBACK_MS: u64 = 86_400_000;
+
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let namespace = listed_namespace(&call)?;
+    // First, because all members work for the answer.
+    call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
+    let mut subscriptions = Subscriptions::of_peers(&call, vec![Query::of_namespace(&namespace)]).await?;
+    let query = MapQuery {
+        namespace: namespace.to_string(),
+        group: call
+            .form
+            .optional("group")
+            .map_or_else(|| GroupName::default_group().to_string(), str::to_owned),
+        name: call.form.optional("name").unwrap_or_default().to_owned(),
+        depth: usize::try_from(call.form.int_or_zero("depth").unwrap_or(1))
+            .unwrap_or(1)
+            .clamp(1, MapQuery::DEPTH_MAX),
+    };
+    let everything = OverviewQuery {
+        namespace: namespace.clone(),
+        search: ServiceSearch::default(),
+        state: None,
+        order: ServiceOrder::Name,
+        offset: 0,
+        limit: usize::MAX,
+    };
+    // Traces tell about all services.
+    let collector = State::of(&call)
+        .collector
+        .as_deref()
+        .filter(|_| may(&call, ADMIN_READ, Resource::Cluster));
+    let (mut observed, mut missing) = (None, MissingSpans::new());
+    if let Some(collector) = collector {
+        let window = Window {
+            end_ms: call.state.clock.wall_ms(),
+            lookback_ms: LOOKBACK_MS,
+        };
+        let mut reader = Reader::new(collector, &call).await?;
+        observed = Some((reader.dependencies(window).await?, reader.services().await?));
+        missing = reader.finish();
+    }
+    let answer = || {
+        let subscribers = subscriptions.with_local(&call);
+        let mut counts = SubscriptionCounts::new();
+        for key in subscribers.keys() {
+            *counts.entry(key.service.clone()).or_default() += 1;
+        }
+        let overview = call.naming.overview(&call.context, &everything, counts)?;
+        let mut graph = Graph::declared(&overview.services, subscribers);
+        if let Some((links, services)) = observed {
+            graph.observe(&links, services);
+        }
+        let shown = match &*query.name {
+            "" => graph.most_connected(MapPage::NODES_MAX),
+            name => graph.around(&query.group, name, query.depth, MapPage::NODES_MAX),
+        };
+        let view = MapPage {
+            namespaces: namespaces(&call, &namespace)?,
+            nodes: shown.nodes,
+            edges: shown.edges,
+            left_out: shown.left_out,
+            is_observed: collector.is_some(),
+            is_complete: subscriptions.is_complete,
+            silent: subscriptions.silent.iter().copied().collect(),
+            missing,
+            query: query.clone(),
+        };
+        Ok(page(view.render(&frame(&call, Some(Section::Map)))))
+    };
+    call.state.listings.run(call.peer.ip(), answer).await
+}

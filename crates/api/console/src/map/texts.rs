@@ -1,0 +1,26 @@
+//! The texts of the pages in this folder.
+
+use crate::html::Texts;
+use crate::html::texts::{sentences, texts};
+
+texts! {
+    map_is "Lines lead from subscribers to the services that they subscribe to." "连线由订阅者指向其订阅的服务。"
+    map_click "Click a service to see its neighbours." "点击服务可查看其上下游。"
+    map_is_observed "Thick lines are calls that traces show. Dotted lines are subscriptions without a call." "粗线为链路数据中出现过的调用，点线为没有调用的订阅。"
+    caller "Subscriber" "订阅者"
+    relation "Relation" "关系"
+    declared "subscribes" "已订阅"
+    unused "subscribes, but has not called it" "已订阅，但未调用"
+    not_registered "not registered" "未注册"
+    whole_namespace "Whole namespace" "整个命名空间"
+    farther "Show more steps" "扩大范围"
+    nearer "Show fewer steps" "缩小范围"
+    no_relations "Nobody subscribes to a service here" "这里没有任何订阅关系"
+}
+
+sentences! {
+    called(calls: &str) "calls: {calls}" "{calls} 次调用"
+    called_unsubscribed(calls: &str) "calls without a subscription: {calls}" "{calls} 次调用，未订阅"
+    calls_failed(calls: &str) "failed: {calls}" "{calls} 次失败"
+    mostly_within(duration: &str) "95 % within {duration}" "95% 在 {duration} 以内"
+}

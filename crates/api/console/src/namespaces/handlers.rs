@@ -1,0 +1,140 @@
+//! Handles the page for the names and descriptions of namespaces.
+
+use super::view::{NamespaceQuestion, NamespaceView, NamespacesPage, delete_namespace};
+use crate::html::frame::Section;
+use crate::html::notice::Refused;
+use crate::request::failure::why_refused;
+use crate::request::visit::{frame, may, page, see_other};
+use muster_config::Search;
+use muster_http::call::Call;
+use muster_http::endpoint::ADMIN_WRITE;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{NamespaceId, NamespaceInfo, Resource};
+use muster_operations::namespaces::new_id;
+use muster_wire::Refusal;
+
+/// The configurations that the question before a deletion names.
+const CONFIGS_NAMED: usize = 10;
+
+/// All namespaces in which the visitor may read something, `public` first.
+fn all(call: &Call<'_>) -> Result<Vec<NamespaceView>, Failure> {
+    let mut namespaces = call.naming.list_namespaces(&call.context)?;
+    let configs = call.configs()?.namespaces(&call.context);
+    for id in configs.keys() {
+        namespaces.entry(id.clone()).or_default();
+    }
+    let mut rows: Vec<_> = namespaces
+        .into_iter()
+        .map(|(id, namespace)| {
+            let info = namespace.info.unwrap_or_default();
+            NamespaceView {
+                id: id.to_string(),
+                name: info.name,
+                description: info.description,
+                services: namespace.services,
+                configs: configs.get(&id).copied().unwrap_or(0),
+            }
+        })
+        .collect();
+    rows.sort_by_key(|row| row.id != NamespaceId::public().as_str());
+    Ok(rows)
+}
+
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let view = NamespacesPage {
+        rows: all(&call)?,
+        may_write: may(&call, ADMIN_WRITE, Resource::Cluster),
+    };
+    Ok(page(view.render(&frame(&call, Some(Section::Services)))))
+}
+
+/// Shows the form for a namespace: empty for a new one.
+pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+    let id = call.form.optional("id").unwrap_or_default();
+    let known = all(&call)?.into_iter().find(|namespace| namespace.id == id);
+    // Somebody can have deleted it since the visitor has seen it.
+    let unknown = || NamespaceView {
+        id: id.to_owned(),
+        ..NamespaceView::default()
+    };
+    Ok(question(&call, known.unwrap_or_else(unknown), id.is_empty(), None))
+}
+
+fn question(call: &Call<'_>, namespace: NamespaceView, is_new: bool, refused: Option<Refused>) -> Reply {
+    let view = NamespaceQuestion {
+        namespace,
+        is_new,
+        refused,
+    };
+    page(view.render(&frame(call, Some(Section::Services))))
+}
+
+/// Creates a namespace, or changes its name and description.
+pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
+    let typed = |name: &str| call.form.optional(name).unwrap_or_default().to_owned();
+    let view = NamespaceView {
+        id: typed("id"),
+        name: typed("name"),
+        description: typed("description"),
+        ..NamespaceView::default()
+    };
+    let is_new = call.form.is_true("new");
+    match save_info(&call, &view, is_new).await {
+        Ok(()) => Ok(see_other("namespaces")),
+        Err(failure) => {
+            let (status, refused) = why_refused(failure)?;
+            Ok(question(&call, view, is_new, Some(refused)).with_status(status))
+        }
+    }
+}
+
+async fn save_info(call: &Call<'_>, view: &NamespaceView, is_new: bool) -> Result<(), Failure> {
+    let (naming, context) = (&call.naming, &call.context);
+    let id = if is_new {
+        new_id(Some(&view.id))?
+    } else {
+        NamespaceId::parse(&view.id).map_err(Refusal::from)?
+    };
+    let info = NamespaceInfo {
+        name: view.name.clone(),
+        description: view.description.clone(),
+    };
+    let known = naming.list_namespaces(context)?;
+    // One that is only used has no name yet that could be changed.
+    let has_name = known.get(&id).is_some_and(|namespace| namespace.info.is_some());
+    let saved = if has_name && !is_new {
+        naming.update_namespace(context, &id, info).await
+    } else {
+        naming.create_namespace(context, &id, info).await
+    };
+    Ok(saved?)
+}
+
+pub(super) async fn ask_delete(call: Authorized) -> Result<Reply, Failure> {
+    removal(&call, None)
+}
+
+fn removal(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
+    let frame = frame(call, Some(Section::Services));
+    let id = NamespaceId::parse(call.form.required("id")?).map_err(Refusal::from)?;
+    let configs = call
+        .configs()?
+        .search(&call.context, &Search::all(id.clone()), 0, CONFIGS_NAMED);
+    // A permission for the cluster is enough to delete it, but not to see its configurations.
+    let configs = configs.unwrap_or_default();
+    Ok(page(delete_namespace(&frame, id.as_str(), &configs, refused)))
+}
+
+/// Deletes name and description of a namespace. Its services and configurations stay.
+pub(super) async fn delete(call: Authorized) -> Result<Reply, Failure> {
+    let id = NamespaceId::parse(call.form.required("id")?).map_err(Refusal::from)?;
+    match call.naming.delete_namespace(&call.context, &id).await {
+        Ok(()) => Ok(see_other("namespaces")),
+        Err(error) => {
+            let (status, refused) = why_refused(error)?;
+            Ok(removal(&call, Some(&refused))?.with_status(status))
+        }
+    }
+}

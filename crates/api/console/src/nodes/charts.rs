@@ -1,0 +1,65 @@
+//! Draws what has happened on a node in each minute of the last hour.
+
+use crate::html::Texts;
+use crate::html::format::duration;
+use crate::html::number::grouped;
+use maud::{Markup, html};
+use muster_operations::last_hour::Minute;
+
+const HEIGHT: u64 = 40;
+
+/// The newest minute is the last one.
+pub(crate) fn charts(texts: Texts, minutes: &[Minute]) -> Markup {
+    let changes: Vec<_> = minutes.iter().map(|minute| Some(minute.changes)).collect();
+    let delays: Vec<_> = minutes.iter().map(|minute| minute.delay_us).collect();
+    html! {
+        dl.card.figures.first {
+            (chart(texts, texts.changes_a_minute(), &changes, |count| grouped(count as usize)))
+            (chart(texts, texts.push_delay(), &delays, duration))
+        }
+    }
+}
+
+fn chart(texts: Texts, title: &str, values: &[Option<u64>], text: impl Fn(u64) -> String) -> Markup {
+    let most = values.iter().flatten().copied().max().unwrap_or(0);
+    let first = Minute::SHOWN.saturating_sub(values.len());
+    let height = |value: u64| (value * HEIGHT).div_ceil(most.max(1));
+    let bars = values.iter().enumerate();
+    let bars = bars.filter_map(|(at, value)| value.map(|value| (first + at, height(value))));
+    html! {
+        div {
+            dt { (title) }
+            dd {
+                @match values.last() {
+                    Some(Some(latest)) => (text(*latest)),
+                    _ => (texts.no_details()),
+                }
+                " " small { (texts.most_in_hour(&text(most))) }
+                svg.hour viewBox={ "0 0 " (Minute::SHOWN) " " (HEIGHT) } preserveAspectRatio="none" aria-hidden="true" {
+                    @for (x, height) in bars { rect x=(x) y=(HEIGHT - height) width=".8" height=(height) {} }
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_highest_bar_has_the_full_height_and_the_newest_is_at_the_right() {
+        let minute = |changes, delay_us| Minute { changes, delay_us };
+        let minutes = [minute(1_200, Some(400)), minute(0, None), minute(300, Some(200))];
+        let html = charts(Texts::English, &minutes).into_string();
+        for part in [
+            "300 <small>most in the last hour: 1,200</small>",
+            r#"<rect x="57" y="0" width=".8" height="40">"#,
+            r#"<rect x="59" y="30" width=".8" height="10">"#,
+            "200 µs <small>most in the last hour: 400 µs</small>",
+            r#"<rect x="59" y="20" width=".8" height="20">"#,
+        ] {
+            assert!(html.contains(part), "{part} in {html}");
+        }
+    }
+}

@@ -1,0 +1,167 @@
+//! Handles the page of the members of the cluster, and its forms.
+
+use super::members_view::{NewNode, NodeRemoval};
+use super::view::{NodeRow, NodeState, NodesPage, transfer_leader};
+use crate::html::frame::Section;
+use crate::html::notice::Refused;
+use crate::request::failure::why_refused;
+use crate::request::visit::{frame, may, page, see_other};
+use hyper::StatusCode;
+use muster_http::call::Call;
+use muster_http::code::Code;
+use muster_http::endpoint::ADMIN_WRITE;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{MemberId, Resource};
+use muster_operations::member_status::MemberStatus;
+use muster_operations::subscribers::whole_ms;
+use muster_wire::Refusal;
+
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let naming = &call.naming;
+    let (status, view, counts) = (naming.raft_status(), naming.membership().view(), naming.counts());
+    let members = call.members(&status, &view);
+    let view = NodesPage {
+        local: view.local.0,
+        leader: status.leader.map(|id| id.0),
+        quorum: view.quorum,
+        nodes: members.into_iter().map(|member| row(&call, member)).collect(),
+        services: counts.services,
+        ephemeral: counts.ephemeral_instances,
+        persistent: counts.persistent_instances,
+        subscriptions: counts.subscriptions,
+        digest: format!("{:016x}", naming.ephemeral().digest()),
+        minutes: call.operations.last_hour.minutes(),
+        may_write: may(&call, ADMIN_WRITE, Resource::Cluster),
+    };
+    Ok(page(view.render(&frame(&call, Some(Section::Nodes)))))
+}
+
+fn row(call: &Call<'_>, member: MemberStatus) -> NodeRow {
+    let last_equal = call.naming.ephemeral().last_equal(MemberId(member.id));
+    let (state, reasons) = match (member.alive, member.ready) {
+        (false, _) => (NodeState::Silent, member.ping_error.into_iter().collect()),
+        (true, false) => (NodeState::NotReady, member.reasons),
+        (true, true) => (NodeState::Ready, member.reasons),
+    };
+    NodeRow {
+        id: member.id,
+        address: member.client_address,
+        role: member.role,
+        state,
+        reasons,
+        version: member.version.unwrap_or_default(),
+        lag: member.lag,
+        skew_ms: member.skew_ms,
+        instances: member.ephemeral_instances,
+        subscriptions: member.subscriptions,
+        differs_ms: last_equal.filter(|_| member.alive).map(whole_ms),
+        seen_ms: member.last_seen_ms,
+    }
+}
+
+pub(super) async fn ask_leader(call: Authorized) -> Result<Reply, Failure> {
+    question(&call, None)
+}
+
+fn question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
+    let text = call.form.required("to")?;
+    let to = text.parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
+    let frame = frame(call, Some(Section::Nodes));
+    Ok(page(transfer_leader(&frame, to, refused)))
+}
+
+pub(super) async fn make_leader(call: Authorized) -> Result<Reply, Failure> {
+    match muster_operations::members::transfer_leader(&call.naming, &call.context, &call.form).await {
+        Ok(_) => Ok(see_other("nodes")),
+        Err(failure) => {
+            let (status, refused) = why_refused(failure)?;
+            Ok(question(&call, Some(&refused))?.with_status(status))
+        }
+    }
+}
+
+fn members(call: &Call<'_>) -> Vec<MemberStatus> {
+    let (status, view) = (call.naming.raft_status(), call.naming.membership().view());
+    call.members(&status, &view)
+}
+
+pub(super) async fn ask_add(call: Authorized) -> Result<Reply, Failure> {
+    Ok(new_node(&call, None))
+}
+
+fn new_node(call: &Call<'_>, refused: Option<Refused>) -> Reply {
+    let members = members(call);
+    let present: Vec<_> = members
+        .iter()
+        .map(|member| format!("{}@{}", member.id, member.client_address))
+        .collect();
+    let typed = |name: &str| call.form.optional(name).map(str::to_owned);
+    let view = NewNode {
+        next: members
+            .iter()
+            .map(|member| member.id)
+            .max()
+            .unwrap_or(0)
+            .saturating_add(1),
+        members: present.join(","),
+        id: typed("id"),
+        client_address: typed("client_address").unwrap_or_default(),
+        peer_address: typed("peer_address").unwrap_or_default(),
+        refused,
+    };
+    page(view.render(&frame(call, Some(Section::Nodes))))
+}
+
+/// Adds a member as `muster cluster add` does, or shows the form again with the reason why it was not added.
+pub(super) async fn add(call: Authorized) -> Result<Reply, Failure> {
+    match muster_operations::members::add(&call.naming, &call.context, &call.form).await {
+        Ok(_) => Ok(see_other("nodes")),
+        Err(failure) => {
+            let (status, refused) = why_refused(failure)?;
+            Ok(new_node(&call, Some(refused)).with_status(status))
+        }
+    }
+}
+
+pub(super) async fn ask_remove(call: Authorized) -> Result<Reply, Failure> {
+    Ok(show_removal(&call, &removal(&call)?))
+}
+
+fn removal(call: &Call<'_>) -> Result<NodeRemoval, Failure> {
+    let (text, members) = (call.form.required("id")?, members(call));
+    let id: u64 = text.parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
+    let Some(member) = members.iter().find(|member| member.id == id) else {
+        let text = format!("the cluster has no member {id}");
+        return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text));
+    };
+    Ok(NodeRemoval {
+        id,
+        address: member.client_address.clone(),
+        voters: members.iter().filter(|other| other.voter && other.id != id).count(),
+        refused: None,
+    })
+}
+
+fn show_removal(call: &Call<'_>, removal: &NodeRemoval) -> Reply {
+    page(removal.render(&frame(call, Some(Section::Nodes))))
+}
+
+/// Removes a member as `muster cluster remove` does, if its address was typed and as many nodes stay as the visitor has seen.
+pub(super) async fn remove(call: Authorized) -> Result<Reply, Failure> {
+    let mut removal = removal(&call)?;
+    let seen: Option<usize> = call.form.optional("basis").and_then(|seen| seen.parse().ok());
+    let (status, refused) = if seen.is_some_and(|seen| removal.voters < seen) {
+        (StatusCode::CONFLICT, Refused::Outdated)
+    } else if call.form.optional("confirm") != Some(removal.address.as_str()) {
+        (StatusCode::CONFLICT, Refused::Unconfirmed)
+    } else {
+        match muster_operations::members::remove(&call.naming, &call.context, &call.form).await {
+            Ok(_) => return Ok(see_other("nodes")),
+            Err(failure) => why_refused(failure)?,
+        }
+    };
+    removal.refused = Some(refused);
+    Ok(show_removal(&call, &removal).with_status(status))
+}

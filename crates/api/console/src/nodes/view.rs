@@ -1,0 +1,180 @@
+//! The page with the members of the cluster.
+
+use super::charts::charts;
+use crate::html::Texts;
+use crate::html::format::{link, time_ago};
+use crate::html::frame::{Frame, TRAVELLING_MS};
+use crate::html::icons::icon;
+use crate::html::notice::Refused;
+use crate::html::number::grouped;
+use crate::html::question::question;
+use maud::{Markup, html};
+use muster_operations::last_hour::Minute;
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum NodeState {
+    Silent,
+    NotReady,
+    Ready,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct NodeRow {
+    pub id: u64,
+    /// For clients.
+    pub address: String,
+    /// `leader`, `follower`, `candidate`, `learner`, `stopped` or `unknown`.
+    pub role: &'static str,
+    pub state: NodeState,
+    /// Why it does not answer, is not ready, or serves only in part.
+    pub reasons: Vec<String>,
+    pub version: String,
+    /// Committed changes that it has not applied yet.
+    pub lag: Option<u64>,
+    /// How far its clock is ahead.
+    pub skew_ms: i64,
+    /// The ephemeral instances that it lists. Unknown if it does not answer, or has an older version.
+    pub instances: Option<u64>,
+    pub subscriptions: Option<u64>,
+    /// The time since it was last found to have the same instances as the node that shows the page.
+    pub differs_ms: Option<u64>,
+    /// The time since it was heard from. `None` for the node that shows the page.
+    pub seen_ms: Option<u64>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct NodesPage {
+    /// The node that answers.
+    pub local: u64,
+    pub leader: Option<u64>,
+    /// Whether this node reaches a majority.
+    pub quorum: bool,
+    pub nodes: Vec<NodeRow>,
+    pub services: usize,
+    pub ephemeral: usize,
+    pub persistent: usize,
+    pub subscriptions: usize,
+    /// Equal on all nodes that have the same ephemeral instances.
+    pub digest: String,
+    /// The minutes of the last hour, the newest one last.
+    pub minutes: Vec<Minute>,
+    /// Whether the visitor may change the cluster.
+    pub may_write: bool,
+}
+
+/// A clock that is off by more is worth a look.
+const SKEW_MS_USUAL: u64 = 500;
+
+impl NodesPage {
+    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+        let texts = frame.texts();
+        frame.live(texts.nodes(), &self.content(texts))
+    }
+
+    fn content(&self, texts: Texts) -> Markup {
+        html! {
+            div.head {
+                h1 { (texts.nodes()) }
+                @if self.nodes.len() > 1 { a.btn href="compare" { (texts.compare()) } }
+                a.btn href="migration" { (texts.migration()) }
+                a.btn href="switches" { (texts.switches()) }
+                @if self.may_write { a.btn href="add-node" data-dialog { (texts.add_node()) "…" } }
+            }
+            @if self.leader.is_none() { p.note.ill { (texts.no_leader()) } }
+            @if !self.quorum { p.note.ill { (texts.no_quorum()) } }
+            div.card.first { table.fit {
+                thead { tr {
+                    th.state scope="col" { (texts.state()) }
+                    th scope="col" { (texts.node()) }
+                    th scope="col" { (texts.role()) }
+                    th.wide scope="col" { (texts.version()) }
+                    th.num.mid scope="col" title=(texts.lag_is()) { (texts.lag()) }
+                    th.num.mid scope="col" title=(texts.skew_is()) { (texts.skew()) }
+                    th.num.wide scope="col" title=(texts.ephemeral_instances()) { (texts.instances()) }
+                    th.num.wide scope="col" { (texts.subscriptions()) }
+                    th.wide scope="col" title=(texts.data_is()) { (texts.data()) }
+                    @if self.may_write { th.acts-column scope="col" { span.hidden { (texts.actions()) } } }
+                } }
+                tbody { @for node in &self.nodes { (self.node(texts, node)) } }
+            } }
+            h2.part { (texts.this_node(self.local)) }
+            dl.card.figures {
+                div { dt { (texts.services()) } dd { (grouped(self.services)) } }
+                div { dt { (texts.ephemeral_instances()) } dd { (grouped(self.ephemeral)) } }
+                div { dt { (texts.persistent_instances()) } dd { (grouped(self.persistent)) } }
+                div { dt { (texts.subscriptions_here()) } dd { (grouped(self.subscriptions)) } }
+                div { dt title=(texts.digest_is()) { (texts.digest()) } dd { code { (self.digest) } } }
+            }
+            @if !self.minutes.is_empty() { (charts(texts, &self.minutes)) }
+        }
+    }
+
+    fn node(&self, texts: Texts, node: &NodeRow) -> Markup {
+        let (tone, shape, word) = match node.state {
+            NodeState::Ready => ("well", "healthy", texts.ready()),
+            NodeState::NotReady => ("warn", "degraded", texts.not_ready()),
+            NodeState::Silent => ("ill", "down", texts.silent()),
+        };
+        let is_off = node.skew_ms.unsigned_abs() > SKEW_MS_USUAL;
+        let count =
+            |of: Option<u64>| html! { @match of { Some(of) => (grouped(of as usize)), None => (texts.no_details()) } };
+        let ago = |ms: u64| time_ago(texts, ms / 1_000);
+        let (host, port) = node.address.rsplit_once(':').unwrap_or((node.address.as_str(), ""));
+        html! {
+            tr id={ "n" (node.id) } {
+                td.state.(tone) { (icon(shape, 14)) i { (word) } }
+                th scope="row" {
+                    b { (node.id) } " " span.dim { (host) ":" wbr; (port) }
+                    @if let Some(ms) = node.seen_ms.filter(|_| node.state == NodeState::Silent) {
+                        p.reason.(tone) { (texts.last_seen(&ago(ms))) }
+                    }
+                    @for reason in &node.reasons {
+                        p.reason.(if node.state == NodeState::Ready { "warn" } else { tone }) { (texts.reason_of(reason)) }
+                    }
+                }
+                td.term { @if node.role == "leader" { b { (texts.role_of(node.role)) } } @else { (texts.role_of(node.role)) } }
+                td.wide { @if node.version.is_empty() { (texts.no_details()) } @else { (node.version) } }
+                td.num.mid { (count(node.lag)) }
+                td.num.mid { span.warn[is_off] { (node.skew_ms) " ms" } }
+                td.num.wide { (count(node.instances)) }
+                td.num.wide { (count(node.subscriptions)) }
+                td.wide { @match node.differs_ms {
+                    Some(ms) if ms >= TRAVELLING_MS => { a.ill href="compare" { (texts.differs_for(&ago(ms))) } },
+                    Some(_) => (texts.equal()),
+                    None => (texts.no_details()),
+                } }
+                @if self.may_write { td.acts-column { div.acts {
+                    @if node.state == NodeState::Ready && node.role == "follower" {
+                        a.btn.small id={ "l" (node.id) } href=(link("leader", &[("to", &node.id.to_string())])) data-dialog {
+                            (texts.make_leader_ask())
+                        }
+                    }
+                    @if self.nodes.len() > 1 {
+                        a.btn.small id={ "r" (node.id) } href=(link("remove-node", &[("id", &node.id.to_string())])) data-dialog {
+                            (texts.remove()) "…"
+                        }
+                    }
+                } } }
+            }
+        }
+    }
+}
+
+/// Asks whether to transfer the leadership.
+pub(crate) fn transfer_leader(frame: &Frame, to: u64, refused: Option<&Refused>) -> Markup {
+    let texts = frame.texts();
+    let fields = html! {
+        input type="hidden" name="to" value=(to);
+        p { (texts.make_leader_is()) }
+    };
+    let confirm = html! { button.main autofocus { (texts.make_leader()) } };
+    question(
+        frame,
+        "leader",
+        &texts.leader_title(to),
+        refused,
+        &fields,
+        "nodes",
+        &confirm,
+    )
+}

@@ -1,0 +1,111 @@
+//! Shows errors as pages.
+
+use super::visit::{frame, here, options, page, visitor};
+use crate::html::frame::Visitor;
+use crate::html::notice::{Notice, Refused, to_sign_in};
+use hyper::header::HeaderMap;
+use hyper::{Method, StatusCode};
+use muster_auth::Mode;
+use muster_http::call::Call;
+use muster_http::dialect::{Asked, Dialect, FailureBody, Rejection};
+use muster_http::failure::Failure;
+use muster_http::nacos_error::sentence;
+use muster_http::reply::Reply;
+use muster_http::sender::session_token;
+use muster_model::{Access, Principal};
+
+const BODY: FailureBody = FailureBody {
+    name: "Page",
+    schema: None,
+};
+
+/// For requests that reach no handler of a page.
+pub(crate) const DIALECT: Dialect = Dialect {
+    refuse,
+    reject,
+    deny,
+    refusal: BODY,
+    rejection: BODY,
+};
+
+/// Status and reason of an act that was not done, for the question that comes again. Who may not do it gets another page instead.
+pub(crate) fn why_refused(failure: impl Into<Failure>) -> Result<(StatusCode, Refused), Failure> {
+    let failure = failure.into();
+    if failure.denial().is_some() {
+        return Err(failure);
+    }
+    let (status, reason) = sentence(&failure);
+    Ok((status, Refused::Failed(reason)))
+}
+
+/// Turns the failure of a page's handler into a page.
+pub(crate) fn shown(call: &Call<'_>, handled: Result<Reply, Failure>) -> Result<Reply, Failure> {
+    let failure = match handled {
+        Err(Failure::Reply(reply)) => return Ok(*reply),
+        Err(failure) => failure,
+        reply => return reply,
+    };
+    let (status, reason) = sentence(&failure);
+    let is_stranger =
+        call.state.config.access == Mode::Enforced && call.context.caller.principal == Principal::Anonymous;
+    let notice = match failure.denial() {
+        // Whatever else is wrong, a stranger has to sign in first.
+        _ if is_stranger && call.context.access != Access::Public => {
+            return Ok(sign_in_first(&call.headers, &here(call)));
+        }
+        Some(_) if visitor(call) == Visitor::SignedOut => return Ok(sign_in_first(&call.headers, &here(call))),
+        Some(reason) => Notice::Denied(reason),
+        None => Notice::Failed(reason),
+    };
+    Ok(page(notice.render(&frame(call, None))).with_status(status))
+}
+
+/// The pages that show something without a query, besides the list of services.
+const WHOLE: [&str; 10] = [
+    "access",
+    "changes",
+    "compare",
+    "configs",
+    "connect",
+    "map",
+    "namespaces",
+    "nodes",
+    "switches",
+    "traces",
+];
+
+/// Leads to the form to sign in, and from there back to this page. The list of services takes the place of a page without its query.
+fn sign_in_first(headers: &HeaderMap, here: &str) -> Reply {
+    let is_whole = here.contains('?') || WHOLE.contains(&here);
+    let to = if is_whole { here } else { "services" };
+    // Without a cookie, the visitor may be signed in nevertheless: see `to_sign_in`.
+    let is_known = session_token(headers).is_some();
+    page(to_sign_in(options(headers).texts, to, is_known)).with_status(StatusCode::FORBIDDEN)
+}
+
+fn refuse(failure: Failure, asked: &Asked<'_>) -> Reply {
+    let (status, reason) = sentence(&failure);
+    let notice = match failure {
+        Failure::Unavailable { .. } => Notice::NotReady(reason),
+        _ => Notice::Failed(reason),
+    };
+    page(notice.alone(options(asked.headers))).with_status(status)
+}
+
+fn reject(rejection: Rejection, asked: &Asked<'_>) -> Reply {
+    let notice = match rejection {
+        Rejection::NoSuchPath => Notice::NotFound,
+        _ => Notice::Failed(rejection.text(asked.method)),
+    };
+    page(notice.alone(options(asked.headers))).with_status(rejection.status())
+}
+
+/// The token is not valid any more, or does not allow to see the page.
+fn deny(_: &str, asked: &Asked<'_>) -> Reply {
+    let name = asked.path.rsplit('/').next().unwrap_or_default();
+    let here = match asked.query {
+        Some(query) if *asked.method == Method::GET => format!("{name}?{query}"),
+        _ => name.to_owned(),
+    };
+    sign_in_first(asked.headers, &here)
+}

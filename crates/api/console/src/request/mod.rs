@@ -1,0 +1,6 @@
+//! What the handlers of all pages share: the state, the visitor, the chosen namespace, and failures as pages.
+
+pub(crate) mod failure;
+pub(crate) mod namespace;
+pub(crate) mod state;
+pub(crate) mod visit;

@@ -1,0 +1,205 @@
+//! The visitor of a page: who it is, what it prefers, and the frame of the page for it.
+
+use super::namespace::{finder, namespace};
+use super::state::State;
+use crate::assets::compressed;
+use crate::html::Texts;
+use crate::html::frame::{ClusterStrip, Frame, Options, Section, Theme, Visitor};
+use hyper::StatusCode;
+use hyper::header::{self, HeaderMap, HeaderValue};
+use maud::Markup;
+use muster_auth::Mode;
+use muster_http::call::Call;
+use muster_http::endpoint::ADMIN_READ;
+use muster_http::reply::Reply;
+use muster_http::sender::{cookie, session_token};
+use muster_model::{Access, Caller, NamespaceId, Principal, Resource};
+use muster_operations::subscribers::whole_ms;
+use std::hash::{DefaultHasher, Hasher};
+use std::sync::Arc;
+
+/// Nothing from other servers, no inline script, no frames, and forms only to this node.
+const CONTENT_SECURITY: HeaderValue = HeaderValue::from_static(
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; form-action 'self'; \
+     frame-ancestors 'none'; base-uri 'none'",
+);
+pub(crate) const OPTIONS_COOKIE: &str = "muster_options";
+
+/// Reads what the visitor prefers: from the cookie, and the language otherwise from the browser.
+pub(crate) fn options(headers: &HeaderMap) -> Options {
+    let accepted = headers.get(header::ACCEPT_LANGUAGE).and_then(|text| text.to_str().ok());
+    let usual = Options {
+        texts: accepted.and_then(Texts::accepted).unwrap_or_default(),
+        ..Options::default()
+    };
+    let mut parts = cookie(headers, OPTIONS_COOKIE).unwrap_or_default().split('.');
+    let mut next = || parts.next().unwrap_or_default();
+    Options {
+        texts: Texts::of_code(next()).unwrap_or(usual.texts),
+        theme: Theme::parse(next()).unwrap_or(usual.theme),
+        single_keys: next() != "off",
+    }
+}
+
+fn page_name<'a>(call: &'a Call<'_>) -> &'a str {
+    call.uri.path().rsplit('/').next().unwrap_or_default()
+}
+
+/// The URL of this node, with the host and the port that the browser has used.
+pub(crate) fn own_address(call: &Call<'_>) -> String {
+    format!("{}://{}", call.scheme(), call.header("host").unwrap_or_default())
+}
+
+/// The address of this page, relative to the folder of the console.
+pub(crate) fn here(call: &Call<'_>) -> String {
+    let page = page_name(call);
+    match call.uri.query() {
+        Some(query) => format!("{page}?{query}"),
+        None => page.to_owned(),
+    }
+}
+
+pub(crate) fn frame(call: &Call<'_>, current: Option<Section>) -> Frame {
+    let visitor = visitor(call);
+    let is_stranger = visitor == Visitor::SignedOut && call.state.config.access == Mode::Enforced;
+    Frame {
+        options: options(&call.headers),
+        sections: if is_stranger { Vec::new() } else { sections(call) },
+        current,
+        namespace: namespace(&call.form)
+            .ok()
+            .filter(|id| *id != NamespaceId::public())
+            .map_or_else(String::new, |id| id.to_string()),
+        cluster: (!is_stranger).then(|| cluster(call)),
+        finder: finder(call, page_name(call)).filter(|_| !is_stranger),
+        here: here(call),
+        visitor,
+    }
+}
+
+/// The sections that the visitor may use.
+fn sections(call: &Call<'_>) -> Vec<Section> {
+    let may_read = may(call, ADMIN_READ, Resource::Cluster);
+    let traces = (may_read && State::of(call).collector.is_some()).then_some(Section::Traces);
+    let nodes = may_read.then_some(Section::Nodes);
+    let is_admin = signed_in(call).is_some_and(|caller| caller.permissions.is_admin());
+    let access = is_admin.then_some(Section::Access);
+    let always = [Section::Services, Section::Configs, Section::Changes, Section::Map].into_iter();
+    always.chain(traces).chain(nodes).chain(access).collect()
+}
+
+/// Who has signed in, also if access control is off.
+fn signed_in(call: &Call<'_>) -> Option<Arc<Caller>> {
+    call.state.auth()?.recheck(session_token(&call.headers)?)
+}
+
+pub(crate) fn visitor(call: &Call<'_>) -> Visitor {
+    let caller = signed_in(call);
+    if let Some(Principal::External(external)) = caller.as_ref().map(|caller| &caller.principal)
+        && let Some(session) = &external.session
+    {
+        return Visitor::External(session.name.to_string());
+    }
+    match caller.as_ref().and_then(|caller| caller.principal.user()) {
+        Some(name) => Visitor::User(name.to_owned()),
+        None if call.state.config.access == Mode::Open => Visitor::Anybody,
+        None => Visitor::SignedOut,
+    }
+}
+
+fn cluster(call: &Call<'_>) -> ClusterStrip {
+    let (view, ephemeral) = (call.naming.membership().view(), call.naming.ephemeral());
+    let last_equal = view.living_peers().filter_map(|member| ephemeral.last_equal(member.id));
+    // Equal ephemeral instances say nothing about a member that is behind.
+    let is_comparable = view.members.iter().all(|seen| seen.ready || !seen.alive);
+    ClusterStrip {
+        members: view.members.len(),
+        serving: view.members.iter().filter(|seen| seen.alive && seen.ready).count(),
+        leader: call.naming.raft_status().leader.map(|id| id.0),
+        differs_ms: last_equal.max().filter(|_| is_comparable).map(whole_ms),
+    }
+}
+
+/// Whether the visitor may do this. Pages leave out what it may not do; the server checks it again.
+pub(crate) fn may(call: &Call<'_>, access: Access, resource: Resource<'_>) -> bool {
+    call.state.config.access != Mode::Enforced || call.context.caller.allows(access, resource)
+}
+
+/// The response with a page.
+pub(crate) fn page(page: Markup) -> Reply {
+    Reply::of_type("text/html; charset=utf-8", page.into_string().into())
+        .with_header(header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY)
+        .with_header(header::CACHE_CONTROL, HeaderValue::from_static("private, no-cache"))
+        .with_header(
+            header::VARY,
+            HeaderValue::from_static("Cookie, Accept-Encoding, Accept-Language"),
+        )
+        .with_header(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"))
+        .with_header(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"))
+}
+
+/// Leaves the page out if the browser has it already, and compresses it otherwise. The script asks for the page every second to keep
+/// it up to date, and mostly nothing has changed.
+pub(crate) fn packed(headers: &HeaderMap, mut reply: Reply) -> Reply {
+    // An export can be long.
+    if !reply.is_html() {
+        return reply;
+    }
+    let mut hasher = DefaultHasher::new();
+    hasher.write(&reply.body);
+    let tag = format!("\"{:016x}\"", hasher.finish());
+    if headers.get(header::IF_NONE_MATCH).is_some_and(|known| *known == *tag) {
+        // With the headers of the page: browsers replace those that they have kept, also the security policy.
+        reply.body.clear();
+        return reply.with_status(StatusCode::NOT_MODIFIED);
+    }
+    let accepted = headers.get(header::ACCEPT_ENCODING).and_then(|text| text.to_str().ok());
+    if accepted.is_some_and(|accepted| accepted.contains("gzip")) {
+        reply.body = compressed(&reply.body).into();
+        reply = reply.with_header(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+    }
+    match HeaderValue::try_from(tag) {
+        Ok(tag) => reply.with_header(header::ETAG, tag),
+        Err(_) => reply,
+    }
+}
+
+/// Leads to another page after a form. `to` can come from the visitor, so it is used only if it stays in the console.
+pub(crate) fn see_other(to: &str) -> Reply {
+    let stays = to.split(['?', '#']).next().is_some_and(is_page_name);
+    let to = if stays { to } else { "services" };
+    let target = HeaderValue::try_from(to).unwrap_or(HeaderValue::from_static("services"));
+    Reply::empty(StatusCode::SEE_OTHER).with_header(header::LOCATION, target)
+}
+
+fn is_page_name(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_form_leads_to_pages_of_the_console_only() {
+        let target = |to: &str| {
+            let response = see_other(to).into_http();
+            response.headers()[header::LOCATION].to_str().unwrap().to_owned()
+        };
+        assert_eq!(
+            target("service?name=a%2Fb&q=10.0.0.1:80"),
+            "service?name=a%2Fb&q=10.0.0.1:80"
+        );
+        for foreign in [
+            "",
+            "//evil.example",
+            "https://evil.example",
+            "/\\evil.example",
+            "javascript:alert(1)",
+            "a\nb",
+            "\t//evil",
+        ] {
+            assert_eq!(target(foreign), "services", "{foreign}");
+        }
+    }
+}

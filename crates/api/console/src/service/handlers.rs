@@ -1,0 +1,293 @@
+//! Handles the page of a service, and its forms.
+
+use super::metadata;
+use super::subscribers::SubscriberRow;
+use super::view::{InstanceRow, ServicePage, SettingsView, Tab, delete_service};
+use crate::changes::deliveries::{Known, delivery, each_once};
+use crate::changes::rows::{SHOWN, list};
+use crate::html::Texts;
+use crate::html::frame::Section;
+use crate::html::notice::Refused;
+use crate::instances::target::{Target, page_of};
+use crate::request::failure::why_refused;
+use crate::request::namespace::namespace;
+use crate::request::state::State;
+use crate::request::visit::{frame, may, page, see_other};
+use crate::services::handlers::{page_number, row};
+use crate::services::view::{ServiceRow, ServicesQuery};
+use hyper::StatusCode;
+use muster_http::call::Call;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{
+    Access, Action, GroupName, HealthChecker, Instance, Metadata, Resource, ServiceKey, ServiceName, ServiceSnapshot,
+    ServiceState,
+};
+use muster_naming::{LeaseStatus, ServiceOverview};
+use muster_operations::failed_checks::Checks;
+use muster_operations::subscribers::{Query, by_member};
+use muster_operations::{recent_changes, subscriber_counts, why};
+use muster_wire::{Form, Refusal};
+
+/// The changes on the page of a service without instances.
+const LEFT_SHOWN: usize = 10;
+
+/// Reads which service a page or a form is about.
+pub(crate) fn key(form: &Form<'_>) -> Result<ServiceKey, Refusal> {
+    Ok(ServiceKey::new(
+        namespace(form)?,
+        group(form)?,
+        ServiceName::parse(form.required("name")?)?,
+    ))
+}
+
+/// The group of a page. The default is `DEFAULT_GROUP`.
+pub(crate) fn group(form: &Form<'_>) -> Result<GroupName, Refusal> {
+    match form.optional("group") {
+        None => Ok(GroupName::default_group()),
+        Some(text) => Ok(GroupName::parse(text)?),
+    }
+}
+
+/// A service with its subscribers on all members.
+pub(crate) struct Shown {
+    pub(crate) row: ServiceRow,
+    pub(crate) overview: ServiceOverview,
+    silent: Vec<u64>,
+}
+
+pub(crate) async fn read(call: &Call<'_>, key: &ServiceKey) -> Result<Shown, Failure> {
+    let snapshot = call.naming.snapshot(&call.context, key)?;
+    let (subscribers, silent) = subscriber_counts::of_service(&call.operations, &call.naming, key).await;
+    let overview = ServiceOverview::new(snapshot, subscribers);
+    let missing = overview.state == ServiceState::Missing;
+    let missing = if missing { std::slice::from_ref(key) } else { &[] };
+    Ok(Shown {
+        row: row(&overview, &call.naming.namesakes(&call.context, missing)),
+        overview,
+        silent: silent.into_iter().map(|member| member.0).collect(),
+    })
+}
+
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let tab = Tab::parse(call.form.optional("tab").unwrap_or_default());
+    let view = view(&call, tab).await?;
+    let exists = view.exists || view.service.state == ServiceState::Missing;
+    let reply = page(view.render(&frame(&call, Some(Section::Services))));
+    Ok(if exists {
+        reply
+    } else {
+        reply.with_status(StatusCode::NOT_FOUND)
+    })
+}
+
+async fn view(call: &Call<'_>, tab: Tab) -> Result<ServicePage, Failure> {
+    let key = key(&call.form)?;
+    let Shown { row, overview, silent } = read(call, &key).await?;
+    let snapshot = &overview.snapshot;
+    let search = call.form.optional("q").unwrap_or_default();
+    let mut view = ServicePage {
+        service: row,
+        exists: snapshot.exists,
+        dns_name: call.operations.dns().and_then(|dns| dns.name_of(&key)),
+        tab,
+        may_write: may(call, Access::Naming(Action::Write), Resource::Service(&key)),
+        search: search.to_owned(),
+        page: page_number(&call.form),
+        total: 0,
+        instances: Vec::new(),
+        subscribers: Vec::new(),
+        changes: None,
+        silent,
+        settings: SettingsView::default(),
+        now_ms: call.state.clock.wall_ms(),
+        refused: None,
+        typed: None,
+        edited: None,
+    };
+    let skipped = (view.page - 1).saturating_mul(ServicePage::SIZE);
+    match tab {
+        Tab::Instances => {
+            let mut found: Vec<_> = snapshot.instances.iter().filter(|it| is_found(it, search)).collect();
+            // The worst first. They are sorted by address already.
+            found.sort_by_key(|instance| (instance.healthy, instance.enabled));
+            view.total = found.len();
+            let shown = found.into_iter().skip(skipped).take(ServicePage::SIZE);
+            let rows = shown.map(|instance| listed_row(call, snapshot, instance));
+            view.instances = rows.collect::<Result<_, Failure>>()?;
+            let visitor = call.naming.editor(&call.context).name;
+            let edit = call.operations.edits.find(&visitor, call.state.clock.now(), snapshot);
+            if snapshot.instances.is_empty() {
+                view.changes = Some(list(call, recent_changes::Query::of(&key), LEFT_SHOWN).await?);
+            }
+            view.edited = edit.filter(|_| view.may_write).map(|edit| Target::of_edit(&edit));
+        }
+        Tab::Subscribers => {
+            let query = Query::exactly(&key, Vec::new());
+            let members = by_member(&call.operations, &call.naming, &query, None).await?;
+            let found = each_once(&members);
+            view.total = found.len();
+            let shown = found.into_iter().skip(skipped).take(ServicePage::SIZE);
+            view.subscribers = shown
+                .map(|(key, Known { member, told, info })| SubscriberRow {
+                    told: delivery(member, told, (key, info)),
+                    client: info.agent.to_string(),
+                    clusters: key.clusters.to_string(),
+                    is_connected: info.connected,
+                    newest_ms: told.head.newest_ms,
+                })
+                .collect();
+        }
+        Tab::Changes => view.changes = Some(list(call, recent_changes::Query::of(&key), SHOWN).await?),
+        Tab::Settings => view.settings = settings(snapshot),
+    }
+    Ok(view)
+}
+
+/// Whether the address contains the text, the metadata has such a pair, or the instance is in this state.
+fn is_found(instance: &Instance, search: &str) -> bool {
+    match search {
+        "is:healthy" => instance.healthy && instance.enabled,
+        "is:unhealthy" => !instance.healthy,
+        "is:disabled" => !instance.enabled,
+        _ if instance.key.to_string().contains(search) => true,
+        _ => search
+            .split_once('=')
+            .is_some_and(|(key, value)| instance.metadata.get(key).is_some_and(|held| held == value)),
+    }
+}
+
+/// The protocol with which an ephemeral instance was registered. `None` for persistent ones.
+fn registered_by(call: &Call<'_>, instance: &Instance, lease: Option<&LeaseStatus>) -> Option<&'static str> {
+    if muster_naming::CopyOf::instance(instance).is_some() {
+        return Some("Nacos");
+    }
+    (State::of(call).registered_by)(instance).or_else(|| {
+        let is_connected = lease?.connected_to.is_some();
+        Some(if is_connected { "gRPC" } else { "HTTP" })
+    })
+}
+
+pub(crate) fn instance_row(instance: &Instance) -> InstanceRow {
+    InstanceRow {
+        address: instance.key.to_string(),
+        cluster: instance.cluster.to_string(),
+        weight: instance.weight.get(),
+        kind: instance.kind,
+        registered_by: None,
+        healthy: instance.healthy,
+        enabled: instance.enabled,
+        metadata: pairs(&instance.metadata),
+        edited: instance
+            .edited
+            .as_ref()
+            .map(|mark| (mark.by.name.to_string(), mark.by.at_ms)),
+        lives_by: None,
+        changed_ms: None,
+    }
+}
+
+/// The same with what keeps the instance listed, as this node knows it.
+fn listed_row(call: &Call<'_>, snapshot: &ServiceSnapshot, instance: &Instance) -> Result<InstanceRow, Failure> {
+    let lease = call.naming.lease(&call.context, &snapshot.key, &instance.key)?;
+    Ok(InstanceRow {
+        registered_by: registered_by(call, instance, lease.as_ref()),
+        lives_by: Some(why::basis(snapshot, instance, lease.as_ref(), &Checks::new())),
+        changed_ms: lease.map(|lease| lease.changed_ms),
+        ..instance_row(instance)
+    })
+}
+
+pub(crate) fn pairs(metadata: &Metadata) -> Vec<(String, String)> {
+    let pairs = metadata.iter().map(|(key, value)| (key.to_owned(), value.to_owned()));
+    pairs.collect()
+}
+
+fn settings(snapshot: &ServiceSnapshot) -> SettingsView {
+    let check = |checker: &HealthChecker| match checker {
+        HealthChecker::Tcp => "TCP".to_owned(),
+        HealthChecker::Http { path, .. } => format!("HTTP {path}"),
+        HealthChecker::None => "–".to_owned(),
+    };
+    let clusters = snapshot.clusters().into_iter();
+    SettingsView {
+        protect_threshold: snapshot.settings.protect_threshold.to_string(),
+        metadata: pairs(&snapshot.settings.metadata),
+        clusters: clusters
+            .map(|(name, of)| (name.to_string(), check(&of.checker)))
+            .collect(),
+    }
+}
+
+/// Reads the text area for metadata. `None` if the form has no such field.
+pub(crate) fn metadata(form: &Form<'_>) -> Result<Option<Metadata>, Refusal> {
+    form.verbatim("metadata").map(metadata::parse).transpose()
+}
+
+pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
+    let mut view = view(&call, Tab::Settings).await?;
+    let basis = call.form.optional("basis");
+    let (status, refused) = if basis.is_some_and(|basis| basis != view.settings.basis()) {
+        let now = Refused::Overtaken(vec![
+            (Texts::protect_threshold, view.settings.protect_threshold.clone()),
+            (Texts::metadata, metadata::as_text(&view.settings.metadata)),
+        ]);
+        (StatusCode::CONFLICT, now)
+    } else {
+        match save_settings(&call).await {
+            Ok(()) => return Ok(see_other(&format!("{}&tab=settings", page_of(&key(&call.form)?)))),
+            Err(failure) => why_refused(failure)?,
+        }
+    };
+    let typed = |name| call.form.verbatim(name).map(str::to_owned);
+    view.typed = Some((typed("threshold").unwrap_or_default(), typed("metadata")));
+    view.refused = Some(refused);
+    Ok(page(view.render(&frame(&call, Some(Section::Services)))).with_status(status))
+}
+
+async fn save_settings(call: &Call<'_>) -> Result<(), Failure> {
+    let key = key(&call.form)?;
+    let threshold = call.form.required("threshold")?;
+    let protect_threshold = threshold
+        .parse()
+        .ok()
+        .filter(|threshold| (0.0..=1.0).contains(threshold))
+        .ok_or_else(|| Refusal::Text(format!("the protection threshold is from 0 to 1, not {threshold}")))?;
+    let mut settings = (*call.naming.snapshot(&call.context, &key)?.settings).clone();
+    settings.protect_threshold = protect_threshold;
+    if let Some(metadata) = metadata(&call.form)? {
+        settings.metadata = metadata;
+    }
+    Ok(call.naming.update_service(&call.context, &key, settings).await?)
+}
+
+/// Whether the name of the service was typed to confirm something.
+pub(crate) fn is_confirmed(form: &Form<'_>, key: &ServiceKey) -> bool {
+    form.optional("confirm") == Some(key.name().as_str())
+}
+
+pub(super) async fn ask_delete(call: Authorized) -> Result<Reply, Failure> {
+    question(&call, None).await
+}
+
+async fn question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
+    let shown = read(call, &key(&call.form)?).await?;
+    let frame = frame(call, Some(Section::Services));
+    Ok(page(delete_service(&frame, &shown.row, refused)))
+}
+
+pub(super) async fn delete(call: Authorized) -> Result<Reply, Failure> {
+    let key = key(&call.form)?;
+    if !is_confirmed(&call.form, &key) {
+        let asked = question(&call, Some(&Refused::Unconfirmed)).await?;
+        return Ok(asked.with_status(StatusCode::CONFLICT));
+    }
+    match call.naming.delete_service(&call.context, &key).await {
+        Ok(()) => Ok(see_other(&ServicesQuery::of(key.namespace()).link())),
+        Err(error) => {
+            let (status, refused) = why_refused(error)?;
+            Ok(question(&call, Some(&refused)).await?.with_status(status))
+        }
+    }
+}

@@ -1,0 +1,531 @@
+//! The page of a service: its instances, subscribers, changes and settings.
+
+use super::subscribers::{self, SubscriberRow};
+use super::{basis, metadata};
+use crate::changes::view::ChangeList;
+use crate::html::format::{age, hidden_fields, link};
+use crate::html::frame::Frame;
+use crate::html::icons::{icon, tone};
+use crate::html::notice::Refused;
+use crate::html::number::grouped;
+use crate::html::question::{question, typed_name};
+use crate::html::{Texts, bars};
+use crate::instances::target::{ManyAct, Target};
+use crate::services::view::{Cause, ServiceRow, link_about, parameters_of, service_link};
+use maud::{Markup, html};
+use muster_model::{GroupName, Kind, NamespaceId, ServiceState};
+use muster_operations::why::Basis;
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub(crate) enum Tab {
+    #[default]
+    Instances,
+    Subscribers,
+    Changes,
+    Settings,
+}
+
+impl Tab {
+    const ALL: [Tab; 4] = [Tab::Instances, Tab::Subscribers, Tab::Changes, Tab::Settings];
+
+    fn as_str(self) -> &'static str {
+        match self {
+            Tab::Instances => "",
+            Tab::Subscribers => "subscribers",
+            Tab::Changes => "changes",
+            Tab::Settings => "settings",
+        }
+    }
+
+    /// The tab in the address of a page.
+    pub(crate) fn parse(text: &str) -> Self {
+        let found = Self::ALL.into_iter().find(|tab| tab.as_str() == text);
+        found.unwrap_or_default()
+    }
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct InstanceRow {
+    pub address: String,
+    pub cluster: String,
+    pub weight: f64,
+    pub kind: Kind,
+    /// The protocol with which it was registered, if that is known.
+    pub registered_by: Option<&'static str>,
+    pub healthy: bool,
+    pub enabled: bool,
+    pub metadata: Vec<(String, String)>,
+    /// Who has changed it since its client registered it, and when.
+    pub edited: Option<(String, u64)>,
+    /// What keeps it listed and healthy. Only the list of a service shows it.
+    pub lives_by: Option<Basis>,
+    /// When it was registered or edited, or when its health has changed. Only known of ephemeral instances.
+    pub changed_ms: Option<u64>,
+}
+
+/// The settings of a service as texts.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct SettingsView {
+    pub protect_threshold: String,
+    pub metadata: Vec<(String, String)>,
+    /// The name of each cluster, and how its persistent instances are checked.
+    pub clusters: Vec<(String, String)>,
+}
+
+impl SettingsView {
+    /// What a change of the settings depends on. The form carries it, so that nobody overwrites what they have not seen.
+    pub(crate) fn basis(&self) -> String {
+        bars::short_id('b', &(&self.protect_threshold, &self.metadata))
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct ServicePage {
+    pub service: ServiceRow,
+    pub exists: bool,
+    /// `None` unless DNS answers for the service.
+    pub dns_name: Option<String>,
+    pub tab: Tab,
+    /// Whether the visitor may change the service.
+    pub may_write: bool,
+    /// What the instances are searched for.
+    pub search: String,
+    /// From 1.
+    pub page: usize,
+    /// The instances or subscribers on all pages.
+    pub total: usize,
+    pub instances: Vec<InstanceRow>,
+    pub subscribers: Vec<SubscriberRow>,
+    /// On their own tab, and if there are no instances: then they tell which ones have left.
+    pub changes: Option<ChangeList>,
+    pub silent: Vec<u64>,
+    pub settings: SettingsView,
+    pub now_ms: u64,
+    /// Why a change of the settings was refused.
+    pub refused: Option<Refused>,
+    /// The threshold and the metadata that the visitor has typed, if that was refused.
+    pub typed: Option<(String, Option<String>)>,
+    /// The instances that the visitor has just edited, if it can take that back.
+    pub edited: Option<Target>,
+}
+
+/// As [`parameters_of`].
+pub(crate) fn key_parameters(service: &ServiceRow) -> [(&'static str, &str); 3] {
+    parameters_of([&service.namespace, &service.group, &service.name])
+}
+
+/// Hidden fields that name a service.
+pub(crate) fn key_fields(service: &ServiceRow) -> Markup {
+    hidden_fields(&key_parameters(service))
+}
+
+impl ServicePage {
+    /// The rows on a page.
+    pub(crate) const SIZE: usize = 100;
+
+    fn link(&self, tab: Tab, search: &str, page: usize) -> String {
+        let page = if page > 1 { page.to_string() } else { String::new() };
+        let [namespace, group, name] = key_parameters(&self.service);
+        link(
+            "service",
+            &[
+                namespace,
+                group,
+                name,
+                ("tab", tab.as_str()),
+                ("q", search),
+                ("page", &page),
+            ],
+        )
+    }
+
+    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+        let texts = frame.texts();
+        let content = self.content(texts);
+        match self.tab {
+            // Nobody wants a form to change while they fill it in.
+            Tab::Settings => frame.around(&self.service.name, &content),
+            _ => frame.live(&self.service.name, &content),
+        }
+    }
+
+    fn content(&self, texts: Texts) -> Markup {
+        html! {
+            (self.head(texts))
+            (self.tabs(texts))
+            @for member in &self.silent { p.note.warn { (texts.member_silent(*member)) } }
+            @if let Some(edited) = &self.edited {
+                form.note method="post" action="undo" {
+                    (key_fields(&self.service))
+                    (texts.you_changed(&edited.title())) " " button.small { (texts.undo()) }
+                }
+            }
+            section #list {
+                @match self.tab {
+                    Tab::Instances => (self.instances(texts)),
+                    Tab::Subscribers => (self.subscribers(texts)),
+                    Tab::Changes => { @if let Some(changes) = &self.changes { (changes.render(texts, false, texts.no_changes())) } },
+                    Tab::Settings => (self.settings(texts)),
+                }
+            }
+        }
+    }
+
+    fn head(&self, texts: Texts) -> Markup {
+        let service = &self.service;
+        let namespace = if service.namespace == NamespaceId::public().as_str() {
+            ""
+        } else {
+            &service.namespace
+        };
+        // The cause of these says the same, and which instances are concerned.
+        let says_all = matches!(service.state, ServiceState::Degraded | ServiceState::Draining);
+        html! {
+            p.path {
+                a href="services" { (texts.services()) } " / "
+                a href=(link("services", &[("ns", namespace)])) { (service.namespace) }
+                @if service.group != GroupName::default_group().as_str() {
+                    " / " a href=(link("services", &[("ns", namespace), ("q", &format!("group:{}", service.group))])) { (service.group) }
+                }
+            }
+            div.head {
+                h1.long { (service.name) }
+                a.btn.small href=(link("connect", &key_parameters(service))) { (texts.connect()) }
+                a.btn.small href=(link("map", &key_parameters(service))) { (texts.map()) }
+            }
+            p.sum {
+                span.badge.(tone(service.state)) { (icon(service.state.as_str(), 14)) (texts.state_of(service.state)) }
+                span {
+                    @if !self.exists && service.state == ServiceState::Empty { (texts.not_there()) (texts.full_stop()) }
+                    @else if !says_all { (texts.state_means(service.state)) " " }
+                    (self.cause(texts))
+                }
+                @if let Some(name) = &self.dns_name { span { (texts.dns_name()) " " code.long { (name) } } }
+            }
+        }
+    }
+
+    /// The cause as a sentence.
+    fn cause(&self, texts: Texts) -> Markup {
+        let service = &self.service;
+        let is_elsewhere = matches!(service.cause, Cause::InGroup(_) | Cause::InNamespace(_));
+        html! {
+            @if is_elsewhere { (texts.it()) }
+            @if service.cause != Cause::Nothing { (service.cause(texts)) (texts.full_stop()) }
+        }
+    }
+
+    fn tabs(&self, texts: Texts) -> Markup {
+        let tab = |tab: Tab, label: &str, count: Option<usize>| {
+            html! {
+                a href=(self.link(tab, "", 1)) aria-current=[(self.tab == tab).then_some("page")] {
+                    (label) @if let Some(count) = count { " " span.dim { (grouped(count)) } }
+                }
+            }
+        };
+        html! {
+            nav.tabs aria-label=(self.service.name) {
+                (tab(Tab::Instances, texts.instances(), Some(self.service.instances.total)))
+                (tab(Tab::Subscribers, texts.subscribers(), Some(self.service.subscribers)))
+                (tab(Tab::Changes, texts.changes(), None))
+                (tab(Tab::Settings, texts.settings(), None))
+            }
+        }
+    }
+
+    fn instances(&self, texts: Texts) -> Markup {
+        if self.service.instances.total == 0 {
+            let changes = self.changes.as_ref().filter(|changes| !changes.rows.is_empty());
+            return html! {
+                div.card { div.none { h2 { (texts.no_instances()) } } }
+                @if let Some(changes) = changes { h2.part { (texts.changes()) } (changes.render(texts, false, texts.no_changes())) }
+            };
+        }
+        html! {
+            @if self.service.instances.total > 10 || !self.search.is_empty() {
+                form #find .find.inner role="search" action="service" {
+                    (key_fields(&self.service))
+                    input #q type="search" name="q" value=(self.search) placeholder=(texts.search_instances_hint())
+                        aria-label=(texts.search_instances()) autocomplete="off" spellcheck="false";
+                    button { (texts.search()) }
+                }
+            }
+            div.card {
+                table.fit {
+                    thead { tr {
+                        th.state scope="col" {
+                            @if self.may_write { input #all .pick type="checkbox" aria-label=(texts.choose_all()); }
+                            (texts.state())
+                        }
+                        th.address scope="col" { (texts.address()) }
+                        th.wide scope="col" { (texts.cluster()) }
+                        th.num.mid scope="col" { (texts.weight()) }
+                        th.wide scope="col" { (texts.kind()) }
+                        th.wide scope="col" title=(texts.changed_is()) { (texts.changed()) }
+                        th.wide.meta scope="col" { (texts.metadata()) }
+                        @if self.may_write { th.acts-column scope="col" { span.hidden { (texts.actions()) } } }
+                    } }
+                    tbody #rows { @for row in &self.instances { (self.instance(texts, row)) } }
+                }
+                (self.foot(texts, self.instances.len()))
+            }
+            @if self.may_write {
+                form #chosen .many.card action="instances" {
+                    (key_fields(&self.service))
+                    (texts.chosen())
+                    @for act in ManyAct::ALL { button.small name="act" value=(act.as_str()) { (act.ask(texts)) } }
+                }
+            }
+        }
+    }
+
+    fn instance(&self, texts: Texts, row: &InstanceRow) -> Markup {
+        let (tone, shape, word) = state_of(texts, row.healthy, row.enabled);
+        let id = bars::short_id('i', &(&row.address, row.kind));
+        html! {
+            tr id=(id) .is-off[!row.enabled] {
+                td.state.(tone) {
+                    @if self.may_write {
+                        input.pick type="checkbox" form="chosen" name="address" value=(row.address)
+                            aria-label=(texts.choose(&row.address));
+                    }
+                    (icon(shape, 14)) i { (word) }
+                }
+                th.address scope="row" { a.name id={ "w" (id) } href=(self.why(row)) { (row.address) }
+                    @if let Some((who, at_ms)) = &row.edited {
+                        small { (texts.edited_by(who)) " · " (age(texts, *at_ms, self.now_ms)) }
+                    }
+                    (folded_columns(texts, row))
+                }
+                td.wide.term { (row.cluster) }
+                td.num.mid { (row.weight) }
+                td.wide.term.kind {
+                    (kind_of(texts, row.kind)) @if let Some(by) = row.registered_by { " " small { (by) } }
+                    @if let Some(basis) = &row.lives_by { " " small { (basis::short(basis, texts)) } }
+                }
+                td.wide.term.dim {
+                    @match row.changed_ms { Some(at_ms) => (age(texts, at_ms, self.now_ms)), None => (texts.no_details()) }
+                }
+                td.wide.meta { (pairs(&row.metadata, PAIRS_SHOWN)) }
+                @if self.may_write { td.acts-column { (self.acts(texts, row, &id)) } }
+            }
+        }
+    }
+
+    /// The page that says whether clients use the instance, and why.
+    fn why(&self, row: &InstanceRow) -> String {
+        let service = [&*self.service.namespace, &self.service.group, &self.service.name];
+        link_about("why", service, &[("address", &row.address)])
+    }
+
+    fn acts(&self, texts: Texts, row: &InstanceRow, id: &str) -> Markup {
+        let [namespace, group, name] = key_parameters(&self.service);
+        let kind = row.kind.to_string();
+        let ask = |act| {
+            let parameters = [
+                namespace,
+                group,
+                name,
+                ("address", &row.address),
+                ("kind", &kind),
+                ("act", act),
+            ];
+            link("instance", &parameters)
+        };
+        html! {
+            div.acts role="group" aria-label=(texts.instance_actions(&row.address)) {
+                @if row.enabled {
+                    a.btn.small id={ "d" (id) } href=(ask("disable")) data-dialog { (texts.disable_ask()) }
+                } @else {
+                    form method="post" action="instance" {
+                        (instance_fields(&self.service, &row.address, row.kind))
+                        button.small id={ "d" (id) } name="act" value="enable" { (texts.enable()) }
+                    }
+                }
+                a.btn.small id={ "e" (id) } href=(ask("edit")) data-dialog { (texts.edit_ask()) }
+            }
+        }
+    }
+
+    fn subscribers(&self, texts: Texts) -> Markup {
+        if self.subscribers.is_empty() {
+            return html! { div.card { div.none { h2 { (texts.no_subscribers()) } } } };
+        }
+        html! {
+            div.card {
+                (subscribers::table(texts, &self.subscribers, self.now_ms))
+                (self.foot(texts, self.subscribers.len()))
+            }
+        }
+    }
+
+    fn foot(&self, texts: Texts, shown: usize) -> Markup {
+        let first = (self.page - 1) * Self::SIZE;
+        let turn = |page| self.link(self.tab, &self.search, page);
+        html! {
+            @if self.total > Self::SIZE || shown == 0 || !self.search.is_empty() {
+                div.foot {
+                    span {
+                        @if shown == 0 { (texts.nothing_found()) } @else { (texts.page_of(first + 1, first + shown, self.total)) }
+                    }
+                    span.turn {
+                        @if self.page > 1 { a.btn.small href=(turn(self.page - 1)) { (texts.previous()) } }
+                        @if first + shown < self.total { a.btn.small href=(turn(self.page + 1)) { (texts.next()) } }
+                    }
+                }
+            }
+        }
+    }
+
+    /// The form for the health check of a cluster.
+    fn check_link(&self, cluster: &str) -> String {
+        let service = [&*self.service.namespace, &self.service.group, &self.service.name];
+        link_about("check", service, &[("cluster", cluster)])
+    }
+
+    fn settings(&self, texts: Texts) -> Markup {
+        let settings = &self.settings;
+        let (threshold, typed) = match &self.typed {
+            Some((threshold, metadata)) => (threshold, metadata.as_deref()),
+            None => (&settings.protect_threshold, None),
+        };
+        html! {
+            form.card.form method="post" action="service" {
+                (key_fields(&self.service))
+                input type="hidden" name="basis" value=(settings.basis());
+                fieldset disabled[!self.may_write] {
+                    @if let Some(refused) = &self.refused { (refused.note(texts)) }
+                    @if !self.may_write { p.dim { (texts.read_only()) } }
+                    label { b { (texts.protect_threshold()) }
+                        input type="number" name="threshold" min="0" max="1" step="any" required value=(threshold);
+                        small { (texts.threshold_is()) }
+                    }
+                    (metadata::field(texts, typed.unwrap_or(&metadata::as_text(&settings.metadata))))
+                    @if !settings.clusters.is_empty() {
+                        div { b { (texts.health_check()) }
+                            ul.plain { @for (cluster, check) in &settings.clusters {
+                                li {
+                                    code { (cluster) } " " (check)
+                                    @if self.may_write { " " a href=(self.check_link(cluster)) data-dialog { (texts.edit_ask()) } }
+                                }
+                            } }
+                        }
+                    }
+                    @if self.may_write {
+                        div.acts {
+                            a.btn.ill href=(delete_link(&self.service)) data-dialog { (texts.delete_service()) "…" }
+                            button.main { (texts.save()) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The colour, the icon and the name of the state of an instance.
+pub(crate) fn state_of(texts: Texts, healthy: bool, enabled: bool) -> (&'static str, &'static str, &'static str) {
+    match (healthy, enabled) {
+        (true, true) => ("well", "healthy", texts.healthy()),
+        (true, false) => ("off", "draining", texts.disabled()),
+        (false, true) => ("ill", "down", texts.unhealthy()),
+        (false, false) => ("ill", "down", texts.unhealthy_disabled()),
+    }
+}
+
+fn delete_link(service: &ServiceRow) -> String {
+    link("delete-service", &key_parameters(service))
+}
+
+/// Hidden fields that name an instance.
+pub(crate) fn instance_fields(service: &ServiceRow, address: &str, kind: Kind) -> Markup {
+    html! {
+        (key_fields(service))
+        input type="hidden" name="address" value=(address);
+        input type="hidden" name="kind" value=(kind);
+    }
+}
+
+pub(crate) fn kind_of(texts: Texts, kind: Kind) -> &'static str {
+    match kind {
+        Kind::Ephemeral => texts.ephemeral(),
+        Kind::Persistent => texts.persistent(),
+    }
+}
+
+/// The weight and the metadata of an instance, for screens that have no room for their columns.
+pub(crate) fn folded_columns(texts: Texts, row: &InstanceRow) -> Markup {
+    html! {
+        div.folded {
+            div.slim { span.dim { (texts.weight()) " " } (row.weight) }
+            (pairs(&row.metadata, PAIRS_SHOWN))
+        }
+    }
+}
+
+/// The pairs of metadata that a row shows.
+pub(crate) const PAIRS_SHOWN: usize = 3;
+
+/// Longer pairs always unfold: some of Dubbo's have thousands of bytes.
+const PAIR_BYTES_SHOWN: usize = 100;
+
+/// Shows the first short pairs, up to `shown`. The others unfold.
+pub(crate) fn pairs(pairs: &[(String, String)], shown: usize) -> Markup {
+    let mut left = shown;
+    let is_shown = |(key, value): &&(String, String)| {
+        let fits = left > 0 && key.len() + value.len() <= PAIR_BYTES_SHOWN;
+        left -= usize::from(fits);
+        fits
+    };
+    let (first, others): (Vec<_>, Vec<_>) = pairs.iter().partition(is_shown);
+    let pair = |(key, value): &(String, String)| html! { span.pair { span.dim { (key) "=" } (value) } " " };
+    html! {
+        @for first in first { (pair(first)) }
+        @if !others.is_empty() {
+            details { summary { "+" (others.len()) } @for other in others { (pair(other)) } }
+        }
+    }
+}
+
+/// Asks whether to delete a service.
+pub(crate) fn delete_service(frame: &Frame, service: &ServiceRow, refused: Option<&Refused>) -> Markup {
+    let texts = frame.texts();
+    let fields = html! {
+        (key_fields(service))
+        p { (texts.delete_service_is()) }
+        (typed_name(texts, &service.name, true))
+    };
+    let confirm = html! { button.main.bad { (texts.delete_service()) } };
+    let back = service_link(&service.namespace, &service.group, &service.name);
+    question(
+        frame,
+        "delete-service",
+        &texts.delete_title(&service.name),
+        refused,
+        &fields,
+        &back,
+        &confirm,
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_metadata_unfolds() {
+        let held = [
+            ("a", "x".repeat(200)),
+            ("b", "1".to_owned()),
+            ("c", "2".to_owned()),
+            ("d", "3".to_owned()),
+        ];
+        let held = held.map(|(key, value)| (key.to_owned(), value));
+        let html = pairs(&held, 2).into_string();
+        let (shown, others) = html.split_once("<details><summary>+2</summary>").expect("two others");
+        assert!(
+            shown.contains("b=") && shown.contains("c=") && others.contains("a=") && others.contains("d="),
+            "{html}"
+        );
+    }
+}

@@ -1,0 +1,91 @@
+//! Handles the form that creates a service before its first instance registers.
+
+use super::view::parameters_of;
+use crate::html::format::{hidden_fields, link};
+use crate::html::frame::{Frame, Section};
+use crate::html::notice::Refused;
+use crate::html::question::question;
+use crate::instances::target::page_of;
+use crate::request::failure::why_refused;
+use crate::request::namespace::namespace;
+use crate::request::visit::{frame, page, see_other};
+use crate::service::handlers::key;
+use maud::{Markup, html};
+use muster_http::call::Call;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{Resource, ServiceKey, ServiceSettings};
+
+pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+    show(&call, None)
+}
+
+fn show(call: &Call<'_>, refused: Option<Refused>) -> Result<Reply, Failure> {
+    let namespace = namespace(&call.form)?;
+    call.naming
+        .check_write(&call.context, Resource::Namespace(&namespace))?;
+    let typed = |name: &str| call.form.optional(name).unwrap_or_default().to_owned();
+    let view = NewService {
+        namespace: namespace.to_string(),
+        group: typed("group"),
+        name: typed("name"),
+        refused,
+    };
+    Ok(page(view.render(&frame(call, Some(Section::Services)))))
+}
+
+/// Creates the service, or shows the form again with the reason why it cannot be created.
+pub(super) async fn create(call: Authorized) -> Result<Reply, Failure> {
+    match create_named(&call).await {
+        Ok(service) => Ok(see_other(&page_of(&service))),
+        Err(failure) => {
+            let (status, refused) = why_refused(failure)?;
+            Ok(show(&call, Some(refused))?.with_status(status))
+        }
+    }
+}
+
+async fn create_named(call: &Call<'_>) -> Result<ServiceKey, Failure> {
+    let service = key(&call.form)?;
+    let settings = ServiceSettings::default();
+    call.naming.create_service(&call.context, &service, settings).await?;
+    Ok(service)
+}
+
+/// A service that the visitor wants to create.
+#[derive(Clone, Debug)]
+pub(crate) struct NewService {
+    pub namespace: String,
+    /// If empty, the usual one.
+    pub group: String,
+    pub name: String,
+    /// Why it was not created.
+    pub refused: Option<Refused>,
+}
+
+impl NewService {
+    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+        let texts = frame.texts();
+        let namespace = parameters_of([&self.namespace, "", ""]);
+        let fields = html! {
+            (hidden_fields(&namespace))
+            p { (texts.new_service_is()) }
+            label { b { (texts.service()) }
+                input name="name" value=(self.name) autocomplete="off" spellcheck="false" required autofocus;
+            }
+            label { b { (texts.group()) }
+                input name="group" value=(self.group) placeholder="DEFAULT_GROUP" autocomplete="off" spellcheck="false";
+            }
+        };
+        question(
+            frame,
+            "new-service",
+            texts.new_service(),
+            self.refused.as_ref(),
+            &fields,
+            &link("services", &namespace),
+            &html! { button.main { (texts.save()) } },
+        )
+    }
+}

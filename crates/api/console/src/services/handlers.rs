@@ -1,0 +1,202 @@
+//! Handles the page with the list of services.
+
+use super::applications;
+use super::view::{Cause, ServiceRow, ServicesPage, ServicesQuery};
+use crate::html::frame::Section;
+use crate::request::namespace::{listed_namespace, namespace, namespaces};
+use crate::request::state::State;
+use crate::request::visit::{frame, may, own_address, page};
+use muster_http::call::Call;
+use muster_http::endpoint::{ADMIN_WRITE, WRITE};
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::{Instance, NamespaceId, Resource, ServiceKey, ServiceOrder, ServiceState};
+use muster_naming::{Overview, OverviewQuery, ServiceOverview, ServiceSearch, SubscriptionCounts};
+use muster_operations::subscriber_counts;
+use muster_wire::{Form, Refusal};
+use std::collections::HashMap;
+
+/// The namespaces that are searched if nothing is found in the chosen one.
+const NAMESPACES_SEARCHED: usize = 20;
+
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let namespace = listed_namespace(&call)?;
+    let query = ServicesQuery {
+        namespace: namespace.to_string(),
+        ..read(&call.form)?
+    };
+    // First, because all members work for the answer.
+    call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
+    let sees_all = call.naming.visible(&call.context).is_everything();
+    let list = if sees_all && asks_again(&call) {
+        // Open pages ask again and again. Without sharing, each of them would search all services.
+        let shared = State::of(&call).lists.about(&query, call.state.clock.now());
+        let read = || async {
+            let list = list(&call, &query, &namespace).await?;
+            Ok::<_, Failure>((call.state.clock.now(), list))
+        };
+        shared.get_or_try_init(read).await?.1.clone()
+    } else {
+        list(&call, &query, &namespace).await?
+    };
+    let view = ServicesPage {
+        may_write: may(&call, WRITE, Resource::Namespace(&namespace)),
+        may_manage: may(&call, ADMIN_WRITE, Resource::Cluster),
+        address: format!(
+            "{}{}",
+            own_address(&call),
+            call.state.config.prefix.trim_end_matches('/')
+        ),
+        now_ms: call.state.clock.wall_ms(),
+        ..list
+    };
+    Ok(page(view.render(&frame(&call, Some(Section::Services)))))
+}
+
+/// Whether the script of an open page asks. It does so again and again, and accepts an answer that is up to a second old.
+fn asks_again(call: &Call<'_>) -> bool {
+    call.header("cache-control") == Some("max-age=1")
+}
+
+/// Reads the part of the page that is the same for all visitors with these permissions.
+async fn list(call: &Call<'_>, query: &ServicesQuery, namespace: &NamespaceId) -> Result<ServicesPage, Failure> {
+    let (subscribers, silent) = subscriber_counts::of_all_members(&call.operations, &call.naming, namespace).await;
+    let mut asked = wanted(query, namespace);
+    let is_complete = applications::find(call, &mut asked).await?;
+    let answer = || -> Result<ServicesPage, Failure> {
+        let overview = call.naming.overview(&call.context, &asked, subscribers)?;
+        Ok(ServicesPage {
+            namespaces: namespaces(call, namespace)?,
+            by_state: by_state(&overview),
+            total: overview.total,
+            rows: rows(call, &overview.services),
+            elsewhere: elsewhere(call, query, namespace, &overview)?,
+            unknown_key: ServiceSearch::unknown_key(&query.search).map(str::to_owned),
+            silent: silent.iter().map(|member| member.0).collect(),
+            is_complete,
+            may_write: false,
+            may_manage: false,
+            address: String::new(),
+            now_ms: 0,
+            query: query.clone(),
+        })
+    };
+    call.state.listings.in_turn(call.peer.ip(), answer).await?
+}
+
+fn read(form: &Form<'_>) -> Result<ServicesQuery, Refusal> {
+    let size = usize::try_from(form.int_or_zero("size").unwrap_or(0)).unwrap_or(0);
+    Ok(ServicesQuery {
+        namespace: namespace(form)?.to_string(),
+        search: form.optional("q").unwrap_or_default().to_owned(),
+        state: form.optional("is").and_then(ServiceState::parse),
+        sort: form.optional("sort").and_then(ServiceOrder::parse).unwrap_or_default(),
+        page: page_number(form),
+        size: if ServicesQuery::SIZES.contains(&size) {
+            size
+        } else {
+            ServicesQuery::SIZE_USUAL
+        },
+    })
+}
+
+/// The number of a page, from 1.
+pub(crate) fn page_number(form: &Form<'_>) -> usize {
+    usize::try_from(form.int_or_zero("page").unwrap_or(1))
+        .unwrap_or(1)
+        .max(1)
+}
+
+fn wanted(query: &ServicesQuery, namespace: &NamespaceId) -> OverviewQuery {
+    OverviewQuery {
+        namespace: namespace.clone(),
+        search: ServiceSearch::parse(&query.search),
+        state: query.state,
+        order: query.sort,
+        offset: (query.page - 1).saturating_mul(query.size),
+        limit: query.size,
+    }
+}
+
+/// Selects the services that the list shows, on all its pages.
+pub(super) fn on_all_pages(form: &Form<'_>) -> Result<OverviewQuery, Refusal> {
+    Ok(OverviewQuery {
+        offset: 0,
+        limit: usize::MAX,
+        ..wanted(&read(form)?, &namespace(form)?)
+    })
+}
+
+fn by_state(overview: &Overview) -> Vec<(ServiceState, usize)> {
+    let count = |state| overview.by_state.get(&state).copied().unwrap_or(0);
+    ServiceState::ALL
+        .into_iter()
+        .map(|state| (state, count(state)))
+        .collect()
+}
+
+/// Where else the search finds something, if it finds nothing here.
+fn elsewhere(
+    call: &Call<'_>,
+    query: &ServicesQuery,
+    here: &NamespaceId,
+    overview: &Overview,
+) -> Result<Vec<(String, usize)>, Failure> {
+    if overview.total > 0 || query.search.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut found = Vec::new();
+    let others = call.naming.namespaces(&call.context)?.into_iter().map(|(id, _)| id);
+    for other in others.filter(|other| other != here).take(NAMESPACES_SEARCHED) {
+        let wanted = wanted(query, &other);
+        let there = call
+            .naming
+            .overview(&call.context, &wanted, SubscriptionCounts::new())?;
+        if there.total > 0 {
+            found.push((other.to_string(), there.total));
+        }
+    }
+    Ok(found)
+}
+
+fn rows(call: &Call<'_>, services: &[ServiceOverview]) -> Vec<ServiceRow> {
+    let missing = services.iter().filter(|service| service.state == ServiceState::Missing);
+    let missing: Vec<_> = missing.map(|service| service.snapshot.key.clone()).collect();
+    let namesakes = call.naming.namesakes(&call.context, &missing);
+    services.iter().map(|service| row(service, &namesakes)).collect()
+}
+
+/// One service, with the cause of its state.
+pub(crate) fn row(service: &ServiceOverview, namesakes: &HashMap<ServiceKey, ServiceKey>) -> ServiceRow {
+    let key = &service.snapshot.key;
+    ServiceRow {
+        namespace: key.namespace().to_string(),
+        group: key.group().to_string(),
+        name: key.name().to_string(),
+        state: service.state,
+        cause: match namesakes.get(key) {
+            Some(other) if other.namespace() == key.namespace() => Cause::InGroup(other.group().to_string()),
+            Some(other) => Cause::InNamespace(other.namespace().to_string()),
+            None => cause(service),
+        },
+        instances: service.instances,
+        subscribers: service.subscribers,
+        changed_ms: service.changed_ms(),
+    }
+}
+
+fn cause(service: &ServiceOverview) -> Cause {
+    let addresses = |is: fn(&Instance) -> bool| {
+        let found = service.snapshot.instances.iter().filter(move |instance| is(instance));
+        found.map(|instance| instance.key.to_string())
+    };
+    let counts = service.instances;
+    match (counts.total - counts.healthy, counts.total - counts.enabled) {
+        (0, 0) => Cause::Nothing,
+        (0, 1) => Cause::Disabled(addresses(|instance| !instance.enabled).collect()),
+        (0, disabled) => Cause::SomeDisabled(disabled),
+        (1, _) => Cause::Unhealthy(addresses(|instance| !instance.healthy).collect()),
+        (unhealthy, _) => Cause::SomeUnhealthy(unhealthy),
+    }
+}

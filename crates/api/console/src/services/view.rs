@@ -1,0 +1,391 @@
+//! The list of services, which is the first page of the console.
+
+use crate::html::format::{age, link};
+use crate::html::frame::{Frame, Visitor};
+use crate::html::icons::{icon, tone};
+use crate::html::number::grouped;
+use crate::html::switcher::{NamespaceRow, options};
+use crate::html::{Texts, bars};
+use maud::{Markup, html};
+use muster_model::{GroupName, InstanceCounts, NamespaceId, ServiceOrder, ServiceState};
+use std::net::{IpAddr, SocketAddr};
+
+/// What the address of the page says.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(crate) struct ServicesQuery {
+    pub namespace: String,
+    pub search: String,
+    pub state: Option<ServiceState>,
+    pub sort: ServiceOrder,
+    /// From 1.
+    pub page: usize,
+    pub size: usize,
+}
+
+impl ServicesQuery {
+    /// The rows of a page that can be chosen.
+    pub(crate) const SIZES: [usize; 4] = [20, 50, 100, 200];
+    pub(crate) const SIZE_USUAL: usize = 100;
+
+    /// The first page of a namespace.
+    pub(crate) fn of(namespace: &NamespaceId) -> Self {
+        Self {
+            namespace: namespace.to_string(),
+            page: 1,
+            size: Self::SIZE_USUAL,
+            ..Self::default()
+        }
+    }
+
+    /// The address of this page.
+    pub(crate) fn link(&self) -> String {
+        self.address("services", "")
+    }
+
+    /// The address of a page about the same services.
+    fn address(&self, page: &str, format: &str) -> String {
+        let number = |value: usize, usual: usize| {
+            if value == usual {
+                String::new()
+            } else {
+                value.to_string()
+            }
+        };
+        let namespace = if self.namespace == NamespaceId::public().as_str() {
+            ""
+        } else {
+            &self.namespace
+        };
+        let is_usual = self.sort == ServiceOrder::default();
+        link(
+            page,
+            &[
+                ("ns", namespace),
+                ("q", &self.search),
+                ("is", self.state.map_or("", ServiceState::as_str)),
+                ("sort", if is_usual { "" } else { self.sort.as_str() }),
+                ("size", &number(self.size, Self::SIZE_USUAL)),
+                ("page", &number(self.page, 1)),
+                ("format", format),
+            ],
+        )
+    }
+
+    fn with(&self, change: impl FnOnce(&mut Self)) -> String {
+        let mut other = self.clone();
+        other.page = 1;
+        change(&mut other);
+        other.link()
+    }
+}
+
+/// Why a service is not healthy.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum Cause {
+    Nothing,
+    /// A service of this name exists in another group or namespace.
+    InGroup(String),
+    InNamespace(String),
+    /// One instance is unhealthy.
+    Unhealthy(String),
+    SomeUnhealthy(usize),
+    Disabled(String),
+    SomeDisabled(usize),
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct ServiceRow {
+    pub namespace: String,
+    pub group: String,
+    pub name: String,
+    pub state: ServiceState,
+    pub cause: Cause,
+    pub instances: InstanceCounts,
+    pub subscribers: usize,
+    pub changed_ms: Option<u64>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct ServicesPage {
+    pub query: ServicesQuery,
+    pub namespaces: Vec<NamespaceRow>,
+    /// The services that the search finds in each state.
+    pub by_state: Vec<(ServiceState, usize)>,
+    /// The services on all pages.
+    pub total: usize,
+    pub rows: Vec<ServiceRow>,
+    /// Namespaces in which the search finds something, if it finds nothing here.
+    pub elsewhere: Vec<(String, usize)>,
+    /// A word of the search whose key is not known, such as `owner:web`.
+    pub unknown_key: Option<String>,
+    /// Members that did not say who subscribes there.
+    pub silent: Vec<u64>,
+    /// Whether the search for applications knows the subscribers of all members.
+    pub is_complete: bool,
+    /// Whether the visitor may create services here.
+    pub may_write: bool,
+    /// Whether the visitor may create and rename namespaces.
+    pub may_manage: bool,
+    /// The address of Nacos's API at this node, with `http://` or `https://`.
+    pub address: String,
+    pub now_ms: u64,
+}
+
+impl ServicesPage {
+    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+        let texts = frame.texts();
+        frame.live(
+            texts.services(),
+            &html! {
+                (self.head(texts))
+                section #list {
+                    (self.filters(texts))
+                    @for member in &self.silent { p.note.warn { (texts.member_silent(*member)) } }
+                    @if !self.is_complete && self.silent.is_empty() { p.note.warn { (texts.subscribers_missing()) } }
+                    @if is_address(&self.query.search) {
+                        p.add { a href=(link("address", &[("host", &self.query.search)])) { (texts.everything_at(&self.query.search)) } }
+                    }
+                    div.card {
+                        @if self.rows.is_empty() { (self.nothing(frame)) } @else { (self.table(texts)) }
+                    }
+                }
+            },
+        )
+    }
+
+    fn head(&self, texts: Texts) -> Markup {
+        let query = &self.query;
+        html! {
+            div.head {
+                h1 { (texts.services()) }
+                label.in {
+                    span.dim { (texts.in_namespace()) } " "
+                    select name="ns" form="find" aria-label=(texts.namespace()) { (options(&self.namespaces, &query.namespace)) }
+                }
+                @if self.may_manage { a href="namespaces" { (texts.manage()) } }
+                form #find .find role="search" action="services" {
+                    input #q type="search" name="q" value=(query.search) placeholder=(texts.search_hint())
+                        aria-label=(texts.search_services()) autocomplete="off" spellcheck="false";
+                    @if let Some(state) = query.state { input type="hidden" name="is" value=(state); }
+                    @if query.sort != ServiceOrder::default() { input type="hidden" name="sort" value=(query.sort.as_str()); }
+                    @if query.size != ServicesQuery::SIZE_USUAL { input type="hidden" name="size" value=(query.size); }
+                    button { (texts.search()) }
+                }
+                a.btn href=(link("connect", &parameters_of([&query.namespace, "", ""]))) { (texts.connect()) }
+                @if self.may_write {
+                    a.btn href=(link("new-service", &parameters_of([&query.namespace, "", ""]))) data-dialog { (texts.new_service()) "…" }
+                }
+            }
+        }
+    }
+
+    fn filters(&self, texts: Texts) -> Markup {
+        let (query, all) = (&self.query, self.by_state.iter().map(|(_, count)| count).sum::<usize>());
+        let shown = |state: ServiceState, count: usize| count > 0 || query.state == Some(state);
+        html! {
+            ul.sieve aria-label=(texts.filter_by_state()) {
+                li { a href=(query.with(|other| other.state = None)) aria-current=[query.state.is_none().then_some("true")] {
+                    (texts.all()) " " b { (grouped(all)) }
+                } }
+                @for (state, count) in self.by_state.iter().filter(|(state, count)| shown(*state, *count)) {
+                    li { a href=(query.with(|other| other.state = Some(*state))) title=(texts.state_means(*state))
+                        aria-current=[(query.state == Some(*state)).then_some("true")]
+                    {
+                        span.(tone(*state)) { (icon(state.as_str(), 12)) }
+                        (texts.state_of(*state)) " " b { (grouped(*count)) }
+                    } }
+                }
+            }
+        }
+    }
+
+    fn table(&self, texts: Texts) -> Markup {
+        let column = |sort: ServiceOrder, class: &str, label: &str| {
+            let is_sorted = self.query.sort == sort;
+            let direction = if sort == ServiceOrder::Name {
+                "ascending"
+            } else {
+                "descending"
+            };
+            html! {
+                th scope="col" class=(class) aria-sort=[is_sorted.then_some(direction)] {
+                    a href=(self.query.with(|other| other.sort = sort)) title=(texts.sorted_by(label)) { (label) }
+                }
+            }
+        };
+        html! {
+            table {
+                thead { tr {
+                    (column(ServiceOrder::State, "state", texts.state()))
+                    (column(ServiceOrder::Name, "", texts.service()))
+                    th.why.wide scope="col" { (texts.why()) }
+                    (column(ServiceOrder::Instances, "inst", texts.serving()))
+                    (column(ServiceOrder::Subscribers, "num mid", texts.subscribers()))
+                    (column(ServiceOrder::Changed, "num wide", texts.changed()))
+                } }
+                tbody #rows { @for row in &self.rows { (row.render(texts, self.now_ms)) } }
+            }
+            (self.foot(texts))
+        }
+    }
+
+    fn foot(&self, texts: Texts) -> Markup {
+        let ServicesQuery { page, size, .. } = self.query;
+        let first = (page - 1) * size;
+        let last = first + self.rows.len();
+        html! {
+            div.foot {
+                span { (texts.page_of(first + 1, last, self.total)) }
+                @if self.total > ServicesQuery::SIZES[0] {
+                    span.sizes.mid { (texts.rows())
+                        @for other in ServicesQuery::SIZES {
+                            " " a href=(self.query.with(|it| it.size = other)) aria-current=[(size == other).then_some("true")] { (other) }
+                        }
+                    }
+                }
+                span.acts.mid {
+                    @for format in ["csv", "json"] {
+                        a.btn.small href=(self.query.address("export", format)) { (texts.export()) " " (format.to_uppercase()) }
+                    }
+                }
+                @if self.total > size {
+                    span.turn {
+                        @if page > 1 { a.btn.small href=(self.query.with(|it| it.page = page - 1)) { (texts.previous()) } }
+                        @if last < self.total { a.btn.small href=(self.query.with(|it| it.page = page + 1)) { (texts.next()) } }
+                    }
+                }
+            }
+        }
+    }
+
+    fn nothing(&self, frame: &Frame) -> Markup {
+        let (texts, query) = (frame.texts(), &self.query);
+        if !query.search.is_empty() || query.state.is_some() || query.page > 1 {
+            return html! {
+                div.none {
+                    h2 { (texts.nothing_found()) }
+                    @if let Some(word) = &self.unknown_key { p.long { (texts.only_in_names(word)) } }
+                    @for (namespace, count) in &self.elsewhere {
+                        p { a href=(query.with(|it| it.namespace.clone_from(namespace))) {
+                            (texts.found_in(namespace, &grouped(*count)))
+                        } }
+                    }
+                    p { a.btn href=(query.with(|it| (it.search, it.state) = (String::new(), None))) { (texts.clear_search()) } }
+                }
+            };
+        }
+        let [(_, namespace), ..] = parameters_of([&query.namespace, "", ""]);
+        let instance = [
+            ("serviceName", "hello"),
+            ("namespaceId", namespace),
+            ("ip", "127.0.0.1"),
+            ("port", "8080"),
+        ];
+        html! {
+            div.none {
+                h2 { (texts.nothing_registered()) }
+                @if frame.visitor == Visitor::Anybody {
+                    p { (texts.how_to_register()) }
+                    pre { "curl -X POST '" (self.address) "/" (link("v1/ns/instance", &instance)) "'" }
+                    p.dim { (texts.hello_leaves()) }
+                } @else {
+                    // These examples log in.
+                    p { a.btn.main href=(link("connect", &parameters_of([&query.namespace, "", ""]))) { (texts.connect()) } }
+                }
+            }
+        }
+    }
+}
+
+impl ServiceRow {
+    /// Identifies the row in the page.
+    pub(crate) fn id(&self) -> String {
+        bars::short_id('s', &(&self.namespace, &self.group, &self.name))
+    }
+
+    fn link(&self) -> String {
+        service_link(&self.namespace, &self.group, &self.name)
+    }
+
+    /// The page that tells more about the cause: the instances, or the service that somebody probably meant.
+    fn cause_page(&self) -> Option<String> {
+        let service = [&*self.namespace, &self.group, &self.name];
+        Some(match &self.cause {
+            Cause::Nothing => return None,
+            Cause::InGroup(group) => service_link(&self.namespace, group, &self.name),
+            Cause::InNamespace(namespace) => link("services", &[("ns", namespace), ("q", &self.name)]),
+            Cause::Unhealthy(address) | Cause::Disabled(address) => link_about("why", service, &[("address", address)]),
+            Cause::SomeUnhealthy(_) => link_about("service", service, &[("q", "is:unhealthy")]),
+            Cause::SomeDisabled(_) => link_about("service", service, &[("q", "is:disabled")]),
+        })
+    }
+
+    /// The cause of the state, with a link to more about it.
+    pub(crate) fn cause(&self, texts: Texts) -> Markup {
+        html! { @if let Some(page) = self.cause_page() { a href=(page) { (self.cause.text(texts)) } } }
+    }
+
+    pub(crate) fn render(&self, texts: Texts, now_ms: u64) -> Markup {
+        let (id, counts) = (self.id(), self.instances);
+        html! {
+            tr id=(id) {
+                td.state.(tone(self.state)) { (icon(self.state.as_str(), 14)) i { (texts.state_of(self.state)) } }
+                th scope="row" {
+                    a.name id={ "n" (id) } href=(self.link()) { (self.name) }
+                    @if self.group != GroupName::default_group().as_str() { small { (self.group) } }
+                }
+                td.cause.wide { (self.cause(texts)) }
+                td.inst {
+                    @if counts.total == 0 { span.dim { (texts.none()) } } @else {
+                        span { b { (grouped(counts.serving)) } " " span.dim { "/ " (grouped(counts.total)) } }
+                        (bars::bar(counts))
+                    }
+                }
+                td.num.mid { (grouped(self.subscribers)) }
+                td.num.wide.dim { @match self.changed_ms { Some(at) => (age(texts, at, now_ms)), None => (texts.no_details()) } }
+            }
+        }
+    }
+}
+
+/// Whether a search is for one address, with or without a port.
+fn is_address(search: &str) -> bool {
+    search.parse::<IpAddr>().is_ok() || search.parse::<SocketAddr>().is_ok()
+}
+
+/// The address of a service's page.
+pub(crate) fn service_link(namespace: &str, group: &str, name: &str) -> String {
+    link_about("service", [namespace, group, name], &[])
+}
+
+/// The address of a page about a service, with further parameters.
+pub(crate) fn link_about(page: &str, service: [&str; 3], more: &[(&str, &str)]) -> String {
+    link(page, &[&parameters_of(service), more].concat())
+}
+
+/// The parameters that name a service, for links and forms. The usual namespace and group are left out.
+pub(crate) fn parameters_of([namespace, group, name]: [&str; 3]) -> [(&'static str, &str); 3] {
+    let is_usual = [
+        namespace == NamespaceId::public().as_str(),
+        group == GroupName::default_group().as_str(),
+    ];
+    [
+        ("ns", if is_usual[0] { "" } else { namespace }),
+        ("group", if is_usual[1] { "" } else { group }),
+        ("name", name),
+    ]
+}
+
+impl Cause {
+    fn text(&self, texts: Texts) -> String {
+        match self {
+            Cause::Nothing => String::new(),
+            Cause::InGroup(group) => texts.other_group(group),
+            Cause::InNamespace(namespace) => texts.other_namespace(namespace),
+            Cause::Unhealthy(address) => texts.is_unhealthy(address),
+            Cause::SomeUnhealthy(count) => texts.some_unhealthy(*count),
+            Cause::Disabled(address) => texts.is_disabled(address),
+            Cause::SomeDisabled(count) => texts.some_disabled(*count),
+        }
+    }
+}

@@ -1,0 +1,182 @@
+//! Signs visitors in and out, changes their passwords, and stores their options.
+
+use super::view::{SignIn, change_password};
+use crate::access::handlers::author;
+use crate::html::Texts;
+use crate::html::format::link;
+use crate::html::frame::{Theme, Visitor};
+use crate::request::failure::why_refused;
+use crate::request::visit::{OPTIONS_COOKIE, frame, page, see_other, visitor};
+use cookie::{Cookie, SameSite};
+use hyper::StatusCode;
+use hyper::header::{self, HeaderValue};
+use muster_auth::{AccountError, Auth, Credentials, LoginError, NO_TOKEN, Session};
+use muster_http::call::Call;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::nacos_error::sentence;
+use muster_http::reply::Reply;
+use muster_http::sender::{SESSION_COOKIE, session_token};
+use std::time::Duration;
+
+/// How the audit names this console.
+const CONSOLE: &str = "web console";
+/// How long a browser keeps the options.
+const OPTIONS_KEPT: Duration = Duration::from_secs(365 * 24 * 3_600);
+
+pub(super) async fn show_sign_in(call: Authorized) -> Result<Reply, Failure> {
+    let to = call.form.optional("to").unwrap_or("services");
+    let wants_other = call.form.optional("again").is_some();
+    if !wants_other && visitor(&call).name().is_some() {
+        return Ok(see_other(to));
+    }
+    Ok(sign_in_page(&call, None))
+}
+
+pub(super) fn sign_in_page(call: &Call<'_>, refused: Option<String>) -> Reply {
+    let text = |name| call.form.optional(name).unwrap_or_default().to_owned();
+    let providers = call
+        .state
+        .auth()
+        .into_iter()
+        .flat_map(Auth::providers)
+        .map(|(issuer, client)| {
+            // The address from the settings, because the provider sends the browser back there, and it needs its cookie.
+            let page = link("sign-in-with", &[("issuer", issuer), ("to", &text("to"))]);
+            (client.name.clone(), format!("{}{page}", client.console_url))
+        });
+    let view = SignIn {
+        providers: providers.collect(),
+        to: text("to"),
+        user: text("username"),
+        has_users: call.state.auth().is_none_or(Auth::has_users),
+        refused,
+    };
+    page(view.render(&frame(call, None)))
+}
+
+/// Checks the password like the logins of Nacos's API.
+pub(super) async fn sign_in(call: Authorized) -> Result<Reply, Failure> {
+    let user = call.form.optional("username").unwrap_or_default();
+    let password = call.form.verbatim("password").unwrap_or_default();
+    let auth = call.state.auth().ok_or_else(|| Failure::unavailable("STARTING"))?;
+    let login = auth.login(user, password, call.peer.ip(), call.context.deadline).await;
+    match login {
+        Ok(Session { token, ttl, .. }) if token != NO_TOKEN => {
+            auth.record_session(user, call.peer.ip(), "log in", CONSOLE);
+            let to = call.form.optional("to").unwrap_or_default();
+            Ok(see_other(to).with_header(header::SET_COOKIE, cookie(&call, SESSION_COOKIE, &token, ttl)))
+        }
+        // While access control is off, a wrong login succeeds without a token.
+        Ok(_) => Ok(refused(&call, &LoginError::Refused)),
+        Err(error) => Ok(refused(&call, &error)),
+    }
+}
+
+fn refused(call: &Call<'_>, error: &LoginError) -> Reply {
+    sign_in_page(call, Some(error.to_string())).with_status(StatusCode::FORBIDDEN)
+}
+
+/// Ends the login on all members, because somebody may have copied the cookie.
+pub(super) async fn sign_out(call: Authorized) -> Result<Reply, Failure> {
+    let ended = match session_token(&call.headers) {
+        Some(token) => end_login(call.auth()?, &call, token).await,
+        None => Ok(None),
+    };
+    let reply = match ended {
+        Ok(user) => {
+            if let Some(user) = user {
+                call.auth()?.record_session(&user, call.peer.ip(), "log out", CONSOLE);
+            }
+            see_other("services")
+        }
+        Err(error) => {
+            let (status, reason) = sentence(&error.into());
+            let reason = format!("this browser is signed out, but the login stays valid until it expires: {reason}");
+            sign_in_page(&call, Some(reason)).with_status(status)
+        }
+    };
+    Ok(reply.with_header(header::SET_COOKIE, no_session(&call)))
+}
+
+/// Returns the local user whose login has ended.
+async fn end_login(auth: &Auth, call: &Call<'_>, token: &str) -> Result<Option<String>, AccountError> {
+    auth.end_provider_session(token, call.peer.ip(), call.context.deadline)
+        .await?;
+    auth.log_out(token, call.context.deadline).await
+}
+
+/// Shows the form for a new password to everybody who has signed in.
+pub(super) async fn ask_password(call: Authorized) -> Result<Reply, Failure> {
+    match visitor(&call) {
+        Visitor::User(_) => Ok(page(change_password(&frame(&call, None), None))),
+        Visitor::Anybody | Visitor::SignedOut | Visitor::External(_) => Err(signed_out()),
+    }
+}
+
+fn signed_out() -> Failure {
+    Failure::Denied("sign in first".to_owned())
+}
+
+/// Changes the password of the visitor. All logins with the old one end, also this one.
+pub(super) async fn save_password(call: Authorized) -> Result<Reply, Failure> {
+    match set_password(&call).await {
+        Ok(()) => Ok(see_other("sign-in").with_header(header::SET_COOKIE, no_session(&call))),
+        Err(failure) => {
+            let (status, refused) = why_refused(failure)?;
+            Ok(page(change_password(&frame(&call, None), Some(&refused))).with_status(status))
+        }
+    }
+}
+
+async fn set_password(call: &Call<'_>) -> Result<(), Failure> {
+    let (visitor, auth) = (author(call).await?, call.auth()?);
+    let user = visitor.caller.principal.user().ok_or_else(signed_out)?;
+    let typed = |name| call.form.verbatim(name).unwrap_or_default();
+    // Somebody else may use this browser.
+    let old = Credentials::Password {
+        user,
+        password: typed("old"),
+    };
+    auth.identify(old, visitor.source, visitor.deadline).await?;
+    Ok(auth.set_password(&visitor, user, typed("new")).await?)
+}
+
+pub(super) async fn set_options(call: Authorized) -> Result<Reply, Failure> {
+    let text = |name| call.form.optional(name).unwrap_or_default();
+    let language = Texts::of_code(text("language")).unwrap_or_default();
+    let theme = Theme::parse(text("theme")).unwrap_or_default();
+    let keys = if text("keys").is_empty() { "off" } else { "on" };
+    let value = format!("{}.{}.{keys}", language.code(), theme.as_str());
+    Ok(see_other(text("to")).with_header(header::SET_COOKIE, cookie(&call, OPTIONS_COOKIE, &value, OPTIONS_KEPT)))
+}
+
+/// Removes the cookie of a login.
+fn no_session(call: &Call<'_>) -> HeaderValue {
+    cookie(call, SESSION_COOKIE, "", Duration::ZERO)
+}
+
+/// A cookie that no script can read, and that browsers send only with requests that the console itself starts.
+fn cookie(call: &Call<'_>, name: &str, value: &str, kept: Duration) -> HeaderValue {
+    // The origin tells whether the browser uses TLS, also if a proxy ends it.
+    let origin = call.header(header::ORIGIN.as_str()).unwrap_or_default();
+    cookie_with(call, name, value, kept, SameSite::Strict, origin.starts_with("https:"))
+}
+
+pub(super) fn cookie_with(
+    call: &Call<'_>,
+    name: &str,
+    value: &str,
+    kept: Duration,
+    same_site: SameSite,
+    has_tls: bool,
+) -> HeaderValue {
+    let folder = format!("{}/ui/", call.state.config.prefix.trim_end_matches('/'));
+    let cookie = Cookie::build((name, value))
+        .path(folder)
+        .max_age(kept.try_into().unwrap_or_default())
+        .http_only(true)
+        .same_site(same_site)
+        .secure(has_tls);
+    HeaderValue::try_from(cookie.to_string()).unwrap_or(HeaderValue::from_static("invalid="))
+}

@@ -1,0 +1,83 @@
+//! Signs visitors in at an identity provider.
+
+use super::handlers::{cookie_with, sign_in_page};
+use crate::html::notice::to_sign_in;
+use crate::request::visit::{options, page};
+use cookie::SameSite;
+use hyper::StatusCode;
+use hyper::header::{self, HeaderValue};
+use muster_auth::{Callback, ConsoleClient, LoginError, ProviderError};
+use muster_http::call::Call;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_http::sender::{SESSION_COOKIE, cookie};
+use std::time::Duration;
+
+/// Binds a login to the browser that has begun it.
+const ATTEMPT_COOKIE: &str = "muster_attempt";
+/// The time for signing in at the provider.
+const ATTEMPT_KEPT: Duration = Duration::from_secs(600);
+/// Enough for three requests to the provider, its keys, and a write.
+pub(super) const PROVIDER_WAIT: Duration = Duration::from_secs(25);
+
+/// Sends the browser to the provider.
+pub(super) async fn begin(call: Authorized) -> Result<Reply, Failure> {
+    let text = |name| call.form.optional(name).unwrap_or_default();
+    let redirect = match call.auth()?.begin_provider_login(text("issuer"), text("to")).await {
+        Ok(redirect) => redirect,
+        Err(error) => return Ok(refused(&call, &error)),
+    };
+    let Ok(location) = HeaderValue::try_from(redirect.url) else {
+        return Ok(refused(&call, &ProviderError::Unavailable));
+    };
+    // Lax, because a page of the provider sends the browser back.
+    let attempt = cookie_with(
+        &call,
+        ATTEMPT_COOKIE,
+        &redirect.attempt,
+        ATTEMPT_KEPT,
+        SameSite::Lax,
+        has_tls(redirect.client),
+    );
+    let reply = Reply::empty(StatusCode::SEE_OTHER).with_header(header::LOCATION, location);
+    Ok(reply.with_header(header::SET_COOKIE, attempt).not_cached())
+}
+
+/// Receives the browser from the provider.
+pub(super) async fn finish(call: Authorized) -> Result<Reply, Failure> {
+    let callback = Callback {
+        attempt: cookie(&call.headers, ATTEMPT_COOKIE),
+        state: call.form.verbatim("state"),
+        code: call.form.verbatim("code"),
+        issuer: call.form.verbatim("iss"),
+        error: call.form.verbatim("error"),
+    };
+    let finishing = call
+        .auth()?
+        .finish_provider_login(callback, call.peer.ip(), call.context.deadline);
+    let (session, client, to) = match finishing.await {
+        Ok(finished) => finished,
+        Err(error) => return Ok(refused(&call, &error)),
+    };
+    let set = |name, value, kept| cookie_with(&call, name, value, kept, SameSite::Strict, has_tls(client));
+    // After a redirect, the browser would not send the new cookie. The form to sign in checks `to`, and leads there.
+    Ok(page(to_sign_in(options(&call.headers).texts, &to, false))
+        .with_header(header::SET_COOKIE, set(SESSION_COOKIE, &session.token, session.ttl))
+        .with_header(header::SET_COOKIE, set(ATTEMPT_COOKIE, "", Duration::ZERO)))
+}
+
+fn has_tls(client: &ConsoleClient) -> bool {
+    client.console_url.starts_with("https:")
+}
+
+/// Shows the form again, in which local users can still sign in.
+fn refused(call: &Call<'_>, error: &ProviderError) -> Reply {
+    let status = match error {
+        ProviderError::Unknown => StatusCode::NOT_FOUND,
+        ProviderError::Unavailable => StatusCode::BAD_GATEWAY,
+        ProviderError::Login(LoginError::Busy | LoginError::NoKey(_)) => StatusCode::SERVICE_UNAVAILABLE,
+        _ => StatusCode::FORBIDDEN,
+    };
+    sign_in_page(call, Some(error.to_string())).with_status(status)
+}

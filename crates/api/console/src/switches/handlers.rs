@@ -1,0 +1,90 @@
+//! Handles the page of the switches of the cluster.
+
+use super::view::{SwitchQuestion, SwitchRow, SwitchesPage};
+use crate::html::Texts;
+use crate::html::frame::Section;
+use crate::html::notice::Refused;
+use crate::request::failure::why_refused;
+use crate::request::visit::{frame, may, page, see_other};
+use hyper::StatusCode;
+use muster_http::call::Call;
+use muster_http::endpoint::ADMIN_WRITE;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::Resource;
+use muster_naming::Switches;
+use muster_operations::switches::switch_object;
+use muster_wire::Refusal;
+use serde_json::Value;
+
+fn row(switches: &Switches, entry: &'static str) -> SwitchRow {
+    // Nacos shows these under another name than the one that sets them.
+    let member = match entry {
+        "check" => "healthCheckEnabled",
+        "healthCheckTimes" => "checkTimes",
+        "pushCacheMillis" => "defaultPushCacheMillis",
+        same => same,
+    };
+    SwitchRow {
+        entry,
+        value: match &switch_object(switches)[member] {
+            Value::Null => String::new(),
+            Value::String(text) => text.clone(),
+            other => other.to_string(),
+        },
+        is_set: switches.set.contains_key(entry),
+    }
+}
+
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let switches = call.naming.switches();
+    let view = SwitchesPage {
+        rows: Switches::WITH_EFFECT
+            .into_iter()
+            .map(|entry| row(&switches, entry))
+            .collect(),
+        may_write: may(&call, ADMIN_WRITE, Resource::Cluster),
+    };
+    Ok(page(view.render(&frame(&call, Some(Section::Nodes)))))
+}
+
+/// The switch that a form is about.
+fn asked(call: &Call<'_>) -> Result<SwitchRow, Refusal> {
+    let name = call.form.required("entry")?;
+    let entry = Switches::WITH_EFFECT.into_iter().find(|entry| *entry == name);
+    let entry = entry.ok_or_else(|| Refusal::Text(format!("there is no switch {name}")))?;
+    Ok(row(&call.naming.switches(), entry))
+}
+
+pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+    let now = asked(&call)?;
+    let value = now.value.clone();
+    Ok(question(&call, now, value, None))
+}
+
+fn question(call: &Call<'_>, now: SwitchRow, value: String, refused: Option<Refused>) -> Reply {
+    let view = SwitchQuestion { now, value, refused };
+    page(view.render(&frame(call, Some(Section::Nodes))))
+}
+
+/// Sets a switch if its name was typed, and if it still has the value that the visitor has seen.
+pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
+    let (now, form) = (asked(&call)?, &call.form);
+    let value = form.optional("value").unwrap_or_default();
+    let (status, refused) = if form.verbatim("basis").is_some_and(|basis| basis != now.value) {
+        (
+            StatusCode::CONFLICT,
+            Refused::Overtaken(vec![(Texts::value, now.value.clone())]),
+        )
+    } else if form.optional("confirm") == Some(now.entry) {
+        let value = if value.is_empty() { "null" } else { value };
+        match call.naming.set_switch(&call.context, now.entry, value).await {
+            Ok(()) => return Ok(see_other("switches")),
+            Err(error) => why_refused(error)?,
+        }
+    } else {
+        (StatusCode::CONFLICT, Refused::Unconfirmed)
+    };
+    Ok(question(&call, now, value.to_owned(), Some(refused)).with_status(status))
+}

@@ -1,0 +1,256 @@
+//! Handles the search for traces, their statistics, and the page of one trace.
+
+use super::search_view::{MissingSpans, TraceRow, TracesPage, TracesQuery};
+use super::statistics_view::StatisticsPage;
+use super::trace_view::{SpanEvent, SpanRow, TracePage};
+use crate::html::frame::Section;
+use crate::request::state::State;
+use crate::request::visit::{frame, own_address, page};
+use hyper::StatusCode;
+use hyper::header::{self, HeaderValue};
+use muster_collector::{Condition, Node, Reader, Search, Trace, Window, has_failed, local_name, remote_name, tree};
+use muster_http::call::Call;
+use muster_http::code::Code;
+use muster_http::extract::Authorized;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_telemetry::TraceId;
+use muster_telemetry::zipkin::Annotation;
+use muster_wire::{Form, Refusal};
+use serde_json::{Map, Value};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+/// The ids of SkyWalking's agents are longer. Most keys of tags are not.
+const AGENT_ID_BYTES_MIN: usize = 30;
+
+async fn reader<'c>(call: &'c Call<'_>) -> Result<Reader<'c>, Failure> {
+    Ok(Reader::new(State::of(call).needed_collector()?, call).await?)
+}
+
+pub(super) async fn list(call: Authorized) -> Result<Reply, Failure> {
+    let (mut query, now_ms) = (read(&call.form), call.state.clock.wall_ms());
+    let mut reader = reader(&call).await?;
+    let services = choices(reader.services().await?, &query.service);
+    let operations = match &*query.service {
+        "" => Vec::new(),
+        service => reader.span_names(service).await?,
+    };
+    // The visitor has chosen another service.
+    if !operations.contains(&query.operation) {
+        query.operation.clear();
+    }
+    let by_id = match id(&query.search) {
+        Some(id) => reader.trace(id).await?,
+        None => None,
+    };
+    let found = match by_id {
+        Some(trace) => vec![trace],
+        None => reader.search(wanted(&query, now_ms)?).await?,
+    };
+    let view = TracesPage {
+        services,
+        operations: choices(operations, &query.operation),
+        rows: found.iter().map(row).collect(),
+        missing: reader.finish(),
+        address: own_address(&call),
+        now_ms,
+        query,
+    };
+    Ok(page(view.render(&frame(&call, Some(Section::Traces)))))
+}
+
+pub(super) async fn statistics(call: Authorized) -> Result<Reply, Failure> {
+    let (query, now_ms) = (read(&call.form), call.state.clock.wall_ms());
+    let mut reader = reader(&call).await?;
+    let services = choices(reader.services().await?, &query.service);
+    let statistics = reader.statistics(window(&query, now_ms), given(&query.service)).await?;
+    let view = StatisticsPage {
+        query,
+        services,
+        statistics,
+        missing: reader.finish(),
+        now_ms,
+    };
+    Ok(page(view.render(&frame(&call, Some(Section::Traces)))))
+}
+
+/// The first names, and the chosen one.
+fn choices(mut names: Vec<String>, chosen: &str) -> Vec<String> {
+    names.truncate(TracesPage::CHOICES_MAX);
+    let other = given(chosen).filter(|chosen| !names.contains(chosen));
+    names.extend(other);
+    names
+}
+
+fn given(text: &str) -> Option<String> {
+    (!text.is_empty()).then(|| text.to_owned())
+}
+
+fn window(query: &TracesQuery, now_ms: u64) -> Window {
+    Window {
+        end_ms: now_ms,
+        lookback_ms: query.minutes * 60_000,
+    }
+}
+
+fn read(form: &Form<'_>) -> TracesQuery {
+    let text = |name| form.optional(name).unwrap_or_default().to_owned();
+    let choice = |name, choices: [u64; 4], usual| {
+        let chosen = form.optional(name).and_then(|text| text.parse().ok());
+        chosen.filter(|chosen| choices.contains(chosen)).unwrap_or(usual)
+    };
+    TracesQuery {
+        service: text("service").to_lowercase(),
+        operation: text("operation").to_lowercase(),
+        search: text("q"),
+        shortest_ms: choice("ms", TracesQuery::SHORTEST_MS, 0),
+        minutes: choice("minutes", TracesQuery::MINUTES, TracesQuery::MINUTES_USUAL),
+    }
+}
+
+/// The id of a trace, if the text can be one that somebody has copied.
+fn id(text: &str) -> Option<TraceId> {
+    let own = text.parse().ok().filter(|_| matches!(text.len(), 16 | 32));
+    let is_of_agent = text.len() >= AGENT_ID_BYTES_MIN && !text.contains([' ', '=']);
+    own.or_else(|| is_of_agent.then(|| TraceId::from_skywalking(text)))
+}
+
+fn wanted(query: &TracesQuery, now_ms: u64) -> Result<Search, Refusal> {
+    let conditions = Condition::parse_all(&query.search);
+    Ok(Search {
+        service: given(&query.service),
+        remote_service: None,
+        span_name: given(&query.operation),
+        conditions: conditions.map_err(|error| Refusal::Text(error.to_string()))?,
+        duration_us: query.shortest_ms * 1_000..=u64::MAX,
+        window: window(query, now_ms),
+        limit: TracesPage::SIZE,
+    })
+}
+
+/// From the beginning of the first span to the end of the last, in microseconds since the Unix epoch.
+fn extent(trace: &Trace) -> RangeInclusive<u64> {
+    let starts = trace.iter().filter_map(|span| span.timestamp_us);
+    let ends = trace
+        .iter()
+        .filter_map(|span| Some(span.timestamp_us?.saturating_add(span.duration_us.unwrap_or(0))));
+    starts.min().unwrap_or(0)..=ends.max().unwrap_or(0)
+}
+
+fn text(text: Option<&str>) -> String {
+    text.unwrap_or_default().to_owned()
+}
+
+fn row(trace: &Trace) -> TraceRow {
+    let first = trace.iter().filter(|span| span.parent_id.is_none());
+    let first = first.min_by_key(|span| span.timestamp_us).or(trace.first());
+    let services: BTreeSet<&str> = trace.iter().filter_map(|span| local_name(span)).collect();
+    let extent = extent(trace);
+    TraceRow {
+        id: first.map_or_else(String::new, |span| span.trace_id.to_string()),
+        service: text(first.and_then(|span| local_name(span))),
+        name: text(first.and_then(|span| span.name.as_deref())),
+        services: services
+            .into_iter()
+            .take(TraceRow::SERVICES_MAX)
+            .map(str::to_owned)
+            .collect(),
+        spans: trace.len(),
+        has_failed: trace.iter().any(|span| has_failed(span)),
+        started_ms: extent.start() / 1_000,
+        duration_us: extent.end() - extent.start(),
+    }
+}
+
+/// Returns the trace that the parameter `id` names.
+async fn asked(call: &Call<'_>) -> Result<(TraceId, Trace, MissingSpans), Failure> {
+    let mut reader = reader(call).await?;
+    let asked = call.form.required("id")?;
+    let id: TraceId = asked
+        .parse()
+        .map_err(|_| Refusal::Text(format!("{asked} is not the id of a trace")))?;
+    let (found, missing) = (reader.trace(id).await?, reader.finish());
+    let Some(trace) = found else {
+        let text = match missing.first_key_value() {
+            Some((member, reason)) => format!("the trace {id} was not found, but node {member} {reason}"),
+            None => format!("there is no trace {id}, or its place was needed for newer ones"),
+        };
+        return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text));
+    };
+    Ok((id, trace, missing))
+}
+
+pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+    let (id, trace, missing) = asked(&call).await?;
+    let answer = || {
+        let (extent, nodes) = (extent(&trace), tree(&trace));
+        let view = TracePage {
+            id: id.to_string(),
+            started_ms: extent.start() / 1_000,
+            duration_us: extent.end() - extent.start(),
+            left_out: nodes.len().saturating_sub(TracePage::SIZE),
+            rows: nodes
+                .iter()
+                .take(TracePage::SIZE)
+                .map(|node| span(node, *extent.start()))
+                .collect(),
+            missing,
+            now_ms: call.state.clock.wall_ms(),
+        };
+        Ok(page(view.render(&frame(&call, Some(Section::Traces)))))
+    };
+    call.state.listings.run(call.peer.ip(), answer).await
+}
+
+/// The spans in Zipkin's format, version 2.
+pub(super) async fn export(call: Authorized) -> Result<Reply, Failure> {
+    let (id, trace, missing) = asked(&call).await?;
+    let part = if missing.is_empty() { "" } else { "-incomplete" };
+    let file = HeaderValue::try_from(format!("attachment; filename=\"trace-{id}{part}.json\""));
+    let file = file.expect("an id has only digits");
+    let answer = || {
+        Ok(Reply::json(&trace)
+            .with_header(header::CONTENT_DISPOSITION, file)
+            .not_cached())
+    };
+    call.state.listings.run(call.peer.ip(), answer).await
+}
+
+/// Takes an annotation apart if it has the form `"NAME":{"KEY":VALUE}`.
+fn event(note: &Annotation, started_us: u64) -> SpanEvent {
+    let parsed = serde_json::from_str::<BTreeMap<String, Map<String, Value>>>(&format!("{{{}}}", note.value));
+    let parsed = parsed
+        .ok()
+        .filter(|all| all.len() == 1)
+        .and_then(|mut all| all.pop_first());
+    let (name, details) = parsed.unwrap_or_else(|| (note.value.clone(), Map::new()));
+    let line = |(key, value): (String, Value)| match value {
+        Value::String(text) => format!("{key}: {text}"),
+        other => format!("{key}: {other}"),
+    };
+    SpanEvent {
+        offset_us: note.timestamp_us.saturating_sub(started_us),
+        name,
+        details: details.into_iter().map(line).collect::<Vec<_>>().join("\n"),
+    }
+}
+
+fn span(node: &Node, started_us: u64) -> SpanRow {
+    let span = &node.span;
+    let kind = span
+        .kind
+        .map(|kind| ("kind".to_owned(), format!("{kind:?}").to_lowercase()));
+    let remote = remote_name(span).map(|name| ("remote".to_owned(), name.to_owned()));
+    let tags = span.tags.iter().map(|(key, value)| (key.clone(), value.clone()));
+    SpanRow {
+        depth: node.depth,
+        service: text(local_name(span)),
+        name: text(span.name.as_deref()),
+        offset_us: span.timestamp_us.map_or(0, |at_us| at_us - started_us),
+        duration_us: span.duration_us,
+        has_failed: has_failed(span),
+        details: kind.into_iter().chain(remote).chain(tags).collect(),
+        events: span.annotations.iter().map(|note| event(note, started_us)).collect(),
+    }
+}
