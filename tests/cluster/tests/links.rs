@@ -7,7 +7,7 @@
 
 use anyhow::{Context, ensure};
 use muster_cluster::{Beating, Clients, Holders, Watch, Written, cluster_on_hosts};
-use muster_testkit::{Cluster, Hosts, Spec, always, cluster, eventually};
+use muster_testkit::{Cluster, Hosts, Spec, always, eventually};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -273,15 +273,19 @@ async fn one_misses_writes(cluster: &mut Cluster) -> anyhow::Result<(u64, u64)> 
 
 /// The lists of such a node may be old. It says so, and refuses strong reads.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_finds_no_majority_opens_with_what_is_on_its_disk_and_says_so() {
-    let mut cluster = cluster(5).await.unwrap();
+async fn a_node_that_finds_no_leader_opens_with_what_is_on_its_disk_and_says_so() {
+    let Some((mut cluster, hosts)) = cluster_on_hosts(5).await else {
+        return;
+    };
     let (leader, late) = one_misses_writes(&mut cluster).await.unwrap();
-    // One follower stays, which has the ephemeral instances. No instance sends beats.
-    let others = cluster.running();
-    let stays = *others.iter().find(|id| **id != leader).unwrap();
+    // No instance sends beats.
     let living = Spec::ephemeral("living", "10.2.0.2", 1).with_lease_ms(5_000, 120_000, 180_000);
-    cluster.v1(stays).register(&living).await.unwrap().ok().unwrap();
-    for node in others.into_iter().filter(|id| *id != stays) {
+    cluster.v1(leader).register(&living).await.unwrap().ok().unwrap();
+    cluster.converged(SOON).await.unwrap();
+    // Two followers stay, from which it gets the ephemeral instances. They do not reach each other, so neither can be elected.
+    let followers: Vec<_> = cluster.running().into_iter().filter(|id| *id != leader).collect();
+    hosts.cut(followers[0] as u8, followers[1] as u8).unwrap();
+    for node in [followers[2], leader] {
         cluster.kill(node).await.unwrap();
     }
     let started = Instant::now();
@@ -314,6 +318,7 @@ async fn a_node_that_finds_no_majority_opens_with_what_is_on_its_disk_and_says_s
     });
     kept.await.unwrap();
 
+    hosts.heal().unwrap();
     cluster.start_all().await.unwrap();
     cluster.leader(SOON).await.unwrap();
     cluster.converged(SOON).await.unwrap();
