@@ -273,7 +273,10 @@ async fn a_node_knows_that_its_beats_reach_nobody_but_not_while_one_member_gets_
     let nodes = ready_cluster(&network, 3).await;
     let (s, store) = (service("a"), &nodes[0].store);
     nodes[0].register_all(&s, [1]);
-    tokio::spawn(beats(store.clone(), s, vec![1], 500));
+    let beating = beats(store.clone(), s, vec![1], 500);
+    nodes[0]
+        .tasks
+        .spawn_until_shutdown("beats", muster_runtime::TaskKind::Contained, beating);
     network.cut(MemberId(1), MemberId(2));
     seconds(6).await;
     assert!(!store.are_beat_reports_failing());
