@@ -1,42 +1,123 @@
-//! All APIs of the HTTP server.
+//! All APIs of the HTTP server, in both stages of the node.
 
-use muster_collector::Collector;
+use muster_admin::Admin;
+use muster_auth::Auth;
+use muster_collector::{Collector, Traces};
+use muster_config::Store;
+use muster_console::Console;
+use muster_eureka::Loaded;
 use muster_http::api::Api;
-use muster_runtime::SourceShare;
+use muster_http::stage::ServerState;
+use muster_link::Link;
+use muster_nacos_http::Nacos;
+use muster_naming::Naming;
+use muster_net::connections::ConnectionList;
+use muster_oauth::OAuth;
+use muster_operations::{Dns, Operations};
+use muster_transport::Transport;
 use std::sync::Arc;
 
-/// The APIs, and those of their states that are also used outside of requests.
-pub struct Apis {
-    pub all: Vec<Api>,
-    pub nacos: Arc<muster_nacos_http::State>,
-    pub eureka: Arc<muster_eureka::Loaded>,
-    pub link: Arc<muster_link::Link>,
+/// The parts of a node that has loaded its state.
+pub struct Parts {
+    pub naming: Naming,
+    pub configs: Store,
+    pub auth: Auth,
+    pub transport: Arc<dyn Transport>,
+    pub link: Arc<Link>,
+    pub eureka: Arc<Loaded>,
+    /// Each of these is `None` if it is off.
+    pub connections: Option<Arc<dyn ConnectionList>>,
+    pub dns: Option<Arc<dyn Dns>>,
     pub collector: Option<Arc<Collector>>,
 }
 
-impl Apis {
-    /// `collector` is `None` if the collector of traces is off.
-    pub fn new(share: &SourceShare, collector: Option<muster_collector::Config>) -> Self {
-        let collector = collector.map(|config| Arc::new(Collector::new(config)));
-        let nacos = Arc::new(muster_nacos_http::State::new(share));
-        let eureka = Arc::new(muster_eureka::Loaded::default());
-        let link = Arc::new(muster_link::Link::default());
-        let mut all = muster_nacos_http::apis(&nacos);
-        all.extend(muster_admin::apis(share, link.clone()));
-        all.extend(muster_oauth::apis());
-        all.push(muster_console::api(
-            collector.clone(),
-            muster_eureka::registered_by,
-            link.clone(),
-        ));
-        all.push(muster_eureka::api(eureka.clone()));
-        all.extend(muster_collector::apis(collector.as_ref()));
+/// The states of all APIs.
+pub struct States {
+    pub operations: Arc<Operations>,
+    pub nacos: Arc<Nacos>,
+    pub eureka: Arc<Loaded>,
+    admin: Arc<Admin>,
+    oauth: Arc<OAuth>,
+    console: Arc<Console>,
+    traces: Option<Arc<Traces>>,
+}
+
+impl States {
+    /// Also answers what other members ask for operators from now on.
+    pub fn new(server: &Arc<ServerState>, parts: Parts) -> Self {
+        let (naming, configs, auth, link) = (parts.naming, parts.configs, parts.auth, parts.link);
+        let operations = Arc::new(Operations::new(muster_operations::Parts {
+            clock: server.clock.clone(),
+            version: server.config.version.clone(),
+            transport: parts.transport.clone(),
+            configs: configs.clone(),
+            polling: parts.eureka.clone(),
+            dns: parts.dns,
+        }));
+        muster_operations::peers::serve(&operations, naming.clone());
+        let traces = parts.collector.map(|collector| {
+            Arc::new(Traces {
+                collector,
+                server: server.clone(),
+                naming: naming.clone(),
+                transport: parts.transport,
+            })
+        });
+        let share = &server.config.source_share;
         Self {
-            all,
-            nacos,
-            eureka,
-            link,
-            collector,
+            nacos: Arc::new(Nacos::new(
+                configs.clone(),
+                operations.clone(),
+                parts.connections,
+                share,
+            )),
+            eureka: parts.eureka,
+            admin: Arc::new(Admin::new(
+                server.clone(),
+                naming.clone(),
+                configs.clone(),
+                auth.clone(),
+                operations.clone(),
+                link.clone(),
+            )),
+            oauth: Arc::new(OAuth {
+                server: server.clone(),
+                auth: auth.clone(),
+            }),
+            console: Arc::new(Console {
+                server: server.clone(),
+                naming,
+                configs,
+                auth,
+                operations: operations.clone(),
+                link,
+                traces: traces.clone(),
+                registered_by: muster_eureka::registered_by,
+                lists: muster_console::ServiceLists::default(),
+            }),
+            operations,
+            traces,
         }
     }
+
+    /// The APIs of a node that serves.
+    pub fn apis(&self) -> Vec<Api> {
+        all(Some(self), self.traces.is_some())
+    }
+}
+
+/// The APIs of a node that starts. They answer for its health, and refuse the rest in their own formats.
+pub fn starting(has_collector: bool) -> Vec<Api> {
+    all(None, has_collector)
+}
+
+fn all(states: Option<&States>, has_collector: bool) -> Vec<Api> {
+    let mut all = muster_nacos_http::apis(states.map(|states| &states.nacos));
+    all.extend(muster_admin::apis(states.map(|states| &states.admin)));
+    all.extend(muster_oauth::apis(states.map(|states| &states.oauth)));
+    all.push(muster_console::api(states.map(|states| &states.console)));
+    all.push(muster_eureka::api(states.map(|states| &states.eureka)));
+    let traces = states.and_then(|states| states.traces.as_ref());
+    all.extend(muster_collector::apis(has_collector, traces));
+    all
 }

@@ -1,6 +1,6 @@
 //! The listeners for clients: HTTP, gRPC and DNS.
 
-use crate::apis::Apis;
+use crate::apis;
 use crate::limits::ConnectionLimits;
 use crate::settings::Settings;
 use anyhow::Context;
@@ -25,8 +25,6 @@ pub(crate) struct Listeners {
     pub(crate) eureka_address: Option<SocketAddr>,
     pub(crate) grpc_address: SocketAddr,
     pub(crate) http: HttpHandle,
-    pub(crate) eureka: Arc<muster_eureka::Loaded>,
-    pub(crate) link: Arc<muster_link::Link>,
     pub(crate) connections: Connections,
     /// `None` if DNS is off. It answers until the other tasks end, because resolvers do not learn that the node stops.
     pub(crate) dns: Option<DnsServer>,
@@ -57,9 +55,10 @@ impl Listeners {
         });
         let span_connections = span_config.as_ref().map_or(0, |config| config.connections_max);
         let config = settings.http(limits.http - span_connections, http_tls);
-        let apis = Apis::new(&config.source_share, settings.collector());
+        let collector = settings.collector().map(|config| Arc::new(Collector::new(config)));
+        let apis = apis::starting(collector.is_some());
         let mut http =
-            HttpServer::bind(config, clock.clone(), apis.all).with_context(|| format!("listen {}", settings.listen))?;
+            HttpServer::bind(config, clock.clone(), apis).with_context(|| format!("listen {}", settings.listen))?;
         let grpc_listen = settings.grpc_listen();
         let grpc = GrpcServer::bind(settings.grpc(limits.grpc, grpc_tls), clock.clone(), tasks)
             .await
@@ -80,16 +79,13 @@ impl Listeners {
             eureka_address: http.also_local_addr(),
             grpc_address: grpc.local_addr(),
             http: http.handle(),
-            eureka: apis.eureka,
-            link: apis.link,
             connections: grpc.connections(),
-            collector: apis.collector,
+            collector,
             span_port: None,
             stop: Shutdown::new(),
             http_stopped: Shutdown::new(),
             grpc_stopped: Shutdown::new(),
         };
-        listeners.http.join_connections(Arc::new(listeners.connections.clone()));
         if let (Some(config), Some(collector)) = (span_config, listeners.collector.clone()) {
             let named = format!("collector.grpc_listen {}", config.listen);
             let port = GrpcPort::start(config, collector, http.handle(), listeners.stop.clone(), tasks).await;

@@ -1,6 +1,7 @@
 //! Runs one node: the listeners for clients, and the core behind them.
 
 use crate::addresses::ready_peers;
+use crate::apis::{self, States};
 use crate::core::{Core, World};
 use crate::listeners::Listeners;
 use crate::settings::Settings;
@@ -10,7 +11,8 @@ use crate::{limits, metrics, systemd};
 use anyhow::Context;
 use muster_auth::Mode;
 use muster_consensus::Role;
-use muster_eureka::Server;
+use muster_eureka::{Loaded, Server};
+use muster_link::Link;
 use muster_model::MemberId;
 use muster_net::tls::Members;
 use muster_operations::webhook::Webhook;
@@ -183,7 +185,6 @@ impl Node {
         let udp_listen = udp_settings.listen;
         let udp = UdpPush::bind(udp_settings).with_context(|| format!("udp.listen {udp_listen}"))?;
         let transport = bind_peers(settings, &peer_tasks).await?;
-        listeners.http.join(transport.clone());
         muster_collector::join(listeners.collector.as_ref(), &transport);
 
         let world = World {
@@ -199,7 +200,8 @@ impl Node {
             peer_tasks,
         };
         let core = Core::start(settings, world).await?;
-        listeners.http.load(core.naming.clone());
+        let starting = apis::starting(listeners.collector.is_some());
+        listeners.http.load(core.naming.clone(), starting);
         udp.receive_acks(core.push.clone(), &tasks);
         let node = Self {
             clock,
@@ -226,9 +228,11 @@ impl Node {
     /// Waits until the node has loaded its state, and then answers clients. `begun` is the time when it has started.
     async fn open(self, begun: Instant, leader_wait: Duration, webhook: Option<Webhook>, eureka_servers: Vec<Server>) {
         let (core, http, tasks) = (&self.core, &self.listeners.http, &self.tasks);
+        let eureka = Arc::new(Loaded::new(core.naming.clone(), self.clock.clone()));
+        let link = Arc::new(Link::default());
         let loading = async {
             core.loaded(leader_wait).await;
-            self.listeners.link.open(self.link_parts(), tasks).await;
+            link.open(self.link_parts(eureka.clone()), tasks).await;
         };
         tokio::select! {
             () = systemd::start_until(loading) => {}
@@ -239,14 +243,28 @@ impl Node {
         let (naming, configs, auth) = (core.naming.clone(), core.configs.clone(), core.auth.clone());
         let connections = &self.listeners.connections;
         connections.open(naming.clone(), core.push.clone(), configs.clone(), auth.clone());
-        if let Some(dns) = &self.listeners.dns {
-            http.state().operations.join_dns(dns.open(naming.clone(), auth.clone()));
-        }
-        http.open(naming, configs, auth.clone());
+        let dns = self.listeners.dns.as_ref();
+        let parts = apis::Parts {
+            naming: naming.clone(),
+            configs,
+            auth: auth.clone(),
+            transport: self.transport.clone(),
+            link,
+            eureka,
+            connections: Some(Arc::new(connections.clone())),
+            dns: dns.map(|dns| dns.open(naming.clone(), auth.clone())),
+            collector: self.listeners.collector.clone(),
+        };
+        let states = States::new(http.state(), parts);
+        http.open(naming.clone(), auth.clone(), states.apis());
         core.open();
-        http.post_changes(webhook, tasks);
-        http.watch_minutes(tasks);
-        self.listeners.eureka.follow(http.state(), eureka_servers, tasks).await;
+        let operations = states.operations;
+        if let Some(webhook) = webhook {
+            webhook.start(&operations, naming.clone(), tasks);
+        }
+        let watching = async move { operations.last_hour.watch(&naming).await };
+        tasks.spawn_until_shutdown("minutes", TaskKind::Contained, watching);
+        states.eureka.follow(eureka_servers, tasks).await;
 
         let took = self.clock.now() - begun;
         metrics::START_SECONDS.set(took.as_secs_f64());
@@ -256,8 +274,8 @@ impl Node {
         tasks.spawn_until_shutdown("bootstrap token", TaskKind::Contained, offering);
     }
 
-    fn link_parts(&self) -> muster_link::Parts {
-        let (core, eureka) = (self.core.clone(), self.listeners.eureka.clone());
+    fn link_parts(&self, eureka: Arc<Loaded>) -> muster_link::Parts {
+        let core = self.core.clone();
         muster_link::Parts {
             naming: core.naming,
             configs: core.configs,

@@ -3,7 +3,7 @@
 use super::access::{ask, bearer, method};
 use super::rig::{Rig, api_of, endpoints};
 use muster_consensus::{Fault, ProposeError};
-use muster_http::endpoint::Handler;
+use muster_http::endpoint::HandlerKind;
 use muster_model::{Kind, MemberId};
 
 fn fall_behind(rig: &Rig) {
@@ -19,7 +19,7 @@ async fn a_node_that_is_behind_answers_only_beats_logins_spans_and_questions_abo
     let headers = bearer(rig.admin_token().await) + "Origin: http://localhost\r\n";
     fall_behind(&rig);
     let mut answering = Vec::new();
-    for endpoint in endpoints(|_| true).filter(|endpoint| !matches!(endpoint.handler, Handler::Always(_))) {
+    for endpoint in endpoints(|_| true).filter(|endpoint| !matches!(endpoint.handler, HandlerKind::Always)) {
         let prefix = if api_of(endpoint).is_at_root { "" } else { "/nacos" };
         let path = format!("{prefix}{}", endpoint.path.replace(['{', '}'], ""));
         let answer = ask(&rig, method(endpoint), &path, &headers).await;

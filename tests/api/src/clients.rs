@@ -171,7 +171,7 @@ impl Connected {
         );
         let running = server.run(rig.shutdown.clone(), Duration::from_secs(1));
         tasks.spawn("grpc", TaskKind::Contained, running);
-        rig.handle.join_connections(Arc::new(connections.clone()));
+        rig.serve_with(Some(Arc::new(connections.clone())));
         let channel = tonic::transport::Endpoint::from_shared(format!("http://{address}"));
         let mut client = tonic::client::Grpc::new(channel.unwrap().connect().await.unwrap());
         client.ready().await.unwrap();

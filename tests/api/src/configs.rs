@@ -112,7 +112,7 @@ async fn a_long_poll_answers_when_the_configuration_changes() {
     rig.tasks.spawn("poll", TaskKind::Contained, async move {
         let _ = told.send(poll(&polling, &md5, "Long-Pulling-Timeout: 30000\r\n").await);
     });
-    while rig.apis.nacos.config_polls.used() == 0 {
+    while rig.states().nacos.config_polls.used() == 0 {
         tokio::task::yield_now().await;
     }
     publish(&rig, "two").await;
@@ -125,7 +125,12 @@ async fn requests_that_would_wait_beyond_the_limit_are_refused() {
     publish(&rig, "one").await;
     let md5 = rig.call("GET", CONFIG).await.header("content-md5").unwrap().to_owned();
     // Each client 1.x has one waiting request, and thousands of clients can share an address.
-    let mut others = rig.apis.nacos.config_polls.take([10, 0, 0, 1].into(), 5_000).unwrap();
+    let mut others = rig
+        .states()
+        .nacos
+        .config_polls
+        .take([10, 0, 0, 1].into(), 5_000)
+        .unwrap();
     others.grow_anyway(1 << 20);
     let refused = poll(&rig, &md5, "Long-Pulling-Timeout: 30000\r\n").await;
     assert_eq!(refused.status, 503, "{}", refused.body);

@@ -139,7 +139,7 @@ async fn an_address_that_reads_no_long_lists_gets_no_more_of_them() {
         rig.call("GET", &path).await.status
     };
     let cached = Bytes::from(vec![0; UNREAD_CACHED_BYTES_MAX / 8]);
-    let listings = rig.handle.state().listings.clone();
+    let listings = &rig.handle.state().listings;
     let unread = [(); 4].map(|()| listings.count_cached([127, 0, 0, 1].into(), cached.clone()).unwrap());
     assert_eq!((list("long").await, list("short").await), (503, 200));
     drop(unread);

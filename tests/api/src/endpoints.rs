@@ -5,7 +5,7 @@ use super::bad_input::state;
 use super::bypasses::head_status;
 use super::rig::{Answer as Got, Rig, endpoints, read_answer};
 use muster_http::api::Login;
-use muster_http::endpoint::{Endpoint, Handler, Verb};
+use muster_http::endpoint::{Endpoint, HandlerKind, Verb};
 use muster_model::Kind;
 use muster_wire::{Parameter, ParameterKind, ParameterPlace};
 use tokio::io::AsyncWriteExt;
@@ -59,7 +59,7 @@ async fn every_endpoint_has_a_handler_and_unsupported_ones_name_themselves() {
     let rig = Rig::open().await;
     for (endpoint, path) in later() {
         let answer = rig.call(method(endpoint), &path).await;
-        if let Handler::NotOffered(why) = endpoint.handler {
+        if let HandlerKind::NotOffered(why) = endpoint.handler {
             assert_eq!((answer.status, code(&answer)), (501, 40_001), "{path}");
             assert_eq!(answer.json()["message"], "API function disabled.", "{path}");
             assert_eq!(answer.json()["data"], why, "{path}");

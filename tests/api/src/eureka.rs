@@ -12,7 +12,6 @@ use muster_eureka::{Eureka, Format, List, Request, SentBody};
 use muster_model::{InstanceEdit, Kind};
 use muster_naming::Context;
 use muster_naming::testing::{Testbed, instance, key, service};
-use muster_operations::Operations;
 use muster_operations::subscribers::{Query, by_member};
 use muster_wire::Form;
 use serde_json::{Value, json};
@@ -575,7 +574,8 @@ async fn the_list_of_a_large_registry_is_reused_for_a_second_unless_a_drain_wait
     for port in 1..=5_000 {
         register(&format!("s{}", port % 100), port).await;
     }
-    let eureka = Eureka::start(naming, begun.received).await;
+    let states = rig.states();
+    let eureka = states.eureka.load().await;
     let is_written_at = |ms| {
         let mut context = begun.clone();
         context.received += Duration::from_millis(ms);
@@ -595,11 +595,10 @@ async fn the_list_of_a_large_registry_is_reused_for_a_second_unless_a_drain_wait
     register("s1", 6_001).await;
     assert!(!is_written_at(999) && is_written_at(1_000));
     register("s1", 6_002).await;
-    let operations = Operations::new(rig.bed.clock.clone(), String::new());
-    operations.wait_for(eureka.clone());
+    let operations = &states.operations;
     for (drained, is_written) in [("s2", false), ("s1", true)] {
         let query = Query::exactly(&service(drained), Vec::new());
-        by_member(&operations, naming, &query, None).await.unwrap();
+        by_member(operations, naming, &query, None).await.unwrap();
         assert_eq!(is_written_at(1_001), is_written, "{drained}");
     }
 }

@@ -61,10 +61,7 @@ impl OldServer {
         });
         let follow = Server::new(&url, Some("ann:secret"), None).unwrap();
         let follow = follow.with_copies_max(server.copies_max.unwrap_or(usize::MAX));
-        rig.apis
-            .eureka
-            .follow(rig.handle.state(), vec![follow], &rig.tasks)
-            .await;
+        rig.states().eureka.follow(vec![follow], &rig.tasks).await;
         server
     }
 
@@ -396,10 +393,7 @@ async fn a_node_of_muster_at_the_address_of_a_server_is_not_replicated_with() {
     let rig = Rig::open().await;
     post(&rig, "ORDER-SVC", &spring("10.0.0.1", 80)).await.is(204, "");
     let itself = Server::new(&format!("http://{}/eureka/", rig.address), None, None).unwrap();
-    rig.apis
-        .eureka
-        .follow(rig.handle.state(), vec![itself], &rig.tasks)
-        .await;
+    rig.states().eureka.follow(vec![itself], &rig.tasks).await;
     eventually("the page says so", async || {
         let page = ask(&rig, "GET", "", "", "").await.body;
         page.contains("replaced by muster; remove it from eureka.peers")

@@ -37,7 +37,8 @@ async fn while_a_node_starts_it_answers_503_except_for_health_and_state() {
 async fn a_starting_node_reports_what_it_waits_for() {
     let rig = Rig::closed().await;
     rig.bed.set_loading(Some("heard 1 of 3 members"));
-    rig.handle.load(rig.bed.naming.clone());
+    rig.handle
+        .load(rig.bed.naming.clone(), muster_server::apis::starting(true));
     let ready = rig.get_root("/health/ready").await;
     assert_eq!(ready.status, 503);
     assert!(ready.body.contains("heard 1 of 3 members"), "{}", ready.body);

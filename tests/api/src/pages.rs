@@ -3,7 +3,7 @@
 use super::eureka_servers::eventually;
 use super::rig::{Answer, JAVA, Rig, endpoints};
 use muster_http::api::Login;
-use muster_http::endpoint::{Handler, Verb};
+use muster_http::endpoint::{HandlerKind, Verb};
 use muster_model::{Access, Kind};
 use muster_naming::Switches;
 use muster_naming::testing::{instance, key, service};
@@ -896,8 +896,8 @@ async fn a_service_can_be_created_before_its_first_instance_registers() {
 async fn files_are_kept_by_browsers_and_every_page_has_a_handler() {
     let rig = Rig::closed().await;
     for endpoint in endpoints(|api| api.login == Login::Session) {
-        assert!(!matches!(endpoint.handler, Handler::NotOffered(_)));
-        if matches!(endpoint.handler, Handler::Always(_)) {
+        assert!(!matches!(endpoint.handler, HandlerKind::NotOffered(_)));
+        if matches!(endpoint.handler, HandlerKind::Always) {
             let answer = get(&rig, &format!("/nacos{}", endpoint.path), "").await;
             assert!(answer.status == 200 && answer.header("cache-control").unwrap().contains("immutable"));
         }

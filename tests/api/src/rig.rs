@@ -1,6 +1,8 @@
 //! A test server on loopback, and a client that sends raw requests.
 
 use muster_auth::{AuditEvent, Auth, FIRST_ADMIN, Grant, Mode, Outcome, Request};
+use muster_collector::Collector;
+use muster_eureka::Loaded;
 use muster_http::api::Api;
 use muster_http::endpoint::Endpoint;
 use muster_http::{Config, HttpHandle, HttpServer};
@@ -8,12 +10,14 @@ use muster_membership::{MemberView, Membership, View};
 use muster_model::{Access, Caller, Kind, Member, MemberId, Networks, Permissions, Principal, Resource};
 use muster_naming::testing::{Parts, Testbed};
 use muster_naming::{Context, Rights};
+use muster_net::connections::ConnectionList;
 use muster_push::{Delivery, Push, SendOutcome, Sink};
 use muster_runtime::{Clock, Shutdown, SourceShare, Tasks};
-use muster_server::apis::Apis;
+use muster_server::apis::{self, States, starting};
+use muster_transport::Transport;
 use muster_transport::memory::Network;
 use std::net::SocketAddr;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock, Mutex, OnceLock};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -24,17 +28,19 @@ pub(super) const BODY_BYTES_MAX: usize = 100_000;
 /// The body of a successful answer without data in v2 and v3.
 pub(super) const OK: &str = r#"{"code":0,"message":"success","data":"ok"}"#;
 
-pub(crate) fn apis() -> Vec<Api> {
-    Apis::new(&SourceShare::default(), Some(muster_collector::Config::default())).all
+pub(crate) fn apis() -> Vec<&'static Api> {
+    static APIS: LazyLock<Vec<Api>> = LazyLock::new(|| starting(true));
+    APIS.iter().collect()
 }
 
 /// The endpoints of the APIs that `wanted` selects.
 pub(crate) fn endpoints(wanted: impl Fn(&Api) -> bool) -> impl Iterator<Item = &'static Endpoint> {
-    apis().into_iter().filter(wanted).flat_map(|api| api.endpoints)
+    let apis = apis().into_iter().filter(move |api| wanted(api));
+    apis.flat_map(|api| &api.endpoints)
 }
 
-pub(crate) fn api_of(endpoint: &Endpoint) -> Api {
-    let has_it = |api: &Api| api.endpoints.as_ptr_range().contains(&std::ptr::from_ref(endpoint));
+pub(crate) fn api_of(endpoint: &Endpoint) -> &'static Api {
+    let has_it = |api: &&Api| api.endpoints.as_ptr_range().contains(&std::ptr::from_ref(endpoint));
     apis().into_iter().find(has_it).unwrap()
 }
 
@@ -48,13 +54,11 @@ pub(crate) enum Way {
 impl Way {
     pub(crate) const BOTH: [Way; 2] = [Way::Shortcut, Way::Router];
 
-    fn of(self, mut api: Api) -> Api {
-        if self == Way::Router && api.endpoints.iter().any(|endpoint| endpoint.is_shortcut) {
-            let mut endpoints = api.endpoints.to_vec();
-            endpoints.iter_mut().for_each(|endpoint| endpoint.is_shortcut = false);
-            api.endpoints = endpoints.leak();
+    fn of(self, mut apis: Vec<Api>) -> Vec<Api> {
+        for endpoint in apis.iter_mut().flat_map(|api| &mut api.endpoints) {
+            endpoint.is_shortcut &= self == Way::Shortcut;
         }
-        api
+        apis
     }
 }
 
@@ -129,9 +133,12 @@ pub(crate) struct Rig {
     pub(crate) address: SocketAddr,
     pub(crate) shutdown: Shutdown,
     pub(crate) handle: HttpHandle,
-    pub(crate) apis: Apis,
+    pub(crate) collector: Option<Arc<Collector>>,
     pub(crate) tasks: Tasks,
     pub(crate) auth: Auth,
+    way: Way,
+    transport: Arc<dyn Transport>,
+    states: Mutex<Option<Arc<States>>>,
     rights: Arc<AccountRights>,
     admin_token: OnceCell<String>,
 }
@@ -208,8 +215,31 @@ impl Rig {
 
     /// Answers requests from now on.
     pub(crate) fn serve(&self) {
-        let configs = muster_config::testing::store(&self.bed);
-        self.handle.open(self.bed.naming.clone(), configs, self.auth.clone());
+        self.serve_with(None);
+    }
+
+    /// The same with a gRPC server.
+    pub(crate) fn serve_with(&self, connections: Option<Arc<dyn ConnectionList>>) {
+        let (naming, auth) = (self.bed.naming.clone(), self.auth.clone());
+        let parts = apis::Parts {
+            naming: naming.clone(),
+            configs: muster_config::testing::store(&self.bed),
+            auth: auth.clone(),
+            transport: self.transport.clone(),
+            link: Arc::default(),
+            eureka: Arc::new(Loaded::new(naming.clone(), self.bed.clock.clone())),
+            connections,
+            dns: None,
+            collector: self.collector.clone(),
+        };
+        let states = Arc::new(States::new(self.handle.state(), parts));
+        self.handle.open(naming, auth, self.way.of(states.apis()));
+        *self.states.lock().unwrap() = Some(states);
+    }
+
+    /// The states of the APIs, once the server serves.
+    pub(crate) fn states(&self) -> Arc<States> {
+        self.states.lock().unwrap().clone().unwrap()
     }
 
     /// A server without a naming service, as while the node starts.
@@ -237,12 +267,11 @@ impl Rig {
     pub(crate) async fn member_of_two(local: u64, network: &Network) -> Self {
         let clock = Clock::system();
         let membership = two_members(&clock, local, true);
-        let rig = Self::start(clock, membership, Way::Shortcut, true, |_| {}).await;
+        let mut rig = Self::start(clock, membership, Way::Shortcut, true, |_| {}).await;
         let id = MemberId(local);
         rig.bed.set_status(|status| status.members[0].member.id = id);
-        let transport: Arc<dyn muster_transport::Transport> = network.join(id);
-        muster_collector::join(rig.apis.collector.as_ref(), &transport);
-        rig.handle.join(transport);
+        rig.transport = network.join(id);
+        muster_collector::join(rig.collector.as_ref(), &rig.transport);
         rig.serve();
         rig
     }
@@ -290,12 +319,7 @@ impl Rig {
             tls: None,
         };
         change(&mut config);
-        let apis = Apis::new(
-            &config.source_share,
-            has_collector.then(muster_collector::Config::default),
-        );
-        let served = apis.all.iter().map(|api| way.of(api.clone())).collect();
-        let server = HttpServer::bind(config, clock, served).unwrap();
+        let server = HttpServer::bind(config, clock, way.of(starting(has_collector))).unwrap();
         let (address, handle) = (server.local_addr(), server.handle());
         let shutdown = Shutdown::new();
         let tasks = Tasks::new(shutdown.clone());
@@ -310,7 +334,10 @@ impl Rig {
             address,
             shutdown,
             handle,
-            apis,
+            collector: has_collector.then(|| Arc::new(Collector::new(muster_collector::Config::default()))),
+            way,
+            transport: Network::new().join(MemberId(1)),
+            states: Mutex::default(),
             tasks,
         }
     }

@@ -26,11 +26,14 @@ use tokio::sync::mpsc::{self, UnboundedReceiver};
 /// The signature and the body of a request.
 type Posted = (String, Bytes);
 
+fn start(webhook: Webhook, rig: &Rig) {
+    webhook.start(&rig.states().operations, rig.bed.naming.clone(), &rig.tasks);
+}
+
 /// Makes the node send changes to a server that gives these answers, and then always 200. Returns the requests that the server gets.
 async fn hook(rig: &Rig, services: &str, events: &[&str], answers: &[StatusCode]) -> UnboundedReceiver<Posted> {
     let (url, posted) = server(rig, answers).await;
-    rig.handle
-        .post_changes(Some(webhook(&url, services, events)), &rig.tasks);
+    start(webhook(&url, services, events), rig);
     posted
 }
 
@@ -137,7 +140,7 @@ async fn a_webhook_gets_changes_from_another_member_if_the_first_one_does_not_re
     let two = Rig::member_of_two(2, &network).await;
     let mut posted = hook(&two, "", &[], &[]).await;
     let unreachable = webhook("http://127.0.0.1:1/", "", &[]);
-    one.handle.post_changes(Some(unreachable), &one.tasks);
+    start(unreachable, &one);
     for service in ["a", "b"] {
         one.register(service, "10.0.0.1:80", Kind::Ephemeral).await;
         assert_eq!(next(&mut posted).await, [format!("joined {service}")]);
@@ -153,7 +156,7 @@ async fn another_member_sends_changes_only_after_three_requests_without_an_answe
     let mut posted = hook(&two, "", &[], &[]).await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap());
-    one.handle.post_changes(Some(webhook(&url, "", &[])), &one.tasks);
+    start(webhook(&url, "", &[]), &one);
     one.register("a", "10.0.0.1:80", Kind::Ephemeral).await;
     for _ in 0..3 {
         tokio::select! {

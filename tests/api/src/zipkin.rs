@@ -427,7 +427,7 @@ async fn each_call_at_the_port_for_grpc_needs_a_login() {
         connections_max: 100,
         tls: None,
     };
-    let (collector, stop) = (rig.apis.collector.clone().unwrap(), rig.tasks.shutdown().clone());
+    let (collector, stop) = (rig.collector.clone().unwrap(), rig.tasks.shutdown().clone());
     let port = GrpcPort::start(config, collector, rig.handle.clone(), stop, &rig.tasks)
         .await
         .unwrap();

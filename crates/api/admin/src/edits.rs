@@ -2,9 +2,14 @@
 
 use crate::extract::Service;
 use crate::services::instance_row;
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
 use muster_admin_model::answers::{EditedInstances, Serving};
-use muster_http::extract::{Authorized, Json, Params};
+use muster_http::endpoint::{Endpoint, WRITE};
+use muster_http::extract::{Caller, Params, RawParams};
 use muster_http::failure::Failure;
+use muster_http::routes::Routes;
 use muster_model::{Instance, InstanceEdit, MetadataEdit, Weight};
 use muster_operations::selection::{parse_addresses, preview, select, serving};
 use muster_wire::{Refusal, parse_metadata};
@@ -12,9 +17,20 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use std::sync::Arc;
 
+pub(crate) fn routes() -> Routes<Admin> {
+    Routes::new().route(
+        Endpoint::put("/v3/admin/muster/instances", WRITE, edit)
+            .named(
+                "admin_instances_edit",
+                "Changes instances until they leave or register something else",
+            )
+            .fails_with(&[404, 504]),
+    )
+}
+
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Edit {
+struct Edit {
     /// host:port of the instances, separated by commas; all if absent
     addresses: Option<String>,
     /// whether clients see the instances
@@ -33,29 +49,31 @@ pub(crate) struct Edit {
 }
 
 /// Changes instances of a service. Returns them as they are now, or as they would be.
-pub(crate) async fn edit(
-    call: Authorized,
+async fn edit(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    form: RawParams,
     Service(service): Service,
     Params(wanted): Params<Edit>,
 ) -> Result<Json<EditedInstances>, Failure> {
     let edit = InstanceEdit {
-        by: Some(call.naming.editor(&call.context)),
+        by: Some(admin.naming.editor(&caller)),
         ..edit_of(&wanted)?
     };
     let addresses = wanted.addresses.as_deref().map(parse_addresses).transpose()?;
     // In a script, this is a variable without a value.
-    if addresses.is_none() && call.form.verbatim("addresses").is_some() {
+    if addresses.is_none() && form.verbatim("addresses").is_some() {
         let text = "addresses is empty: leave it out to change all instances";
         return Err(Refusal::Text(text.to_owned()).into());
     }
-    let before = call.naming.snapshot(&call.context, &service)?;
+    let before = admin.naming.snapshot(&caller, &service)?;
     let selection = select(&before, addresses)?;
     let after: Vec<Arc<Instance>> = if wanted.dry_run {
-        preview(&call.naming, &before, &selection, &edit)?
+        preview(&admin.naming, &before, &selection, &edit)?
     } else {
-        let edited = call.naming.edit_selected(&call.context, &service, &selection, &edit);
+        let edited = admin.naming.edit_selected(&caller, &service, &selection, &edit);
         edited.await?;
-        call.naming.snapshot(&call.context, &service)?.instances.to_vec()
+        admin.naming.snapshot(&caller, &service)?.instances.to_vec()
     };
     let rows = after.iter().filter(|instance| selection.contains(instance));
     Ok(Json(EditedInstances {

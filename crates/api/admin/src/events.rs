@@ -2,23 +2,37 @@
 
 use crate::changes::{Filter, query};
 use crate::extract::Scope;
-use crate::state::AdminState;
+use crate::state::Admin;
+use axum::extract::State;
 use bytes::Bytes;
 use futures_util::stream;
 use hyper::StatusCode;
 use muster_http::code::Code;
-use muster_http::extract::{Authorized, Params, State};
+use muster_http::endpoint::{Answer, Endpoint, READ};
+use muster_http::extract::{Caller, Params, RawParams};
 use muster_http::failure::Failure;
-use muster_http::listings::Listings;
 use muster_http::metrics::HTTP_REFUSED;
 use muster_http::reply::Reply;
+use muster_http::routes::Routes;
+use muster_http::stage::ServerState;
 use muster_model::NamespaceId;
 use muster_naming::{ChangeStream, Context, Naming, RequestedChange};
 use muster_operations::recent_changes::{self, Change, Query};
-use muster_runtime::{Permit, Shutdown};
+use muster_runtime::Permit;
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
+
+pub(crate) fn routes() -> Routes<Admin> {
+    Routes::new().route(
+        Endpoint::get("/v3/admin/muster/events", READ, follow)
+            .named(
+                "admin_events",
+                "Sends the changes of instances as server-sent events, as they happen",
+            )
+            .answers(Answer::Events),
+    )
+}
 
 /// After this time without an event, a comment is sent. So proxies keep the connection, and the node notices a dead client.
 const QUIET_MAX: Duration = Duration::from_secs(15);
@@ -32,35 +46,35 @@ struct Follower {
     context: Context,
     /// When the stream was opened. Older changes are read in turn with long lists.
     opened_ms: u64,
-    listings: Arc<Listings>,
-    stopping: Shutdown,
+    server: Arc<ServerState>,
     _permit: Permit,
 }
 
-pub(crate) async fn follow(
-    call: Authorized,
-    State(admin): State<Arc<AdminState>>,
+async fn follow(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    form: RawParams,
+
     scope: Scope,
     Params(filter): Params<Filter>,
 ) -> Result<Reply, Failure> {
-    let query = query(&call, &scope, &filter)?;
+    let query = query(&admin.naming, &caller, &form, &scope, &filter)?;
     let refused = |text: &str| Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text);
-    if call.state.stopping.has_begun() {
+    if admin.server.stopping.has_begun() {
         return Err(refused("the node is stopping"));
     }
-    let permit = admin.event_streams.take(call.peer.ip(), 1).map_err(|_| {
+    let permit = admin.event_streams.take(caller.source, 1).map_err(|_| {
         HTTP_REFUSED.with_label_values(&["event_streams"]).inc();
         refused("this node has reached its limit of event streams, for all or for your address")
     })?;
     let follower = Follower {
-        changes: call.naming.watch_changes(query.since_ms > 0),
+        changes: admin.naming.watch_changes(query.since_ms > 0),
         query,
         namespace: scope.namespace,
-        naming: Naming::clone(&call.naming),
-        context: call.context.clone(),
-        opened_ms: call.state.clock.wall_ms(),
-        listings: call.state.listings.clone(),
-        stopping: call.state.stopping.clone(),
+        naming: admin.naming.clone(),
+        context: caller.context.clone(),
+        opened_ms: admin.server.clock.wall_ms(),
+        server: admin.server.clone(),
         _permit: permit,
     };
     let events = stream::unfold(Some(follower), |follower| async move {
@@ -101,7 +115,7 @@ impl Follower {
         loop {
             let changes = tokio::select! {
                 biased;
-                () = self.stopping.begun() => return Err("the node is stopping"),
+                () = self.server.stopping.begun() => return Err("the node is stopping"),
                 changes = self.changes.next() => Some(changes),
                 () = &mut quiet => None,
             };
@@ -120,7 +134,7 @@ impl Follower {
             let is_old = |(change, _): &RequestedChange| change.stamp.millis() < self.opened_ms;
             let events = if changes.first().is_some_and(is_old) {
                 let source = self.context.source;
-                let events = self.listings.in_turn(source, || self.events(changes)).await;
+                let events = self.server.listings.in_turn(source, || self.events(changes)).await;
                 events.map_err(|_| "the node is busy with long lists")?
             } else {
                 self.events(changes)

@@ -2,11 +2,11 @@
 
 use axum::extract::FromRequestParts;
 use hyper::http::request::Parts;
-use muster_http::call::Call;
 use muster_http::describe::{Describe, Description};
-use muster_http::extract::Authorized;
+use muster_http::extract::{Caller, RawParams};
 use muster_http::failure::Failure;
 use muster_model::{GroupName, NamespaceId, ServiceKey};
+use muster_naming::Naming;
 use muster_wire::{Parameter, v1, v2};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -17,11 +17,11 @@ const ANY_GROUP: Parameter = Parameter::text("groupName", "group of the services
 /// The service that a request names.
 pub(crate) struct Service(pub(crate) ServiceKey);
 
-impl FromRequestParts<Authorized> for Service {
+impl<S: Sync> FromRequestParts<S> for Service {
     type Rejection = Failure;
 
-    async fn from_request_parts(_: &mut Parts, call: &Authorized) -> Result<Self, Failure> {
-        Ok(Self(v1::service(&call.form, v1::ServiceParam::Required)?))
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Failure> {
+        Ok(Self(v1::service(&RawParams::of(parts), v1::ServiceParam::Required)?))
     }
 }
 
@@ -37,11 +37,11 @@ pub(crate) struct Scope {
     pub(crate) group: Option<GroupName>,
 }
 
-impl FromRequestParts<Authorized> for Scope {
+impl<S: Sync> FromRequestParts<S> for Scope {
     type Rejection = Failure;
 
-    async fn from_request_parts(_: &mut Parts, call: &Authorized) -> Result<Self, Failure> {
-        let form = &call.form;
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Failure> {
+        let form = &RawParams::of(parts);
         Ok(Self {
             group: form.optional(ANY_GROUP.name).map(|_| v1::group(form)).transpose()?,
             namespace: v1::namespace(form)?,
@@ -78,9 +78,9 @@ impl Freshness {
     }
 
     /// For a strong read, waits until this node has applied every acknowledged write.
-    pub(crate) async fn catch_up(&self, call: &Call<'_>) -> Result<(), Failure> {
+    pub(crate) async fn catch_up(&self, naming: &Naming, caller: &Caller) -> Result<(), Failure> {
         if self.is_strong() {
-            call.naming.read_barrier(&call.context).await?;
+            naming.read_barrier(caller).await?;
         }
         Ok(())
     }

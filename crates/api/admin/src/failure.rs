@@ -2,7 +2,7 @@
 
 use hyper::StatusCode;
 use muster_consensus::ProposeError;
-use muster_http::dialect::{Asked, Dialect, FailureBody, Rejection};
+use muster_http::dialect::{Dialect, FailureBody, Rejection, RequestHead};
 use muster_http::failure::Failure;
 use muster_http::nacos_error::{self, PANICKED};
 use muster_http::reply::Reply;
@@ -95,12 +95,12 @@ fn refuse(failure: Failure) -> Reply {
     }
 }
 
-fn reject(rejection: Rejection, asked: &Asked<'_>) -> Reply {
+fn reject(rejection: Rejection, head: &RequestHead<'_>) -> Reply {
     let (kind, text) = match rejection {
         Rejection::NoSuchPath => ("not_found", "no such path".to_owned()),
-        Rejection::MethodNotAllowed => ("method_not_allowed", format!("{} is not offered here", asked.method)),
-        Rejection::BodyTooLarge { .. } => ("too_large", rejection.text(asked.method)),
-        Rejection::BodyTooSlow { .. } | Rejection::BodyIncomplete => ("bad_request", rejection.text(asked.method)),
+        Rejection::MethodNotAllowed => ("method_not_allowed", format!("{} is not offered here", head.method)),
+        Rejection::BodyTooLarge { .. } => ("too_large", rejection.text(head.method)),
+        Rejection::BodyTooSlow { .. } | Rejection::BodyIncomplete => ("bad_request", rejection.text(head.method)),
     };
     error(rejection.status(), kind, &text)
 }

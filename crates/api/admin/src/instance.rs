@@ -1,46 +1,71 @@
 //! Why clients use an instance or not, and what runs at an address.
+//!
+//! To add an endpoint, write a handler as usual in axum, and give it a route with its permission. Its types and their comments become its
+//! operation in the OpenAPI document. A new file also needs a line in `endpoints.rs`. The tests of these two are in
+//! `tests/api/src/operators.rs`, whose first lines say how to run them, and how to record the answers of a new endpoint.
 
 use crate::extract::{Freshness, Service};
 use crate::services::instance_row;
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
 use hyper::StatusCode;
 use muster_admin_model::answers::{Explanation, FailedCheck, Found, FoundInstance, Lease};
 use muster_http::code::Code;
-use muster_http::extract::{Authorized, Json, Params};
+use muster_http::endpoint::{Endpoint, READ};
+use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
+use muster_http::routes::Routes;
 use muster_operations::ask_members::{answering, asked};
 use muster_operations::failed_checks;
 use muster_operations::selection::{FOUND_MAX, at_host, parse_address};
 use muster_operations::why::why;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use std::sync::Arc;
+
+pub(crate) fn routes() -> Routes<Admin> {
+    Routes::new()
+        .route(
+            Endpoint::get("/v3/admin/muster/instance", READ, explain)
+                .named("admin_instance", "Says whether clients use an instance, and why")
+                .fails_with(&[404, 504]),
+        )
+        .route(
+            Endpoint::get("/v3/admin/muster/address", READ, find)
+                .named("admin_address", "Lists the instances at an address, in all namespaces")
+                .expensive(),
+        )
+}
 
 #[derive(Deserialize, JsonSchema)]
-pub(crate) struct Address {
+struct Address {
     /// host:port of the instance
     address: String,
 }
 
 #[derive(Deserialize, JsonSchema)]
-pub(crate) struct Host {
+struct Host {
     /// host or host:port
     host: String,
 }
 
-pub(crate) async fn explain(
-    call: Authorized,
+async fn explain(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Service(service): Service,
     Params(Address { address }): Params<Address>,
     Params(freshness): Params<Freshness>,
 ) -> Result<Json<Explanation>, Failure> {
     let key = parse_address(&address)?;
-    freshness.catch_up(&call).await?;
-    let snapshot = call.naming.snapshot(&call.context, &service)?;
+    freshness.catch_up(&admin.naming, &caller).await?;
+    let snapshot = admin.naming.snapshot(&caller, &service)?;
     let Some(instance) = snapshot.instances.iter().find(|instance| instance.key == key) else {
         let text = format!("service {service} has no instance {key}");
         return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text));
     };
-    let lease = call.naming.lease(&call.context, &service, &key)?;
-    let checks = failed_checks::of_instance(&call.operations, &call.naming, &snapshot, instance).await?;
+    let lease = admin.naming.lease(&caller, &service, &key)?;
+    let checks = failed_checks::of_instance(&admin.operations, &admin.naming, &snapshot, instance).await?;
     let why = why(&snapshot, instance, lease.as_ref(), &checks);
     let check = failed_checks::newest(&checks);
     Ok(Json(Explanation {
@@ -65,8 +90,12 @@ pub(crate) async fn explain(
 }
 
 /// Lists the instances at a host, in all namespaces.
-pub(crate) async fn find(call: Authorized, Params(Host { host }): Params<Host>) -> Result<Json<Found>, Failure> {
-    let found = at_host(&call.naming, &call.context, host.trim())?;
+async fn find(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(Host { host }): Params<Host>,
+) -> Result<Json<Found>, Failure> {
+    let found = at_host(&admin.naming, &caller, host.trim())?;
     let rows = found.iter().map(|(service, instance)| FoundInstance {
         namespace: service.namespace().to_string(),
         group: service.group().to_string(),
@@ -77,6 +106,6 @@ pub(crate) async fn find(call: Authorized, Params(Host { host }): Params<Host>) 
         instances: rows.collect(),
         cut: found.len() == FOUND_MAX,
         // Every member knows all instances, except those that a member without a connection to it has got since.
-        members: asked(&answering(&call.naming)),
+        members: asked(&answering(&admin.naming)),
     }))
 }

@@ -1,4 +1,6 @@
 //! The admin API: calls for operators and tools that are specific to muster.
+//!
+//! Each file has its routes and their handlers. `instance.rs` is a short example, and says how to add an endpoint.
 
 mod access;
 mod changes;
@@ -18,3 +20,4 @@ mod state;
 mod subscribers;
 
 pub use endpoints::apis;
+pub use state::Admin;

@@ -1,15 +1,18 @@
 //! `/v3/admin/muster/migration`: the link with Nacos.
 
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
 use hyper::StatusCode;
 use muster_admin_model::envelopes::{DONE, Done};
 use muster_admin_model::migration::{MigrationPlan, MigrationStatus, MovedClients, NacosSource, Side};
-use muster_auth::{Mode, Request};
-use muster_http::accounts::request;
+use muster_auth::{Auth, Mode, Request};
 use muster_http::code::Code;
-use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Endpoint, handler};
-use muster_http::extract::{Authorized, Json, Params, State};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Endpoint};
+use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
-use muster_link::{Error, Link};
+use muster_http::routes::Routes;
+use muster_link::Error;
 use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -19,34 +22,45 @@ use std::time::Duration;
 /// These requests wait for Nacos, or for clients.
 const WAIT: Duration = Duration::from_secs(120);
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
-    Endpoint::get("/v3/admin/muster/migration", ADMIN_READ, handler!(status))
-        .named("admin_migration", "Shows how far the migration from Nacos or Eureka is")
-        .fails_with(&[409])
-        .within(WAIT),
-    Endpoint::post("/v3/admin/muster/migration", ADMIN_WRITE, handler!(start))
-        .named(
-            "admin_migration_start",
-            "Links the cluster with Nacos, and copies its accounts",
+pub(crate) fn routes() -> Routes<Admin> {
+    Routes::new()
+        .route(
+            Endpoint::get("/v3/admin/muster/migration", ADMIN_READ, status)
+                .named("admin_migration", "Shows how far the migration from Nacos or Eureka is")
+                .fails_with(&[409])
+                .within(WAIT),
         )
-        .fails_with(&[409])
-        .within(WAIT),
-    Endpoint::post("/v3/admin/muster/migration/plan", ADMIN_WRITE, handler!(plan))
-        .named("admin_migration_plan", "Reads Nacos, and shows what a link would do")
-        .fails_with(&[409])
-        .within(WAIT),
-    Endpoint::post("/v3/admin/muster/migration/move", ADMIN_WRITE, handler!(move_clients))
-        .named(
-            "admin_migration_move",
-            "Makes gRPC clients connect again, and keeps their instances listed",
+        .route(
+            Endpoint::post("/v3/admin/muster/migration", ADMIN_WRITE, start)
+                .named(
+                    "admin_migration_start",
+                    "Links the cluster with Nacos, and copies its accounts",
+                )
+                .fails_with(&[409])
+                .within(WAIT),
         )
-        .fails_with(&[409])
-        .within(WAIT),
-    Endpoint::post("/v3/admin/muster/migration/finish", ADMIN_WRITE, handler!(finish))
-        .named("admin_migration_finish", "Removes the link with Nacos, and the copies")
-        .fails_with(&[409])
-        .within(WAIT),
-];
+        .route(
+            Endpoint::post("/v3/admin/muster/migration/plan", ADMIN_WRITE, plan)
+                .named("admin_migration_plan", "Reads Nacos, and shows what a link would do")
+                .fails_with(&[409])
+                .within(WAIT),
+        )
+        .route(
+            Endpoint::post("/v3/admin/muster/migration/move", ADMIN_WRITE, move_clients)
+                .named(
+                    "admin_migration_move",
+                    "Makes gRPC clients connect again, and keeps their instances listed",
+                )
+                .fails_with(&[409])
+                .within(WAIT),
+        )
+        .route(
+            Endpoint::post("/v3/admin/muster/migration/finish", ADMIN_WRITE, finish)
+                .named("admin_migration_finish", "Removes the link with Nacos, and the copies")
+                .fails_with(&[409])
+                .within(WAIT),
+        )
+}
 
 fn failure(error: Error) -> Failure {
     match error {
@@ -56,35 +70,35 @@ fn failure(error: Error) -> Failure {
 }
 
 /// Identifies who names a Nacos. The link sends it all configurations, so with access control that needs an administrator.
-async fn linking(call: &Authorized, action: &str) -> Result<Request, Failure> {
-    let (request, auth) = (request(call).await?, call.auth()?);
+async fn linking(auth: &Auth, caller: &Caller, action: &str) -> Result<Request, Failure> {
+    let request = caller.account_request(auth).await?;
     if auth.mode() == Mode::Enforced {
         auth.check_admin(&request, action)?;
     }
     Ok(request)
 }
 
-async fn status(State(link): State<Arc<Link>>) -> Result<Json<MigrationStatus>, Failure> {
-    link.status().await.map(Json).map_err(failure)
+async fn status(State(admin): State<Arc<Admin>>) -> Result<Json<MigrationStatus>, Failure> {
+    admin.link.status().await.map(Json).map_err(failure)
 }
 
 async fn plan(
-    call: Authorized,
-    State(link): State<Arc<Link>>,
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Params(source): Params<NacosSource>,
 ) -> Result<Json<MigrationPlan>, Failure> {
-    let request = linking(&call, "plan migration").await?;
-    link.plan(source, &request).await.map(Json).map_err(failure)
+    let request = linking(&admin.auth, &caller, "plan migration").await?;
+    admin.link.plan(source, &request).await.map(Json).map_err(failure)
 }
 
 async fn start(
-    call: Authorized,
-    State(link): State<Arc<Link>>,
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Params(source): Params<NacosSource>,
 ) -> Result<Json<MigrationPlan>, Failure> {
-    let request = linking(&call, "start migration").await?;
-    let mut change = call.naming.audit(&call.context, "start migration", "");
-    let plan = link.start(source, &request).await.map_err(failure)?;
+    let request = linking(&admin.auth, &caller, "start migration").await?;
+    let mut change = admin.naming.audit(&caller, "start migration", "");
+    let plan = admin.link.start(source, &request).await.map_err(failure)?;
     change.done();
     Ok(Json(plan))
 }
@@ -98,17 +112,15 @@ struct Move {
 }
 
 async fn move_clients(
-    call: Authorized,
-    State(link): State<Arc<Link>>,
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Params(Move { to, clients }): Params<Move>,
 ) -> Result<Json<MovedClients>, Failure> {
     let ids: Vec<_> = clients.split(',').map(str::to_owned).collect();
-    let mut change = call.naming.audit(
-        &call.context,
-        "move clients",
-        format!("{} to {}", ids.len(), to.as_str()),
-    );
-    let moved = link.move_clients(to, ids).await.map_err(failure)?;
+    let mut change = admin
+        .naming
+        .audit(&caller, "move clients", format!("{} to {}", ids.len(), to.as_str()));
+    let moved = admin.link.move_clients(to, ids).await.map_err(failure)?;
     change.done();
     Ok(Json(moved))
 }
@@ -121,12 +133,12 @@ struct Finish {
 }
 
 async fn finish(
-    call: Authorized,
-    State(link): State<Arc<Link>>,
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Params(Finish { force }): Params<Finish>,
 ) -> Result<Json<Done>, Failure> {
-    let mut change = call.naming.audit(&call.context, "finish migration", "");
-    link.finish(force).await.map_err(failure)?;
+    let mut change = admin.naming.audit(&caller, "finish migration", "");
+    admin.link.finish(force).await.map_err(failure)?;
     change.done();
     Ok(Json(DONE))
 }

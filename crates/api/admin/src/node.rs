@@ -5,15 +5,15 @@ use hyper::http::request::Parts;
 use hyper::{Method, StatusCode};
 use muster_admin_model::answers::Readiness;
 use muster_http::reply::Reply;
-use muster_http::state::AppState;
+use muster_http::stage::Stage;
 use prometheus::TextEncoder;
 use serde_json::json;
 
-pub(crate) fn live(_: &AppState, _: &HeaderMap) -> Reply {
+pub(crate) fn live(_: &Stage, _: &HeaderMap) -> Reply {
     Reply::json(&json!({ "status": "UP" }))
 }
 
-pub(crate) fn ready(state: &AppState, _: &HeaderMap) -> Reply {
+pub(crate) fn ready(state: &Stage, _: &HeaderMap) -> Reply {
     let readiness = state.readiness();
     let status = if readiness.ready {
         StatusCode::OK
@@ -31,7 +31,7 @@ pub(crate) fn ready(state: &AppState, _: &HeaderMap) -> Reply {
 }
 
 /// The health of the node in the form of Spring Boot.
-pub(crate) fn actuator_health(state: &AppState, _: &HeaderMap) -> Reply {
+pub(crate) fn actuator_health(state: &Stage, _: &HeaderMap) -> Reply {
     let (status, text) = match state.readiness().ready {
         true => (StatusCode::OK, "UP"),
         false => (StatusCode::SERVICE_UNAVAILABLE, "OUT_OF_SERVICE"),
@@ -40,7 +40,7 @@ pub(crate) fn actuator_health(state: &AppState, _: &HeaderMap) -> Reply {
 }
 
 /// Answers the paths at which wait scripts and probes ask Eureka's and Nacos's servers. The console leads browsers on from the start page.
-pub(crate) fn replaced_paths(head: &Parts, state: &AppState) -> Option<Reply> {
+pub(crate) fn replaced_paths(head: &Parts, state: &Stage) -> Option<Reply> {
     if head.method != Method::GET && head.method != Method::HEAD {
         return None;
     }
@@ -56,7 +56,7 @@ pub(crate) fn replaced_paths(head: &Parts, state: &AppState) -> Option<Reply> {
     }
 }
 
-pub(crate) fn metrics(_: &AppState, _: &HeaderMap) -> Reply {
+pub(crate) fn metrics(_: &Stage, _: &HeaderMap) -> Reply {
     match TextEncoder::new().encode_to_string(&prometheus::gather()) {
         Ok(text) => Reply::prometheus(text),
         Err(error) => {
@@ -66,6 +66,6 @@ pub(crate) fn metrics(_: &AppState, _: &HeaderMap) -> Reply {
     }
 }
 
-pub(crate) fn document(state: &AppState, headers: &HeaderMap) -> Reply {
+pub(crate) fn document(state: &Stage, headers: &HeaderMap) -> Reply {
     state.document().reply(headers)
 }

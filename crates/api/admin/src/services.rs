@@ -1,14 +1,19 @@
 //! Services and their instances, with their real health, which the protection threshold hides from clients.
 
 use crate::extract::{Freshness, Scope, Service};
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
 use hyper::StatusCode;
 use muster_admin_model::answers::{
     self, ClusterDetail, EditedDetail, InstanceDetail, RegisteredDetail, ServiceDetail, ServicePage, ServiceSummary,
 };
 use muster_admin_model::envelopes::Instances;
 use muster_http::code::Code;
-use muster_http::extract::{Authorized, Json, Params};
+use muster_http::endpoint::{Endpoint, READ};
+use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
+use muster_http::routes::Routes;
 use muster_model::{Edited, Instance, Kind, Metadata, NamespaceId, ServiceKey, ServiceSnapshot};
 use muster_naming::ServiceFilter;
 use muster_wire::{Checker, Protection, Refusal};
@@ -16,12 +21,32 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub(crate) fn routes() -> Routes<Admin> {
+    Routes::new()
+        .route(
+            Endpoint::get("/v3/admin/muster/services", READ, list)
+                .named("admin_services", "Lists services with counts")
+                .fails_with(&[504]),
+        )
+        .route(
+            Endpoint::get("/v3/admin/muster/service", READ, detail)
+                .named("admin_service", "Shows a service with its clusters and instances")
+                .fails_with(&[404, 504]),
+        )
+        .route(
+            Endpoint::get("/v3/admin/muster/instances", READ, instances)
+                .named("admin_instances", "Lists all instances of a service")
+                .fails_with(&[504]),
+        )
+}
 
 const PAGE_SIZE_MAX: i32 = 1_000;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(default, rename_all = "camelCase")]
-pub(crate) struct Page {
+struct Page {
     /// number of the page, from 1
     page_no: i32,
     /// rows of a page, 1000 at most
@@ -41,8 +66,9 @@ impl Default for Page {
     }
 }
 
-pub(crate) async fn list(
-    call: Authorized,
+async fn list(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Scope { namespace, group }: Scope,
     Params(wanted): Params<Page>,
     Params(freshness): Params<Freshness>,
@@ -51,15 +77,15 @@ pub(crate) async fn list(
     let filter = ServiceFilter { namespace, group };
     let page = wanted.page_no.max(1) as usize;
     let size = wanted.page_size.clamp(1, PAGE_SIZE_MAX) as usize;
-    freshness.catch_up(&call).await?;
+    freshness.catch_up(&admin.naming, &caller).await?;
     let read = || match &after {
-        None => call
+        None => admin
             .naming
-            .services(&call.context, &filter, (page - 1).saturating_mul(size), size),
-        Some(after) => call.naming.services_after(&call.context, &filter, after, size),
+            .services(&caller, &filter, (page - 1).saturating_mul(size), size),
+        Some(after) => admin.naming.services_after(&caller, &filter, after, size),
     };
-    let found = call.state.listings.in_turn(call.peer.ip(), read).await??;
-    let snapshots = call.snapshots(&found.services)?;
+    let found = admin.server.listings.in_turn(caller.source, read).await??;
+    let snapshots = admin.naming.snapshots(&caller, &found.services)?;
     Ok(Json(ServicePage {
         namespace: filter.namespace.to_string(),
         total: found.total as u64,
@@ -118,13 +144,14 @@ fn widened(value: f32) -> f64 {
     value.to_string().parse().unwrap_or_else(|_| f64::from(value))
 }
 
-pub(crate) async fn detail(
-    call: Authorized,
+async fn detail(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Service(key): Service,
     Params(freshness): Params<Freshness>,
 ) -> Result<Json<ServiceDetail>, Failure> {
-    freshness.catch_up(&call).await?;
-    let snapshot = call.naming.snapshot(&call.context, &key)?;
+    freshness.catch_up(&admin.naming, &caller).await?;
+    let snapshot = admin.naming.snapshot(&caller, &key)?;
     if !snapshot.exists {
         let text = format!("service {key} not found");
         return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ServiceNotFound, text));
@@ -147,17 +174,18 @@ pub(crate) async fn detail(
         metadata: pairs(&snapshot.settings.metadata),
         clusters: clusters.collect(),
         instances: instance_rows(&snapshot),
-        subscribers: call.naming.push().reach(&key, 0).subscribers as u64,
+        subscribers: admin.naming.push().reach(&key, 0).subscribers as u64,
     }))
 }
 
-pub(crate) async fn instances(
-    call: Authorized,
+async fn instances(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Service(key): Service,
     Params(freshness): Params<Freshness>,
 ) -> Result<Json<Instances>, Failure> {
-    freshness.catch_up(&call).await?;
-    let instances = instance_rows(&*call.naming.snapshot(&call.context, &key)?);
+    freshness.catch_up(&admin.naming, &caller).await?;
+    let instances = instance_rows(&*admin.naming.snapshot(&caller, &key)?);
     Ok(Json(Instances { instances }))
 }
 

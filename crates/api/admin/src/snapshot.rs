@@ -4,14 +4,18 @@
 //! this is only for administrators, in every mode of access control. The permission for `cluster` is not enough.
 
 use crate::extract::Freshness;
-use crate::state::AdminState;
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
+use bytes::Bytes;
 use hyper::StatusCode;
 use muster_admin_model::answers::Restored;
-use muster_http::accounts::admin_only;
 use muster_http::code::Code;
-use muster_http::extract::{Authorized, Json, Params, State};
+use muster_http::endpoint::{ADMIN_WRITE, Answer, BodyKind, Endpoint};
+use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
+use muster_http::routes::Routes;
 use muster_naming::{Error, SavedState, Summary};
 use muster_wire::Refusal;
 use schemars::JsonSchema;
@@ -20,15 +24,38 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 
+pub(crate) fn routes() -> Routes<Admin> {
+    Routes::new()
+        .route(
+            Endpoint::get("/v3/admin/muster/snapshot", ADMIN_WRITE, save)
+                .named(
+                    "admin_snapshot_save",
+                    "Returns a snapshot of the replicated state, with users and passwords",
+                )
+                .answers(Answer::Binary)
+                .fails_with(&[403, 504]),
+        )
+        .route(
+            Endpoint::post("/v3/admin/muster/snapshot", ADMIN_WRITE, restore)
+                .named(
+                    "admin_snapshot_restore",
+                    "Writes the snapshot in the body into the cluster",
+                )
+                .reads(BodyKind::LongBytes)
+                .fails_with(&[403, 409, 504])
+                .within(RESTORE_WAIT),
+        )
+}
+
 #[derive(Deserialize, JsonSchema)]
-pub(crate) struct Restore {
+struct Restore {
     /// also if the cluster has services; those of the same name are replaced
     #[serde(default)]
     overwrite: bool,
 }
 
 /// Some 40,000 writes per second reach a majority. This is enough for ten million.
-pub(crate) const RESTORE_WAIT: Duration = Duration::from_secs(300);
+const RESTORE_WAIT: Duration = Duration::from_secs(300);
 
 /// How long a request waits for the snapshot of another one.
 const TURN_WAIT: Duration = Duration::from_secs(2);
@@ -45,27 +72,28 @@ impl AsRef<[u8]> for Sending {
     }
 }
 
-pub(crate) async fn save(
-    call: Authorized,
-    State(admin): State<Arc<AdminState>>,
+async fn save(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+
     Params(freshness): Params<Freshness>,
 ) -> Result<Reply, Failure> {
-    let (newest, mut context) = (freshness.is_strong(), call.context.clone());
-    let saved = call.naming.saved_state(&context, newest).await?;
+    let (newest, mut context) = (freshness.is_strong(), caller.context.clone());
+    let saved = admin.naming.saved_state(&context, newest).await?;
     if saved.has_accounts() {
-        context.caller = admin_only(&call, "save snapshot").await?;
+        context.caller = caller.admin_only(&admin.auth, "save snapshot").await?;
     }
     let turn = turn(&admin).await?;
-    let mut change = call.naming.audit(&context, "save snapshot", "");
+    let mut change = admin.naming.audit(&context, "save snapshot", "");
     let written = muster_runtime::background(move || saved.write()).await;
     let bytes = written
         .map_err(|error| Error::Internal(error.to_string()))?
         .map_err(|error| Error::Internal(format!("cannot write the snapshot: {error}")))?;
     change.done();
-    Ok(Reply::binary(bytes::Bytes::from_owner(Sending { bytes, _turn: turn })))
+    Ok(Reply::binary(Bytes::from_owner(Sending { bytes, _turn: turn })))
 }
 
-async fn turn(admin: &AdminState) -> Result<OwnedSemaphorePermit, Failure> {
+async fn turn(admin: &Admin) -> Result<OwnedSemaphorePermit, Failure> {
     let turn = tokio::time::timeout(TURN_WAIT, admin.snapshot_turn.clone().acquire_owned()).await;
     let text = "another snapshot is being saved or restored; try again later";
     let busy = || Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text);
@@ -73,28 +101,29 @@ async fn turn(admin: &AdminState) -> Result<OwnedSemaphorePermit, Failure> {
 }
 
 /// Writes the snapshot in the body into the cluster. Returns what it contains.
-pub(crate) async fn restore(
-    call: Authorized,
-    State(admin): State<Arc<AdminState>>,
+async fn restore(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+
     Params(Restore { overwrite }): Params<Restore>,
+    body: Bytes,
 ) -> Result<Json<Restored>, Failure> {
-    let mut context = call.context.clone();
+    let mut context = caller.context.clone();
     // Before the body is read: a small one can need much memory.
-    let has_accounts = call.naming.saved_state(&context, false).await?.has_accounts();
+    let has_accounts = admin.naming.saved_state(&context, false).await?.has_accounts();
     if has_accounts {
-        context.caller = admin_only(&call, "restore snapshot").await?;
+        context.caller = caller.admin_only(&admin.auth, "restore snapshot").await?;
     }
     let _turn = turn(&admin).await?;
-    let body = bytes::Bytes::clone(&call.body);
     let read = muster_runtime::background(move || SavedState::read(&body)).await;
     let saved = read
         .map_err(|error| Error::Internal(error.to_string()))?
         .map_err(|error| Refusal::Text(format!("the body is no usable snapshot: {error}")))?;
     if !has_accounts && saved.has_accounts() {
-        context.caller = admin_only(&call, "restore snapshot").await?;
+        context.caller = caller.admin_only(&admin.auth, "restore snapshot").await?;
     }
-    let mut change = call.naming.audit(&context, "restore snapshot", "");
-    call.naming.restore_state(&context, &saved, overwrite).await?;
+    let mut change = admin.naming.audit(&context, "restore snapshot", "");
+    admin.naming.restore_state(&context, &saved, overwrite).await?;
     change.done();
     tracing::warn!(by = %context.caller.principal, "a snapshot was restored into the cluster");
     Ok(Json(summary(saved.summary())))

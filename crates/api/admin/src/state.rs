@@ -1,24 +1,50 @@
 //! What the handlers of the admin API share.
 
-use muster_runtime::{Quota, SourceShare};
+use muster_auth::Auth;
+use muster_config::Store;
+use muster_http::stage::ServerState;
+use muster_link::Link;
+use muster_naming::Naming;
+use muster_operations::Operations;
+use muster_runtime::Quota;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
 /// The most streams of events. Each has a connection of its own.
 const EVENT_STREAMS_MAX: usize = 64;
 
-pub(crate) struct AdminState {
+/// The state of the admin API. A handler takes it as `State<Arc<Admin>>`.
+pub struct Admin {
+    pub(crate) server: Arc<ServerState>,
+    pub(crate) naming: Naming,
+    pub(crate) configs: Store,
+    pub(crate) auth: Auth,
+    pub(crate) operations: Arc<Operations>,
+    pub(crate) link: Arc<Link>,
     /// Limits the streams of events.
     pub(crate) event_streams: Arc<Quota>,
     /// Held while a snapshot of the replicated state is in memory.
     pub(crate) snapshot_turn: Arc<Semaphore>,
 }
 
-impl AdminState {
-    pub(crate) fn new(share: &SourceShare) -> Self {
+impl Admin {
+    pub fn new(
+        server: Arc<ServerState>,
+        naming: Naming,
+        configs: Store,
+        auth: Auth,
+        operations: Arc<Operations>,
+        link: Arc<Link>,
+    ) -> Self {
         Self {
-            event_streams: Quota::new(EVENT_STREAMS_MAX, share),
+            event_streams: Quota::new(EVENT_STREAMS_MAX, &server.config.source_share),
             snapshot_turn: Arc::new(Semaphore::new(1)),
+            server,
+            naming,
+            configs,
+            auth,
+            operations,
+            link,
         }
     }
 }

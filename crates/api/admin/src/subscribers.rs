@@ -1,10 +1,14 @@
 //! The subscribers of a service on all members, and which list each of them has.
 
 use crate::extract::Service;
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
 use muster_admin_model::envelopes::Subscribers;
-use muster_http::endpoint::{READ, WRITE};
-use muster_http::extract::{Authorized, Json, Params};
+use muster_http::endpoint::{Endpoint, READ, WRITE};
+use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
+use muster_http::routes::Routes;
 use muster_model::{MemberId, Resource};
 use muster_operations::drain_reports;
 use muster_operations::selection::parse_addresses;
@@ -13,32 +17,41 @@ use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub(crate) fn routes() -> Routes<Admin> {
+    Routes::new().route(Endpoint::get("/v3/admin/muster/subscribers", READ, list).named(
+        "admin_subscribers",
+        "Lists the subscribers of a service on all members, and what they have received",
+    ))
+}
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Filter {
+struct Filter {
     /// host:port of instances, separated by commas: whether members still show one of them to clients
     addresses: Option<String>,
     /// member:milliseconds, separated by commas: only count the subscribers that wait for a list from this time on
     waiting_since: Option<String>,
 }
 
-pub(crate) async fn list(
-    call: Authorized,
+async fn list(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Service(service): Service,
     Params(filter): Params<Filter>,
 ) -> Result<Json<Subscribers>, Failure> {
     let addresses = filter.addresses.as_deref().map(parse_addresses).transpose()?;
     let since_ms = filter.waiting_since.as_deref().map(parse_since).transpose()?;
-    let is_allowed = |access| call.context.caller.allows(access, Resource::Service(&service));
+    let is_allowed = |access| caller.context.caller.allows(access, Resource::Service(&service));
     // Whoever registers instances must learn when it may stop them.
     let only_writes = is_allowed(WRITE) && !is_allowed(READ);
     if !only_writes {
-        call.naming.check_read(&call.context, Resource::Service(&service))?;
+        admin.naming.check_read(&caller, Resource::Service(&service))?;
     }
     let addresses = addresses.into_iter().flatten().map(|address| address.to_string());
     let query = Query::exactly(&service, addresses.collect());
-    let mut told = by_member(&call.operations, &call.naming, &query, since_ms.as_ref()).await?;
+    let mut told = by_member(&admin.operations, &admin.naming, &query, since_ms.as_ref()).await?;
     if only_writes {
         let of_members = told.values_mut().flatten();
         of_members.for_each(|told| told.subscribers.values_mut().for_each(leave_out_details));

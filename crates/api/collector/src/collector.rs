@@ -13,7 +13,7 @@ use muster_runtime::SourceShare;
 use muster_transport::{HandlerError, Route, Transport};
 use prost::Message;
 use std::net::IpAddr;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Instant;
 
 /// The most that a member gets in one answer. The outlines of all spans in the default memory fit.
@@ -48,7 +48,6 @@ pub struct Collector {
     pub(crate) worker: Worker<Kept>,
     /// One reader at a time, because the answers of all members can be long.
     pub(crate) readers: Turns,
-    pub(crate) peers: OnceLock<Arc<dyn Transport>>,
 }
 
 /// What the worker owns.
@@ -65,7 +64,6 @@ impl Collector {
             tag_keys: config.tag_keys.clone(),
             readers: Turns::new(&config.source_share),
             worker: Worker::start(move || Kept::load(config)),
-            peers: OnceLock::new(),
         }
     }
 
@@ -84,10 +82,10 @@ impl Collector {
     }
 }
 
-/// Answers the other members, and lets `collector` ask them. A node without a collector tells them that it has no spans, so that they
+/// Answers the other members. A node without a collector tells them that it has no spans, so that they
 /// can tell it from a node that does not answer.
 pub fn join(collector: Option<&Arc<Collector>>, transport: &Arc<dyn Transport>) {
-    // Weak, because the collector owns the transport, which owns the handler.
+    // Weak, so that the collector ends with its last user, and not with the transport.
     let weak = collector.map(Arc::downgrade);
     let respond = move |_, body: Bytes| {
         let collector = weak.as_ref().map(|weak| weak.upgrade().ok_or(HandlerError::NotReady));
@@ -99,9 +97,6 @@ pub fn join(collector: Option<&Arc<Collector>>, transport: &Arc<dyn Transport>) 
         }
     };
     transport.serve(Route::Traces, Arc::new(respond));
-    if let Some(collector) = collector {
-        let _ = collector.peers.set(transport.clone());
-    }
 }
 
 impl Kept {

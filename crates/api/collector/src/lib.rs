@@ -39,7 +39,7 @@ pub use dependencies::Link;
 pub use formats::{BODY_BYTES_MAX, Batch, Compression, Error, Format, Sent};
 pub use grpc::{GrpcConfig, GrpcPort};
 pub use journal::JournalConfig;
-pub use reader::{Missing, READ_WITHIN, Reader};
+pub use reader::{Missing, READ_WITHIN, Reader, Traces};
 pub use search::{Condition, Search, TooManyConditions, Window};
 pub use statistics::{Figures, Statistics};
 pub use trace::{Trace, has_failed, local_name, remote_name};

@@ -12,17 +12,19 @@ use crate::trace::{Trace, grouped, is_same, started_us};
 use crate::worker::{Busy, Queue};
 use bytes::Bytes;
 use futures_util::future::join_all;
-use muster_http::call::Call;
+use muster_http::stage::ServerState;
 use muster_model::MemberId;
+use muster_naming::Naming;
 use muster_net::turns::Turn;
 use muster_operations::ask_members::answering;
 use muster_telemetry::TraceId;
 use muster_telemetry::zipkin::Span;
-use muster_transport::{Error, Route};
+use muster_transport::{Error, Route, Transport};
 use prost::Message;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -51,9 +53,18 @@ impl fmt::Display for Missing {
     }
 }
 
+/// The traces of the whole cluster: the state of the collector's APIs.
+pub struct Traces {
+    pub collector: Arc<Collector>,
+    pub server: Arc<ServerState>,
+    pub naming: Naming,
+    pub transport: Arc<dyn Transport>,
+}
+
 /// Reads the traces of the whole cluster for one request. Each method fails with [`Busy`] if this node has no time for it.
 pub struct Reader<'c> {
     collector: &'c Collector,
+    transport: &'c dyn Transport,
     /// The other members that have answered so far.
     members: Vec<MemberId>,
     missing: BTreeMap<MemberId, Missing>,
@@ -62,11 +73,13 @@ pub struct Reader<'c> {
 
 impl<'c> Reader<'c> {
     /// Waits until the reader before it is dropped.
-    pub async fn new(collector: &'c Collector, call: &Call<'_>) -> Result<Self, Busy> {
-        let turn = collector.readers.take(call.peer.ip()).await.map_err(|_| Busy)?;
-        let (alive, silent): (Vec<_>, Vec<_>) = answering(&call.naming).into_iter().partition(|(_, it)| it.is_ok());
+    pub async fn new(traces: &'c Traces, source: IpAddr) -> Result<Self, Busy> {
+        let collector = &*traces.collector;
+        let turn = collector.readers.take(source).await.map_err(|_| Busy)?;
+        let (alive, silent): (Vec<_>, Vec<_>) = answering(&traces.naming).into_iter().partition(|(_, it)| it.is_ok());
         Ok(Self {
             collector,
+            transport: &*traces.transport,
             members: alive.into_iter().map(|(id, _)| id).collect(),
             missing: silent.into_iter().map(|(id, _)| (id, Missing::NoAnswer)).collect(),
             _turn: turn,
@@ -159,16 +172,10 @@ impl<'c> Reader<'c> {
         let question = Question {
             about: Some(about.clone()),
         };
-        let (question, peers) = (Bytes::from(question.encode_to_vec()), self.collector.peers.get());
-        let calls = self.members.iter().map(|id| {
-            let call = peers.map(|peers| peers.call(*id, Route::Traces, question.clone(), MEMBER_WAIT));
-            let id = *id;
-            async move {
-                match call {
-                    Some(call) => (id, call.await.map_err(|error| reason(&error))),
-                    None => (id, Err(Missing::NoAnswer)),
-                }
-            }
+        let question = Bytes::from(question.encode_to_vec());
+        let calls = self.members.iter().map(|&id| {
+            let call = self.transport.call(id, Route::Traces, question.clone(), MEMBER_WAIT);
+            async move { (id, call.await.map_err(|error| reason(&error))) }
         });
         let told = join_all(calls.collect::<Vec<_>>()).await;
         let joining = move |kept: &mut Kept| {

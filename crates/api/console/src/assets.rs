@@ -1,16 +1,17 @@
 //! The style sheet and the scripts. They are compressed once, and their paths contain a hash, so that browsers can keep them.
 
+use crate::request::state::Console;
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use hyper::header::{self, HeaderMap, HeaderValue};
-use muster_http::endpoint::Handler::Always;
+use muster_http::call::Handler::{self, Always};
 use muster_http::endpoint::{Endpoint, PUBLIC};
 use muster_http::reply::Reply;
 use std::io::Write;
 use std::sync::LazyLock;
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
+pub(crate) static ENDPOINTS: &[Endpoint<Handler<Console>>] = &[
     Endpoint::get(STYLE_PATH, PUBLIC, Always(|_, headers| asset(&STYLE, headers)))
         .named("ui_style", "Returns the style sheet"),
     Endpoint::get(SCRIPT_PATH, PUBLIC, Always(|_, headers| asset(&SCRIPT, headers)))

@@ -27,42 +27,45 @@ mod session;
 mod switches;
 mod traces;
 
-use muster_collector::Collector;
+use axum::extract::Request;
+use axum::middleware::{Next, from_fn_with_state};
 use muster_http::api::{Api, Login};
-use muster_http::endpoint::Endpoint;
-use muster_link::Link;
-use request::state::State;
-use request::{failure, visit};
-use std::sync::{Arc, LazyLock};
+use muster_http::extract::outcome;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_http::routes::Routes;
+use request::failure;
+use request::visit::{self, Visit};
+use std::sync::Arc;
 
-pub use request::state::RegisteredBy;
+pub use request::state::{Console, RegisteredBy, ServiceLists};
 
-static ENDPOINTS: LazyLock<Vec<Endpoint>> = LazyLock::new(|| {
-    [
-        services::routes::ENDPOINTS,
-        connect::routes::ENDPOINTS,
-        service::routes::ENDPOINTS,
-        namespaces::routes::ENDPOINTS,
-        instances::routes::ENDPOINTS,
-        changes::routes::ENDPOINTS,
-        configs::routes::ENDPOINTS,
-        map::routes::ENDPOINTS,
-        traces::routes::ENDPOINTS,
-        nodes::routes::ENDPOINTS,
-        migration::routes::ENDPOINTS,
-        switches::routes::ENDPOINTS,
-        access::routes::ENDPOINTS,
-        session::routes::ENDPOINTS,
-        assets::ENDPOINTS,
-    ]
-    .concat()
-});
-
-/// The pages of the console. Those about traces need a `collector`.
-pub fn api(collector: Option<Arc<Collector>>, registered_by: RegisteredBy, link: Arc<Link>) -> Api {
-    Api::new(&ENDPOINTS, failure::DIALECT, Login::Session)
-        .with_state(Arc::new(State::new(collector, registered_by, link)))
+/// The pages of the console. `state` is `None` while the node starts.
+pub fn api(state: Option<&Arc<Console>>) -> Api {
+    let routes = Routes::new()
+        .merge(services::routes::routes())
+        .merge(connect::routes::routes())
+        .merge(service::routes::routes())
+        .merge(namespaces::routes::routes())
+        .merge(instances::routes::routes())
+        .merge(changes::routes::routes())
+        .merge(configs::routes::routes())
+        .merge(map::routes::routes())
+        .merge(traces::routes::routes())
+        .merge(nodes::routes::routes())
+        .merge(migration::routes::routes())
+        .merge(switches::routes::routes())
+        .merge(access::routes::routes())
+        .merge(session::routes::routes())
+        .table(assets::ENDPOINTS)
+        .layer(|console| from_fn_with_state(console.clone(), finish));
+    Api::new(routes, state, failure::DIALECT, Login::Session)
         .claims(&["/ui"])
-        .finishes(|call, handled| Ok(visit::packed(&call.headers, failure::shown(call, handled)?)))
         .fallback(session::welcome::welcome)
+}
+
+/// Shows the failure of a handler as a page, and compresses the page.
+async fn finish(visit: Visit, request: Request, next: Next) -> Result<Reply, Failure> {
+    let handled = outcome(next.run(request).await).await;
+    Ok(visit::packed(&visit.headers, failure::shown(&visit, handled)?))
 }

@@ -9,12 +9,13 @@ use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use muster_consensus::ProposeError;
 use muster_http::api::{Api, Login};
-use muster_http::call::Call;
-use muster_http::dialect::{Asked, Dialect, FailureBody};
-use muster_http::endpoint::Handler::{NotOffered, Sync};
-use muster_http::endpoint::{ADMIN_READ, BodyKind, Endpoint, READ, WRITE, future};
+use muster_http::call::Handler::{self, NotOffered, Sync};
+use muster_http::call::{self, future};
+use muster_http::dialect::{Dialect, FailureBody, RequestHead};
+use muster_http::endpoint::{ADMIN_READ, BodyKind, Endpoint, READ, WRITE};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
+use muster_http::routes::Routes;
 use muster_naming::Error;
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -26,25 +27,27 @@ const NO_SERVERS: &str = "this node does not replicate with Eureka servers: the 
 const NO_SCALING_GROUPS: &str = "muster does not know Amazon's scaling groups";
 
 /// Eureka's API. It loads the registry at the first request.
-pub fn api(loaded: Arc<Loaded>) -> Api {
-    Api::new(ENDPOINTS, DIALECT, Login::Basic)
+pub fn api(state: Option<&Arc<Loaded>>) -> Api {
+    let routes = Routes::from(ENDPOINTS).prepares(|loaded| {
+        Box::pin(async move {
+            loaded.load().await;
+        })
+    });
+    Api::new(routes, state, DIALECT, Login::Basic)
         .at_root()
         .needs_serving()
         .claims(&[ROOT])
         .rewrites(plain_path)
-        .with_state(loaded.clone())
-        .prepares(move |state| {
-            let loaded = loaded.clone();
-            Box::pin(async move { loaded.load(state).await.map(drop) })
-        })
 }
 
-static ENDPOINTS: &[Endpoint] = &[
+type Call<'a> = call::Call<'a, Loaded>;
+
+static ENDPOINTS: &[Endpoint<Handler<Loaded>>] = &[
     Endpoint::get("/eureka/apps", READ, future!(applications)).named("eureka_apps", "Lists all applications"),
     Endpoint::get("/eureka/apps/delta", READ, future!(changes)).named("eureka_delta", "Lists what has changed"),
     Endpoint::get("/eureka/apps/{app}", READ, Sync(application))
         .named("eureka_app", "Shows an application")
-        .lists_many(),
+        .expensive(),
     Endpoint::post("/eureka/apps/{app}", WRITE, future!(register))
         .named("eureka_register", "Registers an instance")
         .reads(BodyKind::Bytes),
@@ -62,25 +65,25 @@ static ENDPOINTS: &[Endpoint] = &[
         .named("eureka_metadata", "Adds metadata"),
     Endpoint::get("/eureka/instances/{id}", READ, Sync(instance_anywhere))
         .named("eureka_instance_by_id", "Shows an instance of any application")
-        .lists_many(),
+        .expensive(),
     Endpoint::get("/eureka/vips/{vip}", READ, Sync(virtual_host))
         .named("eureka_vip", "Lists the instances of a virtual host")
-        .lists_many(),
+        .expensive(),
     Endpoint::get("/eureka/svips/{vip}", READ, Sync(secure_virtual_host))
         .named("eureka_svip", "Lists the instances of a virtual host with TLS")
-        .lists_many(),
+        .expensive(),
     Endpoint::get("/eureka/status", ADMIN_READ, Sync(server_status))
         .named("eureka_status", "Shows this node and the other members"),
     Endpoint::get("/eureka/serverinfo/statusoverrides", READ, Sync(overrides))
         .named("eureka_overrides", "Lists each status that an operator has set")
-        .lists_many(),
+        .expensive(),
     Endpoint::get("/eureka", READ, Sync(page))
         .also_at(&["/eureka/lastn"])
         .named(
             "eureka_page",
             "Shows members, applications and the last changes in a browser",
         )
-        .lists_many(),
+        .expensive(),
     Endpoint::put("/eureka/asg/{asg}/status", WRITE, NotOffered(NO_SCALING_GROUPS)).named("eureka_asg", ""),
     Endpoint::post("/eureka/peerreplication/batch", WRITE, future!(replicate))
         .named("eureka_peers", "Takes over what clients of Eureka servers have done")
@@ -124,7 +127,7 @@ fn status(failure: &Failure) -> StatusCode {
 }
 
 /// Browsers then ask for a user and a password. Clients have them in the address of the server.
-fn deny(_: &str, _: &Asked<'_>) -> Reply {
+fn deny(_: &str, _: &RequestHead<'_>) -> Reply {
     let basic = HeaderValue::from_static("Basic realm=\"muster\"");
     Reply::empty(StatusCode::UNAUTHORIZED).with_header(header::WWW_AUTHENTICATE, basic)
 }
@@ -178,7 +181,7 @@ fn eureka<'c>(call: &'c Call<'_>) -> Result<(&'c Eureka, Request<'c>), Failure> 
         return Err(Failure::Reply(Box::new(reply)));
     }
     let request = Request {
-        naming: &call.naming,
+        naming: call.naming,
         context: &call.context,
         form: &call.form,
         format: Format::of(
@@ -187,7 +190,7 @@ fn eureka<'c>(call: &'c Call<'_>) -> Result<(&'c Eureka, Request<'c>), Failure> 
             call.header("accept-encoding"),
         ),
     };
-    let eureka = call.api_state::<Loaded>().get().ok_or_else(|| call.state.starting())?;
+    let eureka = call.api.get().expect("the routes load it first");
     Ok((eureka, request))
 }
 
@@ -197,8 +200,8 @@ fn sent_body<'c>(call: &'c Call<'_>) -> SentBody<'c> {
         is_gzip: call
             .header("content-encoding")
             .is_some_and(|encoding| encoding.contains("gzip")),
-        bytes: &call.body,
-        bytes_max: call.state.config.body_bytes_max,
+        bytes: call.body,
+        bytes_max: call.server.config.body_bytes_max,
     }
 }
 
@@ -253,7 +256,7 @@ async fn list(call: &Call<'_>, list: List) -> Result<Reply, Failure> {
     if let Some(written) = eureka.written(&request, list).transpose() {
         return reply(written);
     }
-    let (listings, source) = (&call.state.listings, call.peer.ip());
+    let (listings, source) = (&call.server.listings, call.peer.ip());
     let write = || eureka.write(&request, list, version, |body| listings.count(source, body).ok());
     reply(listings.in_turn(source, write).await?)
 }
@@ -262,7 +265,7 @@ async fn register(call: &Call<'_>) -> Result<Reply, Failure> {
     let (eureka, request) = eureka(call)?;
     reply(
         eureka
-            .register(&request, &sent_body(call), call.state.clock.wall_ms())
+            .register(&request, &sent_body(call), call.server.clock.wall_ms())
             .await,
     )
 }
@@ -274,11 +277,11 @@ async fn replicate(call: &Call<'_>) -> Result<Reply, Failure> {
     }
     let sent = SentBody {
         // The memory of a decompressed body is counted only after it was allocated, so one body may not use all of the limit.
-        bytes_max: call.state.config.request_bytes_max / 4,
+        bytes_max: call.server.config.request_bytes_max / 4,
         ..sent_body(call)
     };
     let count = |bytes| call.bytes.receive(bytes);
-    let answered = eureka.replicate(&request, &sent, call.state.clock.wall_ms(), count);
+    let answered = eureka.replicate(&request, &sent, call.server.clock.wall_ms(), count);
     reply(answered.await)
 }
 
@@ -318,7 +321,7 @@ fn instance_anywhere(call: &Call<'_>) -> Result<Reply, Failure> {
 
 fn server_status(call: &Call<'_>) -> Result<Reply, Failure> {
     let (eureka, request) = eureka(call)?;
-    reply(eureka.status(&request, call.state.started))
+    reply(eureka.status(&request, call.server.started))
 }
 
 fn overrides(call: &Call<'_>) -> Result<Reply, Failure> {
@@ -328,7 +331,7 @@ fn overrides(call: &Call<'_>) -> Result<Reply, Failure> {
 
 fn page(call: &Call<'_>) -> Result<Reply, Failure> {
     let (eureka, request) = eureka(call)?;
-    reply(eureka.page(&request, call.state.clock.wall_ms(), call.state.started))
+    reply(eureka.page(&request, call.server.clock.wall_ms(), call.server.started))
 }
 
 #[cfg(test)]

@@ -1,11 +1,12 @@
 //! Authenticates the sender of a request about accounts.
 
-use crate::call::Call;
+use crate::call::CheckedRequest;
+use crate::extract::Caller;
 use crate::failure::Failure;
-use crate::sender::{access_token, bearer};
+use crate::sender::sent_token;
 use hyper::header;
-use muster_auth::{Credentials, Request};
-use muster_model::Caller;
+use muster_auth::{Auth, Credentials, Request};
+use muster_naming::Context;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,11 +16,12 @@ pub const HASHING: Duration = Duration::from_secs(30);
 /// Headers that a proxy adds. The sender of such a request is somebody else than the connection says.
 const OF_PROXIES: [&str; 4] = ["forwarded", "via", "x-forwarded-for", "x-real-ip"];
 
-/// Identifies the sender by its token. A user name and a password in these requests belong to the account that is changed.
-pub async fn request(call: &Call<'_>) -> Result<Request, Failure> {
-    let (source, deadline) = (call.peer.ip(), call.context.deadline);
-    let credentials = token(call).map_or(Credentials::None, Credentials::Token);
-    let caller = call.auth()?.identify(credentials, source, deadline).await?;
+/// Identifies the sender by its token, whatever the mode of access control is. A user name and a password in these requests belong to
+/// the account that is changed.
+async fn identify(auth: &Auth, context: &Context, token: Option<&str>) -> Result<Request, Failure> {
+    let (source, deadline) = (context.source, context.deadline);
+    let credentials = token.map_or(Credentials::None, Credentials::Token);
+    let caller = auth.identify(credentials, source, deadline).await?;
     Ok(Request {
         caller,
         source,
@@ -27,19 +29,27 @@ pub async fn request(call: &Call<'_>) -> Result<Request, Failure> {
     })
 }
 
-/// Returns the sender if it is an administrator, whatever the mode of access control is. Records a refusal of `action`.
-pub async fn admin_only(call: &Call<'_>, action: &str) -> Result<Arc<Caller>, Failure> {
-    let request = request(call).await?;
-    call.auth()?.check_admin(&request, action)?;
-    Ok(request.caller)
+/// Returns what `auth` needs for a request about accounts.
+pub async fn request(call: &CheckedRequest<'_>) -> Result<Request, Failure> {
+    identify(call.auth, &call.context, sent_token(call.headers, &call.form)).await
 }
 
-fn token<'c>(call: &'c Call<'_>) -> Option<&'c str> {
-    bearer(&call.headers).or_else(|| access_token(&call.headers, &call.form))
+impl Caller {
+    /// Returns what `auth` needs for a request about accounts.
+    pub async fn account_request(&self, auth: &Auth) -> Result<Request, Failure> {
+        identify(auth, &self.context, self.token.as_deref()).await
+    }
+
+    /// Returns the sender if it is an administrator, whatever the mode of access control is. Records a refusal of `action`.
+    pub async fn admin_only(&self, auth: &Auth, action: &str) -> Result<Arc<muster_model::Caller>, Failure> {
+        let request = self.account_request(auth).await?;
+        auth.check_admin(&request, action)?;
+        Ok(request.caller)
+    }
 }
 
 /// Whether somebody on this machine has sent the request: not through a proxy, and not through a web page in a browser.
-pub fn is_local(call: &Call<'_>) -> bool {
+pub fn is_local(call: &CheckedRequest<'_>) -> bool {
     let has = |name: &str| call.headers.contains_key(name);
     let host = call.headers.get(header::HOST).and_then(|host| host.to_str().ok());
     let is_this_machine = host.is_some_and(|host| {

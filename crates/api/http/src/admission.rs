@@ -4,7 +4,7 @@
 use crate::code::Code;
 use crate::config::Config;
 use crate::dialect::Rejection;
-use crate::endpoint::{BodyKind, Endpoint, Handler};
+use crate::endpoint::{BodyKind, Endpoint, HandlerKind};
 use crate::failure::Failure;
 use crate::metrics::{HTTP_CONNECTIONS, HTTP_REFUSED};
 use crate::origins;
@@ -103,7 +103,7 @@ impl ClientConnection {
         }
         let may_send = origins::may_send(head, endpoint, is_page, config);
         // Probes of load balancers and supervisors are answered whatever other clients do.
-        if !endpoint.is_some_and(|endpoint| matches!(endpoint.handler, Handler::Always(_))) {
+        if !endpoint.is_some_and(|endpoint| matches!(endpoint.handler, HandlerKind::Always)) {
             // Without its beats, an instance that is alive would leave the list. Without answers to their checks, clients would take
             // the node for dead. Web pages that may not send the request are no such clients, and each refusal is recorded.
             let is_unlimited = may_send && endpoint.is_some_and(|endpoint| endpoint.is_unlimited);

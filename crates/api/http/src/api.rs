@@ -1,15 +1,12 @@
 //! A group of endpoints, and the rules that hold for all of them.
 
-use crate::call::Call;
 use crate::dialect::Dialect;
 use crate::endpoint::Endpoint;
-use crate::failure::Failure;
 use crate::reply::Reply;
-use crate::state::AppState;
-use futures_util::future::BoxFuture;
+use crate::routes::{Routes, Target};
+use crate::stage::Stage;
 use hyper::http::request::Parts;
 use serde_json::Value;
-use std::any::Any;
 use std::borrow::Cow;
 use std::sync::Arc;
 
@@ -28,23 +25,18 @@ pub enum Login {
 
 /// Returns a path in the form that the endpoints have.
 pub type Rewrite = fn(&str) -> Cow<'_, str>;
-/// Loads what the handlers need.
-type Prepare = dyn Fn(&AppState) -> Prepared<'_> + Send + Sync;
-pub type Prepared<'s> = BoxFuture<'s, Result<(), Failure>>;
 /// Returns JSON schemas with their names.
 pub type Schemas = fn() -> Vec<(&'static str, Value)>;
 /// Gets the head of a request. Returns `None` to leave the request to others.
-pub type Fallback = fn(&Parts, &AppState) -> Option<Reply>;
+pub type Fallback = fn(&Parts, &Stage) -> Option<Reply>;
 
-/// Changes what a handler has answered.
-pub type Finish = fn(&Call<'_>, Result<Reply, Failure>) -> Result<Reply, Failure>;
-
-/// Endpoints with one format of errors and one way to log in. The server makes an [`axum::Router`] of each, and merges them.
+/// Endpoints with one format of errors and one way to log in. The server makes one [`axum::Router`] of all.
 ///
 /// There is no other way to add a route, so every request passes the permission check of its [`Endpoint`].
-#[derive(Clone)]
 pub struct Api {
-    pub endpoints: &'static [Endpoint],
+    pub endpoints: Vec<Endpoint>,
+    /// One for each endpoint.
+    pub(crate) targets: Vec<Target>,
     pub dialect: Dialect,
     pub login: Login,
     pub is_at_root: bool,
@@ -52,18 +44,21 @@ pub struct Api {
     pub tag: Option<&'static str>,
     pub claimed: &'static [&'static str],
     pub rewrite: Option<Rewrite>,
-    pub(crate) prepare: Option<Arc<Prepare>>,
-    pub(crate) finish: Finish,
-    pub(crate) state: Arc<dyn Any + Send + Sync>,
     pub(crate) schemas: Schemas,
     pub fallback: Option<Fallback>,
 }
 
 impl Api {
-    /// An API whose paths are below the configured prefix.
-    pub fn new(endpoints: &'static [Endpoint], dialect: Dialect, login: Login) -> Self {
+    /// An API whose paths are below the configured prefix. `state` is `None` while the node starts: the handlers that need it are
+    /// then not called, and requests get 503.
+    pub fn new<S>(routes: impl Into<Routes<S>>, state: Option<&Arc<S>>, dialect: Dialect, login: Login) -> Self
+    where
+        S: Send + Sync + 'static,
+    {
+        let (endpoints, targets) = routes.into().bind(state);
         Self {
             endpoints,
+            targets,
             dialect,
             login,
             is_at_root: false,
@@ -71,18 +66,9 @@ impl Api {
             tag: None,
             claimed: &[],
             rewrite: None,
-            prepare: None,
-            finish: |_, handled| handled,
-            state: Arc::new(()),
             schemas: Vec::new,
             fallback: None,
         }
-    }
-
-    /// Gives the handlers a value of their own: `State<Arc<T>>` extracts it, and so does [`Call::api_state`].
-    pub fn with_state(mut self, state: Arc<impl Any + Send + Sync>) -> Self {
-        self.state = state;
-        self
     }
 
     /// Adds schemas to the OpenAPI document, to which answers can refer by name.
@@ -118,18 +104,6 @@ impl Api {
     /// Changes the path of each request before it is routed.
     pub fn rewrites(mut self, rewrite: Rewrite) -> Self {
         self.rewrite = Some(rewrite);
-        self
-    }
-
-    /// Runs `prepare` after the permission check and before each handler.
-    pub fn prepares(mut self, prepare: impl Fn(&AppState) -> Prepared<'_> + Send + Sync + 'static) -> Self {
-        self.prepare = Some(Arc::new(prepare));
-        self
-    }
-
-    /// Passes the result of each [`handler!`](crate::handler) through `finish`, also the refusal of an extractor.
-    pub fn finishes(mut self, finish: Finish) -> Self {
-        self.finish = finish;
         self
     }
 

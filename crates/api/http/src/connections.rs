@@ -122,10 +122,8 @@ async fn serve_requests(
     // A set of one future, because a set polls its future only when that was woken, and not for every byte that arrives.
     // Polling a channel takes a lock that all connections share.
     let mut commands = FuturesUnordered::from_iter([next_command(&client.open, stage)]);
-    let responding = service_fn(|request| {
-        let service = service.clone();
-        async move { Ok::<_, Infallible>(service.respond(request, client).await) }
-    });
+    let service = &*service;
+    let responding = service_fn(|request| async move { Ok::<_, Infallible>(service.respond(request, client).await) });
     let stream = ClientStream::new(stream, &client.request_bytes);
     let mut connection = pin!(
         http1::Builder::new()

@@ -1,49 +1,127 @@
 //! Derives the description of an endpoint from the types of its handler, with `schemars`.
 
-use muster_wire::Parameter;
+use axum::extract::{Extension, Path, Query, State};
+use axum::response::Response;
+use bytes::Bytes;
+use hyper::{HeaderMap, Method, StatusCode, Uri};
+use muster_wire::{Parameter, ParameterPlace};
 use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value};
+use std::any::TypeId;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
 
 /// What the types of a handler say about its endpoint.
 #[derive(Debug, Default)]
 pub struct Description {
     pub(crate) parameters: Vec<Parameter>,
-    /// The fields of the handler's [`Params`](crate::extract::Params), with their schemas.
+    /// The fields of the handler's `Params`, `Query` and `Path`, with their schemas.
     pub(crate) fields: Vec<(Parameter, Value)>,
+    /// The schema of a JSON request.
+    pub(crate) body: Option<Value>,
     /// The schema of a JSON answer.
     pub(crate) answer: Option<Value>,
     /// The named schemas to which `answer` refers.
     pub(crate) schemas: Map<String, Value>,
 }
 
-/// An argument or the result of a handler.
+/// An argument of a handler. An extractor that the OpenAPI document need not mention has an empty implementation.
 pub trait Describe {
-    /// Adds what this type reads from a request, or writes into a response.
+    /// Whether it needs the body as it was sent, and not only the parameters of a form.
+    const READS_BODY: bool = false;
+
+    /// Adds what this type reads from a request.
     fn describe(_description: &mut Description) {}
 }
 
-impl<T: Describe, E> Describe for Result<T, E> {
+impl<T> Describe for State<T> {}
+impl<T> Describe for Extension<T> {}
+impl Describe for HeaderMap {}
+impl Describe for Method {}
+impl Describe for Uri {}
+
+impl Describe for Bytes {
+    const READS_BODY: bool = true;
+}
+
+impl<T: JsonSchema> Describe for Query<T> {
+    fn describe(description: &mut Description) {
+        description.takes_fields::<T>();
+    }
+}
+
+/// `T` is a struct, so that the parameters have names and comments.
+impl<T: JsonSchema> Describe for Path<T> {
+    fn describe(description: &mut Description) {
+        let before = description.parameters.len();
+        description.takes_fields::<T>();
+        for parameter in &mut description.parameters[before..] {
+            parameter.place = ParameterPlace::Path;
+        }
+    }
+}
+
+impl<T: JsonSchema> Describe for axum::Json<T> {
+    const READS_BODY: bool = true;
+
+    fn describe(description: &mut Description) {
+        description.body = Some(inlined::<T>(SchemaSettings::draft2020_12().for_deserialize()));
+    }
+}
+
+/// The result of a handler. If its type says nothing, [`Endpoint::answers`](crate::endpoint::Endpoint::answers) describes it.
+pub trait DescribeAnswer {
+    fn describe(_description: &mut Description) {}
+}
+
+impl DescribeAnswer for () {}
+impl DescribeAnswer for Response {}
+impl DescribeAnswer for StatusCode {}
+impl DescribeAnswer for String {}
+
+impl<T: JsonSchema> DescribeAnswer for axum::Json<T> {
+    fn describe(description: &mut Description) {
+        description.answers::<T>();
+    }
+}
+
+impl<T: DescribeAnswer, E> DescribeAnswer for Result<T, E> {
+    fn describe(description: &mut Description) {
+        T::describe(description);
+    }
+}
+
+/// An answer with headers.
+impl<Headers, T: DescribeAnswer> DescribeAnswer for (Headers, T) {
     fn describe(description: &mut Description) {
         T::describe(description);
     }
 }
 
 /// An async function whose arguments and result describe themselves.
-pub trait Signature<Args> {
-    fn description(&self) -> Description;
+#[diagnostic::on_unimplemented(
+    note = "each argument of a handler needs `Describe`, and its result `DescribeAnswer`",
+    note = "the types in `Json`, `Params`, `Query` and `Path` need `#[derive(JsonSchema)]`"
+)]
+pub trait Signature<Args>: 'static {
+    const READS_BODY: bool;
+
+    fn description() -> Description;
 }
 
 macro_rules! signatures {
-    ($(($($argument:ident),+))+) => {$(
-        impl<F, Fut, $($argument: Describe),+> Signature<($($argument,)+)> for F
+    ($(($($argument:ident),*))+) => {$(
+        impl<F, Fut, $($argument: Describe),*> Signature<($($argument,)*)> for F
         where
-            F: FnOnce($($argument),+) -> Fut,
-            Fut: Future<Output: Describe>,
+            F: FnOnce($($argument),*) -> Fut + 'static,
+            Fut: Future<Output: DescribeAnswer>,
         {
-            fn description(&self) -> Description {
+            const READS_BODY: bool = false $(|| $argument::READS_BODY)*;
+
+            fn description() -> Description {
                 let mut description = Description::default();
-                $($argument::describe(&mut description);)+
+                $($argument::describe(&mut description);)*
                 Fut::Output::describe(&mut description);
                 description
             }
@@ -51,7 +129,20 @@ macro_rules! signatures {
     )+};
 }
 
-signatures!((A)(A, B)(A, B, C)(A, B, C, D)(A, B, C, D, E)(A, B, C, D, E, G));
+signatures!(()(A)(A, B)(A, B, C)(A, B, C, D)(A, B, C, D, E)(A, B, C, D, E, G)(
+    A, B, C, D, E, G, H
+)(A, B, C, D, E, G, H, I));
+
+/// Returns the description of a handler. It is derived at the first call, and kept as long as the program runs.
+pub(crate) fn description_of<H: Signature<Args>, Args>() -> &'static Description {
+    kept(TypeId::of::<H>(), H::description)
+}
+
+fn kept(handler: TypeId, derive: fn() -> Description) -> &'static Description {
+    static KEPT: Mutex<BTreeMap<TypeId, &Description>> = Mutex::new(BTreeMap::new());
+    let mut kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
+    kept.entry(handler).or_insert_with(|| Box::leak(Box::new(derive())))
+}
 
 impl Description {
     /// Adds parameters that an extractor reads from the form by itself.
@@ -72,7 +163,7 @@ impl Description {
     }
 
     /// Sets the answer to `T` as JSON.
-    pub fn answers<T: JsonSchema>(&mut self) {
+    fn answers<T: JsonSchema>(&mut self) {
         let mut settings = SchemaSettings::draft2020_12().for_serialize();
         settings.definitions_path = "/components/schemas".into();
         let mut generator = settings.into_generator();

@@ -9,11 +9,11 @@ use std::time::Duration;
 #[derive(Clone, Copy, Debug)]
 pub struct Dialect {
     /// The response to a failure of a handler.
-    pub refuse: fn(Failure, &Asked<'_>) -> Reply,
+    pub refuse: fn(Failure, &RequestHead<'_>) -> Reply,
     /// The response to a request that reached no handler.
-    pub reject: fn(Rejection, &Asked<'_>) -> Reply,
+    pub reject: fn(Rejection, &RequestHead<'_>) -> Reply,
     /// The response to a sender without permission, for this reason.
-    pub deny: fn(&str, &Asked<'_>) -> Reply,
+    pub deny: fn(&str, &RequestHead<'_>) -> Reply,
     /// What `refuse` answers, for the OpenAPI document.
     pub refusal: FailureBody,
     /// What `reject` answers, for the OpenAPI document.
@@ -59,7 +59,7 @@ impl Rejection {
 
 /// The head and time of a request that is rejected.
 #[derive(Clone, Copy, Debug)]
-pub struct Asked<'a> {
+pub struct RequestHead<'a> {
     pub method: &'a Method,
     pub path: &'a str,
     pub query: Option<&'a str>,

@@ -1,17 +1,8 @@
 //! One endpoint: how requests find it, who may use it, what it reads and answers.
 
-use crate::call::Call;
 use crate::describe::Description;
-use crate::extract::Authorized;
-use crate::failure::Failure;
-use crate::reply::Reply;
-use crate::state::AppState;
 use crate::unsupported::Unsupported;
-use axum::extract::Request;
-use axum::response::Response;
-use futures_util::future::BoxFuture;
 use hyper::Method;
-use hyper::header::HeaderMap;
 use muster_model::{Access, Action};
 use muster_wire::Parameter;
 use serde_json::Value;
@@ -49,47 +40,18 @@ impl Verb {
     }
 }
 
-/// The function that answers the requests of an endpoint.
+/// What the server knows of a handler without calling it.
 #[derive(Clone, Copy, Debug)]
-pub enum Handler {
-    /// Also answers while the node starts. It sees the state of the server and the headers, but no parameters.
-    Always(fn(&AppState, &HeaderMap) -> Reply),
-    Sync(for<'c> fn(&'c Call<'c>) -> Result<Reply, Failure>),
-    Async(for<'c> fn(&'c Call<'c>) -> BoxFuture<'c, Result<Reply, Failure>>),
-    /// A handler of axum. [`handler!`] makes it.
-    Typed {
-        call: fn(Request, Authorized) -> BoxFuture<'static, Response>,
-        description: fn() -> &'static Description,
-    },
-    /// Always answers 501, with this reason.
+pub enum HandlerKind {
+    /// It also answers while the node starts.
+    Always,
+    /// It answers 501, with this reason.
     NotOffered(&'static str),
+    /// It takes a [`Call`](crate::call::Call).
+    Borrowing,
+    /// It uses extractors. The function returns what their types say.
+    Axum(fn() -> &'static Description),
 }
-
-/// Makes a [`Handler`] from an `async fn(&Call) -> Result<Reply, Failure>`.
-#[macro_export]
-macro_rules! future {
-    ($function:path) => {
-        $crate::endpoint::Handler::Async(|call| Box::pin($function(call)))
-    };
-}
-pub use crate::future;
-
-/// Makes a [`Handler`] from an async function with [extractors](crate::extract). Their types and that of the result describe the endpoint.
-#[macro_export]
-macro_rules! handler {
-    ($function:path) => {
-        $crate::endpoint::Handler::Typed {
-            call: |request, call| Box::pin($crate::endpoint::AxumHandler::call($function, request, call)),
-            description: || {
-                static DESCRIPTION: std::sync::OnceLock<$crate::describe::Description> = std::sync::OnceLock::new();
-                DESCRIPTION.get_or_init(|| $crate::describe::Signature::description(&$function))
-            },
-        }
-    };
-}
-pub use crate::handler;
-#[doc(hidden)]
-pub use axum::handler::Handler as AxumHandler;
 
 /// Returns a JSON schema.
 pub type Schema = fn() -> Value;
@@ -134,7 +96,7 @@ pub enum Described {
 
 /// One endpoint. Requests are routed by it, and the OpenAPI document is written from it.
 #[derive(Clone, Copy, Debug)]
-pub struct Endpoint {
+pub struct Endpoint<H = HandlerKind> {
     pub verb: Verb,
     /// Without the prefix. `{name}` as a whole segment is a parameter.
     pub path: &'static str,
@@ -143,7 +105,7 @@ pub struct Endpoint {
     /// The label in metrics, and the operation id in the OpenAPI document.
     pub name: &'static str,
     pub access: Access,
-    pub handler: Handler,
+    pub handler: H,
     pub summary: &'static str,
     parameters: &'static [&'static [Parameter]],
     /// What Nacos does instead at this method and path if a parameter or header selects it, and muster does not offer.
@@ -165,18 +127,19 @@ pub struct Endpoint {
     /// The body may have this length, also if the configured limit is lower.
     pub body_bytes_allowed: usize,
     /// Reads many services, so it waits for its turn. The turn ends when the handler first waits for something.
-    pub is_listing: bool,
+    pub is_expensive: bool,
     /// The time for an answer, where it is not the configured write timeout.
     pub timeout: Option<Duration>,
     /// Renews leases, or tells clients whether the node works. It is answered however many requests its sender makes.
     pub is_unlimited: bool,
     /// Clients in [`Config::span_networks`](crate::Config::span_networks) need no login.
     pub takes_spans: bool,
+    /// See [`Endpoint::shortcut`].
     pub is_shortcut: bool,
 }
 
-impl Endpoint {
-    const fn new(verb: Verb, path: &'static str, access: Access, handler: Handler) -> Self {
+impl<H> Endpoint<H> {
+    const fn new(verb: Verb, path: &'static str, access: Access, handler: H) -> Self {
         Self {
             verb,
             path,
@@ -196,7 +159,7 @@ impl Endpoint {
             while_behind: false,
             body: BodyKind::Form,
             body_bytes_allowed: 0,
-            is_listing: false,
+            is_expensive: false,
             timeout: None,
             is_unlimited: false,
             takes_spans: false,
@@ -205,27 +168,27 @@ impl Endpoint {
     }
 
     /// An endpoint that any method reaches.
-    pub const fn any(path: &'static str, access: Access, handler: Handler) -> Self {
+    pub const fn any(path: &'static str, access: Access, handler: H) -> Self {
         Self::new(Verb::Any, path, access, handler)
     }
 
-    pub const fn get(path: &'static str, access: Access, handler: Handler) -> Self {
+    pub const fn get(path: &'static str, access: Access, handler: H) -> Self {
         Self::new(Verb::Get, path, access, handler)
     }
 
-    pub const fn post(path: &'static str, access: Access, handler: Handler) -> Self {
+    pub const fn post(path: &'static str, access: Access, handler: H) -> Self {
         Self::new(Verb::Post, path, access, handler)
     }
 
-    pub const fn put(path: &'static str, access: Access, handler: Handler) -> Self {
+    pub const fn put(path: &'static str, access: Access, handler: H) -> Self {
         Self::new(Verb::Put, path, access, handler)
     }
 
-    pub const fn patch(path: &'static str, access: Access, handler: Handler) -> Self {
+    pub const fn patch(path: &'static str, access: Access, handler: H) -> Self {
         Self::new(Verb::Patch, path, access, handler)
     }
 
-    pub const fn delete(path: &'static str, access: Access, handler: Handler) -> Self {
+    pub const fn delete(path: &'static str, access: Access, handler: H) -> Self {
         Self::new(Verb::Delete, path, access, handler)
     }
 
@@ -299,9 +262,9 @@ impl Endpoint {
         self
     }
 
-    /// The handler reads many services.
-    pub const fn lists_many(mut self) -> Self {
-        self.is_listing = true;
+    /// The handler reads many services. Such requests run one after the other, so that they delay no others.
+    pub const fn expensive(mut self) -> Self {
+        self.is_expensive = true;
         self
     }
 
@@ -316,7 +279,8 @@ impl Endpoint {
     }
 
     /// Finds the endpoint without the router, which saves its boxed futures and bodies (ADR 010). Every request is compared with
-    /// each of these endpoints, so only the most frequent calls are marked. The path has no parameters.
+    /// each of these endpoints, so only the most frequent calls are marked. The path has no parameters, and the
+    /// handler no extractors.
     pub const fn shortcut(mut self) -> Self {
         self.is_shortcut = true;
         self
@@ -327,6 +291,38 @@ impl Endpoint {
         self
     }
 
+    /// Returns the same endpoint with another handler, and the old handler.
+    pub(crate) fn replace_handler<N>(self, handler: N) -> (Endpoint<N>, H) {
+        let endpoint = Endpoint {
+            verb: self.verb,
+            path: self.path,
+            aliases: self.aliases,
+            name: self.name,
+            access: self.access,
+            handler,
+            summary: self.summary,
+            parameters: self.parameters,
+            unsupported: self.unsupported,
+            answer: self.answer,
+            failures: self.failures,
+            responses: self.responses,
+            limit: self.limit,
+            only_body: self.only_body,
+            while_closed: self.while_closed,
+            while_behind: self.while_behind,
+            body: self.body,
+            body_bytes_allowed: self.body_bytes_allowed,
+            is_expensive: self.is_expensive,
+            timeout: self.timeout,
+            is_unlimited: self.is_unlimited,
+            takes_spans: self.takes_spans,
+            is_shortcut: self.is_shortcut,
+        };
+        (endpoint, self.handler)
+    }
+}
+
+impl Endpoint {
     pub fn parameters(&self) -> impl Iterator<Item = &'static Parameter> {
         let typed = self.description().map(|description| &*description.parameters);
         typed.into_iter().chain(self.parameters.iter().copied()).flatten()
@@ -335,7 +331,7 @@ impl Endpoint {
     /// What the types of the handler say.
     pub(crate) fn description(&self) -> Option<&'static Description> {
         match self.handler {
-            Handler::Typed { description, .. } => Some(description()),
+            HandlerKind::Axum(description) => Some(description()),
             _ => None,
         }
     }
@@ -346,6 +342,6 @@ impl Endpoint {
     }
 
     pub fn is_offered(&self) -> bool {
-        !matches!(self.handler, Handler::NotOffered(_))
+        !matches!(self.handler, HandlerKind::NotOffered(_))
     }
 }

@@ -1,76 +1,103 @@
-//! Extractors and responses for handlers that are written as usual in axum.
+//! muster's own extractors and responses. Handlers use them beside those of axum.
 //!
 //! ```ignore
-//! async fn list(call: Authorized, Params(page): Params<Page>) -> Result<Json<ServicePage>, Failure>
+//! async fn list(State(admin): State<Arc<Admin>>, caller: Caller, Params(page): Params<Page>) -> Result<Json<Services>, Failure>
 //! ```
-//!
-//! axum's `State<Arc<T>>` gives the value of [`Api::with_state`](crate::api::Api::with_state).
 
-use crate::call::Call;
-use crate::describe::{Describe, Description};
+use crate::code::Code;
+use crate::describe::{Describe, DescribeAnswer, Description};
 use crate::failure::Failure;
 use crate::reply::Reply;
 use axum::body::Body;
-use axum::extract::{FromRef, FromRequestParts};
+use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
 use hyper::StatusCode;
 use hyper::http::request::Parts;
+use muster_naming::Context;
 use muster_wire::{Form, Parameter, ParameterKind, Refusal};
 use schemars::JsonSchema;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
-use std::any::Any;
-use std::convert::Infallible;
 use std::ops::Deref;
 use std::sync::Arc;
 
-pub use axum::extract::State;
-
-/// A request that has passed the permission check of its endpoint, with the parts of the node. It is also the state from which all
-/// other extractors read.
-#[derive(Clone)]
-pub struct Authorized {
-    pub(crate) call: Arc<Call<'static>>,
+/// What the guard puts into the extensions of a request that has passed the permission check.
+pub(crate) struct Checked {
+    pub(crate) caller: Caller,
+    pub(crate) form: Form<'static>,
     pub(crate) description: &'static Description,
 }
 
-impl Deref for Authorized {
-    type Target = Call<'static>;
+fn checked(parts: &Parts) -> &Arc<Checked> {
+    parts.extensions.get().expect("the guard is a layer of every route")
+}
 
-    fn deref(&self) -> &Self::Target {
-        &self.call
+/// Who has sent the request. It has the permission of the endpoint. Pass `&caller` to the domain, which checks the permission for each
+/// service and configuration.
+#[derive(Clone)]
+pub struct Caller {
+    pub context: Context,
+    /// The token that it has sent, also if the endpoint needs none.
+    pub(crate) token: Option<String>,
+}
+
+impl Deref for Caller {
+    type Target = Context;
+
+    fn deref(&self) -> &Context {
+        &self.context
     }
 }
 
-impl FromRequestParts<Authorized> for Authorized {
-    type Rejection = Infallible;
-
-    async fn from_request_parts(_: &mut Parts, call: &Authorized) -> Result<Self, Infallible> {
-        Ok(call.clone())
-    }
-}
-
-impl Describe for Authorized {}
-
-impl<T: Any + Send + Sync> FromRef<Authorized> for Arc<T> {
-    fn from_ref(call: &Authorized) -> Self {
-        let state = Arc::clone(&*call.api_state);
-        state.downcast().expect("the API has a state of this type")
-    }
-}
-
-impl<T> Describe for State<T> {}
-
-/// Parameters of path, query and form. The fields of `T` are texts, numbers, flags, or enums without data. A blank value counts as
-/// absent. The comments of the fields describe the parameters.
-pub struct Params<T>(pub T);
-
-impl<T: DeserializeOwned> FromRequestParts<Authorized> for Params<T> {
+impl<S: Sync> FromRequestParts<S> for Caller {
     type Rejection = Failure;
 
-    async fn from_request_parts(_: &mut Parts, call: &Authorized) -> Result<Self, Failure> {
-        let fields = fields(call.description, &call.form)?;
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Failure> {
+        Ok(checked(parts).caller.clone())
+    }
+}
+
+impl Describe for Caller {}
+
+/// All parameters of path, query and form, as texts. [`Endpoint::takes`](crate::endpoint::Endpoint::takes) describes them.
+#[derive(Clone)]
+pub struct RawParams(Arc<Checked>);
+
+impl RawParams {
+    /// For other extractors.
+    pub fn of(parts: &Parts) -> Self {
+        Self(checked(parts).clone())
+    }
+}
+
+impl Deref for RawParams {
+    type Target = Form<'static>;
+
+    fn deref(&self) -> &Form<'static> {
+        &self.0.form
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for RawParams {
+    type Rejection = Failure;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Failure> {
+        Ok(Self::of(parts))
+    }
+}
+
+impl Describe for RawParams {}
+
+/// Parameters of path, query and form. The fields of `T` are texts, numbers, flags, or enums without data. A blank value counts as
+/// absent. The comments of the fields describe the parameters. Unlike axum's `Query`, it also reads a form, and has Nacos's error texts.
+pub struct Params<T>(pub T);
+
+impl<S: Sync, T: DeserializeOwned> FromRequestParts<S> for Params<T> {
+    type Rejection = Failure;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Failure> {
+        let checked = checked(parts);
+        let fields = fields(checked.description, &checked.form)?;
         let parsed = serde_json::from_value(fields).map_err(|error| Refusal::Text(error.to_string()))?;
         Ok(Self(parsed))
     }
@@ -121,50 +148,54 @@ fn choice(name: &str, schema: &Value, text: &str) -> Result<Value, Refusal> {
     }
 }
 
-/// An answer in JSON.
-pub struct Json<T>(pub T);
-
-impl<T: Serialize> IntoResponse for Json<T> {
-    fn into_response(self) -> Response {
-        Reply::json(&self.0).into_response()
-    }
-}
-
-impl<T: JsonSchema> Describe for Json<T> {
-    fn describe(description: &mut Description) {
-        description.answers::<T>();
-    }
-}
+/// Marks a response that is already in the format of its API.
+#[derive(Clone)]
+struct Formatted;
 
 impl IntoResponse for Reply {
     fn into_response(self) -> Response {
-        self.into_http().map(Body::new)
-    }
-}
-
-/// Its row describes it, with [`Endpoint::answers`](crate::endpoint::Endpoint::answers).
-impl Describe for Reply {}
-
-impl Describe for StatusCode {}
-
-/// Takes a failure to the guard, which writes it in the format of the API.
-#[derive(Clone)]
-struct Failed(Arc<Failure>);
-
-impl IntoResponse for Failure {
-    fn into_response(self) -> Response {
-        let mut response = StatusCode::INTERNAL_SERVER_ERROR.into_response();
-        response.extensions_mut().insert(Failed(Arc::new(self)));
+        let mut response = self.into_http().map(Body::new);
+        if response.status().is_client_error() {
+            response.extensions_mut().insert(Formatted);
+        }
         response
     }
 }
 
-/// Returns what a handler has answered.
-pub(crate) async fn outcome(mut response: Response) -> Result<Reply, Failure> {
-    match response.extensions_mut().remove::<Failed>() {
-        Some(Failed(failure)) => Err(Arc::into_inner(failure).unwrap_or(Failure::Panicked)),
-        None => Ok(Reply::from_http(response).await),
+impl DescribeAnswer for Reply {}
+
+/// Takes a failure to the guard, which writes it in the format of the API.
+#[derive(Clone)]
+struct FailureExtension(Arc<Failure>);
+
+impl IntoResponse for Failure {
+    fn into_response(self) -> Response {
+        let mut response = StatusCode::INTERNAL_SERVER_ERROR.into_response();
+        response.extensions_mut().insert(FailureExtension(Arc::new(self)));
+        response
     }
+}
+
+/// Returns what a handler has answered. axum's extractors refuse a request in plain text, which becomes a [`Failure`], too.
+///
+/// # Errors
+/// That of the handler or of an extractor.
+pub async fn outcome(mut response: Response) -> Result<Reply, Failure> {
+    if let Some(FailureExtension(failure)) = response.extensions_mut().remove() {
+        return Err(Arc::into_inner(failure).unwrap_or(Failure::Panicked));
+    }
+    let is_refusal = response.status().is_client_error() && response.extensions().get::<Formatted>().is_none();
+    let reply = Reply::from_http(response).await;
+    if !is_refusal || !reply.has_type("text/plain") {
+        return Ok(reply);
+    }
+    let text = String::from_utf8_lossy(&reply.body).into_owned();
+    Err(match reply.status {
+        StatusCode::BAD_REQUEST | StatusCode::UNPROCESSABLE_ENTITY | StatusCode::UNSUPPORTED_MEDIA_TYPE => {
+            Refusal::Text(text).into()
+        }
+        status => Failure::detailed(status, Code::ParameterIllegal, text),
+    })
 }
 
 #[cfg(test)]

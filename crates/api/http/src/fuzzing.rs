@@ -5,14 +5,17 @@ use crate::api::Api;
 use crate::connections::HEAD_BYTES_MAX;
 use crate::metrics::HTTP_PANICS;
 use crate::service::HttpService;
+use crate::stage::{Node, ServerState};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
+use muster_auth::Auth;
 use muster_model::Networks;
 use muster_naming::Naming;
 use muster_runtime::{Clock, SourceShare};
 use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -22,7 +25,7 @@ pub struct FuzzedHttp(HttpService);
 
 impl FuzzedHttp {
     /// A server that serves. Has to be called within a runtime.
-    pub fn new(naming: Naming, clock: Clock, apis: impl FnOnce(&Config) -> Vec<Api>) -> Self {
+    pub fn new(naming: Naming, auth: Auth, clock: Clock, apis: impl FnOnce(&Arc<ServerState>) -> Vec<Api>) -> Self {
         let config = Config {
             access: muster_auth::Mode::Open,
             listen: SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0),
@@ -41,9 +44,8 @@ impl FuzzedHttp {
             set_log_level: |_, _| Ok(()),
             tls: None,
         };
-        let apis = apis(&config);
-        let service = HttpService::new(config, clock, apis);
-        let _ = service.state.naming.set(naming);
+        let service = HttpService::new(config, clock, Vec::new());
+        service.advance(Node::Serving { naming, auth }, apis(&service.state));
         Self(service)
     }
 

@@ -2,27 +2,28 @@
 
 use crate::admission::{ClientConnection, NotAdmitted};
 use crate::api::{Api, Login};
-use crate::call::Call;
-use crate::dialect::{Asked, Rejection};
-use crate::endpoint::{BodyKind, Endpoint, Handler};
-use crate::extract::{self, Authorized};
+use crate::call::CheckedRequest;
+use crate::dialect::{Rejection, RequestHead};
+use crate::endpoint::{BodyKind, Endpoint, HandlerKind};
+use crate::extract::{self, Caller, Checked};
 use crate::failure::Failure;
 use crate::metrics::{self, HTTP_PANICS};
 use crate::origins::{self, Page, is_preflight};
 use crate::reply::{CONTENT_SECURITY, Reply, ReplyBody, outcome_of};
-use crate::sender::{Sender, identify};
-use crate::state::AppState;
+use crate::routes::{BorrowingHandler, Handling, Target};
+use crate::sender::{Sender, identify, sent_token};
+use crate::stage::{Node, Stage};
 use crate::{unsupported, upload};
+use axum::middleware::Next;
 use bytes::Bytes;
 use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
 use hyper::body::Body;
 use hyper::header;
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
 use muster_auth::{AuditEvent, LastToken, Outcome};
 use muster_model::Principal;
-use muster_naming::{Context, Naming};
+use muster_naming::Naming;
 use muster_net::catch_panic::{Panicked, catch_panic};
 use muster_net::metrics::RequestMetrics;
 use muster_net::readiness::CachedReadiness;
@@ -31,7 +32,6 @@ use muster_net::timeout::timeout;
 use muster_runtime::SourceShare;
 use muster_telemetry::TraceContext;
 use muster_wire::Form;
-use std::borrow::Cow;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::sync::Arc;
@@ -45,7 +45,8 @@ const GRACE: Duration = Duration::from_secs(1);
 /// An endpoint at one of its paths.
 pub(crate) struct Route {
     pub(crate) api: Arc<Api>,
-    pub(crate) endpoint: &'static Endpoint,
+    /// The place of the endpoint in the API.
+    index: usize,
     pub(crate) path: &'static str,
     has_parameters: bool,
     metrics: RequestMetrics,
@@ -53,21 +54,29 @@ pub(crate) struct Route {
 
 impl Route {
     pub(crate) fn all(api: &Arc<Api>) -> impl Iterator<Item = Self> {
-        api.endpoints.iter().flat_map(move |endpoint| {
+        api.endpoints.iter().enumerate().flat_map(move |(index, endpoint)| {
             endpoint.paths().map(move |path| Self {
                 api: api.clone(),
-                endpoint,
+                index,
                 path,
                 has_parameters: path.contains('{'),
                 metrics: metrics::of_endpoint(endpoint.name),
             })
         })
     }
+
+    pub(crate) fn endpoint(&self) -> &Endpoint {
+        &self.api.endpoints[self.index]
+    }
+
+    pub(crate) fn target(&self) -> &Target {
+        &self.api.targets[self.index]
+    }
 }
 
 /// What every request passes on its way to a handler.
 pub(crate) struct Guard {
-    state: Arc<AppState>,
+    pub(crate) stage: Arc<Stage>,
     apis: Vec<Arc<Api>>,
     ready: CachedReadiness,
     /// Counts the requests that reach no endpoint.
@@ -87,28 +96,30 @@ struct Received<'a> {
 }
 
 impl Guard {
-    pub(crate) fn new(state: Arc<AppState>, apis: Vec<Arc<Api>>) -> Self {
+    pub(crate) fn new(stage: Stage, apis: Vec<Arc<Api>>) -> Self {
         Self {
-            ready: CachedReadiness::new(&state.clock),
+            ready: CachedReadiness::new(&stage.clock),
             unknown: metrics::of_endpoint("unknown"),
-            state,
+            stage: Arc::new(stage),
             apis,
         }
     }
 
+    /// `next` is the handler, if it is one of axum.
     pub(crate) async fn respond(
         &self,
         routed: Result<&Route, Rejection>,
         request: Request<impl Body<Data = Bytes> + Unpin>,
         client: &ClientConnection,
+        next: Option<Next>,
     ) -> Response<ReplyBody> {
-        let at = self.state.clock.now();
+        let at = self.stage.clock.now();
         let (head, body) = request.into_parts();
         let api = routed.map_or_else(|_| self.claimant(head.uri.path()), |route| &*route.api);
         let is_page = routed.is_ok() && api.login == Login::Session;
         let replying = pin!(async {
-            let endpoint = routed.ok().map(|route| route.endpoint);
-            let body = match client.admit(endpoint, is_page, &head, body, &self.state.config).await {
+            let endpoint = routed.ok().map(Route::endpoint);
+            let body = match client.admit(endpoint, is_page, &head, body, &self.stage.config).await {
                 Ok(body) => body,
                 Err(NotAdmitted::Malformed(rejection)) => return self.reject(api, &head, rejection),
                 Err(NotAdmitted::Refused(failure)) => return self.refuse(api, &head, failure),
@@ -135,7 +146,7 @@ impl Guard {
                 at,
                 last_token: &client.last_token,
             };
-            self.reply(api, routed, &request).await
+            self.reply(api, routed, &request, next).await
         });
         let reply = catch_panic(replying).await.unwrap_or_else(|Panicked| {
             HTTP_PANICS.inc();
@@ -143,7 +154,7 @@ impl Guard {
             self.refuse(api, &head, Failure::Panicked)
         });
         let reply = self.counted(api, &head, client.peer.ip(), reply);
-        let seconds = self.state.clock.now().saturating_duration_since(at).as_secs_f64();
+        let seconds = self.stage.clock.now().saturating_duration_since(at).as_secs_f64();
         let metrics = routed.map_or(&self.unknown, |route| &route.metrics);
         metrics.record(outcome_of(reply.status), seconds);
         // The answer to HEAD has no body.
@@ -154,7 +165,7 @@ impl Guard {
         headers
             .entry(header::CONTENT_SECURITY_POLICY)
             .or_insert(CONTENT_SECURITY);
-        let config = &self.state.config;
+        let config = &self.stage.config;
         let may_read = || Page::of(&head.headers, &config.allowed_origins, config.access) == Page::Allowed;
         if !is_page && !config.allowed_origins.is_empty() && may_read() {
             origins::allow(&head.headers, headers);
@@ -168,13 +179,13 @@ impl Guard {
 
     /// The API whose format of errors a request gets that reaches no endpoint.
     fn claimant(&self, path: &str) -> &Api {
-        let claim = |api: &&Arc<Api>| api.claim(&self.state.config.prefix, path);
+        let claim = |api: &&Arc<Api>| api.claim(&self.stage.config.prefix, path);
         self.apis.iter().max_by_key(claim).expect("a server has an API")
     }
 
     /// Counts a long response until the client has read it. Otherwise clients that read none could fill the memory.
     fn counted(&self, api: &Api, head: &Parts, source: IpAddr, mut reply: Reply) -> Reply {
-        match self.state.listings.count(source, reply.body) {
+        match self.stage.listings.count(source, reply.body) {
             Ok(body) => {
                 reply.body = body;
                 reply
@@ -183,29 +194,35 @@ impl Guard {
         }
     }
 
-    async fn reply(&self, api: &Api, routed: Result<&Route, Rejection>, request: &Received<'_>) -> Reply {
+    async fn reply(
+        &self,
+        api: &Api,
+        routed: Result<&Route, Rejection>,
+        request: &Received<'_>,
+        next: Option<Next>,
+    ) -> Reply {
         let head = request.head;
         if is_preflight(head) {
             return Reply::text(StatusCode::OK, "");
         }
         match routed {
             Ok(route) => {
-                let handled = self.handle(route, request).await.map_err(|failure| {
+                let handled = self.handle(route, request, next).await.map_err(|failure| {
                     // Another node may accept the login. Only the console asks for a new one.
                     let is_doubtful = failure.denial().is_some() && api.login != Login::Session;
                     is_doubtful
-                        .then(|| self.state.check_current().err())
+                        .then(|| self.stage.check_current().err())
                         .flatten()
                         .unwrap_or(failure)
                 });
                 handled.unwrap_or_else(|failure| match failure.denial() {
-                    Some(reason) => (api.dialect.deny)(&reason, &self.asked(head)),
+                    Some(reason) => (api.dialect.deny)(&reason, &self.head(head)),
                     None => self.refuse(api, head, failure),
                 })
             }
             Err(rejection) => {
                 let mut fallbacks = self.apis.iter().filter_map(|api| api.fallback);
-                let offered = fallbacks.find_map(|fallback| fallback(head, &self.state));
+                let offered = fallbacks.find_map(|fallback| fallback(head, &self.stage));
                 offered.unwrap_or_else(|| self.reject(api, head, rejection))
             }
         }
@@ -214,7 +231,7 @@ impl Guard {
     /// Records a request that was refused because of its origin. Without an `Origin` header, a program may have sent it.
     fn record_foreign_page(&self, head: &Parts, source: IpAddr) {
         let origin = head.headers.get(header::ORIGIN).and_then(|origin| origin.to_str().ok());
-        if let Some(auth) = self.state.auth() {
+        if let Node::Serving { auth, .. } = &self.stage.node {
             auth.record(AuditEvent {
                 principal: Principal::Anonymous,
                 source: Some(source),
@@ -227,7 +244,7 @@ impl Guard {
 
     fn refuse(&self, api: &Api, head: &Parts, failure: Failure) -> Reply {
         let retry_after = failure.retry_after();
-        let reply = (api.dialect.refuse)(failure, &self.asked(head));
+        let reply = (api.dialect.refuse)(failure, &self.head(head));
         match reply.status {
             StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE => reply.retry_after(retry_after),
             _ => reply,
@@ -235,31 +252,31 @@ impl Guard {
     }
 
     fn reject(&self, api: &Api, head: &Parts, rejection: Rejection) -> Reply {
-        (api.dialect.reject)(rejection, &self.asked(head))
+        (api.dialect.reject)(rejection, &self.head(head))
     }
 
-    fn asked<'h>(&self, head: &'h Parts) -> Asked<'h> {
-        Asked {
+    fn head<'h>(&self, head: &'h Parts) -> RequestHead<'h> {
+        RequestHead {
             method: &head.method,
             path: head.uri.path(),
             query: head.uri.query(),
             headers: &head.headers,
-            now_ms: self.state.clock.wall_ms(),
+            now_ms: self.stage.clock.wall_ms(),
         }
     }
 
     /// Calls the handler of `route`, if the sender may use it. The request has a span, which tells whether it has failed.
-    async fn handle(&self, route: &Route, request: &Received<'_>) -> Result<Reply, Failure> {
-        let (endpoint, form) = (route.endpoint, form(route, request));
+    async fn handle(&self, route: &Route, request: &Received<'_>, next: Option<Next>) -> Result<Reply, Failure> {
+        let (endpoint, form) = (route.endpoint(), form(route, request));
         let span = match endpoint.handler {
             // Probes would hide the other requests.
-            Handler::Always(_) | Handler::NotOffered(_) => Span::none(),
+            HandlerKind::Always | HandlerKind::NotOffered(_) => Span::none(),
             // A node that is its own collector would have to send a span about this, too, and so on.
             _ if endpoint.takes_spans => Span::none(),
-            _ => span(endpoint, request, &form, &self.state.config.source_share),
+            _ => span(endpoint, request, &form, &self.stage.config.source_share),
         };
         let _guard = PanicGuard(&span);
-        let handled = self.handle_in(&span, route, request, form).await;
+        let handled = self.handle_in(&span, route, request, form, next).await;
         handled.inspect_err(|_| failed(&span))
     }
 
@@ -269,8 +286,9 @@ impl Guard {
         route: &'r Route,
         request: &'r Received<'_>,
         form: Form<'r>,
+        next: Option<Next>,
     ) -> Result<Reply, Failure> {
-        let (state, head, endpoint) = (&*self.state, request.head, route.endpoint);
+        let (stage, head, endpoint) = (&*self.stage, request.head, route.endpoint());
         // Before the login: the node may not know a new user, and clients do not try another node after a refused login.
         self.check_current(endpoint)?;
         let sender = Sender {
@@ -280,75 +298,45 @@ impl Guard {
             received: request.at,
             last_token: request.last_token,
         };
-        let context = identify(state, route.api.login, endpoint, &sender).await?;
+        let context = identify(stage, route.api.login, endpoint, &sender).await?;
         unsupported::refuse(endpoint.unsupported, &form, &head.headers)?;
-        if let Some(prepare) = &route.api.prepare {
-            prepare(state).await?;
+        let (naming, auth) = match (route.target(), &stage.node) {
+            (Target::Always(handler), _) => return Ok(handler(stage, &head.headers)),
+            (Target::NotOffered(why), _) => return Err(Failure::NotOffered(why)),
+            (Target::Starting, _) | (_, Node::Starting(_)) => return Err(stage.starting()),
+            (_, Node::Serving { naming, auth }) => (naming, auth),
+        };
+        if route.api.needs_serving && !endpoint.while_closed {
+            self.check_serving(naming, endpoint)?;
         }
-        match endpoint.handler {
-            Handler::Always(handler) => Ok(handler(state, &head.headers)),
-            Handler::NotOffered(why) => Err(Failure::NotOffered(why)),
-            Handler::Sync(handler) => {
-                let call = self.call(route, request, form, context)?;
-                let handle = || span.in_scope(|| handler(&call));
-                if endpoint.is_listing {
-                    return state.listings.run(request.peer.ip(), handle).await;
-                }
-                handle()
-            }
-            Handler::Async(handler) => {
-                let call = self.call(route, request, form, context)?;
-                let limit = endpoint.timeout.unwrap_or(state.config.write_timeout);
-                let handled = timeout(limit + GRACE, handler(&call).instrument(span.clone())).await;
-                handled.unwrap_or(Err(Failure::TimedOut(limit)))
-            }
-            Handler::Typed { call, description } => {
-                let authorized = Authorized {
-                    call: Arc::new(self.call(route, request, form, context)?.into_owned()),
-                    description: description(),
-                };
-                let request = Request::from_parts(head.clone(), request.body.clone().into());
-                let handling = call(request, authorized.clone());
-                // Boxed, so that the other calls need no room for it.
-                Box::pin(run_typed(route, &authorized, handling).instrument(span.clone())).await
-            }
-        }
-    }
-
-    /// The call of an endpoint that needs the naming service.
-    fn call<'r>(
-        &'r self,
-        route: &'r Route,
-        request: &'r Received<'_>,
-        form: Form<'r>,
-        context: Context,
-    ) -> Result<Call<'r>, Failure> {
-        let state = &self.state;
-        let naming = state.naming().ok_or_else(|| state.starting())?;
-        if route.api.needs_serving && !route.endpoint.while_closed {
-            self.check_serving(naming, route.endpoint)?;
-        }
-        Ok(Call {
-            state: Cow::Borrowed(state),
-            naming: Cow::Borrowed(naming),
-            operations: Cow::Borrowed(&state.operations),
-            api_state: Cow::Borrowed(&route.api.state),
+        let checked = CheckedRequest {
+            server: stage,
+            naming,
+            auth,
             form,
-            uri: Cow::Borrowed(&request.head.uri),
-            body: Cow::Borrowed(&request.body),
-            headers: Cow::Borrowed(&request.head.headers),
+            uri: &head.uri,
+            body: &request.body,
+            headers: &head.headers,
             peer: request.peer,
-            bytes: Cow::Borrowed(request.bytes),
+            bytes: request.bytes,
             context,
-        })
+        };
+        match (route.target(), next) {
+            (Target::Borrowing(handler), _) => call_borrowing(&**handler, endpoint, &checked, span).await,
+            // Boxed, so that the other calls need no room for it.
+            (_, Some(next)) => Box::pin(call_axum(next, endpoint, head, checked).instrument(span.clone())).await,
+            (_, None) => unreachable!("a handler of axum is no shortcut"),
+        }
     }
 
     /// Fails if the node is behind, unless `endpoint` answers then. This holds for all APIs, because they share the permissions.
     fn check_current(&self, endpoint: &Endpoint) -> Result<(), Failure> {
-        let is_exempt = endpoint.while_behind || endpoint.takes_spans || matches!(endpoint.handler, Handler::Always(_));
-        match self.state.naming() {
-            Some(naming) if !is_exempt && self.ready.check(&self.state.clock, || naming.check_ready()).is_err() => {
-                self.state.check_current()
+        let is_exempt =
+            endpoint.while_behind || endpoint.takes_spans || matches!(endpoint.handler, HandlerKind::Always);
+        match &self.stage.node {
+            Node::Serving { naming, .. } if !is_exempt => {
+                let ready = self.ready.check(&self.stage.clock, || naming.check_ready());
+                ready.or_else(|_| self.stage.check_current())
             }
             _ => Ok(()),
         }
@@ -360,38 +348,74 @@ impl Guard {
         if let Some(status) = switches.server_status.as_deref().filter(|status| *status != "UP") {
             return Err(Failure::unavailable(status));
         }
-        match self.ready.check(&self.state.clock, || naming.check_ready()) {
+        match self.ready.check(&self.stage.clock, || naming.check_ready()) {
             Err(readiness) if !(readiness.is_behind && endpoint.while_behind) => Err(Failure::down(readiness.reasons)),
             _ => Ok(()),
         }
     }
 }
 
-/// Runs a handler of axum within its time, and in its turn if it reads many services.
-async fn run_typed(
-    route: &Route,
-    call: &Authorized,
-    mut handling: BoxFuture<'static, axum::response::Response>,
+/// Calls a handler within its time, and in its turn if it is expensive.
+async fn call_borrowing(
+    handler: &dyn BorrowingHandler,
+    endpoint: &Endpoint,
+    request: &CheckedRequest<'_>,
+    span: &Span,
 ) -> Result<Reply, Failure> {
-    let (endpoint, state) = (route.endpoint, &call.state);
-    let mut done = None;
-    if endpoint.is_listing {
-        let begin = || (&mut handling).now_or_never();
-        done = state.listings.in_turn(call.peer.ip(), begin).await?;
+    if let Some(preparing) = handler.prepare() {
+        preparing.await;
     }
-    let limit = endpoint.timeout.unwrap_or(state.config.write_timeout);
+    let begin = || span.in_scope(|| handler.handle(request));
+    let handling = match endpoint.is_expensive {
+        true => request.server.listings.in_turn(request.peer.ip(), begin).await?,
+        false => begin(),
+    };
+    match handling {
+        Handling::Done(handled) => handled,
+        Handling::Pending(handling) => {
+            let limit = endpoint.timeout.unwrap_or(request.server.config.write_timeout);
+            let handled = timeout(limit + GRACE, handling.instrument(span.clone())).await;
+            handled.unwrap_or(Err(Failure::TimedOut(limit)))
+        }
+    }
+}
+
+/// The same for a handler of axum. Its extractors find the caller and the parameters in the extensions.
+async fn call_axum(
+    next: Next,
+    endpoint: &Endpoint,
+    head: &Parts,
+    checked: CheckedRequest<'_>,
+) -> Result<Reply, Failure> {
+    let (server, source) = (checked.server, checked.peer.ip());
+    let mut request = Request::from_parts(head.clone(), checked.body.clone().into());
+    request.extensions_mut().insert(Arc::new(Checked {
+        caller: Caller {
+            token: sent_token(checked.headers, &checked.form).map(str::to_owned),
+            context: checked.context,
+        },
+        form: checked.form.into_owned(),
+        description: endpoint.description().expect("the handler is one of axum"),
+    }));
+    let mut handling = pin!(next.run(request));
+    let mut done = None;
+    if endpoint.is_expensive {
+        let begin = || handling.as_mut().now_or_never();
+        done = server.listings.in_turn(source, begin).await?;
+    }
+    let limit = endpoint.timeout.unwrap_or(server.config.write_timeout);
     let response = match done {
         Some(response) => response,
         None => timeout(limit + GRACE, handling)
             .await
             .map_err(|_| Failure::TimedOut(limit))?,
     };
-    (route.api.finish)(call, extract::outcome(response).await)
+    extract::outcome(response).await
 }
 
 /// Reads the parameters of path, query and body.
 fn form<'r>(route: &Route, request: &'r Received<'_>) -> Form<'r> {
-    let endpoint = route.endpoint;
+    let endpoint = route.endpoint();
     let query = request.head.uri.query().filter(|_| !endpoint.only_body);
     let body: &[u8] = match endpoint.body {
         BodyKind::Form | BodyKind::FormOrFile => request.fields.as_ref().unwrap_or(&request.body),

@@ -1,10 +1,11 @@
-//! The HTTP server, and what all its APIs share. Each API is a crate of its own, which gives [`HttpServer::bind`] an [`api::Api`].
+//! The HTTP server, and what all its APIs share. Each API is a crate of its own, which gives the server an [`api::Api`].
 //!
-//! An API is a table of [`endpoint::Endpoint`]s: method, path, required permission and handler. A handler is an async function with
-//! axum's extractors: see [`extract`]. Those for Nacos's and Eureka's clients are `fn(&Call) -> Result<Reply, Failure>`, and copy nothing.
+//! An API has [`routes::Routes`], and each of them an [`endpoint::Endpoint`]: method, path, required permission and handler. A handler is
+//! an async function with axum's extractors and those of [`extract`]. Those for Nacos's and Eureka's clients take a [`call::Call`], and
+//! copy nothing.
 //!
 //! - `server` binds the listener, and `connections` serves each connection.
-//! - `service` routes a request with axum.
+//! - `service` routes a request with axum. It replaces all routes when the node reaches the next [`stage`].
 //! - `guard` takes it to its handler. Before, `admission` checks it and reads its body, `origins` says which web pages may send it,
 //!   and [`sender`] checks its permission.
 //! - [`listings`] runs the requests that read many services, one after the other.
@@ -34,12 +35,13 @@ pub mod nacos_error;
 pub mod openapi;
 mod origins;
 pub mod reply;
+pub mod routes;
 pub mod schema;
 pub mod sender;
 mod server;
 mod service;
 pub mod spring;
-pub mod state;
+pub mod stage;
 pub mod text_errors;
 pub mod unsupported;
 mod upload;

@@ -21,7 +21,7 @@ pub const UNREAD_CACHED_BYTES_MAX: usize = 1 << 30;
 const COUNTED_BYTES_MIN: usize = 64 * 1_024;
 
 pub struct Listings {
-    pub(crate) turns: Turns,
+    pub turns: Turns,
     /// The requests for which all members collect long lists.
     asking: Turns,
     unread_bytes: Arc<Quota>,
@@ -83,7 +83,8 @@ impl Listings {
     }
 }
 
-pub(crate) fn refused(error: NoTurn) -> Failure {
+/// The failure of a request that has got no turn.
+pub fn refused(error: NoTurn) -> Failure {
     HTTP_REFUSED.with_label_values(&["listings"]).inc();
     Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, error.to_string())
 }

@@ -3,8 +3,7 @@
 use crate::code::Code;
 use crate::failure::Failure;
 use hyper::StatusCode;
-use muster_consensus::ProposeError;
-use muster_naming::Error;
+use muster_naming::{Error, ProposeError};
 use muster_wire::naming_errors::{BAD_BEAT_TIMES, kind_mismatch, metadata_too_long};
 use muster_wire::{Refusal, grouped_name};
 use std::time::Duration;

@@ -193,8 +193,12 @@ impl Reply {
 
     /// Whether the body is a page for a browser.
     pub fn is_html(&self) -> bool {
+        self.has_type("text/html")
+    }
+
+    pub(crate) fn has_type(&self, start: &str) -> bool {
         let content_type = self.content_type.as_ref();
-        content_type.is_some_and(|value| value.as_bytes().starts_with(b"text/html"))
+        content_type.is_some_and(|value| value.as_bytes().starts_with(start.as_bytes()))
     }
 
     pub fn into_http(self) -> Response<ReplyBody> {

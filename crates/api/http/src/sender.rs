@@ -3,7 +3,7 @@
 use crate::api::Login;
 use crate::endpoint::Endpoint;
 use crate::failure::Failure;
-use crate::state::AppState;
+use crate::stage::{Node, Stage};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use cookie::Cookie;
@@ -32,39 +32,39 @@ pub(crate) struct Sender<'r> {
 
 /// Returns the context of a request that may use `endpoint`. Permissions for services are checked by `naming`.
 pub(crate) async fn identify(
-    state: &AppState,
+    stage: &Stage,
     login: Login,
     endpoint: &Endpoint,
     sender: &Sender<'_>,
 ) -> Result<Context, Failure> {
-    let deadline = sender.received + endpoint.timeout.unwrap_or(state.config.write_timeout);
-    let access = needed(state, endpoint, sender);
+    let deadline = sender.received + endpoint.timeout.unwrap_or(stage.config.write_timeout);
+    let access = needed(stage, endpoint, sender);
     let context = Context {
-        caller: caller(state, login, endpoint, access, sender, deadline).await?,
+        caller: caller(stage, login, endpoint, access, sender, deadline).await?,
         access,
         source: sender.peer.ip(),
         received: sender.received,
         deadline,
     };
-    match state.naming() {
-        Some(naming) => naming.check_endpoint(&context)?,
+    match &stage.node {
+        Node::Serving { naming, .. } => naming.check_endpoint(&context)?,
         // Nobody has permissions while the node loads them.
-        None if access == Access::Public || context.caller.permissions.is_admin() => {}
-        None => return Err(state.starting()),
+        Node::Starting(_) if access == Access::Public || context.caller.permissions.is_admin() => {}
+        Node::Starting(_) => return Err(stage.starting()),
     }
     Ok(context)
 }
 
 /// The permission that a request needs.
-fn needed(state: &AppState, endpoint: &Endpoint, sender: &Sender<'_>) -> Access {
-    if endpoint.takes_spans && state.config.span_networks.contain(sender.peer.ip()) {
+fn needed(stage: &Stage, endpoint: &Endpoint, sender: &Sender<'_>) -> Access {
+    if endpoint.takes_spans && stage.config.span_networks.contain(sender.peer.ip()) {
         return Access::Public;
     }
     endpoint.access
 }
 
 async fn caller(
-    state: &AppState,
+    stage: &Stage,
     login: Login,
     endpoint: &Endpoint,
     access: Access,
@@ -74,10 +74,10 @@ async fn caller(
     if access == Access::Public {
         return Ok(Arc::new(Caller::anonymous()));
     }
-    let Some(auth) = state.auth() else {
-        return match state.config.access {
+    let Node::Serving { auth, .. } = &stage.node else {
+        return match stage.config.access {
             Mode::Open | Mode::Observe => Ok(Arc::new(Caller::unrestricted())),
-            Mode::Enforced => Err(state.starting()),
+            Mode::Enforced => Err(stage.starting()),
         };
     };
     let headers = sender.headers;
@@ -120,6 +120,11 @@ fn credentials<'r>(login: Login, endpoint: &Endpoint, headers: &'r HeaderMap, fo
         }
         _ => Credentials::None,
     }
+}
+
+/// The token of a program, wherever it has put it.
+pub(crate) fn sent_token<'r>(headers: &'r HeaderMap, form: &'r Form<'_>) -> Option<&'r str> {
+    bearer(headers).or_else(|| access_token(headers, form))
 }
 
 /// The token in the header or parameter `accessToken`.

@@ -5,17 +5,12 @@ use crate::config::Config;
 use crate::connections;
 use crate::metrics;
 use crate::service::HttpService;
-use crate::state::AppState;
+use crate::stage::{Node, ServerState, Stage};
 use muster_auth::Auth;
-use muster_config::Store;
 use muster_naming::Naming;
-use muster_net::connections::ConnectionList;
 use muster_net::listener::listen;
 use muster_net::main_port::ServeGrpc;
-use muster_operations::peers;
-use muster_operations::webhook::Webhook;
-use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
-use muster_transport::Transport;
+use muster_runtime::{Clock, Shutdown, Tasks};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,7 +26,7 @@ pub struct HttpServer {
 }
 
 impl HttpServer {
-    /// Binds the listener. Until [`HttpHandle::open`], requests for services are answered 503.
+    /// Binds the listener. Until [`HttpHandle::open`], it answers that the node starts, in the formats of `apis`.
     ///
     /// # Errors
     /// The address cannot be bound.
@@ -94,65 +89,33 @@ impl HttpServer {
     }
 }
 
-/// Gives a running server the parts of the node, as they become available. Cheap to clone.
+/// Moves a running server from one stage of the node to the next. Cheap to clone.
 #[derive(Clone)]
 pub struct HttpHandle(Arc<HttpService>);
 
 impl HttpHandle {
-    /// Lets the readiness say what the node waits for until [`HttpHandle::open`]. Only the first call has an effect.
-    pub fn load(&self, naming: Naming) {
-        let _ = self.0.state.loading.set(naming);
+    /// Lets the answers of a starting node say what `naming` waits for.
+    pub fn load(&self, naming: Naming, apis: Vec<Api>) {
+        self.0.advance(Node::Starting(Some(naming)), apis);
     }
 
-    /// Answers requests for services and configurations from now on. Only the first call has an effect.
-    pub fn open(&self, naming: Naming, configs: Store, auth: Auth) {
-        let state = &self.0.state;
-        state.operations.serve_configs(configs.clone());
-        let _ = state.configs.set(configs);
-        let _ = state.auth.set(auth);
-        // The last one, because requests are answered as soon as it is there.
-        let _ = state.naming.set(naming);
+    /// Serves `apis`, whose handlers have their states.
+    pub fn open(&self, naming: Naming, auth: Auth, apis: Vec<Api>) {
+        self.0.advance(Node::Serving { naming, auth }, apis);
     }
 
-    /// Answers other members that ask for the subscribers and the latest changes of this node, and asks them for theirs.
-    pub fn join(&self, transport: Arc<dyn Transport>) {
-        let state = &self.0.state;
-        // Weak, because the state owns the transport, which owns this function.
-        let weak = Arc::downgrade(state);
-        peers::join(&state.operations, transport, move || weak.upgrade()?.naming().cloned());
-    }
-
-    /// Lists the gRPC connections among the clients. Only the first call has an effect.
-    pub fn join_connections(&self, connections: Arc<dyn ConnectionList>) {
-        let _ = self.0.state.connections.set(connections);
-    }
-
-    /// What the handlers share.
-    pub fn state(&self) -> &AppState {
+    pub fn state(&self) -> &Arc<ServerState> {
         &self.0.state
     }
 
-    /// Posts the changes of instances until shutdown. Call it once, after [`HttpHandle::open`].
-    pub fn post_changes(&self, webhook: Option<Webhook>, tasks: &Tasks) {
-        let state = &self.0.state;
-        if let (Some(webhook), Some(naming)) = (webhook, state.naming()) {
-            webhook.start(&state.operations, naming.clone(), tasks);
-        }
+    /// The current stage.
+    pub fn stage(&self) -> Arc<Stage> {
+        self.0.stage()
     }
 
-    /// Notes each minute what has happened, until shutdown, for the console. Call it once, after [`HttpHandle::open`].
-    pub fn watch_minutes(&self, tasks: &Tasks) {
-        let state = self.0.state.clone();
-        tasks.spawn_until_shutdown("minutes", TaskKind::Contained, async move {
-            if let Some(naming) = state.naming() {
-                state.operations.last_hour.watch(naming).await;
-            }
-        });
-    }
-
-    /// Reports from now on that the node is not ready. Requests are still answered, because some clients will not know
-    /// yet.
+    /// Reports from now on that the node is not ready, and ends the requests that wait for changes. Others are still answered, because
+    /// some clients will not know yet.
     pub fn drain(&self) {
-        self.0.state.drain();
+        self.0.state.stopping.begin();
     }
 }

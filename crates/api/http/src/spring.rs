@@ -1,6 +1,6 @@
 //! The error JSON of Spring, Nacos's web framework.
 
-use crate::dialect::{Asked, FailureBody, Rejection};
+use crate::dialect::{FailureBody, Rejection, RequestHead};
 use crate::reply::Reply;
 use crate::schema::{object, said, text, whole};
 use hyper::StatusCode;
@@ -41,32 +41,32 @@ pub(crate) fn schema() -> (&'static str, Value) {
 }
 
 /// `{"timestamp":…,"status":…,"error":…,"message":…,"path":…}`.
-pub fn error(status: StatusCode, message: &str, asked: &Asked<'_>) -> Reply {
+pub fn error(status: StatusCode, message: &str, head: &RequestHead<'_>) -> Reply {
     Reply::json_with(
         status,
         &SpringError {
-            timestamp: timestamp(asked.now_ms),
+            timestamp: timestamp(head.now_ms),
             status: status.as_u16(),
             error: status.canonical_reason().unwrap_or("Error"),
             message,
-            path: asked.path,
+            path: head.path,
         },
     )
 }
 
 /// Nacos's filter answers so in every version. The status is never 401, because clients log in again after 403.
-pub fn deny(reason: &str, asked: &Asked<'_>) -> Reply {
+pub fn deny(reason: &str, head: &RequestHead<'_>) -> Reply {
     // Some programs log in again only after Nacos's text.
     let is_expired = reason == LoginError::TokenExpired.to_string();
     error(
         StatusCode::FORBIDDEN,
         if is_expired { "token expired!" } else { reason },
-        asked,
+        head,
     )
 }
 
-pub fn reject(rejection: Rejection, asked: &Asked<'_>) -> Reply {
-    error(rejection.status(), &rejection.text(asked.method), asked)
+pub fn reject(rejection: Rejection, head: &RequestHead<'_>) -> Reply {
+    error(rejection.status(), &rejection.text(head.method), head)
 }
 
 /// A time such as `2026-01-01T00:00:00.000+00:00`.

@@ -65,8 +65,8 @@ fn failed(error: &Error) -> Reply {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use muster_consensus::ProposeError;
     use muster_model::{Kind, ServiceKey};
+    use muster_naming::ProposeError;
     use std::time::Duration;
 
     fn service() -> ServiceKey {

@@ -4,8 +4,8 @@
 //! As in Nacos, a node knows its own connections and subscribers. Instances that a connection of another node publishes are
 //! listed under their own address.
 
+use crate::state::Call;
 use hyper::StatusCode;
-use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_model::{ConnectionId, Instance, InstanceKey, Kind, Resource, ServiceKey, ServiceSnapshot};
@@ -65,7 +65,7 @@ impl AddressFilter<'_> {
 }
 
 fn connections(call: &Call<'_>) -> Vec<ConnectionInfo> {
-    call.state.connections().map(|all| all.list()).unwrap_or_default()
+    call.api.connections().map(|all| all.list()).unwrap_or_default()
 }
 
 /// The instances of each service that connections of this node publish, with the names of the connections.
@@ -85,7 +85,7 @@ fn all_services(call: &Call<'_>) -> Result<Vec<Arc<ServiceSnapshot>>, Error> {
     for (namespace, _) in call.naming.namespaces(&call.context)? {
         let filter = ServiceFilter { namespace, group: None };
         let found = call.naming.services(&call.context, &filter, 0, usize::MAX)?;
-        all.extend(call.snapshots(&found.services)?);
+        all.extend(call.naming.snapshots(&call.context, &found.services)?);
     }
     Ok(all)
 }
@@ -113,7 +113,7 @@ pub(crate) fn ids(call: &Call<'_>) -> Result<BTreeSet<String>, Error> {
 
 /// Finds a client by its id.
 pub(crate) fn find(call: &Call<'_>, id: &str) -> Result<Client, Failure> {
-    if let Some(connection) = call.state.connections().and_then(|all| all.find(id)) {
+    if let Some(connection) = call.api.connections().and_then(|all| all.find(id)) {
         return Ok(Client::Connection(connection));
     }
     if let Some(address) = Address::parse(id) {

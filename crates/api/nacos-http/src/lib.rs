@@ -18,20 +18,10 @@ mod v3;
 use muster_http::api::Api;
 use std::sync::Arc;
 
-pub use state::State;
+pub use state::Nacos;
 
-/// All versions of the API.
-pub fn apis(state: &Arc<State>) -> Vec<Api> {
-    let all = [
-        v1::apis(),
-        v2::apis(),
-        v3::apis(),
-        auth::apis(),
-        configs::apis(),
-        discovery::apis(),
-    ];
-    all.into_iter()
-        .flatten()
-        .map(|api| api.with_state(state.clone()))
-        .collect()
+/// All versions of the API. `state` is `None` while the node starts.
+pub fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
+    let all = [v1::apis, v2::apis, v3::apis, auth::apis, configs::apis, discovery::apis];
+    all.into_iter().flat_map(|apis| apis(state)).collect()
 }

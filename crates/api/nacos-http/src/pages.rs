@@ -1,6 +1,6 @@
 //! The limit of the rows of a page.
 
-use muster_http::call::Call;
+use crate::state::Call;
 use muster_wire::Refusal;
 
 /// Refuses a page that the limit would cut, of a list with `total` rows. Clients ask for huge pages to get everything, so the size

@@ -7,19 +7,22 @@ use crate::audiences::audiences;
 use crate::failure::{code, failed};
 use crate::issuer::url;
 use crate::page::{DENY, error_page, login_page};
+use crate::state::OAuth;
+use axum::extract::State;
 use form_urlencoded::Serializer;
-use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
+use hyper::{HeaderMap, StatusCode};
 use muster_auth::{AuthorizationRequest, LoginError, OAuthError};
-use muster_http::extract::{Authorized, Params};
+use muster_http::extract::{Caller, Params, RawParams};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use std::sync::Arc;
 
 /// What a client asks a user for.
 #[derive(Deserialize, JsonSchema)]
-pub(crate) struct Asked {
+pub(crate) struct AuthorizeParams {
     /// Id of the client.
     client_id: String,
     /// Where the user goes afterwards: an address that the client has registered. Can be absent if it has only one.
@@ -51,27 +54,35 @@ pub(crate) struct Decision {
 }
 
 /// Answers a request that the browser of a user brings: with the login page, or with an error.
-pub(crate) async fn ask(call: Authorized, Params(asked): Params<Asked>) -> Result<Reply, Failure> {
-    let (login, audiences) = (Login::begin(&call, &asked)?, audiences(&call.form));
+pub(crate) async fn ask(
+    State(oauth): State<Arc<OAuth>>,
+    form: RawParams,
+    headers: HeaderMap,
+    Params(params): Params<AuthorizeParams>,
+) -> Result<Reply, Failure> {
+    let (login, audiences) = (Login::begin(&oauth, &headers, &params)?, audiences(&form));
     let request = login.request(&audiences);
-    match call.auth()?.asked_scope(request) {
-        Ok(scope) => Ok(login_page(&call.form, request, &scope, StatusCode::OK, "")),
+    match oauth.auth.asked_scope(request) {
+        Ok(scope) => Ok(login_page(&form, request, &scope, StatusCode::OK, "")),
         Err(error) => login.refuse(error),
     }
 }
 
 /// Takes the decision of the user from the login page.
 pub(crate) async fn decide(
-    call: Authorized,
-    Params(asked): Params<Asked>,
+    State(oauth): State<Arc<OAuth>>,
+    caller: Caller,
+    form: RawParams,
+    headers: HeaderMap,
+    Params(params): Params<AuthorizeParams>,
     Params(sent): Params<Decision>,
 ) -> Result<Reply, Failure> {
-    let (login, audiences) = (Login::begin(&call, &asked)?, audiences(&call.form));
+    let (login, audiences) = (Login::begin(&oauth, &headers, &params)?, audiences(&form));
     if sent.decision == DENY {
         return login.send_back(&[("error", "access_denied")]);
     }
-    let (auth, request) = (call.auth()?, login.request(&audiences));
-    let (source, deadline) = (call.peer.ip(), call.context.deadline);
+    let (auth, request) = (&oauth.auth, login.request(&audiences));
+    let (source, deadline) = (caller.source, caller.deadline);
     let approved = auth.approve(request, &sent.username, &sent.password, source, deadline);
     match approved.await {
         Ok(code) => login.send_back(&[("code", &code)]),
@@ -82,7 +93,7 @@ pub(crate) async fn decide(
                 _ => StatusCode::FORBIDDEN,
             };
             let scope = auth.asked_scope(request).map_err(failed)?;
-            Ok(login_page(&call.form, request, &scope, status, &error.to_string()))
+            Ok(login_page(&form, request, &scope, status, &error.to_string()))
         }
         Err(error) => login.refuse(error),
     }
@@ -90,25 +101,27 @@ pub(crate) async fn decide(
 
 /// A request whose answer goes to an address that the client has registered.
 struct Login<'a> {
-    call: &'a Authorized,
-    asked: &'a Asked,
+    oauth: &'a OAuth,
+    headers: &'a HeaderMap,
+    params: &'a AuthorizeParams,
     redirect_uri: String,
 }
 
 impl<'a> Login<'a> {
     /// Checks what the client asks for. An error is already the answer.
-    fn begin(call: &'a Authorized, asked: &'a Asked) -> Result<Self, Failure> {
-        let (client, named) = (&asked.client_id, asked.redirect_uri.as_deref());
-        let Some(redirect_uri) = call.auth()?.redirect_uri(client, named) else {
+    fn begin(oauth: &'a OAuth, headers: &'a HeaderMap, params: &'a AuthorizeParams) -> Result<Self, Failure> {
+        let (client, named) = (&params.client_id, params.redirect_uri.as_deref());
+        let Some(redirect_uri) = oauth.auth.redirect_uri(client, named) else {
             return Err(Failure::Reply(Box::new(error_page(client, named))));
         };
         let login = Self {
-            call,
-            asked,
+            oauth,
+            headers,
+            params,
             redirect_uri,
         };
-        let is_plain = asked.code_challenge.is_some() && asked.code_challenge_method.as_deref() != Some("S256");
-        let (code, text) = match asked.response_type.as_deref() {
+        let is_plain = params.code_challenge.is_some() && params.code_challenge_method.as_deref() != Some("S256");
+        let (code, text) = match params.response_type.as_deref() {
             Some("code") if is_plain => ("invalid_request", "code_challenge_method must be S256"),
             Some("code") => return Ok(login),
             Some(_) => ("unsupported_response_type", "response_type must be code"),
@@ -120,11 +133,11 @@ impl<'a> Login<'a> {
 
     fn request<'r>(&'r self, audiences: &'r [&'r str]) -> AuthorizationRequest<'r> {
         AuthorizationRequest {
-            client: &self.asked.client_id,
+            client: &self.params.client_id,
             redirect_uri: &self.redirect_uri,
-            scope: self.asked.scope.as_deref(),
+            scope: self.params.scope.as_deref(),
             audiences,
-            challenge: self.asked.code_challenge.as_deref().unwrap_or_default(),
+            challenge: self.params.code_challenge.as_deref().unwrap_or_default(),
         }
     }
 
@@ -140,11 +153,11 @@ impl<'a> Login<'a> {
     fn send_back(&self, answer: &[(&str, &str)]) -> Result<Reply, Failure> {
         let mut query = Serializer::new(String::new());
         query.extend_pairs(answer);
-        if let Some(state) = &self.asked.state {
+        if let Some(state) = &self.params.state {
             query.append_pair("state", state);
         }
-        // RFC 9207: the client sees that the answer comes from the server that it has asked.
-        query.append_pair("iss", &url(self.call)?);
+        // RFC 9207: the client sees that the answer comes from the server that it has params.
+        query.append_pair("iss", &url(self.oauth, self.headers)?);
         let separator = if self.redirect_uri.contains('?') { '&' } else { '?' };
         let target = format!("{}{separator}{}", self.redirect_uri, query.finish());
         let location = HeaderValue::try_from(target).expect("a registered address and an encoded query are plain text");

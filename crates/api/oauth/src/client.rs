@@ -1,17 +1,19 @@
 //! Extractors that authenticate the client of a request.
 
 use crate::failure::{failed, malformed, refused};
+use crate::state::OAuth;
 use axum::extract::FromRequestParts;
-use hyper::StatusCode;
 use hyper::http::request::Parts;
-use muster_auth::AuthenticatedClient;
+use hyper::{HeaderMap, StatusCode};
+use muster_auth::{Auth, AuthenticatedClient};
 use muster_http::describe::{Describe, Description};
-use muster_http::extract::{Authorized, Params};
+use muster_http::extract::{Caller, Params, RawParams};
 use muster_http::failure::Failure;
 use muster_http::sender::basic;
 use muster_wire::Form;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use std::sync::Arc;
 
 /// They can have only one value (RFC 6749, 3.2). Some scripts send it twice: in the query and in the form.
 const SINGLE: [&str; 14] = [
@@ -52,29 +54,29 @@ pub(crate) struct Client(pub(crate) AuthenticatedClient);
 /// A client that has proved who it is.
 pub(crate) struct Confidential;
 
-impl FromRequestParts<Authorized> for Client {
+impl FromRequestParts<Arc<OAuth>> for Client {
     type Rejection = Failure;
 
-    async fn from_request_parts(parts: &mut Parts, call: &Authorized) -> Result<Self, Failure> {
-        let Params(sent) = Params::<Credentials>::from_request_parts(parts, call).await?;
-        let form = &call.form;
+    async fn from_request_parts(parts: &mut Parts, oauth: &Arc<OAuth>) -> Result<Self, Failure> {
+        let Params(sent) = Params::<Credentials>::from_request_parts(parts, oauth).await?;
+        let (caller, form) = (Caller::from_request_parts(parts, oauth).await?, RawParams::of(parts));
         let differs = |name: &&&str| form.all(name).any(|value| Some(value) != form.verbatim(name));
         if let Some(name) = SINGLE.iter().find(differs) {
             return Err(malformed(&format!("{name} is sent with different values")));
         }
         let client = match &sent.client_assertion {
-            Some(assertion) => by_assertion(call, &sent, assertion).await?,
-            None => by_secret(call, &sent).await?,
+            Some(assertion) => by_assertion(&oauth.auth, &caller, &parts.headers, &sent, assertion).await?,
+            None => by_secret(&oauth.auth, &caller, &parts.headers, &sent).await?,
         };
         Ok(Self(client))
     }
 }
 
-impl FromRequestParts<Authorized> for Confidential {
+impl FromRequestParts<Arc<OAuth>> for Confidential {
     type Rejection = Failure;
 
-    async fn from_request_parts(parts: &mut Parts, call: &Authorized) -> Result<Self, Failure> {
-        match Client::from_request_parts(parts, call).await? {
+    async fn from_request_parts(parts: &mut Parts, oauth: &Arc<OAuth>) -> Result<Self, Failure> {
+        match Client::from_request_parts(parts, oauth).await? {
             Client(client) if client.is_public() => Err(unknown("a public client may not do this")),
             Client(_) => Ok(Self),
         }
@@ -93,21 +95,32 @@ impl Describe for Confidential {
     }
 }
 
-async fn by_assertion(call: &Authorized, sent: &Credentials, assertion: &str) -> Result<AuthenticatedClient, Failure> {
-    if sent.client_secret.is_some() || basic(&call.headers).is_some() {
+async fn by_assertion(
+    auth: &Auth,
+    caller: &Caller,
+    headers: &HeaderMap,
+    sent: &Credentials,
+    assertion: &str,
+) -> Result<AuthenticatedClient, Failure> {
+    if sent.client_secret.is_some() || basic(headers).is_some() {
         return Err(malformed("the client authenticates in two ways"));
     }
     if sent.client_assertion_type.as_deref() != Some(JWT_BEARER) {
         return Err(malformed("client_assertion_type is missing or unknown"));
     }
-    let (auth, id) = (call.auth()?, sent.client_id.as_deref());
-    let authenticated = auth.authenticate_by_assertion(id, assertion, call.peer.ip(), call.context.deadline);
+    let id = sent.client_id.as_deref();
+    let authenticated = auth.authenticate_by_assertion(id, assertion, caller.source, caller.deadline);
     authenticated.await.map_err(failed)
 }
 
-async fn by_secret(call: &Authorized, sent: &Credentials) -> Result<AuthenticatedClient, Failure> {
+async fn by_secret(
+    auth: &Auth,
+    caller: &Caller,
+    headers: &HeaderMap,
+    sent: &Credentials,
+) -> Result<AuthenticatedClient, Failure> {
     let (id, secret) = (sent.client_id.as_deref(), sent.client_secret.as_deref());
-    let basic = basic(&call.headers);
+    let basic = basic(headers);
     let decoded = basic
         .as_ref()
         .map(|(user, password)| (Form::decode(user), password, Form::decode(password)));
@@ -129,8 +142,7 @@ async fn by_secret(call: &Authorized, sent: &Credentials) -> Result<Authenticate
             (id, Vec::from_iter(secret))
         }
     };
-    let (auth, source, deadline) = (call.auth()?, call.peer.ip(), call.context.deadline);
-    let authenticated = auth.authenticate_by_secret(id, &readings, source, deadline);
+    let authenticated = auth.authenticate_by_secret(id, &readings, caller.source, caller.deadline);
     authenticated.await.map_err(failed)
 }
 

@@ -1,11 +1,15 @@
 //! What this server tells about itself: its URL, its endpoints and its public keys.
 
-use muster_http::call::Call;
-use muster_http::extract::{Authorized, Json};
+use crate::state::OAuth;
+use axum::Json;
+use axum::extract::State;
+use hyper::HeaderMap;
+use hyper::header::HOST;
 use muster_http::failure::Failure;
 use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Serialize;
+use std::sync::Arc;
 
 /// The longest name of a host with its port. Tokens contain it.
 const HOST_BYTES_MAX: usize = 260;
@@ -13,12 +17,13 @@ const HOST_BYTES_MAX: usize = 260;
 const ALGORITHM: &str = "ES256";
 
 /// The URL of this server: the one of the settings, or the one that the client has used.
-pub(crate) fn url(call: &Call<'_>) -> Result<String, Failure> {
-    if let Some(url) = call.auth()?.issuer() {
+pub(crate) fn url(oauth: &OAuth, headers: &HeaderMap) -> Result<String, Failure> {
+    if let Some(url) = oauth.auth.issuer() {
         return Ok(url.to_owned());
     }
-    match call.header("host").filter(|host| host.len() <= HOST_BYTES_MAX) {
-        Some(host) => Ok(format!("{}://{host}", call.scheme())),
+    let host = headers.get(HOST).and_then(|host| host.to_str().ok());
+    match host.filter(|host| host.len() <= HOST_BYTES_MAX) {
+        Some(host) => Ok(format!("{}://{host}", oauth.server.scheme())),
         None => Err(Refusal::Text("the header Host is missing or too long".to_owned()).into()),
     }
 }
@@ -55,8 +60,11 @@ pub(crate) struct AuthorizationServer {
     revocation_endpoint_auth_signing_alg_values_supported: Names,
 }
 
-pub(crate) async fn metadata(call: Authorized) -> Result<Json<AuthorizationServer>, Failure> {
-    let (url, algorithms) = (url(&call)?, call.auth()?.assertion_algorithms());
+pub(crate) async fn metadata(
+    State(oauth): State<Arc<OAuth>>,
+    headers: HeaderMap,
+) -> Result<Json<AuthorizationServer>, Failure> {
+    let (url, algorithms) = (url(&oauth, &headers)?, oauth.auth.assertion_algorithms());
     let mut ways_to_authenticate = vec!["client_secret_basic", "client_secret_post"];
     if !algorithms.is_empty() {
         ways_to_authenticate.push("private_key_jwt");
@@ -71,7 +79,7 @@ pub(crate) async fn metadata(call: Authorized) -> Result<Json<AuthorizationServe
         userinfo_endpoint: format!("{url}/oauth/userinfo"),
         jwks_uri: format!("{url}/oauth/jwks"),
         issuer: url,
-        grant_types_supported: call.auth()?.grant_types(),
+        grant_types_supported: oauth.auth.grant_types(),
         response_types_supported: vec!["code"],
         code_challenge_methods_supported: vec!["S256"],
         authorization_response_iss_parameter_supported: true,
@@ -105,8 +113,8 @@ struct PublicKey {
     y: String,
 }
 
-pub(crate) async fn keys(call: Authorized) -> Result<Json<KeySet>, Failure> {
-    let keys = call.auth()?.public_keys().into_iter().map(|key| PublicKey {
+pub(crate) async fn keys(State(oauth): State<Arc<OAuth>>) -> Result<Json<KeySet>, Failure> {
+    let keys = oauth.auth.public_keys().into_iter().map(|key| PublicKey {
         kty: "EC",
         crv: "P-256",
         alg: ALGORITHM,

@@ -10,7 +10,9 @@ mod endpoints;
 mod failure;
 mod issuer;
 mod page;
+mod state;
 mod token;
 mod tokens;
 
 pub use endpoints::apis;
+pub use state::OAuth;

@@ -4,12 +4,16 @@ use crate::audiences::audiences;
 use crate::client::Client;
 use crate::failure::{failed, malformed, refused};
 use crate::issuer::url;
-use hyper::StatusCode;
+use crate::state::OAuth;
+use axum::Json;
+use axum::extract::State;
+use hyper::{HeaderMap, StatusCode};
 use muster_auth::{AUTHORIZATION_CODE, CLIENT_CREDENTIALS, CodeExchange, PASSWORD, REFRESH_TOKEN, TokenRequest};
-use muster_http::extract::{Authorized, Json, Params};
+use muster_http::extract::{Caller, Params, RawParams};
 use muster_http::failure::Failure;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct Grant {
@@ -45,15 +49,18 @@ pub(crate) struct IssuedToken {
 }
 
 pub(crate) async fn issue(
-    call: Authorized,
+    State(oauth): State<Arc<OAuth>>,
+    caller: Caller,
+    form: RawParams,
+    headers: HeaderMap,
     Client(client): Client,
     Params(grant): Params<Grant>,
 ) -> Result<Json<IssuedToken>, Failure> {
-    let auth = call.auth()?;
+    let auth = &oauth.auth;
     // The time of the endpoint is for secrets and passwords, which may have to wait for others.
-    let deadline = call.state.clock.now() + call.state.config.write_timeout;
-    let deadline = deadline.min(call.context.deadline);
-    let (issuer, audiences, offered) = (&url(&call)?, audiences(&call.form), auth.grant_types());
+    let deadline = oauth.server.clock.now() + oauth.server.config.write_timeout;
+    let deadline = deadline.min(caller.deadline);
+    let (issuer, audiences, offered) = (&url(&oauth, &headers)?, audiences(&form), auth.grant_types());
     let request = TokenRequest {
         issuer,
         scope: grant.scope.as_deref(),
@@ -77,7 +84,7 @@ pub(crate) async fn issue(
         PASSWORD if offered.contains(&PASSWORD) => {
             let user = needed("username", grant.username.as_deref())?;
             let password = needed("password", grant.password.as_deref())?;
-            auth.exchange_password(&client, request, user, password, call.peer.ip(), call.context.deadline)
+            auth.exchange_password(&client, request, user, password, caller.source, caller.deadline)
                 .await
         }
         _ => {

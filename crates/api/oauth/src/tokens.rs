@@ -2,14 +2,18 @@
 
 use crate::client::{Client, Confidential};
 use crate::failure::{failed, no_token, refused};
+use crate::state::OAuth;
+use axum::Json;
+use axum::extract::State;
 use bytes::Bytes;
-use hyper::StatusCode;
-use muster_http::extract::{Authorized, Json, Params};
+use hyper::{HeaderMap, StatusCode};
+use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_http::sender::bearer;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct Token {
@@ -50,11 +54,12 @@ pub(crate) struct ActiveToken {
 
 /// Answers as RFC 7662 says.
 pub(crate) async fn introspect(
-    call: Authorized,
+    State(oauth): State<Arc<OAuth>>,
+    caller: Caller,
     _: Confidential,
     Params(Token { token }): Params<Token>,
 ) -> Result<Json<Introspection>, Failure> {
-    let Some(claims) = call.auth()?.active_token(&token, call.context.deadline).await else {
+    let Some(claims) = oauth.auth.active_token(&token, caller.deadline).await else {
         return Ok(Json(Introspection::Inactive { active: false }));
     };
     Ok(Json(Introspection::Active(Box::new(ActiveToken {
@@ -93,12 +98,13 @@ pub(crate) struct CheckedToken {
 
 /// Answers as `CheckTokenEndpoint` of Spring Security OAuth: the scope is a list, and a token that is not valid is an error.
 pub(crate) async fn check(
-    call: Authorized,
+    State(oauth): State<Arc<OAuth>>,
+    caller: Caller,
     _: Confidential,
     Params(Token { token }): Params<Token>,
 ) -> Result<Json<CheckedToken>, Failure> {
-    let auth = call.auth()?;
-    let Some(claims) = auth.active_token(&token, call.context.deadline).await else {
+    let auth = &oauth.auth;
+    let Some(claims) = auth.active_token(&token, caller.deadline).await else {
         let text = "Token was not recognised";
         return Err(refused(StatusCode::BAD_REQUEST, "invalid_token", text));
     };
@@ -134,10 +140,15 @@ pub(crate) struct TokenHolder {
 }
 
 /// Tells a client or another server whose access token it has.
-pub(crate) async fn user_info(call: Authorized, Params(sent): Params<OwnToken>) -> Result<Json<TokenHolder>, Failure> {
-    let auth = call.auth()?;
-    let token = bearer(&call.headers).or(sent.access_token.as_deref());
-    let claims = auth.active_token(token.ok_or_else(no_token)?, call.context.deadline);
+pub(crate) async fn user_info(
+    State(oauth): State<Arc<OAuth>>,
+    caller: Caller,
+    headers: HeaderMap,
+    Params(sent): Params<OwnToken>,
+) -> Result<Json<TokenHolder>, Failure> {
+    let auth = &oauth.auth;
+    let token = bearer(&headers).or(sent.access_token.as_deref());
+    let claims = auth.active_token(token.ok_or_else(no_token)?, caller.deadline);
     let claims = claims.await.ok_or_else(no_token)?;
     Ok(Json(TokenHolder {
         authorities: auth.authorities_of_token(&claims),
@@ -150,11 +161,12 @@ pub(crate) async fn user_info(call: Authorized, Params(sent): Params<OwnToken>) 
 
 /// Answers as RFC 7009 says: it is no error if the token is unknown.
 pub(crate) async fn revoke(
-    call: Authorized,
+    State(oauth): State<Arc<OAuth>>,
+    caller: Caller,
     Client(client): Client,
     Params(Token { token }): Params<Token>,
 ) -> Result<Reply, Failure> {
-    let (auth, source, deadline) = (call.auth()?, call.peer.ip(), call.context.deadline);
+    let (auth, source, deadline) = (&oauth.auth, caller.source, caller.deadline);
     let revoked = auth.revoke_token(&client, &token, source, deadline);
     revoked.await.map_err(failed)?;
     // The body is empty, but simple-oauth2 refuses every answer of another type.

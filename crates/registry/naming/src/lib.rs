@@ -79,6 +79,7 @@ pub use copies::CopyOf;
 pub use error::Error;
 pub use events::{Lagged, ServiceEvent, ServiceEventStream};
 pub use group::{MemberChange, RaftGroup};
+pub use muster_consensus::ProposeError;
 pub use muster_ephemeral::{Difference, Ending, LeaseStatus};
 pub use muster_persistent::{SavedState, Summary};
 pub use name_pattern::{NamePattern, PatternError};

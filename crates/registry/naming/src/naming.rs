@@ -199,6 +199,18 @@ impl Naming {
         Ok(self.0.model.listing.namespaces(visible.filter()))
     }
 
+    /// Returns the current lists of some services.
+    ///
+    /// # Errors
+    /// [`Error::Denied`].
+    pub fn snapshots<'k>(
+        &self,
+        context: &Context,
+        services: impl IntoIterator<Item = &'k ServiceKey>,
+    ) -> Result<Vec<Arc<ServiceSnapshot>>, Error> {
+        services.into_iter().map(|key| self.snapshot(context, key)).collect()
+    }
+
     pub fn counts(&self) -> Counts {
         self.0.model.fold_all();
         let (ephemeral_instances, persistent_instances) = self.0.model.instances();

@@ -46,9 +46,7 @@ pub async fn ask_members<T>(
 ) -> BTreeMap<MemberId, Result<T, String>> {
     let ask = async |id: MemberId, answers: Result<(), String>| {
         answers?;
-        let transport = operations
-            .peers()
-            .ok_or("this node has no connection to other members")?;
+        let transport = &operations.parts.transport;
         let answer = transport.call(id, route, question(id), PEER_WAIT).await;
         let answer = answer.map_err(|error| error.to_string())?;
         decode(answer).ok_or_else(|| "its answer is not valid".to_owned())

@@ -94,7 +94,7 @@ pub async fn of_newest(
         (answer.progress.len() == newest.len()).then_some(answer.progress)
     };
     let told = ask_members(operations, naming, Route::ChangeProgress, ask, read).await;
-    let mut all = local(naming, &newest, operations.clock.now())?;
+    let mut all = local(naming, &newest, operations.parts.clock.now())?;
     for of_member in told.into_values().flatten() {
         all.iter_mut().zip(&of_member).for_each(|(sum, more)| sum.add(more));
     }
@@ -133,6 +133,6 @@ pub(crate) fn respond(operations: &Operations, naming: &Naming, body: Bytes) -> 
     let query = Query::decode(body).map_err(|error| error.to_string())?;
     let newest: Option<Vec<Newest>> = query.asked.iter().map(Asked::read).collect();
     let newest = newest.ok_or("the query names no service or no instance")?;
-    let progress = local(naming, &newest, operations.clock.now()).map_err(|error| error.to_string())?;
+    let progress = local(naming, &newest, operations.parts.clock.now()).map_err(|error| error.to_string())?;
     Ok(ProgressResponse { progress }.encode_to_vec().into())
 }

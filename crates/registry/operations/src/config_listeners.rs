@@ -169,6 +169,7 @@ fn local(configs: &Store, query: &ConfigListenersQuery) -> Result<ConfigListener
 /// Answers another member that asks what this node knows.
 pub(crate) fn respond(operations: &Operations, _: &Naming, body: Bytes) -> Result<Bytes, String> {
     let query = ConfigListenersQuery::decode(body).map_err(|error| error.to_string())?;
-    let configs = operations.configs.get().ok_or("it is starting")?;
-    Ok(long_work(|| local(configs, &query))?.encode_to_vec().into())
+    Ok(long_work(|| local(&operations.parts.configs, &query))?
+        .encode_to_vec()
+        .into())
 }

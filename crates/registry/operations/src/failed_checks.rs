@@ -47,7 +47,7 @@ pub async fn of_instance(
     let ask = |_| question.clone();
     let read = |answer: Bytes| FailedCheck::decode(answer).ok();
     let mut told = ask_members(operations, naming, Route::FailedCheck, ask, read).await;
-    let own = local(naming, &snapshot.key, &instance.key, operations.clock.now()).await?;
+    let own = local(naming, &snapshot.key, &instance.key, operations.parts.clock.now()).await?;
     told.insert(naming.membership().view().local, Ok(own));
     Ok(told)
 }
@@ -79,7 +79,7 @@ async fn local(
 pub(crate) async fn respond(operations: &Operations, naming: &Naming, body: Bytes) -> Result<Bytes, String> {
     let query = Query::decode(body).map_err(|error| error.to_string())?;
     let (service, instance) = query.read().ok_or("the query names no service or no instance")?;
-    let known = local(naming, &service, &instance, operations.clock.now()).await;
+    let known = local(naming, &service, &instance, operations.parts.clock.now()).await;
     Ok(known.map_err(|error| error.to_string())?.encode_to_vec().into())
 }
 

@@ -35,4 +35,4 @@ pub mod webhook;
 pub mod why;
 
 pub use error::Error;
-pub use operations::{Dns, Operations, Polling};
+pub use operations::{Dns, Operations, Parts, Polling};

@@ -90,13 +90,13 @@ pub fn of_cluster(
 ) -> Vec<MemberStatus> {
     let mut known = naming.membership().known();
     known.entry(view.local).or_default().report = Some(Report {
-        version: operations.version.clone(),
+        version: operations.parts.version.clone(),
         reasons,
         applied_index: Some(status.applied_index),
         ephemeral_instances: Some(naming.ephemeral().counts().instances as u64),
         subscriptions: Some(naming.push().subscriptions_count() as u64),
     });
-    members(status, view, &known, operations.clock.now())
+    members(status, view, &known, operations.parts.clock.now())
 }
 
 fn members(status: &Status, view: &View, known: &BTreeMap<MemberId, Known>, now: Instant) -> Vec<MemberStatus> {

@@ -9,7 +9,7 @@ use muster_config::Store;
 use muster_model::ServiceKey;
 use muster_runtime::Clock;
 use muster_transport::Transport;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Instant;
 
 /// Clients that ask for lists again and again, and get no pushes.
@@ -30,63 +30,37 @@ pub trait Dns: Send + Sync {
     fn is_cached(&self, service: &ServiceKey, addresses: &[String], now: Instant) -> bool;
 }
 
+/// The other parts of the node that operations use.
+pub struct Parts {
+    pub clock: Clock,
+    /// The version of the program.
+    pub version: String,
+    pub transport: Arc<dyn Transport>,
+    pub configs: Store,
+    /// Drains also wait for these clients.
+    pub polling: Arc<dyn Polling>,
+    /// Drains wait until the answers of this server have expired. `None` if DNS is off.
+    pub dns: Option<Arc<dyn Dns>>,
+}
+
 /// The state of operations on one node.
 pub struct Operations {
     pub drains: LatestDrains,
     pub edits: LatestEdits,
     pub last_hour: LastHour,
-    pub(crate) clock: Clock,
-    /// The version of the program.
-    pub(crate) version: String,
+    pub parts: Parts,
     pub(crate) peer_counts: PeerCountsCache,
-    pub(crate) peers: OnceLock<Arc<dyn Transport>>,
-    polling: OnceLock<Arc<dyn Polling>>,
-    dns: OnceLock<Arc<dyn Dns>>,
-    pub(crate) configs: OnceLock<Store>,
 }
 
 impl Operations {
-    pub fn new(clock: Clock, version: String) -> Self {
+    pub fn new(parts: Parts) -> Self {
         metrics::register();
         Self {
             drains: LatestDrains::default(),
             edits: LatestEdits::default(),
             last_hour: LastHour::default(),
-            clock,
-            version,
+            parts,
             peer_counts: PeerCountsCache::new(PEER_COUNTS_KEPT),
-            peers: OnceLock::new(),
-            polling: OnceLock::new(),
-            dns: OnceLock::new(),
-            configs: OnceLock::new(),
         }
-    }
-
-    /// Lets drains wait for these clients, too. Only the first call has an effect.
-    pub fn wait_for(&self, polling: Arc<dyn Polling>) {
-        let _ = self.polling.set(polling);
-    }
-
-    /// Lets drains wait until the answers of this server have expired. Only the first call has an effect.
-    pub fn join_dns(&self, dns: Arc<dyn Dns>) {
-        let _ = self.dns.set(dns);
-    }
-
-    /// `None` if DNS is off.
-    pub fn dns(&self) -> Option<&dyn Dns> {
-        self.dns.get().map(|dns| &**dns)
-    }
-
-    /// Lets other members ask who listens to configurations on this node. Only the first call has an effect.
-    pub fn serve_configs(&self, configs: Store) {
-        let _ = self.configs.set(configs);
-    }
-
-    pub(crate) fn polling(&self) -> Option<&dyn Polling> {
-        self.polling.get().map(|polling| &**polling)
-    }
-
-    pub(crate) fn peers(&self) -> Option<&Arc<dyn Transport>> {
-        self.peers.get()
     }
 }

@@ -5,20 +5,17 @@ use crate::{change_progress, config_listeners, failed_checks, recent_changes, su
 use bytes::Bytes;
 use muster_model::MemberId;
 use muster_naming::Naming;
-use muster_transport::{HandlerError, Route, Transport};
+use muster_transport::{HandlerError, Route};
 use std::sync::Arc;
 
 type Respond = fn(&Operations, &Naming, Bytes) -> Result<Bytes, String>;
 
-/// Answers the other members, and lets `operations` ask them. Until `naming` returns the service, the node is not ready for them.
-pub fn join(
-    operations: &Arc<Operations>,
-    transport: Arc<dyn Transport>,
-    naming: impl Fn() -> Option<Naming> + Clone + Send + Sync + 'static,
-) {
+/// Answers the other members from now on. Before, they hear that this node is not ready.
+pub fn serve(operations: &Arc<Operations>, naming: Naming) {
+    let transport = &operations.parts.transport;
     // Weak, because `operations` owns the transport, which owns the handlers.
     let weak = Arc::downgrade(operations);
-    let parts = move || weak.upgrade().zip(naming()).ok_or(HandlerError::NotReady);
+    let parts = move || weak.upgrade().zip(Some(naming.clone())).ok_or(HandlerError::NotReady);
     let routes: [(Route, Respond); 5] = [
         (Route::Subscribers, subscribers::respond),
         (Route::SubscriberCounts, subscriber_counts::respond),
@@ -46,5 +43,4 @@ pub fn join(
         }
     };
     transport.serve(Route::FailedCheck, Arc::new(failed_check));
-    let _ = operations.peers.set(transport);
 }

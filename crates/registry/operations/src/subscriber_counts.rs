@@ -42,11 +42,11 @@ fn with_local(naming: &Naming, namespace: &NamespaceId, mut counts: Subscription
 }
 
 async fn told_by_peers(operations: &Operations, naming: &Naming, namespace: &NamespaceId) -> PeerCounts {
-    let answers = operations.peer_counts.about(namespace, operations.clock.now());
+    let answers = operations.peer_counts.about(namespace, operations.parts.clock.now());
     // The members are asked once for all who wait.
     let ask = || async {
         let told = ask_peers(operations, naming, namespace).await;
-        (operations.clock.now(), told)
+        (operations.parts.clock.now(), told)
     };
     let (_, told) = answers.get_or_init(ask).await;
     told.clone()

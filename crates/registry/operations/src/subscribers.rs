@@ -5,7 +5,7 @@
 
 use crate::ask_members::ask_members;
 use crate::metrics::SUBSCRIBERS_MISSED;
-use crate::operations::Operations;
+use crate::operations::{Operations, Parts};
 use crate::proto::{PushRecord, SubscriberRecord as Record};
 pub use crate::proto::{SubscribersHead as Head, SubscribersQuery as Query};
 use bytes::{Bytes, BytesMut};
@@ -206,7 +206,7 @@ pub fn local(push: &Push, query: &Query) -> Subscribers {
 
 /// The subscribers on this node, and for an exact query what its newest list shows.
 fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Result<OfMember, Error> {
-    let (mut head, now) = (Head::default(), operations.clock.now());
+    let (mut head, now) = (Head::default(), operations.parts.clock.now());
     let service = query.service();
     if let Some(service) = &service {
         // The list first: what a subscriber has acknowledged can then only look older than it is.
@@ -215,14 +215,13 @@ fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Resul
         head.newest_ms = snapshot.stamp_ms;
         head.shows = snapshot.instances.iter().any(|one| one.enabled && is_asked(one));
         // Resolvers confirm nothing. For them, an instance is shown until the last answer with it has expired.
-        head.shows |= operations
-            .dns()
+        let Parts { dns, polling, .. } = &operations.parts;
+        head.shows |= dns
+            .as_ref()
             .is_some_and(|dns| dns.is_cached(service, &query.addresses, now));
-        if let Some(polling) = operations.polling() {
-            // A drain then waits until these clients have fetched a list. That list must show the change.
-            polling.show_changes_of(service);
-            head.polled = polling.has_clients_of(service, now);
-        }
+        // A drain then waits until these clients have fetched a list. That list must show the change.
+        polling.show_changes_of(service);
+        head.polled = polling.has_clients_of(service, now);
     }
     let Some((service, since_ms)) = service.zip(query.since_ms) else {
         let subscribers = local(naming.push(), query);
@@ -403,6 +402,16 @@ mod tests {
     use muster_push::{SubscriptionInfo, SubscriptionKey};
     use std::sync::Arc;
 
+    struct NoPolling;
+
+    impl crate::Polling for NoPolling {
+        fn has_clients_of(&self, _: &ServiceKey, _: std::time::Instant) -> bool {
+            false
+        }
+
+        fn show_changes_of(&self, _: &ServiceKey) {}
+    }
+
     fn service(name: &str) -> ServiceKey {
         muster_naming::testing::service(name)
     }
@@ -497,7 +506,14 @@ mod tests {
             bed.naming.subscribe(&bed.context(), key, info).unwrap();
         }
         let query = Query::of(&service("svc"));
-        let operations = Operations::new(bed.clock.clone(), String::new());
+        let operations = Operations::new(crate::Parts {
+            clock: bed.clock.clone(),
+            version: String::new(),
+            transport: muster_transport::memory::Network::new().join(MemberId(1)),
+            configs: muster_config::testing::store(&bed),
+            polling: Arc::new(NoPolling),
+            dns: None,
+        });
         let told = decode(encode(&local_state(&operations, &bed.naming, &query).unwrap()), &query).unwrap();
         let (told, head) = (told.subscribers, told.head);
         let targets: Vec<_> = told.keys().map(|key| key.target.to_string()).collect();

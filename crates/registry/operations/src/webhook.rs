@@ -119,13 +119,11 @@ impl Webhook {
 
     /// Posts the changes until shutdown, also for other members that do not reach the server.
     pub fn start(self, operations: &Operations, naming: Naming, tasks: &Tasks) {
-        let (clock, peers) = (operations.clock.clone(), operations.peers().cloned());
-        if let Some(peers) = &peers {
-            let server = self.server.clone();
-            let handler = move |_: MemberId, body: Bytes| respond(server.clone(), body);
-            peers.serve(Route::Webhook, Arc::new(handler));
-        }
-        let posting = async move { self.run(&naming, &clock, peers.as_deref()).await };
+        let (clock, peers) = (operations.parts.clock.clone(), operations.parts.transport.clone());
+        let server = self.server.clone();
+        let handler = move |_: MemberId, body: Bytes| respond(server.clone(), body);
+        peers.serve(Route::Webhook, Arc::new(handler));
+        let posting = async move { self.run(&naming, &clock, Some(&*peers)).await };
         tasks.spawn_until_shutdown("webhook", TaskKind::Contained, posting);
     }
 

@@ -2,8 +2,14 @@
 
 use super::node::{node, reading};
 use crate::input::{block_on, split};
+use muster_auth::{Auth, Mode};
+use muster_collector::Collector;
+use muster_eureka::Loaded;
 use muster_http::fuzzing::FuzzedHttp;
-use muster_server::apis::Apis;
+use muster_model::MemberId;
+use muster_server::apis::{Parts, States};
+use muster_transport::memory::Network;
+use std::sync::Arc;
 
 /// More calls find nothing more and take time.
 const CALLS_MAX: usize = 8;
@@ -16,9 +22,26 @@ pub(crate) fn http(input: &[u8]) {
     let panics = FuzzedHttp::panics();
     block_on(async {
         let node = node();
-        let service = FuzzedHttp::new(node.naming.clone(), node.clock.clone(), |config| {
-            Apis::new(&config.source_share, Some(muster_collector::Config::default())).all
-        });
+        let (naming, clock) = (&node.naming, &node.clock);
+        let open = muster_auth::Config {
+            mode: Mode::Open,
+            ..muster_auth::Config::default()
+        };
+        let auth =
+            Auth::start(open, node.persistent.clone(), clock.clone(), &node.tasks).expect("the settings are valid");
+        let parts = Parts {
+            naming: naming.clone(),
+            configs: muster_config::testing::store(&node),
+            auth: auth.clone(),
+            transport: Network::new().join(MemberId(1)),
+            link: Arc::default(),
+            eureka: Arc::new(Loaded::new(naming.clone(), clock.clone())),
+            connections: None,
+            dns: None,
+            collector: Some(Arc::new(Collector::new(muster_collector::Config::default()))),
+        };
+        let apis = |server: &_| States::new(server, parts).apis();
+        let service = FuzzedHttp::new(naming.clone(), auth, clock.clone(), apis);
         if let Some(raw) = input.strip_prefix(&[RAW]) {
             service.answer(raw).await;
             return;

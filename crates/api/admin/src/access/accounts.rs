@@ -1,14 +1,17 @@
 //! muster's own endpoints about access control: events, import, and a new key.
 
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
 use muster_admin_model::answers::{AccessEvent, Imported};
 use muster_admin_model::envelopes::{AccessEvents, DONE, Done};
 use muster_auth::{AuditEntry, ImportedUser};
-use muster_http::accounts::{admin_only, request};
-use muster_http::extract::{Authorized, Json, Params};
+use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use std::sync::Arc;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(default)]
@@ -30,11 +33,15 @@ impl Default for Filter {
 }
 
 /// The newest events of this node, newest first.
-pub(super) async fn events(call: Authorized, Params(filter): Params<Filter>) -> Result<Json<AccessEvents>, Failure> {
-    admin_only(&call, "list events").await?;
+pub(super) async fn events(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(filter): Params<Filter>,
+) -> Result<Json<AccessEvents>, Failure> {
+    caller.admin_only(&admin.auth, "list events").await?;
     let outcome = filter.outcome.as_deref();
     let wanted = |entry: &AuditEntry| outcome.is_none_or(|outcome| entry.event.outcome.as_str() == outcome);
-    let events = call.auth()?.audit(filter.count, wanted).iter().map(row).collect();
+    let events = admin.auth.audit(filter.count, wanted).iter().map(row).collect();
     Ok(Json(AccessEvents { events }))
 }
 
@@ -68,7 +75,11 @@ struct UserRow {
 }
 
 /// Creates users whose passwords another system has hashed.
-pub(super) async fn import_users(call: Authorized, Params(import): Params<Import>) -> Result<Json<Imported>, Failure> {
+pub(super) async fn import_users(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(import): Params<Import>,
+) -> Result<Json<Imported>, Failure> {
     let users: Vec<UserRow> = serde_json::from_str(&import.users)
         .map_err(|error| Refusal::Text(format!("users is not as expected: {error}")))?;
     let users: Vec<_> = users
@@ -79,7 +90,10 @@ pub(super) async fn import_users(call: Authorized, Params(import): Params<Import
             roles: row.roles,
         })
         .collect();
-    let existing = call.auth()?.import_users(&request(&call).await?, &users).await?;
+    let existing = admin
+        .auth
+        .import_users(&caller.account_request(&admin.auth).await?, &users)
+        .await?;
     let created = users.len() - existing.len();
     Ok(Json(Imported { created, existing }))
 }
@@ -91,9 +105,14 @@ pub(super) struct Rotation {
     ends_others: bool,
 }
 
-pub(super) async fn rotate_key(call: Authorized, Params(rotation): Params<Rotation>) -> Result<Json<Done>, Failure> {
-    call.auth()?
-        .rotate_key(&request(&call).await?, rotation.ends_others)
+pub(super) async fn rotate_key(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(rotation): Params<Rotation>,
+) -> Result<Json<Done>, Failure> {
+    admin
+        .auth
+        .rotate_key(&caller.account_request(&admin.auth).await?, rotation.ends_others)
         .await?;
     Ok(Json(DONE))
 }

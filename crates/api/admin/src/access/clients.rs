@@ -1,14 +1,17 @@
 //! Handles requests about OAuth2 clients.
 
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
 use muster_admin_model::answers::{self, OAuthClientDetails, OAuthSecret};
 use muster_admin_model::envelopes::{DONE, Done, OAuthClients};
 use muster_auth::{ChosenSecret, OAuthClient, OAuthClientEdit};
-use muster_http::accounts::request;
-use muster_http::extract::{Authorized, Json, Params};
+use muster_http::extract::{Caller, Params, RawParams};
 use muster_http::failure::Failure;
 use muster_wire::{Form, Refusal};
 use schemars::JsonSchema;
 use serde::Deserialize;
+use std::sync::Arc;
 
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct Id {
@@ -82,8 +85,8 @@ pub(super) struct NewSecret {
     ends_others: bool,
 }
 
-pub(super) async fn list(call: Authorized) -> Result<Json<OAuthClients>, Failure> {
-    let clients = call.auth()?.clients(&request(&call).await?)?;
+pub(super) async fn list(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<OAuthClients>, Failure> {
+    let clients = admin.auth.clients(&caller.account_request(&admin.auth).await?)?;
     let clients = clients.into_iter().map(row).collect();
     Ok(Json(OAuthClients { clients }))
 }
@@ -134,20 +137,19 @@ fn edit(settings: Settings, secret: Option<ChosenSecret>, form: &Form<'_>) -> OA
 }
 
 pub(super) async fn create(
-    call: Authorized,
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    form: RawParams,
     Params(Id { client_id }): Params<Id>,
     Params(settings): Params<Settings>,
     Params(secret): Params<Secret>,
     Params(new): Params<NewClient>,
 ) -> Result<Json<OAuthSecret>, Failure> {
     let (sender, edit) = (
-        request(&call).await?,
-        edit(settings, secret.chosen(&call.form)?, &call.form),
+        caller.account_request(&admin.auth).await?,
+        edit(settings, secret.chosen(&form)?, &form),
     );
-    let client_secret = call
-        .auth()?
-        .create_client(&sender, &client_id, new.public, &edit)
-        .await?;
+    let client_secret = admin.auth.create_client(&sender, &client_id, new.public, &edit).await?;
     Ok(Json(OAuthSecret {
         client_id,
         client_secret,
@@ -155,27 +157,31 @@ pub(super) async fn create(
 }
 
 pub(super) async fn change(
-    call: Authorized,
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    form: RawParams,
     Params(Id { client_id }): Params<Id>,
     Params(settings): Params<Settings>,
     Params(secret): Params<Secret>,
 ) -> Result<Json<Done>, Failure> {
     let (sender, edit) = (
-        request(&call).await?,
-        edit(settings, secret.chosen(&call.form)?, &call.form),
+        caller.account_request(&admin.auth).await?,
+        edit(settings, secret.chosen(&form)?, &form),
     );
-    call.auth()?.edit_client(&sender, &client_id, &edit).await?;
+    admin.auth.edit_client(&sender, &client_id, &edit).await?;
     Ok(Json(DONE))
 }
 
 pub(super) async fn create_secret(
-    call: Authorized,
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    form: RawParams,
     Params(Id { client_id }): Params<Id>,
     Params(secret): Params<Secret>,
     Params(new): Params<NewSecret>,
 ) -> Result<Json<OAuthSecret>, Failure> {
-    let (auth, sender) = (call.auth()?, request(&call).await?);
-    let client_secret = match secret.chosen(&call.form)? {
+    let (auth, sender) = (&admin.auth, caller.account_request(&admin.auth).await?);
+    let client_secret = match secret.chosen(&form)? {
         Some(chosen) => {
             auth.add_client_secret(&sender, &client_id, &chosen, new.ends_others)
                 .await?;
@@ -189,7 +195,14 @@ pub(super) async fn create_secret(
     }))
 }
 
-pub(super) async fn delete(call: Authorized, Params(Id { client_id }): Params<Id>) -> Result<Json<Done>, Failure> {
-    call.auth()?.delete_client(&request(&call).await?, &client_id).await?;
+pub(super) async fn delete(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(Id { client_id }): Params<Id>,
+) -> Result<Json<Done>, Failure> {
+    admin
+        .auth
+        .delete_client(&caller.account_request(&admin.auth).await?, &client_id)
+        .await?;
     Ok(Json(DONE))
 }

@@ -4,4 +4,4 @@ mod accounts;
 mod clients;
 mod endpoints;
 
-pub(crate) use endpoints::ENDPOINTS;
+pub(crate) use endpoints::routes;

@@ -3,7 +3,7 @@
 use axum::extract::FromRequestParts;
 use hyper::http::request::Parts;
 use muster_http::describe::{Describe, Description};
-use muster_http::extract::Authorized;
+use muster_http::extract::RawParams;
 use muster_http::failure::Failure;
 use muster_model::ConfigKey;
 use muster_wire::{Parameter, Refusal, v2};
@@ -15,11 +15,12 @@ const GROUP: Parameter = Parameter::text("groupName", "group of the configuratio
 /// The configuration that a request names.
 pub(crate) struct Key(pub(crate) ConfigKey);
 
-impl FromRequestParts<Authorized> for Key {
+impl<S: Sync> FromRequestParts<S> for Key {
     type Rejection = Failure;
 
-    async fn from_request_parts(_: &mut Parts, call: &Authorized) -> Result<Self, Failure> {
-        let text = |parameter: Parameter| parameter.read(&call.form).map(Option::unwrap_or_default);
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Failure> {
+        let form = RawParams::of(parts);
+        let text = |parameter: Parameter| parameter.read(&form).map(Option::unwrap_or_default);
         Ok(Self(parse_key(text(v2::NAMESPACE)?, text(GROUP)?, text(ID)?)?))
     }
 }
@@ -35,8 +36,8 @@ pub(super) fn parse_key(namespace: &str, group: &str, id: &str) -> Result<Config
 }
 
 /// Reads a body in JSON. `shape` describes it for the error, because that of the parser can quote a secret.
-pub(super) fn body<T: DeserializeOwned>(call: &Authorized, shape: &str) -> Result<T, Refusal> {
-    serde_json::from_slice(&call.body).map_err(|error| {
+pub(super) fn parse_body<T: DeserializeOwned>(body: &[u8], shape: &str) -> Result<T, Refusal> {
+    serde_json::from_slice(body).map_err(|error| {
         let (line, column) = (error.line(), error.column());
         Refusal::Text(format!(
             "the body must be JSON such as {shape}; see line {line}, column {column}"

@@ -4,70 +4,97 @@ mod extract;
 mod reads;
 mod writes;
 
-use muster_http::endpoint::{BodyKind, Endpoint, READ, WRITE, handler};
+use crate::state::Admin;
+use muster_http::endpoint::{BodyKind, Endpoint, READ, WRITE};
+use muster_http::routes::Routes;
 use std::time::Duration;
 
 /// The largest content fits, also if JSON needs six bytes for each of its bytes.
 const BODY_BYTES: usize = 16 << 20;
 const IMPORT_WAIT: Duration = Duration::from_secs(60);
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
-    Endpoint::get("/v3/admin/muster/configs", READ, handler!(reads::list))
-        .named("admin_configs", "Lists configurations, also with their contents")
-        .lists_many(),
-    Endpoint::get("/v3/admin/muster/configs/namespaces", READ, handler!(reads::counts))
-        .named("admin_config_counts", "Counts the configurations of each namespace")
-        .lists_many(),
-    Endpoint::post("/v3/admin/muster/configs/import", WRITE, handler!(writes::import))
-        .named(
-            "admin_configs_import",
-            "Checks the configurations in the body, and then writes all or none",
+pub(crate) fn routes() -> Routes<Admin> {
+    Routes::new()
+        .route(
+            Endpoint::get("/v3/admin/muster/configs", READ, reads::list)
+                .named("admin_configs", "Lists configurations, also with their contents")
+                .expensive(),
         )
-        .reads(BodyKind::Bytes)
-        .body_up_to(BODY_BYTES)
-        .fails_with(&[409, 504])
-        .within(IMPORT_WAIT),
-    Endpoint::get("/v3/admin/muster/config", READ, handler!(reads::served))
-        .named(
-            "admin_config",
-            "Shows the main content and the gray versions of a configuration",
+        .route(
+            Endpoint::get("/v3/admin/muster/configs/namespaces", READ, reads::counts)
+                .named("admin_config_counts", "Counts the configurations of each namespace")
+                .expensive(),
         )
-        .fails_with(&[504]),
-    Endpoint::put("/v3/admin/muster/config", WRITE, handler!(writes::publish))
-        .named(
-            "admin_config_publish",
-            "Publishes the body as the main content or as a gray version",
+        .route(
+            Endpoint::post("/v3/admin/muster/configs/import", WRITE, writes::import)
+                .named(
+                    "admin_configs_import",
+                    "Checks the configurations in the body, and then writes all or none",
+                )
+                .reads(BodyKind::Bytes)
+                .body_up_to(BODY_BYTES)
+                .fails_with(&[409, 504])
+                .within(IMPORT_WAIT),
         )
-        .reads(BodyKind::Bytes)
-        .body_up_to(BODY_BYTES)
-        .fails_with(&[409, 504]),
-    Endpoint::get("/v3/admin/muster/config/history", READ, handler!(reads::history))
-        .named("admin_config_history", "Lists the writes of a configuration"),
-    Endpoint::get("/v3/admin/muster/config/version", READ, handler!(reads::version))
-        .named("admin_config_version", "Shows one version of a configuration")
-        .fails_with(&[404]),
-    Endpoint::post("/v3/admin/muster/config/rollback", WRITE, handler!(writes::rollback))
-        .named(
-            "admin_config_rollback",
-            "Publishes an earlier version again, with its type and tags",
+        .route(
+            Endpoint::get("/v3/admin/muster/config", READ, reads::served)
+                .named(
+                    "admin_config",
+                    "Shows the main content and the gray versions of a configuration",
+                )
+                .fails_with(&[504]),
         )
-        .fails_with(&[404, 409, 504]),
-    Endpoint::get("/v3/admin/muster/config/clients", READ, handler!(reads::clients))
-        .named(
-            "admin_config_clients",
-            "Says which clients on all members have their version of a configuration",
+        .route(
+            Endpoint::put("/v3/admin/muster/config", WRITE, writes::publish)
+                .named(
+                    "admin_config_publish",
+                    "Publishes the body as the main content or as a gray version",
+                )
+                .reads(BodyKind::Bytes)
+                .body_up_to(BODY_BYTES)
+                .fails_with(&[409, 504]),
         )
-        .fails_with(&[504]),
-    Endpoint::put("/v3/admin/muster/config/rollout", WRITE, handler!(writes::set_share))
-        .named(
-            "admin_config_rollout",
-            "Changes the share of the clients that get a rollout",
+        .route(
+            Endpoint::get("/v3/admin/muster/config/history", READ, reads::history)
+                .named("admin_config_history", "Lists the writes of a configuration"),
         )
-        .fails_with(&[404, 409, 504]),
-    Endpoint::post("/v3/admin/muster/config/gray/promote", WRITE, handler!(writes::promote))
-        .named("admin_config_promote", "Makes a gray version the main content")
-        .fails_with(&[404, 409, 504]),
-    Endpoint::delete("/v3/admin/muster/config/gray", WRITE, handler!(writes::end_gray))
-        .named("admin_config_gray_end", "Ends a gray version")
-        .fails_with(&[409, 504]),
-];
+        .route(
+            Endpoint::get("/v3/admin/muster/config/version", READ, reads::version)
+                .named("admin_config_version", "Shows one version of a configuration")
+                .fails_with(&[404]),
+        )
+        .route(
+            Endpoint::post("/v3/admin/muster/config/rollback", WRITE, writes::rollback)
+                .named(
+                    "admin_config_rollback",
+                    "Publishes an earlier version again, with its type and tags",
+                )
+                .fails_with(&[404, 409, 504]),
+        )
+        .route(
+            Endpoint::get("/v3/admin/muster/config/clients", READ, reads::clients)
+                .named(
+                    "admin_config_clients",
+                    "Says which clients on all members have their version of a configuration",
+                )
+                .fails_with(&[504]),
+        )
+        .route(
+            Endpoint::put("/v3/admin/muster/config/rollout", WRITE, writes::set_share)
+                .named(
+                    "admin_config_rollout",
+                    "Changes the share of the clients that get a rollout",
+                )
+                .fails_with(&[404, 409, 504]),
+        )
+        .route(
+            Endpoint::post("/v3/admin/muster/config/gray/promote", WRITE, writes::promote)
+                .named("admin_config_promote", "Makes a gray version the main content")
+                .fails_with(&[404, 409, 504]),
+        )
+        .route(
+            Endpoint::delete("/v3/admin/muster/config/gray", WRITE, writes::end_gray)
+                .named("admin_config_gray_end", "Ends a gray version")
+                .fails_with(&[409, 504]),
+        )
+}

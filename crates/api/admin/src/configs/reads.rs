@@ -2,18 +2,22 @@
 
 use super::extract::Key;
 use crate::extract::Freshness;
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
 use muster_admin_model::configs::{
     BATCH_MAX, ConfigClient, ConfigCounts, ConfigDelivery, ConfigHistory, ConfigOperation, ConfigPage, ConfigValue,
     ConfigVersion, ConfigWrite, GrayRelease, ServedConfig,
 };
 use muster_config::{Entry, Operation, Search, Version};
-use muster_http::extract::{Authorized, Json, Params};
+use muster_http::extract::{Caller, Params, RawParams};
 use muster_http::failure::Failure;
 use muster_model::{ConfigKey, Resource};
 use muster_operations::config_listeners;
 use muster_wire::{Refusal, v1};
 use schemars::JsonSchema;
 use serde::Deserialize;
+use std::sync::Arc;
 
 /// A page ends when its contents have reached this size.
 const PAGE_BYTES: usize = 4 << 20;
@@ -44,20 +48,25 @@ pub(crate) struct Filter {
     contents: bool,
 }
 
-pub(crate) async fn list(call: Authorized, Params(filter): Params<Filter>) -> Result<Json<ConfigPage>, Failure> {
+pub(crate) async fn list(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    form: RawParams,
+    Params(filter): Params<Filter>,
+) -> Result<Json<ConfigPage>, Failure> {
     let search = Search {
         group: filter.group_name.unwrap_or_default(),
         id: filter.data_id.unwrap_or_default(),
         content: filter.content.unwrap_or_default(),
         app: filter.app_name.unwrap_or_default(),
         tags: filter.tags.unwrap_or_default(),
-        ..Search::all(v1::namespace(&call.form)?)
+        ..Search::all(v1::namespace(&form)?)
     };
     if search.group.chars().count() > GROUP_CHARS_MAX {
         return Err(Refusal::Text(format!("groupName has more than {GROUP_CHARS_MAX} characters")).into());
     }
     let count = filter.count.unwrap_or(BATCH_MAX).min(BATCH_MAX);
-    let page = call.configs()?.search(&call.context, &search, filter.offset, count)?;
+    let page = admin.configs.search(&caller, &search, filter.offset, count)?;
     let (mut configs, mut bytes) = (Vec::new(), 0);
     for (key, entry) in &page.entries {
         let version = version_of(key, entry, filter.contents);
@@ -74,29 +83,34 @@ pub(crate) async fn list(call: Authorized, Params(filter): Params<Filter>) -> Re
     }))
 }
 
-pub(crate) async fn counts(call: Authorized) -> Result<Json<ConfigCounts>, Failure> {
-    call.naming.check_read(&call.context, Resource::Anything)?;
-    let counts = call.configs()?.namespaces(&call.context).into_iter();
+pub(crate) async fn counts(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<ConfigCounts>, Failure> {
+    admin.naming.check_read(&caller, Resource::Anything)?;
+    let counts = admin.configs.namespaces(&caller).into_iter();
     Ok(Json(ConfigCounts {
         namespaces: counts.map(|(id, count)| (id.to_string(), count as u64)).collect(),
     }))
 }
 
 pub(crate) async fn served(
-    call: Authorized,
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Key(key): Key,
     Params(freshness): Params<Freshness>,
 ) -> Result<Json<ServedConfig>, Failure> {
-    freshness.catch_up(&call).await?;
-    let (store, version) = (call.configs()?, |entry: &Entry| version_of(&key, entry, true));
+    freshness.catch_up(&admin.naming, &caller).await?;
+    let (store, version) = (&admin.configs, |entry: &Entry| version_of(&key, entry, true));
     Ok(Json(ServedConfig {
-        main: store.query(&call.context, &key)?.as_ref().map(version),
-        grays: store.grays(&call.context, &key)?.iter().map(version).collect(),
+        main: store.query(&caller, &key)?.as_ref().map(version),
+        grays: store.grays(&caller, &key)?.iter().map(version).collect(),
     }))
 }
 
-pub(crate) async fn history(call: Authorized, Key(key): Key) -> Result<Json<ConfigHistory>, Failure> {
-    let store = call.configs()?;
+pub(crate) async fn history(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Key(key): Key,
+) -> Result<Json<ConfigHistory>, Failure> {
+    let store = &admin.configs;
     let write = |version: &Version| ConfigWrite {
         operation: match version.operation {
             Operation::Created => ConfigOperation::Created,
@@ -108,7 +122,7 @@ pub(crate) async fn history(call: Authorized, Key(key): Key) -> Result<Json<Conf
     };
     Ok(Json(ConfigHistory {
         is_kept: store.keeps_history(),
-        writes: store.history(&call.context, &key)?.iter().map(write).collect(),
+        writes: store.history(&caller, &key)?.iter().map(write).collect(),
     }))
 }
 
@@ -119,11 +133,12 @@ pub(crate) struct Number {
 }
 
 pub(crate) async fn version(
-    call: Authorized,
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Key(key): Key,
     Params(Number { version }): Params<Number>,
 ) -> Result<Json<ConfigVersion>, Failure> {
-    let found = call.configs()?.version(&call.context, &key, version)?;
+    let found = admin.configs.version(&caller, &key, version)?;
     Ok(Json(version_of(&key, &found.entry, true)))
 }
 
@@ -134,12 +149,12 @@ pub(crate) struct Count {
 }
 
 pub(crate) async fn clients(
-    call: Authorized,
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Key(key): Key,
     Params(Count { count }): Params<Count>,
 ) -> Result<Json<ConfigDelivery>, Failure> {
-    let found =
-        config_listeners::of_config(&call.operations, &call.naming, call.configs()?, &call.context, &key).await?;
+    let found = config_listeners::of_config(&admin.operations, &admin.naming, &admin.configs, &caller, &key).await?;
     let (total, current) = (found.clients.len() as u64, found.current() as u64);
     let named = found
         .clients

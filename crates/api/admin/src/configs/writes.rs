@@ -1,17 +1,22 @@
 //! Publishing, rollback, gray releases and imports.
 
-use super::extract::{Key, body, parse_key};
+use super::extract::{Key, parse_body, parse_key};
 use super::reads::Number;
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
+use bytes::Bytes;
 use muster_admin_model::configs::{
     BATCH_MAX, ConfigChanged, ConfigItem, ConfigValue, ImportEffect, ImportPlan, ImportPolicy, ImportStep,
 };
 use muster_config::{Effect, Expect, Gray, Policy, ROLLOUT, Rule, Step};
-use muster_http::extract::{Authorized, Json, Params};
+use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_model::Resource;
 use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use std::sync::Arc;
 
 type Changed = Result<Json<ConfigChanged>, Failure>;
 
@@ -67,14 +72,16 @@ impl Audience {
 }
 
 pub(crate) async fn publish(
-    call: Authorized,
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Key(key): Key,
     Params(condition): Params<Condition>,
     Params(audience): Params<Audience>,
+    body: Bytes,
 ) -> Changed {
-    call.naming.check_write(&call.context, Resource::Anything)?;
-    let draft = body::<ConfigValue>(&call, r#"{"content": "a: 1", "format": "yaml"}"#)?.into();
-    let (store, context, expect) = (call.configs()?, &call.context, condition.into());
+    admin.naming.check_write(&caller, Resource::Anything)?;
+    let draft = parse_body::<ConfigValue>(&body, r#"{"content": "a: 1", "format": "yaml"}"#)?.into();
+    let (store, context, expect) = (&admin.configs, &caller, condition.into());
     let published = match audience.gray()? {
         Some(gray) => store.publish_gray(context, &key, &gray, &draft, expect).await?,
         None => store.publish(context, &key, &draft, expect).await?,
@@ -83,15 +90,13 @@ pub(crate) async fn publish(
 }
 
 pub(crate) async fn rollback(
-    call: Authorized,
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
     Key(key): Key,
     Params(Number { version }): Params<Number>,
     Params(condition): Params<Condition>,
 ) -> Changed {
-    let published = call
-        .configs()?
-        .rollback(&call.context, &key, version, condition.into())
-        .await?;
+    let published = admin.configs.rollback(&caller, &key, version, condition.into()).await?;
     changed(published.changed)
 }
 
@@ -101,9 +106,14 @@ pub(crate) struct Share {
     percent: u64,
 }
 
-pub(crate) async fn set_share(call: Authorized, Key(key): Key, Params(Share { percent }): Params<Share>) -> Changed {
+pub(crate) async fn set_share(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Key(key): Key,
+    Params(Share { percent }): Params<Share>,
+) -> Changed {
     let rule = Rule::parse("share", &percent.to_string())?;
-    call.configs()?.set_rule(&call.context, &key, ROLLOUT, rule).await?;
+    admin.configs.set_rule(&caller, &key, ROLLOUT, rule).await?;
     changed(true)
 }
 
@@ -114,13 +124,23 @@ pub(crate) struct Named {
     gray_name: String,
 }
 
-pub(crate) async fn promote(call: Authorized, Key(key): Key, Params(named): Params<Named>) -> Changed {
-    call.configs()?.promote(&call.context, &key, &named.gray_name).await?;
+pub(crate) async fn promote(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Key(key): Key,
+    Params(named): Params<Named>,
+) -> Changed {
+    admin.configs.promote(&caller, &key, &named.gray_name).await?;
     changed(true)
 }
 
-pub(crate) async fn end_gray(call: Authorized, Key(key): Key, Params(named): Params<Named>) -> Changed {
-    changed(call.configs()?.end_gray(&call.context, &key, &named.gray_name).await?)
+pub(crate) async fn end_gray(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Key(key): Key,
+    Params(named): Params<Named>,
+) -> Changed {
+    changed(admin.configs.end_gray(&caller, &key, &named.gray_name).await?)
 }
 
 #[derive(Default, Deserialize, JsonSchema)]
@@ -132,10 +152,15 @@ pub(crate) struct Import {
     dry_run: bool,
 }
 
-pub(crate) async fn import(call: Authorized, Params(import): Params<Import>) -> Result<Json<ImportPlan>, Failure> {
-    call.naming.check_write(&call.context, Resource::Anything)?;
+pub(crate) async fn import(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(import): Params<Import>,
+    body: Bytes,
+) -> Result<Json<ImportPlan>, Failure> {
+    admin.naming.check_write(&caller, Resource::Anything)?;
     let shape = r#"[{"namespace": "public", "group": "G", "id": "a.yml", "value": {"content": "a: 1"}}]"#;
-    let items: Vec<ConfigItem> = body(&call, shape)?;
+    let items: Vec<ConfigItem> = parse_body(&body, shape)?;
     if items.len() > BATCH_MAX {
         return Err(Refusal::Text(format!("one request imports at most {BATCH_MAX} configurations")).into());
     }
@@ -147,8 +172,8 @@ pub(crate) async fn import(call: Authorized, Params(import): Params<Import>) -> 
         ImportPolicy::Overwrite => Policy::Overwrite,
     };
     let plan = match import.dry_run {
-        true => call.configs()?.plan(&call.context, &items, policy).await?,
-        false => call.configs()?.import(&call.context, &items, policy).await?,
+        true => admin.configs.plan(&caller, &items, policy).await?,
+        false => admin.configs.import(&caller, &items, policy).await?,
     };
     Ok(Json(ImportPlan {
         steps: plan.steps.into_iter().map(step_of).collect(),

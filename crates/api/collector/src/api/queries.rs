@@ -1,12 +1,12 @@
 //! Answers questions about the stored traces.
 
-use crate::collector::Collector;
-use crate::reader::Reader;
+use crate::reader::{Reader, Traces};
 use crate::search::{Condition, Search, Window};
+use axum::Json;
+use axum::extract::State;
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
-use muster_http::call::Call;
-use muster_http::extract::{Authorized, Json};
+use muster_http::extract::{Caller, RawParams};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_runtime::long_work;
@@ -14,14 +14,11 @@ use muster_telemetry::TraceId;
 use muster_wire::{Form, Refusal};
 use serde::Serialize;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// Zipkin's defaults.
 const LOOKBACK_MS: u64 = 86_400_000;
 const TRACES: u64 = 10;
-
-async fn reader<'c>(call: &'c Call<'_>) -> Result<Reader<'c>, Failure> {
-    Ok(Reader::new(call.api_state::<Collector>(), call).await?)
-}
 
 fn json(reader: Reader<'_>, found: &impl Serialize) -> Reply {
     with_warnings(reader, long_work(|| Reply::json(found)))
@@ -35,20 +32,28 @@ fn with_warnings(reader: Reader<'_>, reply: Reply) -> Reply {
     })
 }
 
-pub(super) async fn services(call: Authorized) -> Result<Reply, Failure> {
-    let mut reader = reader(&call).await?;
+pub(super) async fn services(State(traces): State<Arc<Traces>>, caller: Caller) -> Result<Reply, Failure> {
+    let mut reader = Reader::new(&traces, caller.source).await?;
     let found = reader.services().await?;
     Ok(json(reader, &found))
 }
 
-pub(super) async fn remote_services(call: Authorized) -> Result<Reply, Failure> {
-    let (service, mut reader) = (service(&call.form)?, reader(&call).await?);
+pub(super) async fn remote_services(
+    State(traces): State<Arc<Traces>>,
+    caller: Caller,
+    form: RawParams,
+) -> Result<Reply, Failure> {
+    let (service, mut reader) = (service(&form)?, Reader::new(&traces, caller.source).await?);
     let found = reader.remote_services(&service).await?;
     Ok(json(reader, &found))
 }
 
-pub(super) async fn span_names(call: Authorized) -> Result<Reply, Failure> {
-    let (service, mut reader) = (service(&call.form)?, reader(&call).await?);
+pub(super) async fn span_names(
+    State(traces): State<Arc<Traces>>,
+    caller: Caller,
+    form: RawParams,
+) -> Result<Reply, Failure> {
+    let (service, mut reader) = (service(&form)?, Reader::new(&traces, caller.source).await?);
     let found = reader.span_names(&service).await?;
     Ok(json(reader, &found))
 }
@@ -57,18 +62,29 @@ fn service(form: &Form<'_>) -> Result<String, Refusal> {
     Ok(form.required("serviceName")?.to_lowercase())
 }
 
-pub(super) async fn tag_keys(call: Authorized) -> Json<Vec<String>> {
-    Json(call.api_state::<Collector>().tag_keys.clone())
+pub(super) async fn tag_keys(State(traces): State<Arc<Traces>>) -> Json<Vec<String>> {
+    Json(traces.collector.tag_keys.clone())
 }
 
-pub(super) async fn tag_values(call: Authorized) -> Result<Reply, Failure> {
-    let (key, mut reader) = (call.form.required("key")?, reader(&call).await?);
+pub(super) async fn tag_values(
+    State(traces): State<Arc<Traces>>,
+    caller: Caller,
+    form: RawParams,
+) -> Result<Reply, Failure> {
+    let (key, mut reader) = (form.required("key")?, Reader::new(&traces, caller.source).await?);
     let found = reader.tag_values(key).await?;
     Ok(json(reader, &found))
 }
 
-pub(super) async fn traces(call: Authorized) -> Result<Reply, Failure> {
-    let (search, mut reader) = (search(&call.form, call.state.clock.wall_ms())?, reader(&call).await?);
+pub(super) async fn find_traces(
+    State(traces): State<Arc<Traces>>,
+    caller: Caller,
+    form: RawParams,
+) -> Result<Reply, Failure> {
+    let (search, mut reader) = (
+        search(&form, traces.server.clock.wall_ms())?,
+        Reader::new(&traces, caller.source).await?,
+    );
     let found = reader.search(search).await?;
     Ok(json(reader, &found))
 }
@@ -109,8 +125,15 @@ fn number(form: &Form<'_>, name: &str) -> Result<Option<u64>, Refusal> {
     form.optional(name).map(parse).transpose()
 }
 
-pub(super) async fn trace(call: Authorized) -> Result<Reply, Failure> {
-    let (id, mut reader) = (parse_id(call.form.required("id")?)?, reader(&call).await?);
+pub(super) async fn trace(
+    State(traces): State<Arc<Traces>>,
+    caller: Caller,
+    form: RawParams,
+) -> Result<Reply, Failure> {
+    let (id, mut reader) = (
+        parse_id(form.required("id")?)?,
+        Reader::new(&traces, caller.source).await?,
+    );
     let found = reader.trace(id).await?;
     Ok(match found {
         Some(trace) => json(reader, &trace),
@@ -124,9 +147,12 @@ fn parse_id(text: &str) -> Result<TraceId, Refusal> {
 }
 
 /// Those of the wanted traces that exist. With a single id, clients have to use the other endpoint.
-pub(super) async fn some_traces(call: Authorized) -> Result<Reply, Failure> {
-    let ids: BTreeSet<TraceId> = call
-        .form
+pub(super) async fn some_traces(
+    State(traces): State<Arc<Traces>>,
+    caller: Caller,
+    form: RawParams,
+) -> Result<Reply, Failure> {
+    let ids: BTreeSet<TraceId> = form
         .required("traceIds")?
         .split(',')
         .map(parse_id)
@@ -134,13 +160,20 @@ pub(super) async fn some_traces(call: Authorized) -> Result<Reply, Failure> {
     if ids.len() < 2 {
         return Err(Refusal::Text("traceIds needs at least two different ids".to_owned()).into());
     }
-    let mut reader = reader(&call).await?;
+    let mut reader = Reader::new(&traces, caller.source).await?;
     let found = reader.traces(&Vec::from_iter(ids)).await?;
     Ok(json(reader, &found))
 }
 
-pub(super) async fn dependencies(call: Authorized) -> Result<Reply, Failure> {
-    let (window, mut reader) = (window(&call.form, call.state.clock.wall_ms())?, reader(&call).await?);
+pub(super) async fn dependencies(
+    State(traces): State<Arc<Traces>>,
+    caller: Caller,
+    form: RawParams,
+) -> Result<Reply, Failure> {
+    let (window, mut reader) = (
+        window(&form, traces.server.clock.wall_ms())?,
+        Reader::new(&traces, caller.source).await?,
+    );
     let found = reader.dependencies(window).await?;
     Ok(json(reader, &found))
 }

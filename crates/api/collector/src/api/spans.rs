@@ -1,41 +1,63 @@
 //! Receives spans and stores them in the collector.
 
-use crate::collector::Collector;
 use crate::formats::{Compression, Error, ExportResponse, Format, Sent};
+use crate::reader::Traces;
+use axum::extract::State;
+use bytes::Bytes;
 use hyper::StatusCode;
 use hyper::header::{self, HeaderMap};
-use muster_http::call::Call;
-use muster_http::extract::Authorized;
+use muster_http::extract::Caller;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use prost::Message;
 use serde::Serialize;
+use std::sync::Arc;
 
 const PROTOBUF: &str = "application/x-protobuf";
 
 /// Stores spans in Zipkin's formats. Zipkin answers 202 and no body.
-pub(super) async fn receive(call: Authorized) -> Result<StatusCode, Failure> {
-    store(&call, Format::Zipkin).await?;
+pub(super) async fn receive(
+    State(traces): State<Arc<Traces>>,
+    caller: Caller,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<StatusCode, Failure> {
+    store(&traces, &caller, &headers, body, Format::Zipkin).await?;
     Ok(StatusCode::ACCEPTED)
 }
 
-pub(super) async fn receive_otlp(call: Authorized) -> Result<Reply, Failure> {
-    let rejected = store(&call, Format::OpenTelemetry).await?;
-    Ok(in_format_of(&call.headers, &ExportResponse::rejecting(rejected)))
+pub(super) async fn receive_otlp(
+    State(traces): State<Arc<Traces>>,
+    caller: Caller,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Reply, Failure> {
+    let rejected = store(&traces, &caller, &headers, body, Format::OpenTelemetry).await?;
+    Ok(in_format_of(&headers, &ExportResponse::rejecting(rejected)))
 }
 
-pub(super) async fn receive_segment(call: Authorized) -> Result<Reply, Failure> {
-    store(&call, Format::Segment).await?;
-    Ok(no_commands(call).await)
+pub(super) async fn receive_segment(
+    State(traces): State<Arc<Traces>>,
+    caller: Caller,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Reply, Failure> {
+    store(&traces, &caller, &headers, body, Format::Segment).await?;
+    Ok(no_commands().await)
 }
 
-pub(super) async fn receive_segments(call: Authorized) -> Result<Reply, Failure> {
-    store(&call, Format::Segments).await?;
-    Ok(no_commands(call).await)
+pub(super) async fn receive_segments(
+    State(traces): State<Arc<Traces>>,
+    caller: Caller,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Reply, Failure> {
+    store(&traces, &caller, &headers, body, Format::Segments).await?;
+    Ok(no_commands().await)
 }
 
 /// The answer to each request of SkyWalking's agents.
-pub(super) async fn no_commands(_: Authorized) -> Reply {
+pub(super) async fn no_commands() -> Reply {
     Reply::rendered_json("{}".into())
 }
 
@@ -54,8 +76,11 @@ fn is_protobuf(headers: &HeaderMap) -> bool {
     start.is_some_and(|start| start.eq_ignore_ascii_case(PROTOBUF.as_bytes()))
 }
 
-fn compression(call: &Call<'_>) -> Result<Compression, Failure> {
-    match &*call.header("content-encoding").unwrap_or_default().to_ascii_lowercase() {
+fn compression(headers: &HeaderMap) -> Result<Compression, Failure> {
+    let encoding = headers
+        .get(header::CONTENT_ENCODING)
+        .and_then(|text| text.to_str().ok());
+    match &*encoding.unwrap_or_default().to_ascii_lowercase() {
         "" | "identity" | "none" => Ok(Compression::None),
         "gzip" => Ok(Compression::Gzip),
         "deflate" => Ok(Compression::Deflate),
@@ -67,15 +92,21 @@ fn compression(call: &Call<'_>) -> Result<Compression, Failure> {
 }
 
 /// Stores the spans in the body. Returns the number of those that were not stored.
-async fn store(call: &Call<'_>, format: Format) -> Result<usize, Failure> {
+async fn store(
+    traces: &Traces,
+    caller: &Caller,
+    headers: &HeaderMap,
+    body: Bytes,
+    format: Format,
+) -> Result<usize, Failure> {
     let sent = Sent {
-        bytes: call.body.clone().into_owned(),
-        compression: compression(call)?,
+        bytes: body,
+        compression: compression(headers)?,
         format,
-        is_protobuf: is_protobuf(&call.headers),
+        is_protobuf: is_protobuf(headers),
     };
-    let collector: &Collector = call.api_state();
-    let received = collector.receive(call.peer.ip(), sent, call.state.clock.now()).await?;
+    let now = traces.server.clock.now();
+    let received = traces.collector.receive(caller.source, sent, now).await?;
     received.map_err(|error| {
         let status = match error {
             Error::TooLong | Error::TooManyFields => StatusCode::PAYLOAD_TOO_LARGE,

@@ -160,7 +160,7 @@ impl Client {
     }
 
     async fn check(&self, headers: &HeaderMap) -> Result<(), Status> {
-        sender::check(self.shared.http.state(), headers, self.source, &self.last_token).await
+        sender::check(&self.shared.http.stage(), headers, self.source, &self.last_token).await
     }
 
     /// Checks a call before any of its messages is read.

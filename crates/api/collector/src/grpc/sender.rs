@@ -4,21 +4,16 @@ use hyper::HeaderMap;
 use muster_auth::{Credentials, LastToken, LoginError};
 use muster_http::endpoint::AUTHENTICATED;
 use muster_http::sender::{basic, bearer};
-use muster_http::state::AppState;
+use muster_http::stage::{Node, Stage};
 use muster_naming::Context;
 use std::net::IpAddr;
 use tonic::Status;
 
-pub(super) async fn check(
-    state: &AppState,
-    headers: &HeaderMap,
-    source: IpAddr,
-    last: &LastToken,
-) -> Result<(), Status> {
-    let (Some(naming), Some(auth)) = (state.naming(), state.auth()) else {
+pub(super) async fn check(stage: &Stage, headers: &HeaderMap, source: IpAddr, last: &LastToken) -> Result<(), Status> {
+    let Node::Serving { naming, auth } = &stage.node else {
         return Err(Status::unavailable("the node is starting"));
     };
-    if state.config.span_networks.contain(source) {
+    if stage.config.span_networks.contain(source) {
         return Ok(());
     }
     // SkyWalking's agents can send only this header. It holds `USER:PASSWORD` or a token.
@@ -31,8 +26,8 @@ pub(super) async fn check(
         (None, None | Some("")) => Credentials::None,
         (None, Some(token)) => Credentials::Token(token),
     };
-    let received = state.clock.now();
-    let deadline = received + state.config.write_timeout;
+    let received = stage.clock.now();
+    let deadline = received + stage.config.write_timeout;
     let caller = match auth.known_caller(last, credentials) {
         Some(caller) => caller,
         None => auth.caller(credentials, source, deadline).await.map_err(refused)?,

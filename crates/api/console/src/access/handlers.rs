@@ -10,13 +10,11 @@ use crate::configs::parts::namespaces;
 use crate::html::frame::Section;
 use crate::html::notice::Refused;
 use crate::request::failure::why_refused;
-use crate::request::visit::{frame, page, see_other};
+use crate::request::visit::{Visit, frame, page, see_other};
 use hyper::StatusCode;
 use muster_auth::{
     ADMIN_ROLE, AuditEntry, Authorization, Credentials, Grant, LoginError, OAuthClient, OAuthClientEdit, Request, User,
 };
-use muster_http::call::Call;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_http::sender::session_token;
@@ -28,10 +26,10 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 const EVENTS_SHOWN: usize = 200;
 
 /// The visitor as the author of a change, whatever the mode of access control allows.
-pub(crate) async fn author(call: &Call<'_>) -> Result<Request, Failure> {
-    let (source, deadline) = (call.peer.ip(), call.context.deadline);
+pub(crate) async fn author(call: &Visit) -> Result<Request, Failure> {
+    let (source, deadline) = (call.context.source, call.context.deadline);
     let credentials = session_token(&call.headers).map_or(Credentials::None, Credentials::Token);
-    let caller = match call.auth()?.identify(credentials, source, deadline).await {
+    let caller = match call.auth.identify(credentials, source, deadline).await {
         Ok(caller) => caller,
         Err(error @ (LoginError::TokenInvalid | LoginError::TokenExpired)) => {
             return Err(Failure::Denied(error.to_string()));
@@ -46,16 +44,16 @@ pub(crate) async fn author(call: &Call<'_>) -> Result<Request, Failure> {
 }
 
 /// The visitor, if it is an administrator. Accounts need one in every mode.
-pub(super) async fn administrator(call: &Call<'_>) -> Result<Request, Failure> {
+pub(super) async fn administrator(call: &Visit) -> Result<Request, Failure> {
     let visitor = author(call).await?;
-    match call.auth()?.check_admin(&visitor, "manage accounts") {
+    match call.auth.check_admin(&visitor, "manage accounts") {
         Ok(()) => Ok(visitor),
         Err(denied) => Err(Failure::Denied(denied.to_string())),
     }
 }
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
-    let (visitor, auth) = (administrator(&call).await?, call.auth()?);
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
+    let (visitor, auth) = (administrator(&call).await?, &call.auth);
     let outcome = call.form.optional("is").unwrap_or_default();
     let search = call.form.optional("q").unwrap_or_default();
     let view = AccessPage {
@@ -75,7 +73,7 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
                 let wanted = |held: &Authorization| held.user.contains(search) || held.client.contains(search);
                 // There can be many.
                 let find = || auth.authorizations(&visitor, AccessPage::SHOWN, wanted);
-                let found = call.state.listings.in_turn(call.peer.ip(), find).await??;
+                let found = call.server.listings.in_turn(call.context.source, find).await??;
                 AccessRows::Tokens(found.into_iter().map(token).collect())
             }
             Some("events") => {
@@ -90,7 +88,7 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
         },
         outcome: outcome.to_owned(),
         search: search.to_owned(),
-        now_ms: call.state.clock.wall_ms(),
+        now_ms: call.server.clock.wall_ms(),
     };
     Ok(page(view.render(&frame(&call, Some(Section::Access)))))
 }
@@ -164,7 +162,7 @@ fn kind(form: &Form<'_>) -> Result<AccountKind, Refusal> {
 }
 
 /// Shows the form for an account: empty for a new one.
-pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     let visitor = administrator(&call).await?;
     let (kind, name) = (kind(&call.form)?, call.form.optional("name").unwrap_or_default());
     let question = present(&call, &visitor, kind, name)?;
@@ -172,8 +170,8 @@ pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
 }
 
 /// The form with what the account contains now.
-fn present(call: &Call<'_>, visitor: &Request, kind: AccountKind, name: &str) -> Result<AccountQuestion, Failure> {
-    let auth = call.auth()?;
+fn present(call: &Visit, visitor: &Request, kind: AccountKind, name: &str) -> Result<AccountQuestion, Failure> {
+    let auth = &call.auth;
     let known = roles(
         &auth.users(visitor)?,
         &auth.clients(visitor)?,
@@ -218,7 +216,7 @@ fn present(call: &Call<'_>, visitor: &Request, kind: AccountKind, name: &str) ->
 }
 
 /// Creates or changes an account.
-pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let (visitor, form) = (administrator(&call).await?, &call.form);
     let (kind, name) = (kind(form)?, form.required("name")?);
     let now = present(&call, &visitor, kind, name)?;
@@ -264,12 +262,10 @@ fn parts(form: &Form<'_>, name: &str, by: char) -> Vec<String> {
     wanted.map(str::to_owned).collect()
 }
 
-async fn save_user(call: &Call<'_>, visitor: &Request, name: &str) -> Result<(), Failure> {
+async fn save_user(call: &Visit, visitor: &Request, name: &str) -> Result<(), Failure> {
     let password = call.form.verbatim("password").unwrap_or_default();
     let roles = parts(&call.form, "roles", ',');
-    let saved = call
-        .auth()?
-        .save_user(visitor, name, is_new(&call.form), password, &roles);
+    let saved = call.auth.save_user(visitor, name, is_new(&call.form), password, &roles);
     Ok(saved.await?)
 }
 
@@ -277,8 +273,8 @@ fn line(grant: &Grant) -> String {
     format!("{} {}", grant.resource, grant.action)
 }
 
-async fn save_role(call: &Call<'_>, visitor: &Request, role: &str) -> Result<(), Failure> {
-    let mut held = call.auth()?.grants(visitor)?;
+async fn save_role(call: &Visit, visitor: &Request, role: &str) -> Result<(), Failure> {
+    let mut held = call.auth.grants(visitor)?;
     held.retain(|grant| grant.role == role);
     if is_new(&call.form) && (!held.is_empty() || role == ADMIN_ROLE) {
         return Err(Refusal::Text(format!("the role {role} already exists")).into());
@@ -305,11 +301,11 @@ async fn save_role(call: &Call<'_>, visitor: &Request, role: &str) -> Result<(),
     if wanted.is_empty() {
         return Err(Refusal::Required("permissions").into());
     }
-    Ok(call.auth()?.set_permissions(visitor, role, &wanted).await?)
+    Ok(call.auth.set_permissions(visitor, role, &wanted).await?)
 }
 
 /// Returns the secret of a new client.
-async fn save_client(call: &Call<'_>, visitor: &Request, id: &str) -> Result<Option<String>, Failure> {
+async fn save_client(call: &Visit, visitor: &Request, id: &str) -> Result<Option<String>, Failure> {
     // Without scopes or audiences, a new client gets the defaults and another one keeps its own.
     let words = |name| Some(parts(&call.form, name, ' ')).filter(|words| !words.is_empty());
     let edit = OAuthClientEdit {
@@ -319,25 +315,25 @@ async fn save_client(call: &Call<'_>, visitor: &Request, id: &str) -> Result<Opt
         ..OAuthClientEdit::default()
     };
     if is_new(&call.form) {
-        return Ok(call.auth()?.create_client(visitor, id, false, &edit).await?);
+        return Ok(call.auth.create_client(visitor, id, false, &edit).await?);
     }
-    call.auth()?.edit_client(visitor, id, &edit).await?;
+    call.auth.edit_client(visitor, id, &edit).await?;
     Ok(None)
 }
 
-pub(super) async fn ask_delete(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask_delete(call: Visit) -> Result<Reply, Failure> {
     administrator(&call).await?;
     question(&call, None)
 }
 
-fn question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
+fn question(call: &Visit, refused: Option<&Refused>) -> Result<Reply, Failure> {
     let frame = frame(call, Some(Section::Access));
     let (kind, name) = (kind(&call.form)?, call.form.required("name")?);
     Ok(page(delete_account(&frame, kind, name, refused)))
 }
 
-pub(super) async fn delete(call: Authorized) -> Result<Reply, Failure> {
-    let (visitor, auth) = (administrator(&call).await?, call.auth()?);
+pub(super) async fn delete(call: Visit) -> Result<Reply, Failure> {
+    let (visitor, auth) = (administrator(&call).await?, &call.auth);
     let (kind, name) = (kind(&call.form)?, call.form.required("name")?);
     let deleted = match kind {
         AccountKind::User => auth.delete_user(&visitor, name).await,

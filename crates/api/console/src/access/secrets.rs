@@ -6,28 +6,26 @@ use crate::html::frame::{Frame, Section};
 use crate::html::notice::Refused;
 use crate::html::question::question;
 use crate::request::failure::why_refused;
-use crate::request::visit::{frame, page, see_other};
+use crate::request::visit::{Visit, frame, page, see_other};
 use maud::{Markup, html};
-use muster_http::call::Call;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 
-pub(super) async fn ask_secret(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask_secret(call: Visit) -> Result<Reply, Failure> {
     administrator(&call).await?;
     secret_question(&call, None)
 }
 
-fn secret_question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
+fn secret_question(call: &Visit, refused: Option<&Refused>) -> Result<Reply, Failure> {
     let frame = frame(call, Some(Section::Access));
     Ok(page(new_client_secret(&frame, call.form.required("name")?, refused)))
 }
 
 /// Shows the new secret. The one before stays valid, unless the visitor ends it.
-pub(super) async fn make_secret(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn make_secret(call: Visit) -> Result<Reply, Failure> {
     let (visitor, id) = (administrator(&call).await?, call.form.required("name")?);
     let ends_others = call.form.is_true("end");
-    match call.auth()?.create_client_secret(&visitor, id, ends_others).await {
+    match call.auth.create_client_secret(&visitor, id, ends_others).await {
         Ok(secret) => {
             let frame = frame(&call, Some(Section::Access));
             // Browsers may keep other pages on disk.
@@ -40,19 +38,19 @@ pub(super) async fn make_secret(call: Authorized) -> Result<Reply, Failure> {
     }
 }
 
-pub(super) async fn ask_keys(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask_keys(call: Visit) -> Result<Reply, Failure> {
     administrator(&call).await?;
     Ok(keys_question(&call, None))
 }
 
-fn keys_question(call: &Call<'_>, refused: Option<&Refused>) -> Reply {
+fn keys_question(call: &Visit, refused: Option<&Refused>) -> Reply {
     page(new_signing_keys(&frame(call, Some(Section::Access)), refused))
 }
 
 /// Lets new keys sign all tokens. The visitor can end all tokens of the old ones, also its own.
-pub(super) async fn make_keys(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn make_keys(call: Visit) -> Result<Reply, Failure> {
     let visitor = administrator(&call).await?;
-    match call.auth()?.rotate_key(&visitor, call.form.is_true("end")).await {
+    match call.auth.rotate_key(&visitor, call.form.is_true("end")).await {
         Ok(()) => Ok(see_other(&AccountKind::Client.page())),
         Err(error) => {
             let (status, refused) = why_refused(error)?;

@@ -5,23 +5,21 @@ use super::tokens_view::end_tokens;
 use crate::html::frame::Section;
 use crate::html::notice::Refused;
 use crate::request::failure::why_refused;
-use crate::request::visit::{frame, page, see_other};
+use crate::request::visit::{Visit, frame, page, see_other};
 use hyper::StatusCode;
 use muster_auth::Request;
-use muster_http::call::Call;
 use muster_http::code::Code;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 
-pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     let visitor = administrator(&call).await?;
     question(&call, &visitor, None)
 }
 
-fn question(call: &Call<'_>, visitor: &Request, refused: Option<&Refused>) -> Result<Reply, Failure> {
+fn question(call: &Visit, visitor: &Request, refused: Option<&Refused>) -> Result<Reply, Failure> {
     let id = call.form.required("id")?;
-    let held = call.auth()?.authorizations(visitor, 1, |held| held.id == id)?;
+    let held = call.auth.authorizations(visitor, 1, |held| held.id == id)?;
     let held = held.into_iter().next().ok_or_else(|| {
         let text = "these tokens have ended".to_owned();
         Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text)
@@ -30,12 +28,9 @@ fn question(call: &Call<'_>, visitor: &Request, refused: Option<&Refused>) -> Re
     Ok(page(end_tokens(&frame, &token(held), refused)))
 }
 
-pub(super) async fn end(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn end(call: Visit) -> Result<Reply, Failure> {
     let visitor = administrator(&call).await?;
-    let ended = call
-        .auth()?
-        .end_authorization(&visitor, call.form.required("id")?)
-        .await;
+    let ended = call.auth.end_authorization(&visitor, call.form.required("id")?).await;
     match ended {
         Ok(()) => Ok(see_other("access?tab=tokens")),
         Err(error) => {

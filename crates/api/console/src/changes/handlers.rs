@@ -5,11 +5,10 @@ use super::rows::{SHOWN, list, row};
 use super::view::{ChangePage, ChangesPage, DeliveryRow};
 use crate::html::frame::Section;
 use crate::request::namespace::{listed_namespace, namespaces};
-use crate::request::visit::{frame, options, page};
+use crate::request::visit::{Visit, frame, options, page};
 use crate::service::handlers::key;
 use hyper::StatusCode;
 use muster_http::code::Code;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::Resource;
@@ -17,7 +16,7 @@ use muster_operations::change_progress;
 use muster_operations::recent_changes::{CHANGES_MAX, Query};
 use muster_operations::subscribers::{self, by_member};
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let namespace = listed_namespace(&call)?;
     call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
     let query = Query {
@@ -43,7 +42,7 @@ fn not_found(text: String) -> Failure {
 }
 
 /// Shows one change, and which subscribers have the newest list.
-pub(super) async fn show_one(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show_one(call: Visit) -> Result<Reply, Failure> {
     let key = key(&call.form)?;
     call.naming.check_read(&call.context, Resource::Service(&key))?;
     let id = call.form.required("id")?;
@@ -82,7 +81,7 @@ pub(super) async fn show_one(call: Authorized) -> Result<Reply, Failure> {
             .filter(|(_, told)| told.is_err())
             .map(|(id, _)| id.0)
             .collect(),
-        now_ms: call.state.clock.wall_ms(),
+        now_ms: call.server.clock.wall_ms(),
     };
     Ok(page(view.render(&frame(&call, Some(Section::Changes)))))
 }

@@ -1,13 +1,18 @@
 //! The routes of the pages in this folder, with their permissions.
 
 use super::handlers;
-use muster_http::endpoint::{Endpoint, READ, handler};
+use crate::request::state::Console;
+use muster_http::endpoint::{Endpoint, READ};
+use muster_http::routes::Routes;
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[
-    Endpoint::get("/ui/changes", READ, handler!(handlers::show))
-        .named("ui_changes", "Shows the latest changes of instances"),
-    Endpoint::get("/ui/change", READ, handler!(handlers::show_one)).named(
-        "ui_change",
-        "Shows a change, and the subscribers that have learned of it",
-    ),
-];
+pub(crate) fn routes() -> Routes<Console> {
+    Routes::new()
+        .route(
+            Endpoint::get("/ui/changes", READ, handlers::show)
+                .named("ui_changes", "Shows the latest changes of instances"),
+        )
+        .route(Endpoint::get("/ui/change", READ, handlers::show_one).named(
+            "ui_change",
+            "Shows a change, and the subscribers that have learned of it",
+        ))
+}

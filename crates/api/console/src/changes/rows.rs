@@ -1,7 +1,7 @@
 //! Converts changes to rows of a page.
 
 use super::view::{ChangeList, ChangeRow, ChangedValue, Told};
-use muster_http::call::Call;
+use crate::request::visit::Visit;
 use muster_http::failure::Failure;
 use muster_operations::change_progress::{self, Progress};
 use muster_operations::recent_changes::{self, Change, Query};
@@ -40,7 +40,7 @@ fn value(changed: &recent_changes::ChangedValue) -> ChangedValue {
 }
 
 /// Returns the latest changes for a page. The caller has checked the permission.
-pub(crate) async fn list(call: &Call<'_>, query: Query, count: usize) -> Result<ChangeList, Failure> {
+pub(crate) async fn list(call: &Visit, query: Query, count: usize) -> Result<ChangeList, Failure> {
     let found = call.latest_changes(query, count).await?;
     let progress = change_progress::of_newest(&call.operations, &call.naming, &found.changes).await?;
     let silent = found.members.iter().filter(|(_, told)| told.is_err());
@@ -53,6 +53,6 @@ pub(crate) async fn list(call: &Call<'_>, query: Query, count: usize) -> Result<
             .iter()
             .map(|change| row(change, progress.get(&change.id())))
             .collect(),
-        now_ms: call.state.clock.wall_ms(),
+        now_ms: call.server.clock.wall_ms(),
     })
 }

@@ -9,12 +9,11 @@ use crate::html::notice::Refused;
 use crate::html::question::question;
 use crate::request::failure::why_refused;
 use crate::request::namespace::namespace;
-use crate::request::visit::see_other;
+use crate::request::visit::{Visit, see_other};
 use hyper::StatusCode;
 use maud::html;
 use muster_config::{Entry, Expect, Operation, Rule};
-use muster_http::call::Call;
-use muster_http::extract::{Authorized, Params};
+use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ConfigKey, Resource};
@@ -56,8 +55,8 @@ struct Question {
 }
 
 impl Question {
-    fn read(call: &Call<'_>, key: ConfigKey, asked: Asked) -> Result<Self, Failure> {
-        let store = call.configs()?;
+    fn read(call: &Visit, key: ConfigKey, asked: Asked) -> Result<Self, Failure> {
+        let store = &call.configs;
         let other = match asked.act {
             Act::Rollback => {
                 let version = long_work(|| store.version(&call.context, &key, asked.version))?;
@@ -86,8 +85,8 @@ impl Question {
         self.other.gray.as_ref().map(|gray| &gray.rule)
     }
 
-    async fn carry_out(&self, call: &Call<'_>) -> Result<(), Failure> {
-        let (store, context, key) = (call.configs()?, &call.context, &self.key);
+    async fn carry_out(&self, call: &Visit) -> Result<(), Failure> {
+        let (store, context, key) = (&call.configs, &call.context, &self.key);
         let main = self
             .main
             .as_ref()
@@ -107,7 +106,7 @@ impl Question {
         Ok(())
     }
 
-    fn render(&self, call: &Call<'_>, refused: Option<&Refused>) -> Reply {
+    fn render(&self, call: &Visit, refused: Option<&Refused>) -> Reply {
         let (frame, asked, id) = (frame(call), &self.asked, self.key.id.as_str());
         let texts = frame.texts();
         let of_gray = |word: &str| {
@@ -173,7 +172,7 @@ impl Question {
 }
 
 pub(crate) async fn ask(
-    call: Authorized,
+    call: Visit,
     Params(names): Params<Names>,
     Params(asked): Params<Asked>,
 ) -> Result<Reply, Failure> {
@@ -182,7 +181,7 @@ pub(crate) async fn ask(
 
 /// Does what the visitor has confirmed. If a version has changed since then, the question comes again.
 pub(crate) async fn answer(
-    call: Authorized,
+    call: Visit,
     Params(names): Params<Names>,
     Params(asked): Params<Asked>,
 ) -> Result<Reply, Failure> {
@@ -198,11 +197,11 @@ pub(crate) async fn answer(
     Ok(question.render(&call, Some(&refused)).with_status(status))
 }
 
-pub(crate) async fn ask_delete(call: Authorized) -> Result<Reply, Failure> {
+pub(crate) async fn ask_delete(call: Visit) -> Result<Reply, Failure> {
     deletion(&call, None)
 }
 
-fn deletion(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
+fn deletion(call: &Visit, refused: Option<&Refused>) -> Result<Reply, Failure> {
     let (namespace, frame) = (namespace(&call.form)?, frame(call));
     let (texts, keys) = (frame.texts(), selected_keys(call, &namespace)?);
     let title = match &*keys {
@@ -210,7 +209,7 @@ fn deletion(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure
         [only] => texts.delete_title(only.id.as_str()),
         _ => texts.delete_title(&texts.some_configs(keys.len())),
     };
-    let has_history = call.configs()?.keeps_history();
+    let has_history = call.configs.keeps_history();
     let fields = html! {
         (hidden_fields(&[("ns", namespace.as_str())]))
         p { @if has_history { (texts.delete_configs_is()) } @else { (texts.no_history()) } }
@@ -230,12 +229,12 @@ fn deletion(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure
     )))
 }
 
-pub(crate) async fn delete(call: Authorized) -> Result<Reply, Failure> {
+pub(crate) async fn delete(call: Visit) -> Result<Reply, Failure> {
     let namespace = namespace(&call.form)?;
     call.naming
         .check_write(&call.context, Resource::Namespace(&namespace))?;
     let keys = selected_keys(&call, &namespace)?;
-    match call.configs()?.remove_all(&call.context, &keys).await {
+    match call.configs.remove_all(&call.context, &keys).await {
         Ok(()) => Ok(see_other(&link_in("configs", &namespace, &[]))),
         Err(error) => {
             let (status, refused) = why_refused(error)?;

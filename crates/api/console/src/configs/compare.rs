@@ -7,9 +7,10 @@ use crate::html::format::{hidden_fields, time};
 use crate::html::number::grouped;
 use crate::html::switcher::options;
 use crate::request::namespace::namespace;
+use crate::request::visit::Visit;
 use maud::html;
 use muster_config::{Entry, Operation, Search};
-use muster_http::extract::{Authorized, Params};
+use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ConfigKey, NamespaceId};
@@ -35,11 +36,11 @@ pub(crate) struct Query {
 }
 
 pub(crate) async fn versions(
-    call: Authorized,
+    call: Visit,
     Params(names): Params<Names>,
     Params(query): Params<Query>,
 ) -> Result<Reply, Failure> {
-    let (key, store, context) = (&names.key()?, call.configs()?, &call.context);
+    let (key, store, context) = (&names.key()?, &call.configs, &call.context);
     let frame = frame(&call);
     let texts = frame.texts();
     let stored = |number: u64| {
@@ -90,7 +91,7 @@ pub(crate) async fn versions(
     Ok(page(frame.around(key.id.as_str(), &content)))
 }
 
-pub(crate) async fn of_namespaces(call: Authorized, Params(query): Params<Query>) -> Result<Reply, Failure> {
+pub(crate) async fn of_namespaces(call: Visit, Params(query): Params<Query>) -> Result<Reply, Failure> {
     let (own, frame) = (namespace(&call.form)?, frame(&call));
     let (texts, all) = (frame.texts(), namespaces(&call, &own)?);
     let first_other = all.iter().map(|row| &*row.id).find(|id| *id != own.as_str());
@@ -100,7 +101,7 @@ pub(crate) async fn of_namespaces(call: Authorized, Params(query): Params<Query>
     let mut pairs: BTreeMap<ConfigKey, [Option<(String, String)>; 2]> = BTreeMap::new();
     for (side, namespace) in [&own, &other].into_iter().enumerate() {
         for (key, entry) in call
-            .configs()?
+            .configs
             .search(&call.context, &Search::all(namespace.clone()), 0, usize::MAX)?
             .entries
         {

@@ -11,13 +11,12 @@ use crate::html::bars::short_id;
 use crate::html::format::hidden_fields;
 use crate::html::notice::Refused;
 use crate::request::namespace::namespace;
-use crate::request::visit::see_other;
+use crate::request::visit::{Visit, see_other};
 use hyper::StatusCode;
 use maud::{Markup, html};
 use muster_config::{Entry, Expect, Gray, Rule};
 use muster_config_files::{SyntaxError, check_syntax, format_of};
-use muster_http::call::Call;
-use muster_http::extract::{Authorized, Params};
+use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
@@ -82,7 +81,7 @@ impl Typed {
     }
 
     /// The gray release that the form asks for.
-    fn release(&self, call: &Call<'_>, key: &ConfigKey) -> Result<Option<Gray>, Failure> {
+    fn release(&self, call: &Visit, key: &ConfigKey) -> Result<Option<Gray>, Failure> {
         if self.kind.is_empty() {
             return Ok(None);
         }
@@ -101,9 +100,9 @@ impl Typed {
         }))
     }
 
-    fn review(&self, call: &Call<'_>, names: &Names) -> Result<Review, Failure> {
+    fn review(&self, call: &Visit, names: &Names) -> Result<Review, Failure> {
         let key = names.key()?;
-        let (main, gray) = (call.configs()?.query(&call.context, &key)?, self.release(call, &key)?);
+        let (main, gray) = (call.configs.query(&call.context, &key)?, self.release(call, &key)?);
         let replaced = match &gray {
             Some(gray) => find_gray(call, &key, &gray.name)?,
             None => main.clone(),
@@ -136,7 +135,7 @@ impl Typed {
         })
     }
 
-    fn render(&self, call: &Call<'_>, names: &Names, review: Option<&Review>, note: &Markup) -> Result<Reply, Failure> {
+    fn render(&self, call: &Visit, names: &Names, review: Option<&Review>, note: &Markup) -> Result<Reply, Failure> {
         let (frame, namespace) = (frame(call), namespace(&call.form)?);
         let (texts, key) = (frame.texts(), names.key().ok().filter(|_| self.basis.is_some()));
         let title = key.as_ref().map_or_else(
@@ -238,8 +237,8 @@ impl Review {
         )
     }
 
-    async fn publish(&self, call: &Call<'_>) -> Result<(), Failure> {
-        let (store, context, expect) = (call.configs()?, &call.context, self.expect.clone());
+    async fn publish(&self, call: &Visit) -> Result<(), Failure> {
+        let (store, context, expect) = (&call.configs, &call.context, self.expect.clone());
         match &self.gray {
             Some(gray) => {
                 store
@@ -251,19 +250,12 @@ impl Review {
         Ok(())
     }
 
-    fn render(&self, call: &Call<'_>, texts: Texts, typed: &Typed) -> Markup {
+    fn render(&self, call: &Visit, texts: Texts, typed: &Typed) -> Markup {
         let (reveal, base) = (reveal_button(texts, typed.secrets), draft_of(self.base.as_ref()));
         let is_overtaken = self.revision() != typed.basis;
         let is_risky = is_overtaken || self.mistake.is_some();
         // The history may have dropped it.
-        let begun = || {
-            long_work(|| {
-                call.configs()
-                    .ok()?
-                    .version(&call.context, &self.key, typed.version)
-                    .ok()
-            })
-        };
+        let begun = || long_work(|| call.configs.version(&call.context, &self.key, typed.version).ok());
         html! {
             @if let Some(newer) = self.base.as_ref().filter(|_| is_overtaken) {
                 p.note.ill role="alert" { (texts.published_meanwhile(newer.version, author(newer))) }
@@ -284,14 +276,14 @@ impl Review {
 }
 
 pub(crate) async fn show(
-    call: Authorized,
+    call: Visit,
     Params(names): Params<Names>,
     Params(asked): Params<Typed>,
 ) -> Result<Reply, Failure> {
     call.naming.check_write(&call.context, Resource::Anything)?;
     let entry = match (&*names.id, &*asked.gray) {
         ("", _) => None,
-        (_, "") => call.configs()?.query(&call.context, &names.key()?)?,
+        (_, "") => call.configs.query(&call.context, &names.key()?)?,
         (_, name) => Some(gray_named(&call, &names.key()?, name)?),
     };
     entry
@@ -303,7 +295,7 @@ pub(crate) async fn show(
 
 /// Shows the review, or publishes what the visitor has reviewed. Every other answer has the form as it was typed.
 pub(crate) async fn send(
-    call: Authorized,
+    call: Visit,
     Params(names): Params<Names>,
     Params(mut typed): Params<Typed>,
 ) -> Result<Reply, Failure> {

@@ -8,13 +8,12 @@ use crate::html::format::{age, hidden_fields};
 use crate::html::number::grouped;
 use crate::html::switcher::options;
 use crate::request::namespace::listed_namespace;
-use crate::request::visit::may;
+use crate::request::visit::{Visit, may};
 use maud::{Markup, html};
 use muster_config::{Entry, Page};
 use muster_config_files::mask;
-use muster_http::call::Call;
 use muster_http::endpoint::WRITE;
-use muster_http::extract::{Authorized, Params};
+use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ConfigKey, NamespaceId, Resource};
@@ -38,7 +37,7 @@ pub(crate) struct Query {
 }
 
 struct List<'a> {
-    call: &'a Call<'a>,
+    call: &'a Visit,
     texts: Texts,
     namespace: NamespaceId,
     query: Query,
@@ -46,7 +45,7 @@ struct List<'a> {
     offset: usize,
 }
 
-pub(crate) async fn show(call: Authorized, Params(query): Params<Query>) -> Result<Reply, Failure> {
+pub(crate) async fn show(call: Visit, Params(query): Params<Query>) -> Result<Reply, Failure> {
     let (frame, namespace) = (frame(&call), listed_namespace(&call)?);
     let list = List {
         call: &call,
@@ -64,7 +63,7 @@ impl List<'_> {
         if !self.query.deleted {
             return self.wanted.find(self.call, self.offset, PAGE_ROWS);
         }
-        let mut removed = self.call.configs()?.removed(&self.call.context, &self.namespace)?;
+        let mut removed = self.call.configs.removed(&self.call.context, &self.namespace)?;
         removed.retain(|(key, _)| self.wanted.is_in(&selector(key)));
         removed.sort_by_key(|(_, version)| std::cmp::Reverse(version.entry.modified_ms));
         let total = removed.len();
@@ -174,7 +173,7 @@ impl List<'_> {
                 td.mid { (key.group) }
                 td.wide.term.dim { @if !is_deleted { (entry.format) } }
                 td.wide { (entry.app) }
-                td.mid.term { (age(texts, entry.modified_ms, self.call.state.clock.wall_ms())) " " small { (author(entry)) } }
+                td.mid.term { (age(texts, entry.modified_ms, self.call.server.clock.wall_ms())) " " small { (author(entry)) } }
                 td.acts-column { @if may_write(self.call, key) { div.acts {
                     @if is_deleted { a.btn.small href=(restore()) data-dialog { (texts.restore()) "…" } }
                     @else { a.btn.small href=(link_to("edit-config", key, &[])) { (texts.edit()) } }

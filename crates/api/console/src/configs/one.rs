@@ -7,10 +7,11 @@ use super::{clients, history};
 use crate::html::Texts;
 use crate::html::format::{age, or_dash};
 use crate::html::number::grouped;
+use crate::request::visit::Visit;
 use maud::{Markup, html};
 use muster_config::Entry;
 use muster_config_files::mask;
-use muster_http::extract::{Authorized, Params};
+use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::ConfigKey;
@@ -27,11 +28,11 @@ pub(crate) struct Query {
 }
 
 pub(crate) async fn show(
-    call: Authorized,
+    call: Visit,
     Params(names): Params<Names>,
     Params(query): Params<Query>,
 ) -> Result<Reply, Failure> {
-    let (key, store, context) = (&names.key()?, call.configs()?, &call.context);
+    let (key, store, context) = (&names.key()?, &call.configs, &call.context);
     // The count needs a leader. The rest of the page does not.
     let delivery = match call.naming.raft_status().leader {
         Some(_) => config_listeners::of_config(&call.operations, &call.naming, store, context, key)
@@ -40,7 +41,7 @@ pub(crate) async fn show(
         None => None,
     };
     let (entry, grays) = (store.query(context, key)?, store.grays(context, key)?);
-    let (frame, may_write, now_ms) = (frame(&call), may_write(&call, key), call.state.clock.wall_ms());
+    let (frame, may_write, now_ms) = (frame(&call), may_write(&call, key), call.server.clock.wall_ms());
     let texts = frame.texts();
     let clients = delivery.as_ref().map_or(&[][..], |delivery| &delivery.clients);
     let (tab, body) = match (&*query.tab, &entry) {

@@ -5,11 +5,11 @@ use crate::html::Texts;
 use crate::html::format::{hidden_fields, link};
 use crate::html::frame::{Frame, Section};
 use crate::html::switcher::NamespaceRow;
+use crate::request::visit::Visit;
 use crate::request::{namespace, visit};
 use crate::services::view::parameters_of;
 use maud::{Markup, html};
 use muster_config::{Entry, Rule};
-use muster_http::call::Call;
 use muster_http::endpoint::WRITE;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -60,7 +60,7 @@ pub(super) fn key_fields(key: &ConfigKey) -> Markup {
     hidden_fields(&parameters(key))
 }
 
-pub(super) fn frame(call: &Call<'_>) -> Frame {
+pub(super) fn frame(call: &Visit) -> Frame {
     Frame {
         finder: None,
         ..visit::frame(call, Some(Section::Configs))
@@ -72,14 +72,14 @@ pub(super) fn page(page: Markup) -> Reply {
     visit::page(page).not_cached()
 }
 
-pub(super) fn may_write(call: &Call<'_>, key: &ConfigKey) -> bool {
+pub(super) fn may_write(call: &Visit, key: &ConfigKey) -> bool {
     let (namespace, group, id) = (&key.namespace, key.group.as_str(), key.id.as_str());
     visit::may(call, WRITE, Resource::Config { namespace, group, id })
 }
 
 /// The namespaces to choose from, each with the number of its configurations. Some have nothing else.
-pub(crate) fn namespaces(call: &Call<'_>, chosen: &NamespaceId) -> Result<Vec<NamespaceRow>, Failure> {
-    let counts = call.configs()?.namespaces(&call.context).into_iter();
+pub(crate) fn namespaces(call: &Visit, chosen: &NamespaceId) -> Result<Vec<NamespaceRow>, Failure> {
+    let counts = call.configs.namespaces(&call.context).into_iter();
     let mut counts: std::collections::BTreeMap<_, _> = counts.map(|(id, count)| (id.to_string(), count)).collect();
     let mut rows = namespace::namespaces(call, chosen)?;
     for row in &mut rows {
@@ -149,12 +149,12 @@ pub(super) fn nothing(text: &str) -> Markup {
 }
 
 /// Returns a gray version that the visitor has named.
-pub(super) fn gray_named(call: &Call<'_>, key: &ConfigKey, name: &str) -> Result<Entry, Failure> {
+pub(super) fn gray_named(call: &Visit, key: &ConfigKey, name: &str) -> Result<Entry, Failure> {
     let gone = || muster_config::Error::NotFound(format!("the gray release {name} was not found"));
     Ok(find_gray(call, key, name)?.ok_or_else(gone)?)
 }
 
-pub(super) fn find_gray(call: &Call<'_>, key: &ConfigKey, name: &str) -> Result<Option<Entry>, Failure> {
-    let mut grays = call.configs()?.grays(&call.context, key)?.into_iter();
+pub(super) fn find_gray(call: &Visit, key: &ConfigKey, name: &str) -> Result<Option<Entry>, Failure> {
+    let mut grays = call.configs.grays(&call.context, key)?.into_iter();
     Ok(grays.find(|entry| entry.gray.as_ref().is_some_and(|gray| gray.name == name)))
 }

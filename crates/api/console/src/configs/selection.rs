@@ -1,7 +1,7 @@
 //! Finds the configurations that a visitor searches for, or has selected.
 
+use crate::request::visit::Visit;
 use muster_config::{Entry, Page, Search};
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_model::{ConfigKey, NamespaceId};
 use muster_wire::Refusal;
@@ -34,8 +34,8 @@ impl Wanted {
     }
 
     /// Returns a part of the results. Those with the text in their name come before those with it in their content.
-    pub(super) fn find(&self, call: &Call<'_>, offset: usize, limit: usize) -> Result<Page, Failure> {
-        let store = call.configs()?;
+    pub(super) fn find(&self, call: &Visit, offset: usize, limit: usize) -> Result<Page, Failure> {
+        let store = &call.configs;
         if self.text.is_empty() {
             return Ok(store.search(&call.context, &self.filters, offset, limit)?);
         }
@@ -63,7 +63,7 @@ pub(super) fn selector(key: &ConfigKey) -> String {
 }
 
 /// The keys that the parameters `key` select.
-pub(super) fn selected_keys(call: &Call<'_>, namespace: &NamespaceId) -> Result<Vec<ConfigKey>, Refusal> {
+pub(super) fn selected_keys(call: &Visit, namespace: &NamespaceId) -> Result<Vec<ConfigKey>, Refusal> {
     let parse = |text: &str| {
         let (group, id) = text.split_once('/').unwrap_or((text, ""));
         Ok(ConfigKey::parse(namespace.as_str(), group, id)?)
@@ -75,7 +75,7 @@ pub(super) fn selected_keys(call: &Call<'_>, namespace: &NamespaceId) -> Result<
 }
 
 /// The selected configurations. Without a selection, all that the parameter `q` finds.
-pub(super) fn selected(call: &Call<'_>, namespace: &NamespaceId) -> Result<Vec<(ConfigKey, Entry)>, Failure> {
+pub(super) fn selected(call: &Visit, namespace: &NamespaceId) -> Result<Vec<(ConfigKey, Entry)>, Failure> {
     let keys = selected_keys(call, namespace)?;
     if keys.is_empty() {
         let wanted = Wanted::parse(namespace, call.form.optional("q").unwrap_or_default());
@@ -83,7 +83,7 @@ pub(super) fn selected(call: &Call<'_>, namespace: &NamespaceId) -> Result<Vec<(
     }
     let mut found = Vec::new();
     for key in keys {
-        let entry = call.configs()?.query(&call.context, &key)?;
+        let entry = call.configs.query(&call.context, &key)?;
         found.extend(entry.map(|entry| (key, entry)));
     }
     Ok(found)

@@ -10,15 +10,15 @@ use crate::html::notice::Refused;
 use crate::html::number::grouped;
 use crate::html::switcher::options;
 use crate::request::namespace::namespace;
-use crate::request::visit::{may, see_other};
+use crate::request::visit::{Visit, may, see_other};
+use bytes::Bytes;
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use maud::{Markup, html};
 use muster_config::{Effect, Plan, Policy, Step};
 use muster_config_files::{Item, Limits, Namespace, Skipped, ZipFormat, read, write_zip};
-use muster_http::call::Call;
 use muster_http::endpoint::ADMIN_WRITE;
-use muster_http::extract::{Authorized, Params};
+use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
@@ -66,7 +66,7 @@ fn refusal(error: impl ToString) -> Refusal {
     Refusal::Text(error.to_string())
 }
 
-pub(crate) async fn export(call: Authorized) -> Result<Reply, Failure> {
+pub(crate) async fn export(call: Visit) -> Result<Reply, Failure> {
     let namespace = namespace(&call.form)?;
     let items: Vec<_> = selected(&call, &namespace)?
         .into_iter()
@@ -83,34 +83,34 @@ pub(crate) async fn export(call: Authorized) -> Result<Reply, Failure> {
     Ok(reply.with_header(header::CONTENT_DISPOSITION, file).not_cached())
 }
 
-pub(crate) async fn ask_import(call: Authorized, Params(target): Params<Target>) -> Result<Reply, Failure> {
+pub(crate) async fn ask_import(call: Visit, Params(target): Params<Target>) -> Result<Reply, Failure> {
     target.render(&call, Source::File, &html! {})
 }
 
-pub(crate) async fn import(call: Authorized, Params(target): Params<Target>) -> Result<Reply, Failure> {
-    target.send(&call, Source::File).await
+pub(crate) async fn import(call: Visit, Params(target): Params<Target>, file: Bytes) -> Result<Reply, Failure> {
+    target.send(&call, Source::File, &file).await
 }
 
-pub(crate) async fn ask_clone(call: Authorized, Params(target): Params<Target>) -> Result<Reply, Failure> {
+pub(crate) async fn ask_clone(call: Visit, Params(target): Params<Target>) -> Result<Reply, Failure> {
     target.render(&call, Source::Namespace, &html! {})
 }
 
-pub(crate) async fn clone(call: Authorized, Params(target): Params<Target>) -> Result<Reply, Failure> {
-    target.send(&call, Source::Namespace).await
+pub(crate) async fn clone(call: Visit, Params(target): Params<Target>) -> Result<Reply, Failure> {
+    target.send(&call, Source::Namespace, &[]).await
 }
 
 impl Target {
-    fn namespace(&self, call: &Call<'_>) -> Result<NamespaceId, Refusal> {
+    fn namespace(&self, call: &Visit) -> Result<NamespaceId, Refusal> {
         match &*self.into {
             "" => namespace(&call.form),
             into => Ok(NamespaceId::parse(into)?),
         }
     }
 
-    fn uploaded(&self, call: &Call<'_>) -> Result<Batch, Failure> {
+    fn uploaded(&self, call: &Visit, file: &[u8]) -> Result<Batch, Failure> {
         let into = self.namespace(call)?;
         call.naming.check_write(&call.context, Resource::Namespace(&into))?;
-        let mut bundle = read(&call.body, Limits::UPLOAD).map_err(refusal)?;
+        let mut bundle = read(file, Limits::UPLOAD).map_err(refusal)?;
         let (known, may_name) = (
             call.naming.list_namespaces(&call.context)?,
             may(call, ADMIN_WRITE, Resource::Cluster),
@@ -129,7 +129,7 @@ impl Target {
         })
     }
 
-    fn cloned(&self, call: &Call<'_>) -> Result<Batch, Failure> {
+    fn cloned(&self, call: &Visit) -> Result<Batch, Failure> {
         let (into, mut batch) = (self.namespace(call)?, Batch::default());
         for (key, entry) in selected(call, &namespace(&call.form)?)? {
             let names = [
@@ -146,8 +146,8 @@ impl Target {
     }
 
     /// Shows the plan, or writes the one that the visitor has confirmed.
-    async fn send(&self, call: &Call<'_>, source: Source) -> Result<Reply, Failure> {
-        let failure = match self.plan_or_write(call, source).await {
+    async fn send(&self, call: &Visit, source: Source, file: &[u8]) -> Result<Reply, Failure> {
+        let failure = match self.plan_or_write(call, source, file).await {
             Err(failure) => failure,
             reply => return reply,
         };
@@ -156,13 +156,13 @@ impl Target {
         Ok(self.render(call, source, &note)?.with_status(status))
     }
 
-    async fn plan_or_write(&self, call: &Call<'_>, source: Source) -> Result<Reply, Failure> {
-        let (store, context, listings) = (call.configs()?, &call.context, &call.state.listings);
+    async fn plan_or_write(&self, call: &Visit, source: Source, file: &[u8]) -> Result<Reply, Failure> {
+        let (store, context, listings) = (&call.configs, &call.context, &call.server.listings);
         // One at a time, because a small file can unpack to many megabytes.
-        let _turn = listings.turn_to_ask(call.peer.ip()).await?;
+        let _turn = listings.turn_to_ask(call.context.source).await?;
         let batch = long_work(|| {
             if source == Source::File {
-                self.uploaded(call)
+                self.uploaded(call, file)
             } else {
                 self.cloned(call)
             }
@@ -204,7 +204,7 @@ impl Target {
         )))
     }
 
-    fn render(&self, call: &Call<'_>, source: Source, review: &Markup) -> Result<Reply, Failure> {
+    fn render(&self, call: &Visit, source: Source, review: &Markup) -> Result<Reply, Failure> {
         call.naming.check_write(&call.context, Resource::Anything)?;
         let (frame, own, into) = (frame(call), namespace(&call.form)?, self.namespace(call)?);
         let (texts, keys, is_file) = (frame.texts(), selected_keys(call, &own)?, source == Source::File);

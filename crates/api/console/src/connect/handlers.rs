@@ -4,17 +4,16 @@ use super::examples::{Connection, Library};
 use super::view::ConnectPage;
 use crate::html::frame::Section;
 use crate::request::namespace::namespace;
-use crate::request::visit::{frame, page};
+use crate::request::visit::{Visit, frame, page};
 use crate::service::handlers::group;
 use muster_auth::Mode;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::Resource;
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     call.naming.check_read(&call.context, Resource::Anything)?;
-    let (form, config) = (&call.form, &call.state.config);
+    let (form, config) = (&call.form, &call.server.config);
     let members = call.naming.membership().view();
     let connection = Connection {
         nodes: members

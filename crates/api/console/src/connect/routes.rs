@@ -1,7 +1,12 @@
 //! The routes of the pages in this folder, with their permissions.
 
 use super::handlers;
-use muster_http::endpoint::{Endpoint, READ, handler};
+use crate::request::state::Console;
+use muster_http::endpoint::{Endpoint, READ};
+use muster_http::routes::Routes;
 
-pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint::get("/ui/connect", READ, handler!(handlers::show))
-    .named("ui_connect", "Shows how to connect an application")];
+pub(crate) fn routes() -> Routes<Console> {
+    Routes::new().route(
+        Endpoint::get("/ui/connect", READ, handlers::show).named("ui_connect", "Shows how to connect an application"),
+    )
+}

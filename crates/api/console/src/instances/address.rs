@@ -7,14 +7,12 @@ use crate::html::icons::icon;
 use crate::html::number::grouped;
 use crate::html::{Texts, bars};
 use crate::map::subscriptions::Subscriptions;
-use crate::request::visit::{frame, may, page};
+use crate::request::visit::{Visit, frame, may, page};
 use crate::service::handlers::instance_row;
 use crate::service::view::{InstanceRow, PAIRS_SHOWN, folded_columns, pairs, state_of};
 use crate::services::view::link_about;
 use maud::{Markup, html};
-use muster_http::call::Call;
 use muster_http::endpoint::{READ, WRITE};
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{GroupName, NamespaceId, Resource, ServiceKey};
@@ -27,7 +25,7 @@ use std::net::IpAddr;
 const NAMESPACES_MAX: usize = 50;
 
 /// Selects the subscribers at a host, in each namespace. There are none at `host:port`, because subscribers have ports of their own.
-fn queries(call: &Call<'_>, host: &str) -> Result<Vec<Query>, Failure> {
+fn queries(call: &Visit, host: &str) -> Result<Vec<Query>, Failure> {
     let Ok(ip) = host.parse::<IpAddr>() else {
         return Ok(Vec::new());
     };
@@ -36,10 +34,10 @@ fn queries(call: &Call<'_>, host: &str) -> Result<Vec<Query>, Failure> {
     Ok(queries.take(NAMESPACES_MAX).collect())
 }
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     call.naming.check_read(&call.context, Resource::Anything)?;
     let host = call.form.required("host")?;
-    let (listings, source) = (&call.state.listings, call.peer.ip());
+    let (listings, source) = (&call.server.listings, call.context.source);
     let queries = listings.in_turn(source, || queries(&call, host)).await??;
     let has_all_namespaces = queries.len() < NAMESPACES_MAX;
     let mut subscribers = Subscriptions::of_peers(&call, queries).await?;

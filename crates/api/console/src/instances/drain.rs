@@ -8,12 +8,10 @@ use crate::html::Texts;
 use crate::html::frame::{Frame, Section};
 use crate::html::icons::icon;
 use crate::html::number::grouped;
-use crate::request::visit::{frame, may, page};
+use crate::request::visit::{Visit, frame, may, page};
 use futures_util::future::join_all;
 use maud::{Markup, html};
-use muster_http::call::Call;
 use muster_http::endpoint::READ;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, InstanceEdit, InstanceKey, Resource, ServiceKey, ServiceSnapshot};
@@ -25,7 +23,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::time::Instant;
 
-async fn members(call: &Call<'_>, chosen: &Chosen) -> Result<Members, Failure> {
+async fn members(call: &Visit, chosen: &Chosen) -> Result<Members, Failure> {
     let addresses = chosen.addresses.iter().map(InstanceKey::to_string).collect();
     let query = Query::exactly(&chosen.service, addresses);
     Ok(by_member(&call.operations, &call.naming, &query, None).await?)
@@ -44,7 +42,7 @@ fn disabled(snapshot: &ServiceSnapshot, chosen: &Chosen) -> Disabled {
 }
 
 /// Disables instances of a service. [`show`] then tells when they can be stopped.
-pub(super) async fn disable(call: &Call<'_>, chosen: &Chosen) -> Result<(), Failure> {
+pub(super) async fn disable(call: &Visit, chosen: &Chosen) -> Result<(), Failure> {
     let (naming, service) = (&call.naming, &chosen.service);
     // First, because all members work for the answer.
     naming.check_write(&call.context, Resource::Service(service))?;
@@ -59,7 +57,7 @@ pub(super) async fn disable(call: &Call<'_>, chosen: &Chosen) -> Result<(), Fail
     };
     naming.edit_selected(&call.context, service, &selection, &edit).await?;
     let members = members(call, chosen).await?;
-    progress.look(&told(&members), Instant::from_std(call.state.clock.now()));
+    progress.look(&told(&members), Instant::from_std(call.server.clock.now()));
     let snapshot = naming.snapshot(&call.context, service)?;
     call.operations.drains.begin(disabled(&snapshot, chosen), progress);
     Ok(())
@@ -75,13 +73,13 @@ struct Progress {
     members: Members,
 }
 
-async fn progress(call: &Call<'_>, chosen: &Chosen) -> Result<Progress, Failure> {
+async fn progress(call: &Visit, chosen: &Chosen) -> Result<Progress, Failure> {
     let snapshot = call.naming.snapshot(&call.context, &chosen.service)?;
     let members = members(call, chosen).await?;
     let drain = call.operations.drains.find(disabled(&snapshot, chosen));
     let (is_safe, confirmations) = {
         let mut drain = drain.lock();
-        let is_safe = drain.look(&told(&members), &call.state.clock);
+        let is_safe = drain.look(&told(&members), &call.server.clock);
         (is_safe, drain.progress.clone())
     };
     let is_enabled = |instance: &Arc<Instance>| instance.enabled && chosen.addresses.contains(&instance.key);
@@ -131,7 +129,7 @@ fn members_that(all: &[Progress], is: impl Fn(&Result<OfMember, String>) -> bool
 }
 
 /// Shows whether instances can be stopped, or who may still use them.
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let (target, chosen) = selection::read(&call).await?;
     let _turn = selection::turn(&call, &target).await?;
     let asked: Vec<_> = chosen.iter().map(|chosen| progress(&call, chosen)).collect();

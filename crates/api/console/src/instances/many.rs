@@ -10,14 +10,12 @@ use crate::html::frame::{Frame, Section};
 use crate::html::notice::Refused;
 use crate::html::question::{question, typed_name};
 use crate::request::failure::why_refused;
-use crate::request::visit::{frame, page, see_other};
+use crate::request::visit::{Visit, frame, page, see_other};
 use crate::service::handlers::metadata;
 use futures_util::future::join_all;
 use hyper::StatusCode;
 use maud::{Markup, html};
-use muster_http::call::Call;
 use muster_http::code::Code;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
@@ -26,16 +24,16 @@ use muster_operations::selection::{preview, select, serving};
 use muster_wire::Refusal;
 use std::collections::BTreeMap;
 
-pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     let (question, _) = read(&call).await?;
     Ok(show(&call, &question))
 }
 
-fn show(call: &Call<'_>, question: &ManyQuestion) -> Reply {
+fn show(call: &Visit, question: &ManyQuestion) -> Reply {
     page(question.render(&frame(call, Some(Section::Services))))
 }
 
-async fn read(call: &Call<'_>) -> Result<(ManyQuestion, Vec<Chosen>), Failure> {
+async fn read(call: &Visit) -> Result<(ManyQuestion, Vec<Chosen>), Failure> {
     let (target, chosen) = selection::read(call).await?;
     // All of them first, so that nothing is changed if one is refused.
     for Chosen { service, .. } in &chosen {
@@ -64,7 +62,7 @@ fn set_enabled(enabled: bool) -> InstanceEdit {
     }
 }
 
-fn effect(call: &Call<'_>, act: ManyAct, chosen: &Chosen) -> Result<Effect, Failure> {
+fn effect(call: &Visit, act: ManyAct, chosen: &Chosen) -> Result<Effect, Failure> {
     let before = call.naming.snapshot(&call.context, &chosen.service)?;
     let selection = select(&before, Some(chosen.addresses.clone()))?;
     let edit = match act {
@@ -85,7 +83,7 @@ fn effect(call: &Call<'_>, act: ManyAct, chosen: &Chosen) -> Result<Effect, Fail
 }
 
 /// Does what the form says. If more is at stake now than the visitor has confirmed, the question comes again.
-pub(super) async fn act(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn act(call: Visit) -> Result<Reply, Failure> {
     let (mut question, chosen) = read(&call).await?;
     let form = &call.form;
     let (status, refused) = if form.optional("basis").is_some_and(|basis| question.is_outdated(basis)) {
@@ -108,7 +106,7 @@ pub(super) async fn act(call: Authorized) -> Result<Reply, Failure> {
 }
 
 /// Changes the instances of each service, also if others fail.
-async fn change(call: &Call<'_>, act: ManyAct, chosen: &[Chosen]) -> Result<(), Failure> {
+async fn change(call: &Visit, act: ManyAct, chosen: &[Chosen]) -> Result<(), Failure> {
     let edit = match act {
         ManyAct::Enable => set_enabled(true),
         ManyAct::Disable | ManyAct::Deregister => InstanceEdit::default(),
@@ -130,7 +128,7 @@ async fn change(call: &Call<'_>, act: ManyAct, chosen: &[Chosen]) -> Result<(), 
     joined(failed.collect(), chosen.len()).map_or(Ok(()), Err)
 }
 
-async fn change_one(call: &Call<'_>, act: ManyAct, edit: &InstanceEdit, chosen: &Chosen) -> Result<(), Failure> {
+async fn change_one(call: &Visit, act: ManyAct, edit: &InstanceEdit, chosen: &Chosen) -> Result<(), Failure> {
     match act {
         ManyAct::Disable => drain::disable(call, chosen).await,
         ManyAct::Deregister => deregister(call, chosen).await,
@@ -138,7 +136,7 @@ async fn change_one(call: &Call<'_>, act: ManyAct, edit: &InstanceEdit, chosen: 
     }
 }
 
-async fn deregister(call: &Call<'_>, Chosen { service, addresses }: &Chosen) -> Result<(), Failure> {
+async fn deregister(call: &Visit, Chosen { service, addresses }: &Chosen) -> Result<(), Failure> {
     let present = call.naming.snapshot(&call.context, service)?;
     let leaving = present
         .instances

@@ -10,15 +10,13 @@ use crate::html::frame::{Frame, Section};
 use crate::html::notice::Refused;
 use crate::html::question::{question, typed_name};
 use crate::request::failure::why_refused;
-use crate::request::visit::{frame, page, see_other};
+use crate::request::visit::{Visit, frame, page, see_other};
 use crate::service::handlers::{instance_row, is_confirmed, key, metadata, pairs, read};
 use crate::service::metadata;
 use crate::service::view::{InstanceRow, instance_fields, key_parameters};
 use crate::services::view::{ServiceRow, service_link};
 use hyper::StatusCode;
 use maud::{Markup, html};
-use muster_http::call::Call;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{InstanceEdit, InstanceKey, Kind, MetadataEdit, ServiceKey, Weight};
@@ -59,16 +57,16 @@ impl Wanted {
     }
 }
 
-pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     let question = read_question(&call, &Wanted::read(&call.form)?).await?;
     Ok(show(&call, &question))
 }
 
-fn show(call: &Call<'_>, question: &InstanceQuestion) -> Reply {
+fn show(call: &Visit, question: &InstanceQuestion) -> Reply {
     page(question.render(&frame(call, Some(Section::Services))))
 }
 
-async fn read_question(call: &Call<'_>, wanted: &Wanted) -> Result<InstanceQuestion, Failure> {
+async fn read_question(call: &Visit, wanted: &Wanted) -> Result<InstanceQuestion, Failure> {
     let shown = read(call, &wanted.service).await?;
     let mut instances = shown.overview.snapshot.instances.iter();
     let found = instances.find(|instance| instance.key == wanted.key && instance.kind == wanted.kind);
@@ -86,7 +84,7 @@ async fn read_question(call: &Call<'_>, wanted: &Wanted) -> Result<InstanceQuest
 }
 
 /// Does what the form says. If more is at stake now than the visitor has confirmed, the question comes again.
-pub(super) async fn act(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn act(call: Visit) -> Result<Reply, Failure> {
     let wanted = Wanted::read(&call.form)?;
     let mut question = read_question(&call, &wanted).await?;
     let basis = call.form.optional("basis");
@@ -119,7 +117,7 @@ fn outdated(question: &InstanceQuestion) -> Refused {
     }
 }
 
-async fn change(call: &Call<'_>, wanted: &Wanted, shown: &InstanceRow) -> Result<(), Failure> {
+async fn change(call: &Visit, wanted: &Wanted, shown: &InstanceRow) -> Result<(), Failure> {
     let Wanted { service, key, kind, .. } = wanted;
     let edit = match wanted.act {
         Act::Deregister => {

@@ -1,9 +1,9 @@
 //! Reads which instances a request of the console is about.
 
 use super::target::Target;
+use crate::request::visit::Visit;
 use crate::service::handlers::key;
 use hyper::StatusCode;
-use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::endpoint::READ;
 use muster_http::failure::Failure;
@@ -32,7 +32,7 @@ impl Chosen {
 }
 
 /// Reads which instances are meant: some of one service, or all at a host.
-pub(super) async fn read(call: &Call<'_>) -> Result<(Target, Vec<Chosen>), Failure> {
+pub(super) async fn read(call: &Visit) -> Result<(Target, Vec<Chosen>), Failure> {
     let form = &call.form;
     if let Some(host) = form.optional("host") {
         let services = of_host(call, host).await?;
@@ -51,21 +51,21 @@ pub(super) async fn read(call: &Call<'_>) -> Result<(Target, Vec<Chosen>), Failu
 
 /// Waits until all members may be asked who subscribes. A host can have many services, and they are asked about each, so they work for
 /// one such request after the other.
-pub(super) async fn turn<'c>(call: &'c Call<'_>, target: &Target) -> Result<Option<Turn<'c>>, Failure> {
+pub(super) async fn turn<'c>(call: &'c Visit, target: &Target) -> Result<Option<Turn<'c>>, Failure> {
     match target {
-        Target::AtHost(_) => Ok(Some(call.state.listings.turn_to_ask(call.peer.ip()).await?)),
+        Target::AtHost(_) => Ok(Some(call.server.listings.turn_to_ask(call.context.source).await?)),
         Target::OfService(..) => Ok(None),
     }
 }
 
-async fn of_host(call: &Call<'_>, host: &str) -> Result<Vec<Chosen>, Failure> {
+async fn of_host(call: &Visit, host: &str) -> Result<Vec<Chosen>, Failure> {
     // All that the visitor may read, also for a change. Otherwise, instances that it may not change would be left out silently.
     let context = Context {
         access: READ,
         ..call.context.clone()
     };
     let find = || at_host(&call.naming, &context, host);
-    let found = call.state.listings.in_turn(call.peer.ip(), find).await??;
+    let found = call.server.listings.in_turn(call.context.source, find).await??;
     if found.is_empty() {
         let text = format!("there is no instance at {host}");
         return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text));

@@ -2,12 +2,10 @@
 
 use super::selection::Chosen;
 use super::target::{Target, page_of};
-use crate::request::visit::see_other;
+use crate::request::visit::{Visit, see_other};
 use crate::service::handlers::key;
 use hyper::StatusCode;
-use muster_http::call::Call;
 use muster_http::code::Code;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::InstanceEdit;
@@ -15,21 +13,21 @@ use muster_operations::latest_edits::Edit;
 use muster_operations::selection::select;
 
 /// Edits instances of a service, and remembers how they were.
-pub(super) async fn edit(call: &Call<'_>, chosen: &Chosen, edit: &InstanceEdit) -> Result<(), Failure> {
+pub(super) async fn edit(call: &Visit, chosen: &Chosen, edit: &InstanceEdit) -> Result<(), Failure> {
     let (naming, service) = (&call.naming, &chosen.service);
     let present = naming.snapshot(&call.context, service)?;
     let selection = select(&present, Some(chosen.addresses.clone()))?;
     let before = naming.edit_selected(&call.context, service, &selection, edit).await?;
     let after = naming.snapshot(&call.context, service)?;
-    let (by, now) = (naming.editor(&call.context).name, call.state.clock.now());
+    let (by, now) = (naming.editor(&call.context).name, call.server.clock.now());
     call.operations.edits.add(Edit::new(by, now, before, &after));
     Ok(())
 }
 
 /// Takes back the visitor's latest edit of a service.
-pub(super) async fn undo(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn undo(call: Visit) -> Result<Reply, Failure> {
     let (naming, service) = (&call.naming, key(&call.form)?);
-    let (by, now) = (naming.editor(&call.context).name, call.state.clock.now());
+    let (by, now) = (naming.editor(&call.context).name, call.server.clock.now());
     let snapshot = naming.snapshot(&call.context, &service)?;
     let Some(latest) = call.operations.edits.find(&by, now, &snapshot) else {
         let text = "the instances have changed since then, or your change is too old";

@@ -7,7 +7,7 @@ use crate::html::Texts;
 use crate::html::format::age;
 use crate::html::frame::{Frame, Section};
 use crate::html::icons::icon;
-use crate::request::visit::{frame, page};
+use crate::request::visit::{Visit, frame, page};
 use crate::service::basis;
 use crate::service::handlers::{instance_row, key, read};
 use crate::service::view::{InstanceRow, kind_of, pairs};
@@ -15,7 +15,6 @@ use crate::services::view::{ServiceRow, service_link};
 use hyper::StatusCode;
 use maud::{Markup, html};
 use muster_http::code::Code;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_operations::failed_checks;
@@ -26,7 +25,7 @@ use muster_operations::why::Why;
 const OF_INSTANCE: usize = 20;
 
 /// Shows whether clients use an instance, why, and what has happened to it.
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let key = key(&call.form)?;
     let shown = read(&call, &key).await?;
     let address = call.form.required("address")?;

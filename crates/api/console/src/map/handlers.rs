@@ -5,12 +5,10 @@ use super::subscriptions::Subscriptions;
 use super::view::{MapPage, MapQuery};
 use crate::html::frame::Section;
 use crate::request::namespace::{listed_namespace, namespaces};
-use crate::request::state::State;
-use crate::request::visit::{frame, may, page};
+use crate::request::visit::{Visit, frame, may, page};
 use crate::traces::search_view::MissingSpans;
 use muster_collector::{Reader, Window};
 use muster_http::endpoint::ADMIN_READ;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{GroupName, Resource, ServiceOrder};
@@ -20,7 +18,7 @@ use muster_operations::subscribers::Query;
 /// Calls that are older than a day say little about what depends on what now.
 const LOOKBACK_MS: u64 = 86_400_000;
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let namespace = listed_namespace(&call)?;
     // First, because all members work for the answer.
     call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
@@ -45,17 +43,17 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
         limit: usize::MAX,
     };
     // Traces tell about all services.
-    let collector = State::of(&call)
-        .collector
+    let collector = call
+        .traces
         .as_deref()
         .filter(|_| may(&call, ADMIN_READ, Resource::Cluster));
     let (mut observed, mut missing) = (None, MissingSpans::new());
     if let Some(collector) = collector {
         let window = Window {
-            end_ms: call.state.clock.wall_ms(),
+            end_ms: call.server.clock.wall_ms(),
             lookback_ms: LOOKBACK_MS,
         };
-        let mut reader = Reader::new(collector, &call).await?;
+        let mut reader = Reader::new(collector, call.context.source).await?;
         observed = Some((reader.dependencies(window).await?, reader.services().await?));
         missing = reader.finish();
     }
@@ -87,5 +85,5 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
         };
         Ok(page(view.render(&frame(&call, Some(Section::Map)))))
     };
-    call.state.listings.run(call.peer.ip(), answer).await
+    call.server.listings.run(call.context.source, answer).await
 }

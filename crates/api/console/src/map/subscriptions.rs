@@ -1,7 +1,7 @@
 //! Who subscribes to services, on all members. The map and the page of a host show it, and the search for applications needs it.
 
+use crate::request::visit::Visit;
 use futures_util::future::join_all;
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_net::turns::Turn;
 use muster_operations::subscribers::{self, Query, Subscribers};
@@ -20,8 +20,8 @@ pub(crate) struct Subscriptions<'c> {
 
 impl<'c> Subscriptions<'c> {
     /// Asks the other members. The caller has checked the permission.
-    pub(crate) async fn of_peers(call: &'c Call<'_>, queries: Vec<Query>) -> Result<Self, Failure> {
-        let turn = call.state.listings.turn_to_ask(call.peer.ip()).await?;
+    pub(crate) async fn of_peers(call: &'c Visit, queries: Vec<Query>) -> Result<Self, Failure> {
+        let turn = call.server.listings.turn_to_ask(call.context.source).await?;
         let asked: Vec<_> = queries
             .iter()
             .map(|query| subscribers::ask(&call.operations, &call.naming, query, None))
@@ -52,7 +52,7 @@ impl<'c> Subscriptions<'c> {
     }
 
     /// Adds the subscribers of this node, and returns all. It reads all subscriptions, so call it in turn with other long lists.
-    pub(crate) fn with_local(&mut self, call: &Call<'_>) -> &Subscribers {
+    pub(crate) fn with_local(&mut self, call: &Visit) -> &Subscribers {
         for query in &self.queries {
             self.found.extend(subscribers::local(call.naming.push(), query));
         }

@@ -2,16 +2,14 @@
 
 use super::view;
 use crate::html::frame::Section;
-use crate::request::state::State;
-use crate::request::visit::{frame, page};
+use crate::request::visit::{Visit, frame, page};
 use hyper::StatusCode;
 use muster_http::code::Code;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
-    let status = State::of(&call).link.status().await;
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
+    let status = call.link.status().await;
     let status = status.map_err(|error| Failure::detailed(StatusCode::CONFLICT, Code::Server, error.to_string()))?;
     Ok(page(view::render(&status, &frame(&call, Some(Section::Nodes)))))
 }

@@ -4,11 +4,9 @@ use super::view::{NamespaceQuestion, NamespaceView, NamespacesPage, delete_names
 use crate::html::frame::Section;
 use crate::html::notice::Refused;
 use crate::request::failure::why_refused;
-use crate::request::visit::{frame, may, page, see_other};
+use crate::request::visit::{Visit, frame, may, page, see_other};
 use muster_config::Search;
-use muster_http::call::Call;
 use muster_http::endpoint::ADMIN_WRITE;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{NamespaceId, NamespaceInfo, Resource};
@@ -19,9 +17,9 @@ use muster_wire::Refusal;
 const CONFIGS_NAMED: usize = 10;
 
 /// All namespaces in which the visitor may read something, `public` first.
-fn all(call: &Call<'_>) -> Result<Vec<NamespaceView>, Failure> {
+fn all(call: &Visit) -> Result<Vec<NamespaceView>, Failure> {
     let mut namespaces = call.naming.list_namespaces(&call.context)?;
-    let configs = call.configs()?.namespaces(&call.context);
+    let configs = call.configs.namespaces(&call.context);
     for id in configs.keys() {
         namespaces.entry(id.clone()).or_default();
     }
@@ -42,7 +40,7 @@ fn all(call: &Call<'_>) -> Result<Vec<NamespaceView>, Failure> {
     Ok(rows)
 }
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let view = NamespacesPage {
         rows: all(&call)?,
         may_write: may(&call, ADMIN_WRITE, Resource::Cluster),
@@ -51,7 +49,7 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
 }
 
 /// Shows the form for a namespace: empty for a new one.
-pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     let id = call.form.optional("id").unwrap_or_default();
     let known = all(&call)?.into_iter().find(|namespace| namespace.id == id);
     // Somebody can have deleted it since the visitor has seen it.
@@ -62,7 +60,7 @@ pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
     Ok(question(&call, known.unwrap_or_else(unknown), id.is_empty(), None))
 }
 
-fn question(call: &Call<'_>, namespace: NamespaceView, is_new: bool, refused: Option<Refused>) -> Reply {
+fn question(call: &Visit, namespace: NamespaceView, is_new: bool, refused: Option<Refused>) -> Reply {
     let view = NamespaceQuestion {
         namespace,
         is_new,
@@ -72,7 +70,7 @@ fn question(call: &Call<'_>, namespace: NamespaceView, is_new: bool, refused: Op
 }
 
 /// Creates a namespace, or changes its name and description.
-pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let typed = |name: &str| call.form.optional(name).unwrap_or_default().to_owned();
     let view = NamespaceView {
         id: typed("id"),
@@ -90,7 +88,7 @@ pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
     }
 }
 
-async fn save_info(call: &Call<'_>, view: &NamespaceView, is_new: bool) -> Result<(), Failure> {
+async fn save_info(call: &Visit, view: &NamespaceView, is_new: bool) -> Result<(), Failure> {
     let (naming, context) = (&call.naming, &call.context);
     let id = if is_new {
         new_id(Some(&view.id))?
@@ -112,15 +110,15 @@ async fn save_info(call: &Call<'_>, view: &NamespaceView, is_new: bool) -> Resul
     Ok(saved?)
 }
 
-pub(super) async fn ask_delete(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask_delete(call: Visit) -> Result<Reply, Failure> {
     removal(&call, None)
 }
 
-fn removal(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
+fn removal(call: &Visit, refused: Option<&Refused>) -> Result<Reply, Failure> {
     let frame = frame(call, Some(Section::Services));
     let id = NamespaceId::parse(call.form.required("id")?).map_err(Refusal::from)?;
     let configs = call
-        .configs()?
+        .configs
         .search(&call.context, &Search::all(id.clone()), 0, CONFIGS_NAMED);
     // A permission for the cluster is enough to delete it, but not to see its configurations.
     let configs = configs.unwrap_or_default();
@@ -128,7 +126,7 @@ fn removal(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure>
 }
 
 /// Deletes name and description of a namespace. Its services and configurations stay.
-pub(super) async fn delete(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn delete(call: Visit) -> Result<Reply, Failure> {
     let id = NamespaceId::parse(call.form.required("id")?).map_err(Refusal::from)?;
     match call.naming.delete_namespace(&call.context, &id).await {
         Ok(()) => Ok(see_other("namespaces")),

@@ -6,11 +6,10 @@ use crate::html::icons::icon;
 use crate::html::{Texts, bars};
 use crate::instances::address::{group, namespace};
 use crate::instances::target::page_of;
-use crate::request::visit::{frame, page};
+use crate::request::visit::{Visit, frame, page};
 use crate::service::view::state_of;
 use futures_util::future::join_all;
 use maud::{Markup, html};
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, InstanceKey, MemberId, ServiceKey};
@@ -38,8 +37,8 @@ async fn ask(
     (member, told)
 }
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
-    let _turn = call.state.listings.turn_to_ask(call.peer.ip()).await?;
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
+    let _turn = call.server.listings.turn_to_ask(call.context.source).await?;
     let members = call.naming.membership().view();
     let asked = answering(&call.naming).into_iter();
     let asked: Vec<_> = asked.map(|(id, answers)| ask(&call.naming, id, answers)).collect();
@@ -72,7 +71,7 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
             .collect(),
         nodes: nodes.iter().map(|node| node.0).collect(),
         silent,
-        now_ms: call.state.clock.wall_ms(),
+        now_ms: call.server.clock.wall_ms(),
     };
     Ok(page(view.render(&frame(&call, Some(Section::Nodes)))))
 }

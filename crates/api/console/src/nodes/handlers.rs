@@ -5,23 +5,21 @@ use super::view::{NodeRow, NodeState, NodesPage, transfer_leader};
 use crate::html::frame::Section;
 use crate::html::notice::Refused;
 use crate::request::failure::why_refused;
-use crate::request::visit::{frame, may, page, see_other};
+use crate::request::visit::{Visit, frame, may, page, see_other};
 use hyper::StatusCode;
-use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::endpoint::ADMIN_WRITE;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{MemberId, Resource};
-use muster_operations::member_status::MemberStatus;
+use muster_operations::member_status::{MemberStatus, of_cluster};
 use muster_operations::subscribers::whole_ms;
 use muster_wire::Refusal;
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let naming = &call.naming;
     let (status, view, counts) = (naming.raft_status(), naming.membership().view(), naming.counts());
-    let members = call.members(&status, &view);
+    let members = member_statuses(&call, &status, &view);
     let view = NodesPage {
         local: view.local.0,
         leader: status.leader.map(|id| id.0),
@@ -38,7 +36,7 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
     Ok(page(view.render(&frame(&call, Some(Section::Nodes)))))
 }
 
-fn row(call: &Call<'_>, member: MemberStatus) -> NodeRow {
+fn row(call: &Visit, member: MemberStatus) -> NodeRow {
     let last_equal = call.naming.ephemeral().last_equal(MemberId(member.id));
     let (state, reasons) = match (member.alive, member.ready) {
         (false, _) => (NodeState::Silent, member.ping_error.into_iter().collect()),
@@ -61,18 +59,18 @@ fn row(call: &Call<'_>, member: MemberStatus) -> NodeRow {
     }
 }
 
-pub(super) async fn ask_leader(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask_leader(call: Visit) -> Result<Reply, Failure> {
     question(&call, None)
 }
 
-fn question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
+fn question(call: &Visit, refused: Option<&Refused>) -> Result<Reply, Failure> {
     let text = call.form.required("to")?;
     let to = text.parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
     let frame = frame(call, Some(Section::Nodes));
     Ok(page(transfer_leader(&frame, to, refused)))
 }
 
-pub(super) async fn make_leader(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn make_leader(call: Visit) -> Result<Reply, Failure> {
     match muster_operations::members::transfer_leader(&call.naming, &call.context, &call.form).await {
         Ok(_) => Ok(see_other("nodes")),
         Err(failure) => {
@@ -82,16 +80,16 @@ pub(super) async fn make_leader(call: Authorized) -> Result<Reply, Failure> {
     }
 }
 
-fn members(call: &Call<'_>) -> Vec<MemberStatus> {
+fn members(call: &Visit) -> Vec<MemberStatus> {
     let (status, view) = (call.naming.raft_status(), call.naming.membership().view());
-    call.members(&status, &view)
+    member_statuses(call, &status, &view)
 }
 
-pub(super) async fn ask_add(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask_add(call: Visit) -> Result<Reply, Failure> {
     Ok(new_node(&call, None))
 }
 
-fn new_node(call: &Call<'_>, refused: Option<Refused>) -> Reply {
+fn new_node(call: &Visit, refused: Option<Refused>) -> Reply {
     let members = members(call);
     let present: Vec<_> = members
         .iter()
@@ -115,7 +113,7 @@ fn new_node(call: &Call<'_>, refused: Option<Refused>) -> Reply {
 }
 
 /// Adds a member as `muster cluster add` does, or shows the form again with the reason why it was not added.
-pub(super) async fn add(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn add(call: Visit) -> Result<Reply, Failure> {
     match muster_operations::members::add(&call.naming, &call.context, &call.form).await {
         Ok(_) => Ok(see_other("nodes")),
         Err(failure) => {
@@ -125,11 +123,11 @@ pub(super) async fn add(call: Authorized) -> Result<Reply, Failure> {
     }
 }
 
-pub(super) async fn ask_remove(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask_remove(call: Visit) -> Result<Reply, Failure> {
     Ok(show_removal(&call, &removal(&call)?))
 }
 
-fn removal(call: &Call<'_>) -> Result<NodeRemoval, Failure> {
+fn removal(call: &Visit) -> Result<NodeRemoval, Failure> {
     let (text, members) = (call.form.required("id")?, members(call));
     let id: u64 = text.parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
     let Some(member) = members.iter().find(|member| member.id == id) else {
@@ -144,12 +142,12 @@ fn removal(call: &Call<'_>) -> Result<NodeRemoval, Failure> {
     })
 }
 
-fn show_removal(call: &Call<'_>, removal: &NodeRemoval) -> Reply {
+fn show_removal(call: &Visit, removal: &NodeRemoval) -> Reply {
     page(removal.render(&frame(call, Some(Section::Nodes))))
 }
 
 /// Removes a member as `muster cluster remove` does, if its address was typed and as many nodes stay as the visitor has seen.
-pub(super) async fn remove(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn remove(call: Visit) -> Result<Reply, Failure> {
     let mut removal = removal(&call)?;
     let seen: Option<usize> = call.form.optional("basis").and_then(|seen| seen.parse().ok());
     let (status, refused) = if seen.is_some_and(|seen| removal.voters < seen) {
@@ -164,4 +162,14 @@ pub(super) async fn remove(call: Authorized) -> Result<Reply, Failure> {
     };
     removal.refused = Some(refused);
     Ok(show_removal(&call, &removal).with_status(status))
+}
+
+/// All members, as this node sees them.
+fn member_statuses(
+    call: &Visit,
+    status: &muster_consensus::Status,
+    view: &muster_membership::View,
+) -> Vec<MemberStatus> {
+    let reasons = call.server.readiness_of(&call.naming).reasons;
+    of_cluster(&call.operations, &call.naming, reasons, status, view)
 }

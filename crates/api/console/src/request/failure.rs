@@ -1,13 +1,12 @@
 //! Shows errors as pages.
 
-use super::visit::{frame, here, options, page, visitor};
+use super::visit::{Visit, frame, here, options, page, visitor};
 use crate::html::frame::Visitor;
 use crate::html::notice::{Notice, Refused, to_sign_in};
 use hyper::header::HeaderMap;
 use hyper::{Method, StatusCode};
 use muster_auth::Mode;
-use muster_http::call::Call;
-use muster_http::dialect::{Asked, Dialect, FailureBody, Rejection};
+use muster_http::dialect::{Dialect, FailureBody, Rejection, RequestHead};
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
@@ -39,7 +38,7 @@ pub(crate) fn why_refused(failure: impl Into<Failure>) -> Result<(StatusCode, Re
 }
 
 /// Turns the failure of a page's handler into a page.
-pub(crate) fn shown(call: &Call<'_>, handled: Result<Reply, Failure>) -> Result<Reply, Failure> {
+pub(crate) fn shown(call: &Visit, handled: Result<Reply, Failure>) -> Result<Reply, Failure> {
     let failure = match handled {
         Err(Failure::Reply(reply)) => return Ok(*reply),
         Err(failure) => failure,
@@ -47,7 +46,7 @@ pub(crate) fn shown(call: &Call<'_>, handled: Result<Reply, Failure>) -> Result<
     };
     let (status, reason) = sentence(&failure);
     let is_stranger =
-        call.state.config.access == Mode::Enforced && call.context.caller.principal == Principal::Anonymous;
+        call.server.config.access == Mode::Enforced && call.context.caller.principal == Principal::Anonymous;
     let notice = match failure.denial() {
         // Whatever else is wrong, a stranger has to sign in first.
         _ if is_stranger && call.context.access != Access::Public => {
@@ -83,29 +82,29 @@ fn sign_in_first(headers: &HeaderMap, here: &str) -> Reply {
     page(to_sign_in(options(headers).texts, to, is_known)).with_status(StatusCode::FORBIDDEN)
 }
 
-fn refuse(failure: Failure, asked: &Asked<'_>) -> Reply {
+fn refuse(failure: Failure, head: &RequestHead<'_>) -> Reply {
     let (status, reason) = sentence(&failure);
     let notice = match failure {
         Failure::Unavailable { .. } => Notice::NotReady(reason),
         _ => Notice::Failed(reason),
     };
-    page(notice.alone(options(asked.headers))).with_status(status)
+    page(notice.alone(options(head.headers))).with_status(status)
 }
 
-fn reject(rejection: Rejection, asked: &Asked<'_>) -> Reply {
+fn reject(rejection: Rejection, head: &RequestHead<'_>) -> Reply {
     let notice = match rejection {
         Rejection::NoSuchPath => Notice::NotFound,
-        _ => Notice::Failed(rejection.text(asked.method)),
+        _ => Notice::Failed(rejection.text(head.method)),
     };
-    page(notice.alone(options(asked.headers))).with_status(rejection.status())
+    page(notice.alone(options(head.headers))).with_status(rejection.status())
 }
 
 /// The token is not valid any more, or does not allow to see the page.
-fn deny(_: &str, asked: &Asked<'_>) -> Reply {
-    let name = asked.path.rsplit('/').next().unwrap_or_default();
-    let here = match asked.query {
-        Some(query) if *asked.method == Method::GET => format!("{name}?{query}"),
+fn deny(_: &str, head: &RequestHead<'_>) -> Reply {
+    let name = head.path.rsplit('/').next().unwrap_or_default();
+    let here = match head.query {
+        Some(query) if *head.method == Method::GET => format!("{name}?{query}"),
         _ => name.to_owned(),
     };
-    sign_in_first(asked.headers, &here)
+    sign_in_first(head.headers, &here)
 }

@@ -1,7 +1,7 @@
 //! Reads the namespace of a page, and lists those to choose from.
 
+use super::visit::Visit;
 use crate::html::switcher::{Finder, NamespaceRow};
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_model::{NamespaceId, Resource};
 use muster_wire::{Form, Refusal};
@@ -19,7 +19,7 @@ pub(crate) fn namespace(form: &Form<'_>) -> Result<NamespaceId, Refusal> {
 
 /// The namespace of a list. If the address of the page names none, and the visitor may read nothing in `public`, this is the first one in
 /// which it may read something. Links to `public` name none.
-pub(crate) fn listed_namespace(call: &Call<'_>) -> Result<NamespaceId, Failure> {
+pub(crate) fn listed_namespace(call: &Visit) -> Result<NamespaceId, Failure> {
     let named = namespace(&call.form)?;
     let visible = call.naming.visible(&call.context);
     if call.form.optional("ns").is_some() || visible.contains_namespace(&named) {
@@ -32,7 +32,7 @@ pub(crate) fn listed_namespace(call: &Call<'_>) -> Result<NamespaceId, Failure> 
 }
 
 /// The namespaces to choose from, `public` first. The chosen one is among them even if it is empty.
-pub(crate) fn namespaces(call: &Call<'_>, chosen: &NamespaceId) -> Result<Vec<NamespaceRow>, Failure> {
+pub(crate) fn namespaces(call: &Visit, chosen: &NamespaceId) -> Result<Vec<NamespaceRow>, Failure> {
     let mut all = call.naming.list_namespaces(&call.context)?;
     all.entry(chosen.clone()).or_default();
     let mut rows: Vec<_> = all
@@ -48,7 +48,7 @@ pub(crate) fn namespaces(call: &Call<'_>, chosen: &NamespaceId) -> Result<Vec<Na
 }
 
 /// The search at the top of a page. `None` if the page has a search of its own.
-pub(crate) fn finder(call: &Call<'_>, page: &str) -> Option<Finder> {
+pub(crate) fn finder(call: &Visit, page: &str) -> Option<Finder> {
     if ["services", "traces", "sign-in"].contains(&page) {
         return None;
     }

@@ -2,12 +2,16 @@
 
 use crate::services::view::{ServicesPage, ServicesQuery};
 use hyper::StatusCode;
-use muster_collector::Collector;
-use muster_http::call::Call;
+use muster_auth::Auth;
+use muster_collector::Traces;
+use muster_config::Store;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
+use muster_http::stage::ServerState;
 use muster_link::Link;
 use muster_model::Instance;
+use muster_naming::Naming;
+use muster_operations::Operations;
 use muster_operations::shared_answers::SharedAnswers;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,33 +22,34 @@ const LISTS_KEPT: Duration = Duration::from_millis(200);
 /// Names the protocol that has registered an instance, if it can tell from the instance.
 pub type RegisteredBy = fn(&Instance) -> Option<&'static str>;
 
-pub(crate) struct State {
-    pub(crate) registered_by: RegisteredBy,
-    /// The lists of services that open pages show.
-    pub(crate) lists: SharedAnswers<ServicesQuery, ServicesPage>,
-    /// `None` if it is off.
-    pub(crate) collector: Option<Arc<Collector>>,
-    pub(crate) link: Arc<Link>,
+/// The state of the console. Handlers reach it through their `Visit`.
+pub struct Console {
+    pub server: Arc<ServerState>,
+    pub naming: Naming,
+    pub configs: Store,
+    pub auth: Auth,
+    pub operations: Arc<Operations>,
+    pub link: Arc<Link>,
+    /// `None` if the collector is off.
+    pub traces: Option<Arc<Traces>>,
+    pub registered_by: RegisteredBy,
+    pub lists: ServiceLists,
 }
 
-impl State {
-    pub(crate) fn new(collector: Option<Arc<Collector>>, registered_by: RegisteredBy, link: Arc<Link>) -> Self {
-        Self {
-            registered_by,
-            lists: SharedAnswers::new(LISTS_KEPT),
-            collector,
-            link,
-        }
-    }
+/// The lists of services that open pages show.
+pub struct ServiceLists(pub(crate) SharedAnswers<ServicesQuery, ServicesPage>);
 
-    pub(crate) fn of<'c>(call: &'c Call<'_>) -> &'c Self {
-        call.api_state()
+impl Default for ServiceLists {
+    fn default() -> Self {
+        Self(SharedAnswers::new(LISTS_KEPT))
     }
+}
 
-    /// The collector, for a page that needs it.
-    pub(crate) fn needed_collector(&self) -> Result<&Collector, Failure> {
+impl Console {
+    /// The traces, for a page that needs them.
+    pub(crate) fn needed_traces(&self) -> Result<&Traces, Failure> {
         let text = "the collector of traces is off; the setting collector.enabled turns it on";
         let off = || Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text);
-        self.collector.as_deref().ok_or_else(off)
+        self.traces.as_deref().ok_or_else(off)
     }
 }

@@ -1,21 +1,29 @@
 //! The visitor of a page: who it is, what it prefers, and the frame of the page for it.
 
 use super::namespace::{finder, namespace};
-use super::state::State;
+use super::state::Console;
 use crate::assets::compressed;
 use crate::html::Texts;
 use crate::html::frame::{ClusterStrip, Frame, Options, Section, Theme, Visitor};
-use hyper::StatusCode;
+use axum::extract::FromRequestParts;
 use hyper::header::{self, HeaderMap, HeaderValue};
+use hyper::http::request::Parts;
+use hyper::{StatusCode, Uri};
 use maud::Markup;
 use muster_auth::Mode;
-use muster_http::call::Call;
+use muster_http::describe::Describe;
 use muster_http::endpoint::ADMIN_READ;
+use muster_http::extract::{self, RawParams};
+use muster_http::failure::Failure;
+use muster_http::listings;
 use muster_http::reply::Reply;
 use muster_http::sender::{cookie, session_token};
 use muster_model::{Access, Caller, NamespaceId, Principal, Resource};
+use muster_naming::Context;
+use muster_operations::recent_changes::{Latest, Query, latest};
 use muster_operations::subscribers::whole_ms;
 use std::hash::{DefaultHasher, Hasher};
+use std::ops::Deref;
 use std::sync::Arc;
 
 /// Nothing from other servers, no inline script, no frames, and forms only to this node.
@@ -24,6 +32,52 @@ const CONTENT_SECURITY: HeaderValue = HeaderValue::from_static(
      frame-ancestors 'none'; base-uri 'none'",
 );
 pub(crate) const OPTIONS_COOKIE: &str = "muster_options";
+
+/// A request for a page, with the state of the console. The frame of every page needs all of it.
+pub(crate) struct Visit {
+    console: Arc<Console>,
+    pub(crate) context: Context,
+    pub(crate) form: RawParams,
+    pub(crate) headers: HeaderMap,
+    pub(crate) uri: Uri,
+}
+
+impl FromRequestParts<Arc<Console>> for Visit {
+    type Rejection = Failure;
+
+    async fn from_request_parts(parts: &mut Parts, console: &Arc<Console>) -> Result<Self, Failure> {
+        Ok(Self {
+            console: console.clone(),
+            context: extract::Caller::from_request_parts(parts, console).await?.context,
+            form: RawParams::of(parts),
+            headers: parts.headers.clone(),
+            uri: parts.uri.clone(),
+        })
+    }
+}
+
+impl Describe for Visit {}
+
+impl Deref for Visit {
+    type Target = Console;
+
+    fn deref(&self) -> &Console {
+        &self.console
+    }
+}
+
+impl Visit {
+    pub(crate) fn header(&self, name: &str) -> Option<&str> {
+        self.headers.get(name).and_then(|value| value.to_str().ok())
+    }
+
+    /// Returns the latest changes that the visitor may read, `count` at most. It waits for its turn among the long lists.
+    pub(crate) async fn latest_changes(&self, query: Query, count: usize) -> Result<Latest, Failure> {
+        let turns = &self.server.listings.turns;
+        let found = latest(&self.operations, &self.naming, &self.context, turns, query, count);
+        found.await.map_err(listings::refused)
+    }
+}
 
 /// Reads what the visitor prefers: from the cookie, and the language otherwise from the browser.
 pub(crate) fn options(headers: &HeaderMap) -> Options {
@@ -41,17 +95,17 @@ pub(crate) fn options(headers: &HeaderMap) -> Options {
     }
 }
 
-fn page_name<'a>(call: &'a Call<'_>) -> &'a str {
+fn page_name(call: &Visit) -> &str {
     call.uri.path().rsplit('/').next().unwrap_or_default()
 }
 
 /// The URL of this node, with the host and the port that the browser has used.
-pub(crate) fn own_address(call: &Call<'_>) -> String {
-    format!("{}://{}", call.scheme(), call.header("host").unwrap_or_default())
+pub(crate) fn own_address(call: &Visit) -> String {
+    format!("{}://{}", call.server.scheme(), call.header("host").unwrap_or_default())
 }
 
 /// The address of this page, relative to the folder of the console.
-pub(crate) fn here(call: &Call<'_>) -> String {
+pub(crate) fn here(call: &Visit) -> String {
     let page = page_name(call);
     match call.uri.query() {
         Some(query) => format!("{page}?{query}"),
@@ -59,9 +113,9 @@ pub(crate) fn here(call: &Call<'_>) -> String {
     }
 }
 
-pub(crate) fn frame(call: &Call<'_>, current: Option<Section>) -> Frame {
+pub(crate) fn frame(call: &Visit, current: Option<Section>) -> Frame {
     let visitor = visitor(call);
-    let is_stranger = visitor == Visitor::SignedOut && call.state.config.access == Mode::Enforced;
+    let is_stranger = visitor == Visitor::SignedOut && call.server.config.access == Mode::Enforced;
     Frame {
         options: options(&call.headers),
         sections: if is_stranger { Vec::new() } else { sections(call) },
@@ -78,9 +132,9 @@ pub(crate) fn frame(call: &Call<'_>, current: Option<Section>) -> Frame {
 }
 
 /// The sections that the visitor may use.
-fn sections(call: &Call<'_>) -> Vec<Section> {
+fn sections(call: &Visit) -> Vec<Section> {
     let may_read = may(call, ADMIN_READ, Resource::Cluster);
-    let traces = (may_read && State::of(call).collector.is_some()).then_some(Section::Traces);
+    let traces = (may_read && call.traces.is_some()).then_some(Section::Traces);
     let nodes = may_read.then_some(Section::Nodes);
     let is_admin = signed_in(call).is_some_and(|caller| caller.permissions.is_admin());
     let access = is_admin.then_some(Section::Access);
@@ -89,11 +143,11 @@ fn sections(call: &Call<'_>) -> Vec<Section> {
 }
 
 /// Who has signed in, also if access control is off.
-fn signed_in(call: &Call<'_>) -> Option<Arc<Caller>> {
-    call.state.auth()?.recheck(session_token(&call.headers)?)
+fn signed_in(call: &Visit) -> Option<Arc<Caller>> {
+    call.auth.recheck(session_token(&call.headers)?)
 }
 
-pub(crate) fn visitor(call: &Call<'_>) -> Visitor {
+pub(crate) fn visitor(call: &Visit) -> Visitor {
     let caller = signed_in(call);
     if let Some(Principal::External(external)) = caller.as_ref().map(|caller| &caller.principal)
         && let Some(session) = &external.session
@@ -102,12 +156,12 @@ pub(crate) fn visitor(call: &Call<'_>) -> Visitor {
     }
     match caller.as_ref().and_then(|caller| caller.principal.user()) {
         Some(name) => Visitor::User(name.to_owned()),
-        None if call.state.config.access == Mode::Open => Visitor::Anybody,
+        None if call.server.config.access == Mode::Open => Visitor::Anybody,
         None => Visitor::SignedOut,
     }
 }
 
-fn cluster(call: &Call<'_>) -> ClusterStrip {
+fn cluster(call: &Visit) -> ClusterStrip {
     let (view, ephemeral) = (call.naming.membership().view(), call.naming.ephemeral());
     let last_equal = view.living_peers().filter_map(|member| ephemeral.last_equal(member.id));
     // Equal ephemeral instances say nothing about a member that is behind.
@@ -121,8 +175,8 @@ fn cluster(call: &Call<'_>) -> ClusterStrip {
 }
 
 /// Whether the visitor may do this. Pages leave out what it may not do; the server checks it again.
-pub(crate) fn may(call: &Call<'_>, access: Access, resource: Resource<'_>) -> bool {
-    call.state.config.access != Mode::Enforced || call.context.caller.allows(access, resource)
+pub(crate) fn may(call: &Visit, access: Access, resource: Resource<'_>) -> bool {
+    call.server.config.access != Mode::Enforced || call.context.caller.allows(access, resource)
 }
 
 /// The response with a page.

@@ -9,12 +9,10 @@ use crate::html::notice::Refused;
 use crate::html::question::question;
 use crate::instances::target::{names, page_of};
 use crate::request::failure::why_refused;
-use crate::request::visit::{frame, page, see_other};
+use crate::request::visit::{Visit, frame, page, see_other};
 use crate::services::view::{link_about, parameters_of};
 use hyper::StatusCode;
 use maud::{Markup, html};
-use muster_http::call::Call;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ClusterName, ClusterSettings, HealthChecker, ServiceKey};
@@ -33,7 +31,7 @@ fn cluster(form: &Form<'_>) -> Result<ClusterName, Refusal> {
     Ok(ClusterName::parse(form.required("cluster")?)?)
 }
 
-fn asked(call: &Call<'_>) -> Result<Asked, Failure> {
+fn asked(call: &Visit) -> Result<Asked, Failure> {
     let service = key(&call.form)?;
     // Checks the permission, so it comes before what else can be wrong.
     let mut clusters = call.naming.snapshot(&call.context, &service)?.clusters();
@@ -69,14 +67,14 @@ fn present(asked: &Asked) -> CheckView {
     }
 }
 
-pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     let asked = asked(&call)?;
     let now = present(&asked);
     let basis = now.basis();
     Ok(show(&call, asked.service, now, basis, None))
 }
 
-fn show(call: &Call<'_>, service: ServiceKey, check: CheckView, basis: String, refused: Option<Refused>) -> Reply {
+fn show(call: &Visit, service: ServiceKey, check: CheckView, basis: String, refused: Option<Refused>) -> Reply {
     let view = CheckQuestion {
         service,
         check,
@@ -87,7 +85,7 @@ fn show(call: &Call<'_>, service: ServiceKey, check: CheckView, basis: String, r
 }
 
 /// Changes how the persistent instances of a cluster are checked.
-pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let asked = asked(&call)?;
     let now = present(&asked);
     let basis = now.basis();
@@ -118,7 +116,7 @@ pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
     Ok(show(&call, asked.service, check, basis, Some(refused)).with_status(status))
 }
 
-async fn set(call: &Call<'_>, asked: &Asked) -> Result<(), Failure> {
+async fn set(call: &Visit, asked: &Asked) -> Result<(), Failure> {
     let typed = |name| call.form.optional(name).unwrap_or_default();
     let checker = json!({
         "type": typed("type"),

@@ -11,13 +11,10 @@ use crate::html::notice::Refused;
 use crate::instances::target::{Target, page_of};
 use crate::request::failure::why_refused;
 use crate::request::namespace::namespace;
-use crate::request::state::State;
-use crate::request::visit::{frame, may, page, see_other};
+use crate::request::visit::{Visit, frame, may, page, see_other};
 use crate::services::handlers::{page_number, row};
 use crate::services::view::{ServiceRow, ServicesQuery};
 use hyper::StatusCode;
-use muster_http::call::Call;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{
@@ -57,7 +54,7 @@ pub(crate) struct Shown {
     silent: Vec<u64>,
 }
 
-pub(crate) async fn read(call: &Call<'_>, key: &ServiceKey) -> Result<Shown, Failure> {
+pub(crate) async fn read(call: &Visit, key: &ServiceKey) -> Result<Shown, Failure> {
     let snapshot = call.naming.snapshot(&call.context, key)?;
     let (subscribers, silent) = subscriber_counts::of_service(&call.operations, &call.naming, key).await;
     let overview = ServiceOverview::new(snapshot, subscribers);
@@ -70,7 +67,7 @@ pub(crate) async fn read(call: &Call<'_>, key: &ServiceKey) -> Result<Shown, Fai
     })
 }
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let tab = Tab::parse(call.form.optional("tab").unwrap_or_default());
     let view = view(&call, tab).await?;
     let exists = view.exists || view.service.state == ServiceState::Missing;
@@ -82,7 +79,7 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
     })
 }
 
-async fn view(call: &Call<'_>, tab: Tab) -> Result<ServicePage, Failure> {
+async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
     let key = key(&call.form)?;
     let Shown { row, overview, silent } = read(call, &key).await?;
     let snapshot = &overview.snapshot;
@@ -90,7 +87,7 @@ async fn view(call: &Call<'_>, tab: Tab) -> Result<ServicePage, Failure> {
     let mut view = ServicePage {
         service: row,
         exists: snapshot.exists,
-        dns_name: call.operations.dns().and_then(|dns| dns.name_of(&key)),
+        dns_name: call.operations.parts.dns.as_ref().and_then(|dns| dns.name_of(&key)),
         tab,
         may_write: may(call, Access::Naming(Action::Write), Resource::Service(&key)),
         search: search.to_owned(),
@@ -101,7 +98,7 @@ async fn view(call: &Call<'_>, tab: Tab) -> Result<ServicePage, Failure> {
         changes: None,
         silent,
         settings: SettingsView::default(),
-        now_ms: call.state.clock.wall_ms(),
+        now_ms: call.server.clock.wall_ms(),
         refused: None,
         typed: None,
         edited: None,
@@ -117,7 +114,7 @@ async fn view(call: &Call<'_>, tab: Tab) -> Result<ServicePage, Failure> {
             let rows = shown.map(|instance| listed_row(call, snapshot, instance));
             view.instances = rows.collect::<Result<_, Failure>>()?;
             let visitor = call.naming.editor(&call.context).name;
-            let edit = call.operations.edits.find(&visitor, call.state.clock.now(), snapshot);
+            let edit = call.operations.edits.find(&visitor, call.server.clock.now(), snapshot);
             if snapshot.instances.is_empty() {
                 view.changes = Some(list(call, recent_changes::Query::of(&key), LEFT_SHOWN).await?);
             }
@@ -159,11 +156,11 @@ fn is_found(instance: &Instance, search: &str) -> bool {
 }
 
 /// The protocol with which an ephemeral instance was registered. `None` for persistent ones.
-fn registered_by(call: &Call<'_>, instance: &Instance, lease: Option<&LeaseStatus>) -> Option<&'static str> {
+fn registered_by(call: &Visit, instance: &Instance, lease: Option<&LeaseStatus>) -> Option<&'static str> {
     if muster_naming::CopyOf::instance(instance).is_some() {
         return Some("Nacos");
     }
-    (State::of(call).registered_by)(instance).or_else(|| {
+    (call.registered_by)(instance).or_else(|| {
         let is_connected = lease?.connected_to.is_some();
         Some(if is_connected { "gRPC" } else { "HTTP" })
     })
@@ -189,7 +186,7 @@ pub(crate) fn instance_row(instance: &Instance) -> InstanceRow {
 }
 
 /// The same with what keeps the instance listed, as this node knows it.
-fn listed_row(call: &Call<'_>, snapshot: &ServiceSnapshot, instance: &Instance) -> Result<InstanceRow, Failure> {
+fn listed_row(call: &Visit, snapshot: &ServiceSnapshot, instance: &Instance) -> Result<InstanceRow, Failure> {
     let lease = call.naming.lease(&call.context, &snapshot.key, &instance.key)?;
     Ok(InstanceRow {
         registered_by: registered_by(call, instance, lease.as_ref()),
@@ -225,7 +222,7 @@ pub(crate) fn metadata(form: &Form<'_>) -> Result<Option<Metadata>, Refusal> {
     form.verbatim("metadata").map(metadata::parse).transpose()
 }
 
-pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let mut view = view(&call, Tab::Settings).await?;
     let basis = call.form.optional("basis");
     let (status, refused) = if basis.is_some_and(|basis| basis != view.settings.basis()) {
@@ -246,7 +243,7 @@ pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
     Ok(page(view.render(&frame(&call, Some(Section::Services)))).with_status(status))
 }
 
-async fn save_settings(call: &Call<'_>) -> Result<(), Failure> {
+async fn save_settings(call: &Visit) -> Result<(), Failure> {
     let key = key(&call.form)?;
     let threshold = call.form.required("threshold")?;
     let protect_threshold = threshold
@@ -267,17 +264,17 @@ pub(crate) fn is_confirmed(form: &Form<'_>, key: &ServiceKey) -> bool {
     form.optional("confirm") == Some(key.name().as_str())
 }
 
-pub(super) async fn ask_delete(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask_delete(call: Visit) -> Result<Reply, Failure> {
     question(&call, None).await
 }
 
-async fn question(call: &Call<'_>, refused: Option<&Refused>) -> Result<Reply, Failure> {
+async fn question(call: &Visit, refused: Option<&Refused>) -> Result<Reply, Failure> {
     let shown = read(call, &key(&call.form)?).await?;
     let frame = frame(call, Some(Section::Services));
     Ok(page(delete_service(&frame, &shown.row, refused)))
 }
 
-pub(super) async fn delete(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn delete(call: Visit) -> Result<Reply, Failure> {
     let key = key(&call.form)?;
     if !is_confirmed(&call.form, &key) {
         let asked = question(&call, Some(&Refused::Unconfirmed)).await?;

@@ -8,20 +8,18 @@ use crate::html::question::question;
 use crate::instances::target::page_of;
 use crate::request::failure::why_refused;
 use crate::request::namespace::namespace;
-use crate::request::visit::{frame, page, see_other};
+use crate::request::visit::{Visit, frame, page, see_other};
 use crate::service::handlers::key;
 use maud::{Markup, html};
-use muster_http::call::Call;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Resource, ServiceKey, ServiceSettings};
 
-pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     show(&call, None)
 }
 
-fn show(call: &Call<'_>, refused: Option<Refused>) -> Result<Reply, Failure> {
+fn show(call: &Visit, refused: Option<Refused>) -> Result<Reply, Failure> {
     let namespace = namespace(&call.form)?;
     call.naming
         .check_write(&call.context, Resource::Namespace(&namespace))?;
@@ -36,7 +34,7 @@ fn show(call: &Call<'_>, refused: Option<Refused>) -> Result<Reply, Failure> {
 }
 
 /// Creates the service, or shows the form again with the reason why it cannot be created.
-pub(super) async fn create(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn create(call: Visit) -> Result<Reply, Failure> {
     match create_named(&call).await {
         Ok(service) => Ok(see_other(&page_of(&service))),
         Err(failure) => {
@@ -46,7 +44,7 @@ pub(super) async fn create(call: Authorized) -> Result<Reply, Failure> {
     }
 }
 
-async fn create_named(call: &Call<'_>) -> Result<ServiceKey, Failure> {
+async fn create_named(call: &Visit) -> Result<ServiceKey, Failure> {
     let service = key(&call.form)?;
     let settings = ServiceSettings::default();
     call.naming.create_service(&call.context, &service, settings).await?;

@@ -2,8 +2,8 @@
 
 use super::applications;
 use super::handlers::on_all_pages;
+use crate::request::visit::Visit;
 use hyper::header::{self, HeaderValue};
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Resource, utc_date_time};
@@ -26,7 +26,7 @@ const COLUMNS: [&str; 10] = [
     "changed",
 ];
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let mut wanted = on_all_pages(&call.form)?;
     let is_csv = match call.form.optional("format") {
         None | Some("csv") => true,
@@ -60,7 +60,7 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
             reply.with_warning("some subscribers of other members are missing")
         })
     };
-    call.state.listings.run(call.peer.ip(), answer).await
+    call.server.listings.run(call.context.source, answer).await
 }
 
 fn values(service: &ServiceOverview) -> [Value; 10] {

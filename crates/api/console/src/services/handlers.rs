@@ -4,11 +4,8 @@ use super::applications;
 use super::view::{Cause, ServiceRow, ServicesPage, ServicesQuery};
 use crate::html::frame::Section;
 use crate::request::namespace::{listed_namespace, namespace, namespaces};
-use crate::request::state::State;
-use crate::request::visit::{frame, may, own_address, page};
-use muster_http::call::Call;
+use crate::request::visit::{Visit, frame, may, own_address, page};
 use muster_http::endpoint::{ADMIN_WRITE, WRITE};
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, NamespaceId, Resource, ServiceKey, ServiceOrder, ServiceState};
@@ -20,7 +17,7 @@ use std::collections::HashMap;
 /// The namespaces that are searched if nothing is found in the chosen one.
 const NAMESPACES_SEARCHED: usize = 20;
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let namespace = listed_namespace(&call)?;
     let query = ServicesQuery {
         namespace: namespace.to_string(),
@@ -31,10 +28,10 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
     let sees_all = call.naming.visible(&call.context).is_everything();
     let list = if sees_all && asks_again(&call) {
         // Open pages ask again and again. Without sharing, each of them would search all services.
-        let shared = State::of(&call).lists.about(&query, call.state.clock.now());
+        let shared = call.lists.0.about(&query, call.server.clock.now());
         let read = || async {
             let list = list(&call, &query, &namespace).await?;
-            Ok::<_, Failure>((call.state.clock.now(), list))
+            Ok::<_, Failure>((call.server.clock.now(), list))
         };
         shared.get_or_try_init(read).await?.1.clone()
     } else {
@@ -46,21 +43,21 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
         address: format!(
             "{}{}",
             own_address(&call),
-            call.state.config.prefix.trim_end_matches('/')
+            call.server.config.prefix.trim_end_matches('/')
         ),
-        now_ms: call.state.clock.wall_ms(),
+        now_ms: call.server.clock.wall_ms(),
         ..list
     };
     Ok(page(view.render(&frame(&call, Some(Section::Services)))))
 }
 
 /// Whether the script of an open page asks. It does so again and again, and accepts an answer that is up to a second old.
-fn asks_again(call: &Call<'_>) -> bool {
+fn asks_again(call: &Visit) -> bool {
     call.header("cache-control") == Some("max-age=1")
 }
 
 /// Reads the part of the page that is the same for all visitors with these permissions.
-async fn list(call: &Call<'_>, query: &ServicesQuery, namespace: &NamespaceId) -> Result<ServicesPage, Failure> {
+async fn list(call: &Visit, query: &ServicesQuery, namespace: &NamespaceId) -> Result<ServicesPage, Failure> {
     let (subscribers, silent) = subscriber_counts::of_all_members(&call.operations, &call.naming, namespace).await;
     let mut asked = wanted(query, namespace);
     let is_complete = applications::find(call, &mut asked).await?;
@@ -82,7 +79,7 @@ async fn list(call: &Call<'_>, query: &ServicesQuery, namespace: &NamespaceId) -
             query: query.clone(),
         })
     };
-    call.state.listings.in_turn(call.peer.ip(), answer).await?
+    call.server.listings.in_turn(call.context.source, answer).await?
 }
 
 fn read(form: &Form<'_>) -> Result<ServicesQuery, Refusal> {
@@ -138,7 +135,7 @@ fn by_state(overview: &Overview) -> Vec<(ServiceState, usize)> {
 
 /// Where else the search finds something, if it finds nothing here.
 fn elsewhere(
-    call: &Call<'_>,
+    call: &Visit,
     query: &ServicesQuery,
     here: &NamespaceId,
     overview: &Overview,
@@ -160,7 +157,7 @@ fn elsewhere(
     Ok(found)
 }
 
-fn rows(call: &Call<'_>, services: &[ServiceOverview]) -> Vec<ServiceRow> {
+fn rows(call: &Visit, services: &[ServiceOverview]) -> Vec<ServiceRow> {
     let missing = services.iter().filter(|service| service.state == ServiceState::Missing);
     let missing: Vec<_> = missing.map(|service| service.snapshot.key.clone()).collect();
     let namesakes = call.naming.namesakes(&call.context, &missing);

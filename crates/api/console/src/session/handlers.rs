@@ -6,13 +6,11 @@ use crate::html::Texts;
 use crate::html::format::link;
 use crate::html::frame::{Theme, Visitor};
 use crate::request::failure::why_refused;
-use crate::request::visit::{OPTIONS_COOKIE, frame, page, see_other, visitor};
+use crate::request::visit::{OPTIONS_COOKIE, Visit, frame, page, see_other, visitor};
 use cookie::{Cookie, SameSite};
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use muster_auth::{AccountError, Auth, Credentials, LoginError, NO_TOKEN, Session};
-use muster_http::call::Call;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
@@ -24,7 +22,7 @@ const CONSOLE: &str = "web console";
 /// How long a browser keeps the options.
 const OPTIONS_KEPT: Duration = Duration::from_secs(365 * 24 * 3_600);
 
-pub(super) async fn show_sign_in(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show_sign_in(call: Visit) -> Result<Reply, Failure> {
     let to = call.form.optional("to").unwrap_or("services");
     let wants_other = call.form.optional("again").is_some();
     if !wants_other && visitor(&call).name().is_some() {
@@ -33,37 +31,34 @@ pub(super) async fn show_sign_in(call: Authorized) -> Result<Reply, Failure> {
     Ok(sign_in_page(&call, None))
 }
 
-pub(super) fn sign_in_page(call: &Call<'_>, refused: Option<String>) -> Reply {
+pub(super) fn sign_in_page(call: &Visit, refused: Option<String>) -> Reply {
     let text = |name| call.form.optional(name).unwrap_or_default().to_owned();
-    let providers = call
-        .state
-        .auth()
-        .into_iter()
-        .flat_map(Auth::providers)
-        .map(|(issuer, client)| {
-            // The address from the settings, because the provider sends the browser back there, and it needs its cookie.
-            let page = link("sign-in-with", &[("issuer", issuer), ("to", &text("to"))]);
-            (client.name.clone(), format!("{}{page}", client.console_url))
-        });
+    let providers = call.auth.providers().map(|(issuer, client)| {
+        // The address from the settings, because the provider sends the browser back there, and it needs its cookie.
+        let page = link("sign-in-with", &[("issuer", issuer), ("to", &text("to"))]);
+        (client.name.clone(), format!("{}{page}", client.console_url))
+    });
     let view = SignIn {
         providers: providers.collect(),
         to: text("to"),
         user: text("username"),
-        has_users: call.state.auth().is_none_or(Auth::has_users),
+        has_users: call.auth.has_users(),
         refused,
     };
     page(view.render(&frame(call, None)))
 }
 
 /// Checks the password like the logins of Nacos's API.
-pub(super) async fn sign_in(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn sign_in(call: Visit) -> Result<Reply, Failure> {
     let user = call.form.optional("username").unwrap_or_default();
     let password = call.form.verbatim("password").unwrap_or_default();
-    let auth = call.state.auth().ok_or_else(|| Failure::unavailable("STARTING"))?;
-    let login = auth.login(user, password, call.peer.ip(), call.context.deadline).await;
+    let auth = &call.auth;
+    let login = auth
+        .login(user, password, call.context.source, call.context.deadline)
+        .await;
     match login {
         Ok(Session { token, ttl, .. }) if token != NO_TOKEN => {
-            auth.record_session(user, call.peer.ip(), "log in", CONSOLE);
+            auth.record_session(user, call.context.source, "log in", CONSOLE);
             let to = call.form.optional("to").unwrap_or_default();
             Ok(see_other(to).with_header(header::SET_COOKIE, cookie(&call, SESSION_COOKIE, &token, ttl)))
         }
@@ -73,20 +68,20 @@ pub(super) async fn sign_in(call: Authorized) -> Result<Reply, Failure> {
     }
 }
 
-fn refused(call: &Call<'_>, error: &LoginError) -> Reply {
+fn refused(call: &Visit, error: &LoginError) -> Reply {
     sign_in_page(call, Some(error.to_string())).with_status(StatusCode::FORBIDDEN)
 }
 
 /// Ends the login on all members, because somebody may have copied the cookie.
-pub(super) async fn sign_out(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn sign_out(call: Visit) -> Result<Reply, Failure> {
     let ended = match session_token(&call.headers) {
-        Some(token) => end_login(call.auth()?, &call, token).await,
+        Some(token) => end_login(&call.auth, &call, token).await,
         None => Ok(None),
     };
     let reply = match ended {
         Ok(user) => {
             if let Some(user) = user {
-                call.auth()?.record_session(&user, call.peer.ip(), "log out", CONSOLE);
+                call.auth.record_session(&user, call.context.source, "log out", CONSOLE);
             }
             see_other("services")
         }
@@ -100,14 +95,14 @@ pub(super) async fn sign_out(call: Authorized) -> Result<Reply, Failure> {
 }
 
 /// Returns the local user whose login has ended.
-async fn end_login(auth: &Auth, call: &Call<'_>, token: &str) -> Result<Option<String>, AccountError> {
-    auth.end_provider_session(token, call.peer.ip(), call.context.deadline)
+async fn end_login(auth: &Auth, call: &Visit, token: &str) -> Result<Option<String>, AccountError> {
+    auth.end_provider_session(token, call.context.source, call.context.deadline)
         .await?;
     auth.log_out(token, call.context.deadline).await
 }
 
 /// Shows the form for a new password to everybody who has signed in.
-pub(super) async fn ask_password(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask_password(call: Visit) -> Result<Reply, Failure> {
     match visitor(&call) {
         Visitor::User(_) => Ok(page(change_password(&frame(&call, None), None))),
         Visitor::Anybody | Visitor::SignedOut | Visitor::External(_) => Err(signed_out()),
@@ -119,7 +114,7 @@ fn signed_out() -> Failure {
 }
 
 /// Changes the password of the visitor. All logins with the old one end, also this one.
-pub(super) async fn save_password(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn save_password(call: Visit) -> Result<Reply, Failure> {
     match set_password(&call).await {
         Ok(()) => Ok(see_other("sign-in").with_header(header::SET_COOKIE, no_session(&call))),
         Err(failure) => {
@@ -129,8 +124,8 @@ pub(super) async fn save_password(call: Authorized) -> Result<Reply, Failure> {
     }
 }
 
-async fn set_password(call: &Call<'_>) -> Result<(), Failure> {
-    let (visitor, auth) = (author(call).await?, call.auth()?);
+async fn set_password(call: &Visit) -> Result<(), Failure> {
+    let (visitor, auth) = (author(call).await?, &call.auth);
     let user = visitor.caller.principal.user().ok_or_else(signed_out)?;
     let typed = |name| call.form.verbatim(name).unwrap_or_default();
     // Somebody else may use this browser.
@@ -142,7 +137,7 @@ async fn set_password(call: &Call<'_>) -> Result<(), Failure> {
     Ok(auth.set_password(&visitor, user, typed("new")).await?)
 }
 
-pub(super) async fn set_options(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn set_options(call: Visit) -> Result<Reply, Failure> {
     let text = |name| call.form.optional(name).unwrap_or_default();
     let language = Texts::of_code(text("language")).unwrap_or_default();
     let theme = Theme::parse(text("theme")).unwrap_or_default();
@@ -152,26 +147,26 @@ pub(super) async fn set_options(call: Authorized) -> Result<Reply, Failure> {
 }
 
 /// Removes the cookie of a login.
-fn no_session(call: &Call<'_>) -> HeaderValue {
+fn no_session(call: &Visit) -> HeaderValue {
     cookie(call, SESSION_COOKIE, "", Duration::ZERO)
 }
 
 /// A cookie that no script can read, and that browsers send only with requests that the console itself starts.
-fn cookie(call: &Call<'_>, name: &str, value: &str, kept: Duration) -> HeaderValue {
+fn cookie(call: &Visit, name: &str, value: &str, kept: Duration) -> HeaderValue {
     // The origin tells whether the browser uses TLS, also if a proxy ends it.
     let origin = call.header(header::ORIGIN.as_str()).unwrap_or_default();
     cookie_with(call, name, value, kept, SameSite::Strict, origin.starts_with("https:"))
 }
 
 pub(super) fn cookie_with(
-    call: &Call<'_>,
+    call: &Visit,
     name: &str,
     value: &str,
     kept: Duration,
     same_site: SameSite,
     has_tls: bool,
 ) -> HeaderValue {
-    let folder = format!("{}/ui/", call.state.config.prefix.trim_end_matches('/'));
+    let folder = format!("{}/ui/", call.server.config.prefix.trim_end_matches('/'));
     let cookie = Cookie::build((name, value))
         .path(folder)
         .max_age(kept.try_into().unwrap_or_default())

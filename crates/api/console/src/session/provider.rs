@@ -2,13 +2,11 @@
 
 use super::handlers::{cookie_with, sign_in_page};
 use crate::html::notice::to_sign_in;
-use crate::request::visit::{options, page};
+use crate::request::visit::{Visit, options, page};
 use cookie::SameSite;
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use muster_auth::{Callback, ConsoleClient, LoginError, ProviderError};
-use muster_http::call::Call;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_http::sender::{SESSION_COOKIE, cookie};
@@ -22,9 +20,9 @@ const ATTEMPT_KEPT: Duration = Duration::from_secs(600);
 pub(super) const PROVIDER_WAIT: Duration = Duration::from_secs(25);
 
 /// Sends the browser to the provider.
-pub(super) async fn begin(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn begin(call: Visit) -> Result<Reply, Failure> {
     let text = |name| call.form.optional(name).unwrap_or_default();
-    let redirect = match call.auth()?.begin_provider_login(text("issuer"), text("to")).await {
+    let redirect = match call.auth.begin_provider_login(text("issuer"), text("to")).await {
         Ok(redirect) => redirect,
         Err(error) => return Ok(refused(&call, &error)),
     };
@@ -45,7 +43,7 @@ pub(super) async fn begin(call: Authorized) -> Result<Reply, Failure> {
 }
 
 /// Receives the browser from the provider.
-pub(super) async fn finish(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn finish(call: Visit) -> Result<Reply, Failure> {
     let callback = Callback {
         attempt: cookie(&call.headers, ATTEMPT_COOKIE),
         state: call.form.verbatim("state"),
@@ -54,8 +52,8 @@ pub(super) async fn finish(call: Authorized) -> Result<Reply, Failure> {
         error: call.form.verbatim("error"),
     };
     let finishing = call
-        .auth()?
-        .finish_provider_login(callback, call.peer.ip(), call.context.deadline);
+        .auth
+        .finish_provider_login(callback, call.context.source, call.context.deadline);
     let (session, client, to) = match finishing.await {
         Ok(finished) => finished,
         Err(error) => return Ok(refused(&call, &error)),
@@ -72,7 +70,7 @@ fn has_tls(client: &ConsoleClient) -> bool {
 }
 
 /// Shows the form again, in which local users can still sign in.
-fn refused(call: &Call<'_>, error: &ProviderError) -> Reply {
+fn refused(call: &Visit, error: &ProviderError) -> Reply {
     let status = match error {
         ProviderError::Unknown => StatusCode::NOT_FOUND,
         ProviderError::Unavailable => StatusCode::BAD_GATEWAY,

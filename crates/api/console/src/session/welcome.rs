@@ -4,7 +4,7 @@ use hyper::header::{self, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, StatusCode};
 use muster_http::reply::Reply;
-use muster_http::state::AppState;
+use muster_http::stage::Stage;
 
 /// Whether a person asks for the start page of the server, with or without the prefix. Programs do not accept HTML, and get the answer of
 /// Nacos.
@@ -18,7 +18,7 @@ fn is_wanted(head: &Parts, prefix: &str) -> bool {
 }
 
 /// Redirects to the first page, if a person asks for the start page.
-pub(crate) fn welcome(head: &Parts, state: &AppState) -> Option<Reply> {
+pub(crate) fn welcome(head: &Parts, state: &Stage) -> Option<Reply> {
     let prefix = &state.config.prefix;
     is_wanted(head, prefix).then(|| redirect(prefix))
 }

@@ -5,11 +5,9 @@ use crate::html::Texts;
 use crate::html::frame::Section;
 use crate::html::notice::Refused;
 use crate::request::failure::why_refused;
-use crate::request::visit::{frame, may, page, see_other};
+use crate::request::visit::{Visit, frame, may, page, see_other};
 use hyper::StatusCode;
-use muster_http::call::Call;
 use muster_http::endpoint::ADMIN_WRITE;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::Resource;
@@ -37,7 +35,7 @@ fn row(switches: &Switches, entry: &'static str) -> SwitchRow {
     }
 }
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let switches = call.naming.switches();
     let view = SwitchesPage {
         rows: Switches::WITH_EFFECT
@@ -50,26 +48,26 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
 }
 
 /// The switch that a form is about.
-fn asked(call: &Call<'_>) -> Result<SwitchRow, Refusal> {
+fn asked(call: &Visit) -> Result<SwitchRow, Refusal> {
     let name = call.form.required("entry")?;
     let entry = Switches::WITH_EFFECT.into_iter().find(|entry| *entry == name);
     let entry = entry.ok_or_else(|| Refusal::Text(format!("there is no switch {name}")))?;
     Ok(row(&call.naming.switches(), entry))
 }
 
-pub(super) async fn ask(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     let now = asked(&call)?;
     let value = now.value.clone();
     Ok(question(&call, now, value, None))
 }
 
-fn question(call: &Call<'_>, now: SwitchRow, value: String, refused: Option<Refused>) -> Reply {
+fn question(call: &Visit, now: SwitchRow, value: String, refused: Option<Refused>) -> Reply {
     let view = SwitchQuestion { now, value, refused };
     page(view.render(&frame(call, Some(Section::Nodes))))
 }
 
 /// Sets a switch if its name was typed, and if it still has the value that the visitor has seen.
-pub(super) async fn save(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let (now, form) = (asked(&call)?, &call.form);
     let value = form.optional("value").unwrap_or_default();
     let (status, refused) = if form.verbatim("basis").is_some_and(|basis| basis != now.value) {

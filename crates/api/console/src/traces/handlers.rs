@@ -4,14 +4,11 @@ use super::search_view::{MissingSpans, TraceRow, TracesPage, TracesQuery};
 use super::statistics_view::StatisticsPage;
 use super::trace_view::{SpanEvent, SpanRow, TracePage};
 use crate::html::frame::Section;
-use crate::request::state::State;
-use crate::request::visit::{frame, own_address, page};
+use crate::request::visit::{Visit, frame, own_address, page};
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use muster_collector::{Condition, Node, Reader, Search, Trace, Window, has_failed, local_name, remote_name, tree};
-use muster_http::call::Call;
 use muster_http::code::Code;
-use muster_http::extract::Authorized;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_telemetry::TraceId;
@@ -24,12 +21,12 @@ use std::ops::RangeInclusive;
 /// The ids of SkyWalking's agents are longer. Most keys of tags are not.
 const AGENT_ID_BYTES_MIN: usize = 30;
 
-async fn reader<'c>(call: &'c Call<'_>) -> Result<Reader<'c>, Failure> {
-    Ok(Reader::new(State::of(call).needed_collector()?, call).await?)
+async fn reader(call: &Visit) -> Result<Reader<'_>, Failure> {
+    Ok(Reader::new(call.needed_traces()?, call.context.source).await?)
 }
 
-pub(super) async fn list(call: Authorized) -> Result<Reply, Failure> {
-    let (mut query, now_ms) = (read(&call.form), call.state.clock.wall_ms());
+pub(super) async fn list(call: Visit) -> Result<Reply, Failure> {
+    let (mut query, now_ms) = (read(&call.form), call.server.clock.wall_ms());
     let mut reader = reader(&call).await?;
     let services = choices(reader.services().await?, &query.service);
     let operations = match &*query.service {
@@ -60,8 +57,8 @@ pub(super) async fn list(call: Authorized) -> Result<Reply, Failure> {
     Ok(page(view.render(&frame(&call, Some(Section::Traces)))))
 }
 
-pub(super) async fn statistics(call: Authorized) -> Result<Reply, Failure> {
-    let (query, now_ms) = (read(&call.form), call.state.clock.wall_ms());
+pub(super) async fn statistics(call: Visit) -> Result<Reply, Failure> {
+    let (query, now_ms) = (read(&call.form), call.server.clock.wall_ms());
     let mut reader = reader(&call).await?;
     let services = choices(reader.services().await?, &query.service);
     let statistics = reader.statistics(window(&query, now_ms), given(&query.service)).await?;
@@ -164,7 +161,7 @@ fn row(trace: &Trace) -> TraceRow {
 }
 
 /// Returns the trace that the parameter `id` names.
-async fn asked(call: &Call<'_>) -> Result<(TraceId, Trace, MissingSpans), Failure> {
+async fn asked(call: &Visit) -> Result<(TraceId, Trace, MissingSpans), Failure> {
     let mut reader = reader(call).await?;
     let asked = call.form.required("id")?;
     let id: TraceId = asked
@@ -181,7 +178,7 @@ async fn asked(call: &Call<'_>) -> Result<(TraceId, Trace, MissingSpans), Failur
     Ok((id, trace, missing))
 }
 
-pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let (id, trace, missing) = asked(&call).await?;
     let answer = || {
         let (extent, nodes) = (extent(&trace), tree(&trace));
@@ -196,15 +193,15 @@ pub(super) async fn show(call: Authorized) -> Result<Reply, Failure> {
                 .map(|node| span(node, *extent.start()))
                 .collect(),
             missing,
-            now_ms: call.state.clock.wall_ms(),
+            now_ms: call.server.clock.wall_ms(),
         };
         Ok(page(view.render(&frame(&call, Some(Section::Traces)))))
     };
-    call.state.listings.run(call.peer.ip(), answer).await
+    call.server.listings.run(call.context.source, answer).await
 }
 
 /// The spans in Zipkin's format, version 2.
-pub(super) async fn export(call: Authorized) -> Result<Reply, Failure> {
+pub(super) async fn export(call: Visit) -> Result<Reply, Failure> {
     let (id, trace, missing) = asked(&call).await?;
     let part = if missing.is_empty() { "" } else { "-incomplete" };
     let file = HeaderValue::try_from(format!("attachment; filename=\"trace-{id}{part}.json\""));
@@ -214,7 +211,7 @@ pub(super) async fn export(call: Authorized) -> Result<Reply, Failure> {
             .with_header(header::CONTENT_DISPOSITION, file)
             .not_cached())
     };
-    call.state.listings.run(call.peer.ip(), answer).await
+    call.server.listings.run(call.context.source, answer).await
 }
 
 /// Takes an annotation apart if it has the form `"NAME":{"KEY":VALUE}`.

@@ -1,7 +1,7 @@
 //! Describes how each endpoint fails.
 
 use crate::dialect::{Dialect, FailureBody};
-use crate::endpoint::{Described, Endpoint, Handler, Verb};
+use crate::endpoint::{Described, Endpoint, HandlerKind, Verb};
 use crate::schema::{see, see_response};
 use serde_json::{Map, Value, json};
 
@@ -18,7 +18,7 @@ pub(super) fn responses(
         components.entry(name).or_insert_with(|| response(status, body));
         reference
     };
-    if let Handler::NotOffered(why) = endpoint.handler {
+    if let HandlerKind::NotOffered(why) = endpoint.handler {
         let mut refused = response(501, dialect.refusal);
         refused["description"] = json!(format!("Not offered: {why}."));
         return vec![(501, refused), (413, usual(413))];
@@ -63,7 +63,7 @@ fn statuses(endpoint: &Endpoint) -> Vec<u16> {
     if endpoint.verb != Verb::Get {
         statuses.push(408);
     }
-    if !matches!(endpoint.handler, Handler::Always(_)) {
+    if !matches!(endpoint.handler, HandlerKind::Always) {
         statuses.push(503);
     }
     statuses.extend(endpoint.failures);

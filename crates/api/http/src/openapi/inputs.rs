@@ -37,6 +37,9 @@ pub fn parameters(endpoint: &Endpoint) -> Vec<Value> {
 
 /// The form of an operation that has one.
 pub fn body(endpoint: &Endpoint) -> Option<Value> {
+    if let Some(schema) = endpoint.description().and_then(|typed| typed.body.as_ref()) {
+        return Some(json!({ "required": true, "content": { "application/json": { "schema": schema } } }));
+    }
     if matches!(endpoint.body, BodyKind::Bytes | BodyKind::LongBytes) {
         let schema = json!({ "type": "string", "format": "binary" });
         return Some(json!({ "required": true, "content": { "application/octet-stream": { "schema": schema } } }));

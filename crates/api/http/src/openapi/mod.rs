@@ -20,7 +20,7 @@ const DESCRIPTION: &str = "A naming and configuration cluster for clients of Nac
     x-permission is the permission that a caller needs.";
 
 /// The OpenAPI document of a server with these APIs.
-pub fn document(apis: &[Api], prefix: &str, version: &str) -> Value {
+pub fn document(apis: &[&Api], prefix: &str, version: &str) -> Value {
     let prefix = prefix.trim_end_matches('/');
     let (mut paths, mut responses) = (Map::new(), Map::new());
     for api in apis {
@@ -46,13 +46,13 @@ pub fn document(apis: &[Api], prefix: &str, version: &str) -> Value {
 }
 
 /// The named schemas: those that the APIs list, and those of the types that their handlers return.
-fn schemas(apis: &[Api]) -> Map<String, Value> {
+fn schemas(apis: &[&Api]) -> Map<String, Value> {
     let listed = apis.iter().flat_map(|api| (api.schemas)()).chain([spring::schema()]);
     let mut schemas: Map<String, Value> = listed.map(|(name, schema)| (name.to_owned(), schema)).collect();
     let endpoints = apis
         .iter()
         .filter(|api| api.tag.is_some())
-        .flat_map(|api| api.endpoints);
+        .flat_map(|api| &api.endpoints);
     for (name, schema) in endpoints
         .filter_map(Endpoint::description)
         .flat_map(|typed| &typed.schemas)
@@ -70,7 +70,7 @@ fn add(paths: &mut Map<String, Value>, api: &Api, responses: &mut Map<String, Va
     let Some(tag) = api.tag else {
         return;
     };
-    for endpoint in api.endpoints {
+    for endpoint in &api.endpoints {
         for path in endpoint.paths() {
             let item = paths.entry(path).or_insert_with(|| json!({}));
             item[operation::method(endpoint.verb)] = operation::operation(endpoint, path, tag, &api.dialect, responses);

@@ -2,7 +2,7 @@
 
 use super::{failures, inputs};
 use crate::dialect::Dialect;
-use crate::endpoint::{Answer, Endpoint, Handler, Verb};
+use crate::endpoint::{Answer, Endpoint, HandlerKind, Verb};
 use crate::schema::{rest_result, result};
 use serde_json::{Map, Value, json};
 
@@ -56,7 +56,7 @@ pub fn operation(
     put("operationId", json!(id(endpoint, path)));
     put("summary", json!(endpoint.summary));
     put("x-permission", json!(endpoint.access.to_string()));
-    if let Handler::NotOffered(why) = endpoint.handler {
+    if let HandlerKind::NotOffered(why) = endpoint.handler {
         put("description", json!(format!("Not offered: {why}.")));
         put("x-not-offered", json!(true));
     }

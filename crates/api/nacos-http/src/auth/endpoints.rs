@@ -3,37 +3,40 @@
 use crate::auth::parameters::*;
 use crate::auth::{login, permissions, roles, users};
 use crate::result;
+use crate::state::{Endpoint, Nacos};
 use crate::v1::cluster::rest_result;
 use crate::v2::parameters::{PAGE, PAGE_SIZE_100};
 use muster_http::accounts::HASHING;
 use muster_http::api::{Api, Login};
+use muster_http::call::{Handler, future};
 use muster_http::endpoint::Answer::{Json, RestResult, Result};
-use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Endpoint, Handler, PUBLIC, future};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, PUBLIC};
 use muster_http::reply::Reply;
 use muster_http::schema::{just, list, object, page, see, text, truth};
 use muster_wire::Parameter;
 use serde_json::Value;
+use std::sync::Arc;
 
 const PAGES: &[Parameter] = &[PAGE, PAGE_SIZE_100, SEARCH];
 const GRANT: &[Parameter] = &[ROLE, RESOURCE, ACTION];
 /// Sends the data of an async function as v1 does: in a `RestResult`.
 macro_rules! rest {
     ($function:path) => {
-        Handler::Async(|call| Box::pin(async move { Ok(rest_result($function(call).await?)) }))
+        Handler::Async(|call| Box::pin(async move { Ok(rest_result($function(&call).await?)) }))
     };
 }
 
 /// Sends the data of an async function as JSON.
 macro_rules! bare {
     ($function:path) => {
-        Handler::Async(|call| Box::pin(async move { Ok(Reply::json(&$function(call).await?)) }))
+        Handler::Async(|call| Box::pin(async move { Ok(Reply::json(&$function(&call).await?)) }))
     };
 }
 
 /// Sends the data of an async function as v3 does: in a `Result`.
 macro_rules! wrapped {
     ($function:path) => {
-        Handler::Async(|call| Box::pin(async move { Ok(result::success(&$function(call).await?)) }))
+        Handler::Async(|call| Box::pin(async move { Ok(result::success(&$function(&call).await?)) }))
     };
 }
 
@@ -41,10 +44,10 @@ fn first_admin() -> Value {
     object([("username", just("nacos")), ("password", text())])
 }
 
-pub(crate) fn apis() -> Vec<Api> {
+pub(crate) fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
     vec![
-        Api::new(OF_V1, muster_http::text_errors::DIALECT, Login::Nacos).documented("v1"),
-        Api::new(OF_V3, crate::v2::DIALECT, Login::Nacos).documented("v3"),
+        Api::new(OF_V1, state, muster_http::text_errors::DIALECT, Login::Nacos).documented("v1"),
+        Api::new(OF_V3, state, crate::v2::DIALECT, Login::Nacos).documented("v3"),
     ]
 }
 

@@ -1,9 +1,9 @@
 //! Handles logins. The answer is the same in all versions.
 
 use crate::auth::parameters::{PASSWORD, PERSON, USERNAME};
+use crate::state::Call;
 use hyper::header::{self, HeaderValue};
 use muster_auth::{NO_TOKEN, Session};
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use serde_json::json;
@@ -11,12 +11,12 @@ use serde_json::json;
 pub(super) async fn login(call: &Call<'_>) -> Result<Reply, Failure> {
     let (user, password) = (USERNAME.value(&call.form)?, PASSWORD.value(&call.form)?);
     let is_person = PERSON.truth(&call.form)?.unwrap_or(false);
-    let (auth, source) = (call.auth()?, call.peer.ip());
+    let (auth, source) = (call.auth, call.peer.ip());
     let login = auth.login(user, password, source, call.context.deadline);
     let login = login.await;
     if login.is_err() {
         // A node that is behind may not know a new user or password.
-        call.state.check_current()?;
+        call.server.check_current()?;
     }
     let Session { token, ttl, is_admin } = login?;
     if is_person && token != NO_TOKEN {

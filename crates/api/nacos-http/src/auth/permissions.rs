@@ -2,10 +2,10 @@
 
 use crate::auth::parameters::{ACTION, RESOURCE, ROLE, ROLE_ASKED};
 use crate::auth::users::matcher;
+use crate::state::Call;
 use crate::v3::service::PageRequest;
 use muster_auth::Grant;
 use muster_http::accounts::request;
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_wire::v3::Page;
 use muster_wire::{Form, Refusal};
@@ -21,26 +21,26 @@ fn grant(form: &Form<'_>) -> Result<Grant, Refusal> {
 
 pub(super) async fn add(call: &Call<'_>) -> Result<&'static str, Failure> {
     let grant = grant(&call.form)?;
-    call.auth()?.add_permission(&request(call).await?, &grant).await?;
+    call.auth.add_permission(&request(call).await?, &grant).await?;
     Ok("add permission ok!")
 }
 
 pub(super) async fn remove(call: &Call<'_>) -> Result<&'static str, Failure> {
     let grant = grant(&call.form)?;
-    call.auth()?.remove_permission(&request(call).await?, &grant).await?;
+    call.auth.remove_permission(&request(call).await?, &grant).await?;
     Ok("delete permission ok!")
 }
 
 /// Answers whether a role already has a permission.
 pub(super) async fn exists(call: &Call<'_>) -> Result<bool, Failure> {
     let grant = grant(&call.form)?;
-    Ok(call.auth()?.grants(&request(call).await?)?.contains(&grant))
+    Ok(call.auth.grants(&request(call).await?)?.contains(&grant))
 }
 
 pub(super) async fn list(call: &Call<'_>) -> Result<Page<Value>, Failure> {
     let page = PageRequest::read(call)?;
     let wanted = matcher(&call.form, ROLE_ASKED.read(&call.form)?)?;
-    let grants = call.auth()?.grants(&request(call).await?)?.into_iter();
+    let grants = call.auth.grants(&request(call).await?)?.into_iter();
     let found: Vec<_> = grants.filter(|grant| wanted(&grant.role)).collect();
     crate::pages::check(call, found.len())?;
     let row = |grant: &Grant| json!({ "role": grant.role, "resource": grant.resource, "action": grant.action });

@@ -2,9 +2,9 @@
 
 use crate::auth::parameters::{ROLE, ROLE_ASKED, USERNAME, USERNAME_ASKED};
 use crate::auth::users::matcher;
+use crate::state::Call;
 use crate::v3::service::PageRequest;
 use muster_http::accounts::request;
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_wire::v3::Page;
 use serde_json::{Value, json};
@@ -12,14 +12,14 @@ use std::collections::BTreeSet;
 
 pub(super) async fn add(call: &Call<'_>) -> Result<&'static str, Failure> {
     let (role, user) = (ROLE.value(&call.form)?, USERNAME.value(&call.form)?);
-    call.auth()?.add_role(&request(call).await?, role, user).await?;
+    call.auth.add_role(&request(call).await?, role, user).await?;
     Ok("add role ok!")
 }
 
 /// Takes a role from a user, or from all users if none is sent.
 pub(super) async fn remove(call: &Call<'_>) -> Result<String, Failure> {
     let (role, user) = (ROLE.value(&call.form)?, USERNAME_ASKED.read(&call.form)?);
-    call.auth()?.remove_role(&request(call).await?, role, user).await?;
+    call.auth.remove_role(&request(call).await?, role, user).await?;
     Ok(format!("delete role of user {} ok!", user.unwrap_or("")))
 }
 
@@ -29,7 +29,7 @@ pub(super) async fn list(call: &Call<'_>) -> Result<Page<Value>, Failure> {
     let page = PageRequest::read(call)?;
     let wanted_user = matcher(form, USERNAME_ASKED.read(form)?)?;
     let wanted_role = matcher(form, ROLE_ASKED.read(form)?)?;
-    let users = call.auth()?.users(&request(call).await?)?;
+    let users = call.auth.users(&request(call).await?)?;
     let rows: Vec<_> = users
         .iter()
         .filter(|user| wanted_user(&user.name))
@@ -46,7 +46,7 @@ pub(super) async fn list(call: &Call<'_>) -> Result<Page<Value>, Failure> {
 /// Lists the names that contain a text.
 pub(super) async fn search(call: &Call<'_>) -> Result<BTreeSet<String>, Failure> {
     let fragment = ROLE.value(&call.form)?;
-    let users = call.auth()?.users(&request(call).await?)?.into_iter();
+    let users = call.auth.users(&request(call).await?)?.into_iter();
     Ok(users
         .flat_map(|user| user.roles)
         .filter(|role| role.contains(fragment))

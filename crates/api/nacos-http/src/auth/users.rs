@@ -4,10 +4,10 @@ use crate::auth::parameters::{
     BOOTSTRAP_TOKEN, FIRST_PASSWORD, NAME_FRAGMENT, NEW_PASSWORD, OLD_PASSWORD, PASSWORD, SEARCH, USERNAME,
     USERNAME_ASKED,
 };
+use crate::state::Call;
 use crate::v3::service::PageRequest;
 use muster_auth::{Credentials, FIRST_ADMIN, Request};
 use muster_http::accounts::{is_local, request};
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_model::Caller;
 use muster_wire::Form;
@@ -17,13 +17,13 @@ use std::sync::Arc;
 
 pub(super) async fn create(call: &Call<'_>) -> Result<&'static str, Failure> {
     let (name, password) = (USERNAME.value(&call.form)?, PASSWORD.value(&call.form)?);
-    call.auth()?.create_user(&request(call).await?, name, password).await?;
+    call.auth.create_user(&request(call).await?, name, password).await?;
     Ok("create user ok!")
 }
 
 pub(super) async fn set_password(call: &Call<'_>) -> Result<&'static str, Failure> {
     let (name, password) = (USERNAME.value(&call.form)?, NEW_PASSWORD.value(&call.form)?);
-    call.auth()?.set_password(&request(call).await?, name, password).await?;
+    call.auth.set_password(&request(call).await?, name, password).await?;
     Ok("update user ok!")
 }
 
@@ -34,16 +34,16 @@ pub(super) async fn change_own_password(call: &Call<'_>) -> Result<&'static str,
     let user = sender.caller.principal.user().unwrap_or_default();
     let old = Credentials::Password { user, password: old };
     let with_password = Request {
-        caller: call.auth()?.identify(old, sender.source, sender.deadline).await?,
+        caller: call.auth.identify(old, sender.source, sender.deadline).await?,
         ..sender.clone()
     };
-    call.auth()?.set_password(&with_password, user, new).await?;
+    call.auth.set_password(&with_password, user, new).await?;
     Ok("update password ok!")
 }
 
 pub(super) async fn delete(call: &Call<'_>) -> Result<&'static str, Failure> {
     let name = USERNAME.value(&call.form)?;
-    call.auth()?.delete_user(&request(call).await?, name).await?;
+    call.auth.delete_user(&request(call).await?, name).await?;
     Ok("delete user ok!")
 }
 
@@ -56,9 +56,7 @@ pub(super) async fn create_first_admin(call: &Call<'_>) -> Result<Value, Failure
         source: call.peer.ip(),
         deadline: call.context.deadline,
     };
-    let created = call
-        .auth()?
-        .create_first_admin(&sender, password, is_local(call), token);
+    let created = call.auth.create_first_admin(&sender, password, is_local(call), token);
     Ok(json!({ "username": FIRST_ADMIN, "password": created.await? }))
 }
 
@@ -66,7 +64,7 @@ pub(super) async fn create_first_admin(call: &Call<'_>) -> Result<Value, Failure
 pub(super) async fn list(call: &Call<'_>) -> Result<Page<Value>, Failure> {
     let page = PageRequest::read(call)?;
     let wanted = matcher(&call.form, USERNAME_ASKED.read(&call.form)?)?;
-    let users = call.auth()?.users(&request(call).await?)?.into_iter();
+    let users = call.auth.users(&request(call).await?)?.into_iter();
     let found: Vec<_> = users.filter(|user| wanted(&user.name)).collect();
     let total = found.len();
     crate::pages::check(call, total)?;
@@ -78,7 +76,7 @@ pub(super) async fn list(call: &Call<'_>) -> Result<Page<Value>, Failure> {
 /// Lists the names that contain a text.
 pub(super) async fn search(call: &Call<'_>) -> Result<Vec<String>, Failure> {
     let fragment = NAME_FRAGMENT.value(&call.form)?;
-    let users = call.auth()?.users(&request(call).await?)?.into_iter();
+    let users = call.auth.users(&request(call).await?)?.into_iter();
     Ok(users
         .map(|user| user.name)
         .filter(|name| name.contains(fragment))

@@ -4,10 +4,10 @@ use super::parameters::{NAMESPACE_NAMES, client, draft, expect, given, ids, name
 use super::version::Version::{self, V1, V2, V3};
 use super::version::not_found;
 use crate::result;
+use crate::state::Call;
 use hyper::StatusCode;
 use hyper::header::{HeaderName, HeaderValue};
 use muster_config::{Entry, Expect, Rule};
-use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -20,7 +20,8 @@ const MISSING: &str = "config data not exist";
 /// Returns the version that the client of a request gets. A request with a `tag` does not fall back to the main content.
 fn version_of_client(call: &Call<'_>, version: Version) -> Result<Entry, Failure> {
     let found = call
-        .configs()?
+        .api
+        .configs
         .query_as(&call.context, &version.key(call)?, &client(call))?;
     let found = found.filter(|entry| entry.gray.is_some() || given(&call.form, "tag").is_none());
     found.ok_or_else(|| not_found(MISSING))
@@ -28,7 +29,7 @@ fn version_of_client(call: &Call<'_>, version: Version) -> Result<Entry, Failure
 
 fn main_content(call: &Call<'_>, version: Version) -> Result<(ConfigKey, Entry), Failure> {
     let key = version.key(call)?;
-    let found = call.configs()?.query(&call.context, &key)?;
+    let found = call.api.configs.query(&call.context, &key)?;
     let missing = || not_found("Config not exist, please publish Config first.");
     Ok((key, found.ok_or_else(missing)?))
 }
@@ -74,7 +75,11 @@ pub(super) fn v2_get(call: &Call<'_>) -> Result<Reply, Failure> {
 
 /// Returns a configuration as clients without a full SDK read it. A missing one is no failure of HTTP.
 pub(super) fn v3_client_get(call: &Call<'_>) -> Result<Reply, Failure> {
-    let Some(entry) = call.configs()?.query_as(&call.context, &V3.key(call)?, &client(call))? else {
+    let Some(entry) = call
+        .api
+        .configs
+        .query_as(&call.context, &V3.key(call)?, &client(call))?
+    else {
         let code = Code::ResourceNotFound;
         return Ok(Reply::json(
             &json!({ "code": code as u32, "message": code.text(), "data": null }),
@@ -102,7 +107,7 @@ pub(super) fn v3_detail(call: &Call<'_>) -> Result<Reply, Failure> {
 
 pub(super) fn v1_detail(call: &Call<'_>) -> Result<Reply, Failure> {
     let key = V1.key(call)?;
-    let found = call.configs()?.query(&call.context, &key)?;
+    let found = call.api.configs.query(&call.context, &key)?;
     // Nacos answers nothing if there is none.
     Ok(found.map_or_else(
         || Reply::empty(StatusCode::OK),
@@ -112,13 +117,14 @@ pub(super) fn v1_detail(call: &Call<'_>) -> Result<Reply, Failure> {
 
 pub(super) fn v1_catalog(call: &Call<'_>) -> Result<Reply, Failure> {
     let key = V1.key(call)?;
-    let found = call.configs()?.query(&call.context, &key)?;
+    let found = call.api.configs.query(&call.context, &key)?;
     Ok(V1.wrapped(&found.map(|entry| V1.catalog(&key, &entry))))
 }
 
 pub(super) async fn publish(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
     let (key, draft) = (version.key(call)?, draft(&call.form, false)?);
-    call.configs()?
+    call.api
+        .configs
         .publish(&call.context, &key, &draft, expect(call))
         .await?;
     Ok(version.answer(&true))
@@ -126,7 +132,7 @@ pub(super) async fn publish(call: &Call<'_>, version: Version) -> Result<Reply, 
 
 /// Replaces the description and the tags, as far as they are sent.
 pub(super) async fn describe(call: &Call<'_>) -> Result<Reply, Failure> {
-    call.configs()?.check_write(&call.context, &V3.key(call)?)?;
+    call.api.configs.check_write(&call.context, &V3.key(call)?)?;
     call.naming.read_barrier(&call.context).await?;
     let (key, entry) = main_content(call, V3)?;
     let draft = ConfigDraft {
@@ -136,26 +142,26 @@ pub(super) async fn describe(call: &Call<'_>) -> Result<Reply, Failure> {
         ..ConfigDraft::default()
     };
     let expect = Expect::Revision(entry.revision);
-    call.configs()?.publish(&call.context, &key, &draft, expect).await?;
+    call.api.configs.publish(&call.context, &key, &draft, expect).await?;
     Ok(result::success(&true))
 }
 
 pub(super) async fn remove(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
-    call.configs()?.remove(&call.context, &version.key(call)?).await?;
+    call.api.configs.remove(&call.context, &version.key(call)?).await?;
     Ok(version.answer(&true))
 }
 
 /// Removes configurations by their ids. If the request names a namespace, those of others stay.
 pub(super) async fn remove_several(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
     call.naming.check_write(&call.context, Resource::Anything)?;
-    let (store, ids) = (call.configs()?, ids(&call.form)?);
+    let (store, ids) = (&call.api.configs, ids(&call.form)?);
     if ids.is_empty() {
         return Err(Refusal::Missing("ids").into());
     }
     let namespace = named_namespace(&call.form, NAMESPACE_NAMES)?;
     call.naming.read_barrier(&call.context).await?;
     let find = || store.keys_of(&call.context, namespace.as_ref(), &ids);
-    let keys = call.state.listings.in_turn(call.peer.ip(), find).await?;
+    let keys = call.server.listings.in_turn(call.peer.ip(), find).await?;
     store.remove_all(&call.context, &keys).await?;
     Ok(version.wrapped(&true))
 }

@@ -5,16 +5,20 @@ use super::parameters::{self as names, DESCRIPTION, DRAFT, IDS, NAMESPACE, SEARC
 use super::transfer::POLICY;
 use super::version::Version::{V1, V2, V3};
 use super::{contents, gray, history, listeners, search, selectors, transfer};
+use crate::state::Endpoint;
+use crate::state::Nacos;
 use crate::v2::parameters::{PAGE, PAGE_SIZE_100};
 use muster_config::BETA;
 use muster_config_files::ZipFormat;
 use muster_http::api::{Api, Login};
+use muster_http::call::Handler::{Async, NotOffered, Sync};
+use muster_http::call::future;
 use muster_http::endpoint::Answer::{Binary, Json, RestResult, Result, Text};
-use muster_http::endpoint::Handler::{Async, NotOffered, Sync};
-use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, BodyKind, Endpoint, READ, WRITE, future};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, BodyKind, READ, WRITE};
 use muster_http::schema::{any_of, count, list, map, object, one_of, or_null, page, see, text, truth, whole};
 use muster_wire::Parameter;
 use serde_json::{Value, json};
+use std::sync::Arc;
 use std::time::Duration;
 
 const QUOTAS: &str = "the limits are settings of the nodes";
@@ -26,9 +30,9 @@ const TRANSFER_WAIT: Duration = Duration::from_secs(60);
 
 const PAGED: &[Parameter] = &[PAGE, PAGE_SIZE_100];
 
-pub(crate) fn apis() -> Vec<Api> {
+pub(crate) fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
     let api = |endpoints, dialect, tag| {
-        Api::new(endpoints, dialect, Login::Nacos)
+        Api::new(endpoints, state, dialect, Login::Nacos)
             .needs_serving()
             .documented(tag)
     };
@@ -41,8 +45,8 @@ pub(crate) fn apis() -> Vec<Api> {
 
 /// Makes a handler from an `async fn(&Call, argument)`.
 macro_rules! with {
-    ($function:path, $argument:expr) => {
-        Async(|call| Box::pin($function(call, $argument)))
+    ($function:path, $($argument:expr),+) => {
+        Async(|call| Box::pin(async move { $function(&call, $($argument),+).await }))
     };
 }
 
@@ -291,15 +295,11 @@ static OF_V3: &[Endpoint] = &[
     .takes(&[names::V3])
     .answers(Result(|| see("ConfigDetail")))
     .fails_with(&[404]),
-    Endpoint::delete(
-        "/v3/admin/cs/config/beta",
-        WRITE,
-        Async(|call| Box::pin(gray::end(call, V3, BETA))),
-    )
-    .also_at(&["/v3/console/cs/config/beta"])
-    .named("v3_config_beta_end", "Ends a beta release")
-    .takes(&[names::V3])
-    .answers(Result(truth)),
+    Endpoint::delete("/v3/admin/cs/config/beta", WRITE, with!(gray::end, V3, BETA))
+        .also_at(&["/v3/console/cs/config/beta"])
+        .named("v3_config_beta_end", "Ends a beta release")
+        .takes(&[names::V3])
+        .answers(Result(truth)),
     Endpoint::post("/v3/admin/cs/config/gray", WRITE, future!(gray::publish_named))
         .named(
             "v3_config_gray_publish",

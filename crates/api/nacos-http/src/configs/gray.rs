@@ -2,9 +2,9 @@
 
 use super::parameters::{draft, expect, given};
 use super::version::{Version, merged, not_found};
+use crate::state::Call;
 use hyper::StatusCode;
 use muster_config::{BETA, Gray, Rule};
-use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -81,7 +81,8 @@ fn has_several_terms(expression: &str) -> bool {
 
 pub(super) async fn publish(call: &Call<'_>, version: Version, gray: Gray) -> Result<Reply, Failure> {
     let (key, draft) = (version.key(call)?, draft(&call.form, true)?);
-    call.configs()?
+    call.api
+        .configs
         .publish_gray(&call.context, &key, &gray, &draft, expect(call))
         .await?;
     Ok(version.answer(&true))
@@ -89,7 +90,8 @@ pub(super) async fn publish(call: &Call<'_>, version: Version, gray: Gray) -> Re
 
 /// Ends a gray version. It need not exist.
 pub(super) async fn end(call: &Call<'_>, version: Version, name: &str) -> Result<Reply, Failure> {
-    call.configs()?
+    call.api
+        .configs
         .end_gray(&call.context, &version.key(call)?, name.trim())
         .await?;
     Ok(match name {
@@ -100,7 +102,7 @@ pub(super) async fn end(call: &Call<'_>, version: Version, name: &str) -> Result
 
 pub(super) fn show(call: &Call<'_>, version: Version, name: &str) -> Result<Reply, Failure> {
     let key = version.key(call)?;
-    let grays = call.configs()?.grays(&call.context, &key)?;
+    let grays = call.api.configs.grays(&call.context, &key)?;
     let found = grays.iter().find(|entry| entry.is_gray(name.trim()));
     let Some((entry, gray)) = found.and_then(|entry| Some((entry, entry.gray.as_ref()?))) else {
         return match (version, name) {

@@ -2,9 +2,9 @@
 
 use super::parameters::number;
 use super::version::{Version, merged, not_found};
+use crate::state::Call;
 use crate::v3::PageRequest;
 use muster_config::{Entry, Operation};
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ConfigKey, utc_date_time};
@@ -37,7 +37,7 @@ fn rows(call: &Call<'_>, version: Version) -> Result<Vec<Row>, Failure> {
             written: write.entry,
         })
     };
-    let history = call.configs()?.history(&call.context, &key)?;
+    let history = call.api.configs.history(&call.context, &key)?;
     Ok(history.into_iter().filter_map(row).collect())
 }
 

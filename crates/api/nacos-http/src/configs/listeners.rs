@@ -2,9 +2,8 @@
 
 use super::parameters::{NAMESPACE_NAMES, client, named_namespace};
 use super::version::Version;
-use crate::state::State;
+use crate::state::Call;
 use hyper::StatusCode;
-use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -33,7 +32,7 @@ pub(super) const ADDRESS: Parameter = Parameter::text("ip", "address of the clie
 /// wants.
 pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
     let configs = listening_configs(LISTENING.value(&call.form)?)?;
-    let (store, client) = (call.configs()?, Arc::new(client(call)));
+    let (store, client) = (&call.api.configs, Arc::new(client(call)));
     let listener = store.listener();
     let began = Instant::now();
     let mut changed = listener
@@ -42,18 +41,14 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
     if changed.is_empty()
         && let Some(wait) = wait(call)
     {
-        let _place = call
-            .api_state::<State>()
-            .config_polls
-            .take(call.peer.ip(), 1)
-            .map_err(|_| {
-                let text = "this node has reached its limit of waiting requests, for all or for your address";
-                Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text)
-            })?;
+        let _place = call.api.config_polls.take(call.peer.ip(), 1).map_err(|_| {
+            let text = "this node has reached its limit of waiting requests, for all or for your address";
+            Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text)
+        })?;
         let keys = tokio::select! {
             keys = listener.changed() => keys,
             () = tokio::time::sleep_until(began + wait) => Default::default(),
-            () = call.state.stopping.begun() => Default::default(),
+            () = call.server.stopping.begun() => Default::default(),
         };
         let tells = |key: &ConfigKey| keys.contains(key) && store.may_still_read(&call.context, key);
         changed.extend(configs.iter().filter(|config| tells(&config.key)));
@@ -76,9 +71,9 @@ fn wait(call: &Call<'_>) -> Option<Duration> {
 
 /// Lists the addresses that listen to a configuration, on all members.
 pub(super) async fn of_config(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
-    let (key, store) = (version.key(call)?, call.configs()?);
-    let _turn = call.state.listings.turn_to_ask(call.peer.ip()).await?;
-    let found = config_listeners::of_config(&call.operations, &call.naming, store, &call.context, &key).await?;
+    let (key, store) = (version.key(call)?, &call.api.configs);
+    let _turn = call.server.listings.turn_to_ask(call.peer.ip()).await?;
+    let found = config_listeners::of_config(&call.api.operations, call.naming, store, &call.context, &key).await?;
     Ok(answer(version, "config", &found, |one| one.client.address.clone()))
 }
 
@@ -86,13 +81,14 @@ pub(super) async fn of_config(call: &Call<'_>, version: Version) -> Result<Reply
 pub(super) async fn of_address(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
     call.naming.check_read(&call.context, Resource::Anything)?;
     let host = Host::parse(ADDRESS.value(&call.form)?.trim()).map_err(Refusal::from)?;
-    let (address, store) = (host.as_str(), call.configs()?);
+    let (address, store) = (host.as_str(), &call.api.configs);
     let namespace = match named_namespace(&call.form, NAMESPACE_NAMES)? {
         None if !call.form.is_true("all") => Some(NamespaceId::public()),
         named => named,
     };
-    let _turn = call.state.listings.turn_to_ask(call.peer.ip()).await?;
-    let mut found = config_listeners::of_address(&call.operations, &call.naming, store, &call.context, address).await;
+    let _turn = call.server.listings.turn_to_ask(call.peer.ip()).await?;
+    let mut found =
+        config_listeners::of_address(&call.api.operations, call.naming, store, &call.context, address).await;
     let is_wanted = |one: &Listening| namespace.as_ref().is_none_or(|wanted| *wanted == one.key.namespace);
     found.clients.retain(is_wanted);
     let name = |Listening { key, .. }: &Listening| match version {

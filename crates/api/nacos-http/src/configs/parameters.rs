@@ -1,7 +1,7 @@
 //! The parameters that describe a configuration. Their names differ between the versions of the API.
 
+use crate::state::Call;
 use muster_config::{Client, Expect, Search};
-use muster_http::call::Call;
 use muster_model::{ConfigDraft, NamespaceId};
 use muster_wire::{Form, Parameter, Refusal, config_draft};
 

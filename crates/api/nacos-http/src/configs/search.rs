@@ -3,9 +3,9 @@
 use super::parameters::{namespace, search};
 use super::version::{Version, merged};
 use crate::result;
+use crate::state::Call;
 use crate::v3::PageRequest;
 use muster_config::{Page, Search};
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_wire::Refusal;
@@ -25,9 +25,9 @@ fn too_long(limit: String) -> Failure {
 
 /// Searches run one after the other, because each may read all contents.
 async fn find(call: &Call<'_>, search: &Search, offset: usize, size: usize) -> Result<Page, Failure> {
-    let store = call.configs()?;
+    let store = &call.api.configs;
     let find = || store.search(&call.context, search, offset, size.min(ROWS_MAX + 1));
-    let found = call.state.listings.in_turn(call.peer.ip(), find).await??;
+    let found = call.server.listings.in_turn(call.peer.ip(), find).await??;
     match found.entries.len() > ROWS_MAX {
         true => Err(too_long(format!("{ROWS_MAX} rows"))),
         false => Ok(found),
@@ -53,7 +53,7 @@ pub(super) async fn page(call: &Call<'_>, version: Version) -> Result<Reply, Fai
         let rows = entries.map(|(key, entry)| version.detail(key, entry));
         Reply::json(&request.answer(found.total, rows.collect()))
     };
-    call.state.listings.in_turn(call.peer.ip(), encode).await
+    call.server.listings.in_turn(call.peer.ip(), encode).await
 }
 
 /// Lists all configurations of a namespace, without their contents.

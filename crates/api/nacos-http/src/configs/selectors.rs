@@ -3,9 +3,9 @@
 use super::parameters::given;
 use super::version::Version::{self, V1};
 use super::{contents, gray, history, search, transfer};
+use crate::state::Call;
 use muster_config::{BETA, Gray};
 use muster_config_files::ZipFormat;
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_wire::Refusal;

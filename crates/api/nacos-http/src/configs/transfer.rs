@@ -2,10 +2,10 @@
 
 use super::parameters::{NAMESPACE_NAMES, ids, named_namespace, number, search};
 use super::version::Version;
+use crate::state::Call;
 use hyper::header::{CONTENT_DISPOSITION, HeaderValue};
 use muster_config::{Effect, Plan, Policy};
 use muster_config_files::{Item, Limits, ZipFormat, read_zip, write_zip};
-use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -40,7 +40,7 @@ fn failed(code: u32, message: &str) -> Reply {
 
 /// Returns a zip file with the configurations of a namespace that have the `ids` of the request, or else match its filters.
 pub(super) async fn export(call: &Call<'_>, format: ZipFormat) -> Result<Reply, Failure> {
-    let (store, ids) = (call.configs()?, ids(&call.form)?);
+    let (store, ids) = (&call.api.configs, ids(&call.form)?);
     let ids: HashSet<_> = ids.into_iter().collect();
     let mut search = search(&call.form)?;
     if !ids.is_empty() {
@@ -53,8 +53,8 @@ pub(super) async fn export(call: &Call<'_>, format: ZipFormat) -> Result<Reply, 
         let zip = write_zip(&items, format).map_err(|error| Refusal::Text(error.to_string()))?;
         Ok(Reply::binary(zip.into()))
     };
-    let reply = call.state.listings.run(call.peer.ip(), pack).await?;
-    let time = utc_date_time(call.state.clock.wall_ms()).replace(['-', 'T', ':'], "");
+    let reply = call.server.listings.run(call.peer.ip(), pack).await?;
+    let time = utc_date_time(call.server.clock.wall_ms()).replace(['-', 'T', ':'], "");
     let name = HeaderValue::from_str(&format!("attachment;filename=nacos_config_export_{time}.zip"));
     Ok(reply.with_header(CONTENT_DISPOSITION, name.expect("the name is ASCII")))
 }
@@ -64,7 +64,7 @@ fn target(call: &Call<'_>, version: Version, names: &[&str]) -> Result<Result<Na
     let id = named_namespace(&call.form, names)?.unwrap_or_else(NamespaceId::public);
     call.naming.check_write(&call.context, Resource::Namespace(&id))?;
     if call.naming.list_namespaces(&call.context)?.contains_key(&id)
-        || call.configs()?.namespaces(&call.context).contains_key(&id)
+        || call.api.configs.namespaces(&call.context).contains_key(&id)
     {
         return Ok(Ok(id));
     }
@@ -87,8 +87,8 @@ pub(super) async fn import(call: &Call<'_>, version: Version) -> Result<Reply, F
         return Ok(failed(EMPTY, "the request has no file"));
     }
     // Until it is written, because the unpacked file is in memory.
-    let _turn = call.state.listings.turn_to_ask(call.peer.ip()).await?;
-    let bundle = match muster_runtime::long_work(|| read_zip(&call.body, Limits::UPLOAD)) {
+    let _turn = call.server.listings.turn_to_ask(call.peer.ip()).await?;
+    let bundle = match muster_runtime::long_work(|| read_zip(call.body, Limits::UPLOAD)) {
         Ok(bundle) => bundle,
         Err(error) => {
             let code = match error {
@@ -150,9 +150,9 @@ pub(super) async fn clone(call: &Call<'_>, version: Version) -> Result<Reply, Fa
         Ok(namespace) => namespace,
         Err(answer) => return Ok(answer),
     };
-    let _turn = call.state.listings.turn_to_ask(call.peer.ip()).await?;
+    let _turn = call.server.listings.turn_to_ask(call.peer.ip()).await?;
     let unreadable = |error| Refusal::Text(format!("the body is no list of configurations: {error}"));
-    let wanted: Vec<Option<Cloned>> = serde_json::from_slice(&call.body).map_err(unreadable)?;
+    let wanted: Vec<Option<Cloned>> = serde_json::from_slice(call.body).map_err(unreadable)?;
     let wanted: Vec<_> = wanted.into_iter().flatten().collect();
     if wanted.is_empty() {
         return Ok(failed(NOTHING_SELECTED, "no configuration is selected"));
@@ -181,7 +181,7 @@ fn copies(
         return Err(too_much().into());
     }
     let (store, ids) = (
-        call.configs()?,
+        &call.api.configs,
         wanted.iter().map(Cloned::id).collect::<Result<Vec<_>, _>>()?,
     );
     let keys: HashMap<_, _> = store.ids_and_keys(&call.context, source, &ids).into_iter().collect();
@@ -205,7 +205,7 @@ fn copies(
 
 /// Publishes the items by the policy of the request, and returns Nacos's counts. They treat an equal configuration as any that exists.
 async fn write(call: &Call<'_>, mut items: Items) -> Result<Value, Failure> {
-    let (store, context) = (call.configs()?, &call.context);
+    let (store, context) = (&call.api.configs, &call.context);
     let author = call.form.optional("src_user").or_else(|| call.form.optional("srcUser"));
     items
         .iter_mut()

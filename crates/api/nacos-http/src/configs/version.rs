@@ -2,10 +2,10 @@
 
 use super::parameters;
 use crate::result;
+use crate::state::Call;
 use crate::v1::cluster::rest_result;
 use hyper::StatusCode;
 use muster_config::Entry;
-use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;

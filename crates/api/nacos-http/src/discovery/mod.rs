@@ -2,17 +2,18 @@
 
 mod prometheus;
 
+use crate::state::{Call, Endpoint, Nacos};
 use muster_http::api::{Api, Login};
-use muster_http::call::Call;
+use muster_http::call::Handler::Sync;
 use muster_http::endpoint::Answer::{Json, Text};
-use muster_http::endpoint::Handler::Sync;
-use muster_http::endpoint::{Endpoint, PUBLIC, READ};
+use muster_http::endpoint::{PUBLIC, READ};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_http::schema::{list, map, object, said, text};
 use muster_http::text_errors::DIALECT;
 use muster_wire::Parameter;
 use serde_json::Value;
+use std::sync::Arc;
 
 const NAMESPACE: Parameter = Parameter::text("namespaceId", "id of the namespace")
     .required()
@@ -21,9 +22,9 @@ const SERVICE: Parameter = Parameter::text("serviceName", "bare name of the serv
     .required()
     .in_path();
 
-pub(crate) fn apis() -> Vec<Api> {
+pub(crate) fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
     vec![
-        Api::new(ENDPOINTS, DIALECT, Login::Basic)
+        Api::new(ENDPOINTS, state, DIALECT, Login::Basic)
             .needs_serving()
             .documented("v1"),
     ]
@@ -39,7 +40,7 @@ static ENDPOINTS: &[Endpoint] = &[
         .answers(Text(|| said(text(), "one line host:port for each member"))),
     Endpoint::get("/prometheus", READ, Sync(prometheus::all))
         .named("prometheus", "Lists all instances as targets for Prometheus")
-        .lists_many()
+        .expensive()
         .answers(Json(targets)),
     Endpoint::get(
         "/prometheus/namespaceId/{namespaceId}",
@@ -47,7 +48,7 @@ static ENDPOINTS: &[Endpoint] = &[
         Sync(prometheus::of_namespace),
     )
     .named("prometheus_namespace", "Lists the targets in a namespace")
-    .lists_many()
+    .expensive()
     .takes(&[&[NAMESPACE]])
     .answers(Json(targets)),
     Endpoint::get(
@@ -56,7 +57,7 @@ static ENDPOINTS: &[Endpoint] = &[
         Sync(prometheus::of_service),
     )
     .named("prometheus_service", "Lists the targets of a service, in all groups")
-    .lists_many()
+    .expensive()
     .takes(&[&[NAMESPACE, SERVICE]])
     .answers(Json(targets)),
 ];

@@ -1,6 +1,6 @@
 //! Instances in the format of Prometheus's `http_sd_configs`.
 
-use muster_http::call::Call;
+use crate::state::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, NamespaceId, ServiceKey, ServiceName};
@@ -46,7 +46,7 @@ fn services(call: &Call<'_>, namespace: NamespaceId) -> Result<Vec<ServiceKey>, 
 fn targets(call: &Call<'_>, services: &[ServiceKey]) -> Result<Reply, Failure> {
     // One instance at a time, because the labels of all would take several times the memory of the answer.
     let mut body = b"[".to_vec();
-    for snapshot in call.snapshots(services)? {
+    for snapshot in call.naming.snapshots(&call.context, services)? {
         for group in snapshot.instances.iter().filter_map(|one| group(&snapshot.key, one)) {
             if body.len() > 1 {
                 body.push(b',');

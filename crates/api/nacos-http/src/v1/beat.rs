@@ -1,6 +1,6 @@
 //! `PUT /v1/ns/instance/beat`.
 
-use muster_http::call::Call;
+use crate::state::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_naming::{Beat, BeatAnswer};

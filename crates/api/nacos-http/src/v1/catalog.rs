@@ -1,9 +1,9 @@
 //! `/v1/ns/catalog`: lists for consoles.
 
 use crate::pages;
+use crate::state::Call;
 use crate::v1::service::{existing, pattern};
 use hyper::StatusCode;
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, ServiceSnapshot};
@@ -58,7 +58,7 @@ pub(crate) fn services(call: &Call<'_>) -> Result<Reply, Failure> {
         let serves = |instance: &Arc<Instance>| {
             address.is_none_or(|asked| instance.key.host.as_str() == asked || instance.key.to_string() == asked)
         };
-        let found = call.snapshots(&keys)?;
+        let found = call.naming.snapshots(&call.context, &keys)?;
         keys = found
             .iter()
             .filter(|snapshot| snapshot.instances.iter().any(serves))
@@ -67,7 +67,7 @@ pub(crate) fn services(call: &Call<'_>) -> Result<Reply, Failure> {
     }
     let count = keys.len();
     pages::check(call, count)?;
-    let shown = call.snapshots(&page.of(keys))?;
+    let shown = call.naming.snapshots(&call.context, &page.of(keys))?;
     if with_instances {
         let rows: Vec<Value> = shown.iter().map(|snapshot| with_hosts(snapshot)).collect();
         return Ok(Reply::json(&rows));

@@ -1,6 +1,6 @@
 //! `/v1/core/cluster`: the members of the cluster.
 
-use muster_http::call::Call;
+use crate::state::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_membership::MemberView;
@@ -28,7 +28,7 @@ fn member(call: &Call<'_>, seen: &MemberView) -> Value {
         "ip": ip,
         "port": port.parse::<u16>().unwrap_or(0),
         "state": state(seen),
-        "extendInfo": {"version": call.state.config.version, "id": seen.member.id.0},
+        "extendInfo": {"version": call.server.config.version, "id": seen.member.id.0},
         "address": address,
         "failAccessCnt": 0,
     })
@@ -73,7 +73,11 @@ pub(crate) fn simple_nodes(call: &Call<'_>) -> Result<Reply, Failure> {
 
 /// The state of this node: `UP` or `STARTING`.
 pub(crate) fn own_state(call: &Call<'_>) -> &'static str {
-    if call.state.readiness().ready { "UP" } else { "STARTING" }
+    if call.server.readiness().ready {
+        "UP"
+    } else {
+        "STARTING"
+    }
 }
 
 pub(crate) fn health(call: &Call<'_>) -> Result<Reply, Failure> {

@@ -4,17 +4,17 @@ use hyper::StatusCode;
 use hyper::header::HeaderMap;
 use muster_auth::Mode;
 use muster_http::reply::Reply;
-use muster_http::state::AppState;
+use muster_http::stage::Stage;
 use serde_json::{Value, json};
 
 pub(crate) const NOT_READY: &str = "Naming is not in readiness";
 
-pub(crate) fn state(state: &AppState, _: &HeaderMap) -> Reply {
+pub(crate) fn state(state: &Stage, _: &HeaderMap) -> Reply {
     Reply::json(&server_state(state))
 }
 
 /// The answer has the mode under two names: 1.4 reads one, 2.4's server writes the other, and its console still reads the first.
-pub(crate) fn server_state(state: &AppState) -> Value {
+pub(crate) fn server_state(state: &Stage) -> Value {
     let mode = if state.config.standalone {
         "standalone"
     } else {
@@ -31,11 +31,11 @@ pub(crate) fn server_state(state: &AppState) -> Value {
     })
 }
 
-pub(crate) fn liveness(_: &AppState, _: &HeaderMap) -> Reply {
+pub(crate) fn liveness(_: &Stage, _: &HeaderMap) -> Reply {
     Reply::text(StatusCode::OK, "OK")
 }
 
-pub(crate) fn readiness(state: &AppState, _: &HeaderMap) -> Reply {
+pub(crate) fn readiness(state: &Stage, _: &HeaderMap) -> Reply {
     if state.readiness().ready {
         Reply::text(StatusCode::OK, "OK")
     } else {

@@ -1,5 +1,6 @@
 //! The table of all endpoints of v1: method, path, permission, handler, parameters and answer.
 
+use crate::state::{Endpoint, Nacos};
 use crate::v1::failure::NAMING_DIALECT;
 use crate::v1::{
     beat, catalog, cluster, console, health, instance, list as lists, metadata, namespaces, operator, service,
@@ -10,10 +11,11 @@ use crate::v2::parameters::{
     THRESHOLD, USE_INSTANCE_PORT, VALUE, WEIGHT_SENT,
 };
 use muster_http::api::{Api, Login};
+use muster_http::call::Handler::{Always, Sync};
+use muster_http::call::future;
 use muster_http::endpoint::Answer::{Json, RestResult, Text};
 use muster_http::endpoint::Described::Also;
-use muster_http::endpoint::Handler::{Always, Sync};
-use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, Endpoint, PUBLIC, READ, WRITE, future};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, PUBLIC, READ, WRITE};
 use muster_http::reply::Reply;
 use muster_http::schema::{
     count, just, list, map, number, object, one_of, or_null, rest_result, said, see, text, truth, v1_catalog,
@@ -22,6 +24,7 @@ use muster_http::schema::{
 use muster_http::text_errors::DIALECT;
 use muster_wire::Parameter;
 use serde_json::{Value, json};
+use std::sync::Arc;
 
 const SERVICE: &[Parameter] = &[
     Parameter::text("serviceName", "NAME, or GROUP@@NAME").required(),
@@ -81,8 +84,8 @@ fn namespace_done() -> Value {
 
 const OK: Answer = Text(|| just("ok"));
 
-pub(crate) fn apis() -> Vec<Api> {
-    let api = |endpoints, dialect| Api::new(endpoints, dialect, Login::Nacos).documented("v1");
+pub(crate) fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
+    let api = |endpoints, dialect| Api::new(endpoints, state, dialect, Login::Nacos).documented("v1");
     vec![
         api(NAMING, NAMING_DIALECT).needs_serving().claims(&["/v1/ns/"]),
         api(CORE, DIALECT).claims(&["/v1/"]).with_schemas(crate::shapes::all),
@@ -178,7 +181,7 @@ static NAMING: &[Endpoint] = &[
         .takes(&[SERVICE])
         .answers(OK),
     Endpoint::get("/v1/ns/service/list", READ, Sync(service::list))
-        .lists_many()
+        .expensive()
         .named("service_list", "Lists the services of a group")
         .takes(&[PAGE, &[muster_wire::v2::GROUP, muster_wire::v2::NAMESPACE]])
         .answers(Json(|| object([("count", count()), ("doms", list(text()))])))
@@ -187,7 +190,7 @@ static NAMING: &[Endpoint] = &[
             || json!({ "maxLength": 128, "pattern": "^([0-9A-Za-z_:.-]+|[*])$" }),
         ),
     Endpoint::any("/v1/ns/service/names", READ, Sync(service::names))
-        .lists_many()
+        .expensive()
         .named("service_names", "Lists all names of services")
         .takes(&[&[
             Parameter::text("namespaceId", "all if absent"),
@@ -215,7 +218,7 @@ static NAMING: &[Endpoint] = &[
     .named("selector_types", "Lists the supported selectors")
     .answers(RestResult(|| list(one_of(&service::SELECTOR_TYPES)))),
     Endpoint::get("/v1/ns/catalog/services", READ, Sync(catalog::services))
-        .lists_many()
+        .expensive()
         .named("catalog_services", "Lists services for a console")
         .takes(&[&[
             muster_wire::v2::NAMESPACE,
@@ -234,7 +237,7 @@ static NAMING: &[Endpoint] = &[
         .answers(Json(|| see("V1CatalogService")))
         .fails_with(&[404]),
     Endpoint::any("/v1/ns/catalog/instances", READ, Sync(catalog::instances))
-        .lists_many()
+        .expensive()
         .named("catalog_instances", "Lists the instances of a cluster")
         .takes(&[
             SERVICE,
@@ -356,7 +359,7 @@ static CORE: &[Endpoint] = &[
         .named("console_readiness", "Checks that the node is ready")
         .answers(Text(|| just("OK"))),
     Endpoint::get("/v1/console/namespaces", READ, Sync(namespaces::list))
-        .lists_many()
+        .expensive()
         .named("console_namespaces", "Lists the namespaces")
         .takes(&[&[
             Parameter::text("show", "all: shows only the namespace of namespaceId"),

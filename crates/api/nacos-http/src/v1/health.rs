@@ -1,7 +1,7 @@
 //! `/v1/ns/health` and `/v1/ns/cluster`: health checks, and health that is set by hand.
 
+use crate::state::Call;
 use hyper::StatusCode;
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ClusterSettings, InstanceKey, Metadata};
@@ -11,7 +11,7 @@ use serde_json::json;
 
 pub(crate) fn server(call: &Call<'_>) -> Result<Reply, Failure> {
     let services = call.naming.counts().services;
-    let port = call.state.config.listen.port();
+    let port = call.server.config.listen.port();
     Ok(Reply::json(&json!({
         "msg": format!("Hello! I am Nacos-Naming and healthy! total services: {services}, local port:{port}")
     })))

@@ -1,7 +1,7 @@
 //! `/v1/ns/instance`: single instances.
 
+use crate::state::Call;
 use hyper::StatusCode;
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{

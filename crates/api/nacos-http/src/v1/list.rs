@@ -1,7 +1,7 @@
 //! `GET /v1/ns/instance/list`: queries a service, and subscribes to it.
 
+use crate::state::Call;
 use bytes::Bytes;
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::{Reply, start_of};
 use muster_model::{RenderKey, ServiceKey, ServiceSnapshot};
@@ -54,7 +54,7 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     };
     let list = answer(call, query)?;
     Ok(Reply::rendered_json(
-        call.state.listings.count_cached(call.peer.ip(), list)?,
+        call.server.listings.count_cached(call.peer.ip(), list)?,
     ))
 }
 

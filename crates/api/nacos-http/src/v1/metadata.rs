@@ -1,6 +1,6 @@
 //! `/v1/ns/instance/metadata/batch`: changes the metadata of many instances.
 
-use muster_http::call::Call;
+use crate::state::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, InstanceEdit, Kind, Metadata, MetadataEdit, ServiceKey};

@@ -1,7 +1,7 @@
 //! `/v1/console/namespaces`. A namespace exists if it was created or has services. `public` always exists.
 
+use crate::state::Call;
 use crate::v1::cluster::rest_result;
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{NamespaceId, NamespaceInfo};
@@ -31,8 +31,7 @@ pub(crate) fn row(id: &str, namespace: &Namespace, public_id: &str) -> Value {
 pub(crate) fn rows(call: &Call<'_>, public_id: &str) -> Result<Vec<Value>, Error> {
     let mut all: Vec<_> = call.naming.list_namespaces(&call.context)?.into_iter().collect();
     all.sort_by_key(|(id, _)| id.as_str() != PUBLIC);
-    let configs = call.state.configs().map(|store| store.namespaces(&call.context));
-    let configs = configs.unwrap_or_default();
+    let configs = call.api.configs.namespaces(&call.context);
     let rows = all.iter().map(|(id, namespace)| {
         let mut row = row(id.as_str(), namespace, public_id);
         row["configCount"] = json!(configs.get(id).unwrap_or(&0));

@@ -1,7 +1,7 @@
 //! `/v1/ns/operator`: status, switches and push statistics.
 
+use crate::state::Call;
 use crate::v1::cluster::members;
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_http::unsupported::Unsupported;
@@ -42,7 +42,7 @@ pub(crate) fn status(switches: &Switches) -> &str {
 
 /// The number of open gRPC connections.
 pub(crate) fn connections(call: &Call<'_>) -> usize {
-    call.state.connections().map_or(0, |all| all.count())
+    call.api.connections().map_or(0, |all| all.count())
 }
 
 pub(crate) fn switches(call: &Call<'_>) -> Result<Reply, Failure> {
@@ -76,7 +76,7 @@ pub(crate) fn set_log_level(call: &Call<'_>, ok: Reply) -> Result<Reply, Failure
     let (name, level) = (call.form.declared("logName")?, call.form.declared("logLevel")?);
     let named = format!("{name} to {level}");
     let mut change = call.naming.audit(&call.context, "set log level", named);
-    (call.state.config.set_log_level)(name, level).map_err(muster_wire::Refusal::Text)?;
+    (call.server.config.set_log_level)(name, level).map_err(muster_wire::Refusal::Text)?;
     change.done();
     Ok(ok)
 }

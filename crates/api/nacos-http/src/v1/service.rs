@@ -1,8 +1,8 @@
 //! `/v1/ns/service`: services and their subscribers.
 
+use crate::state::Call;
 use crate::v1::cluster::rest_result;
 use hyper::StatusCode;
-use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -201,11 +201,11 @@ pub(crate) async fn subscribed(
     let query = Query::of(service);
     // All members work for the answer. They do it for one such request after the other.
     let _turn = match of_all_members {
-        true => Some(call.state.listings.turn_to_ask(call.peer.ip()).await?),
+        true => Some(call.server.listings.turn_to_ask(call.peer.ip()).await?),
         false => None,
     };
     let (mut found, is_complete) = match of_all_members {
-        true => subscribers::of_peers(&call.operations, &call.naming, &query).await,
+        true => subscribers::of_peers(&call.api.operations, call.naming, &query).await,
         false => (Subscribers::new(), true),
     };
     let list = || {
@@ -214,7 +214,7 @@ pub(crate) async fn subscribed(
         found.retain(|key, _| visible.contains(&key.service));
         answer(found)
     };
-    let reply = call.state.listings.run(call.peer.ip(), list).await?;
+    let reply = call.server.listings.run(call.peer.ip(), list).await?;
     Ok(match is_complete {
         true => reply,
         false => reply.with_warning("some subscribers of other members are missing"),

@@ -2,8 +2,8 @@
 
 use crate::clients::{self, Address, AddressFilter, Client};
 use crate::result;
+use crate::state::Call;
 use crate::v2::parameters::{CLIENT_ID, CLIENT_IP, CLIENT_PORT, PUBLISHER_EPHEMERAL};
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::Kind;

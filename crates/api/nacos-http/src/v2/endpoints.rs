@@ -1,26 +1,29 @@
 //! The table of all endpoints of v2: method, path, permission, handler, parameters and answer.
 
 use crate::result;
+use crate::state::{Endpoint, Nacos};
 use crate::v1::operator::{LOCAL_SWITCH, set_log_level};
 use crate::v2::failure::DIALECT;
 use crate::v2::not_offered::*;
 use crate::v2::parameters::*;
 use crate::v2::{catalog, clients, cluster, console, health, instance, metadata, namespaces, operator, service};
 use muster_http::api::{Api, Login};
+use muster_http::call::Handler::{Always, NotOffered, Sync};
+use muster_http::call::future;
 use muster_http::endpoint::Answer::{Json, Result, Text};
 use muster_http::endpoint::Described::{Also, As};
-use muster_http::endpoint::Handler::{Always, NotOffered, Sync};
-use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, Endpoint, PUBLIC, READ, WRITE, future};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, PUBLIC, READ, WRITE};
 use muster_http::schema::{
     cluster_names, count, just, list, object, one_of, or_null, said, see, see_response, text, truth,
 };
 use muster_wire::v2;
 use serde_json::json;
+use std::sync::Arc;
 
 const OK: Answer = Result(|| just("ok"));
 
-pub(crate) fn apis() -> Vec<Api> {
-    let api = |endpoints| Api::new(endpoints, DIALECT, Login::Nacos).documented("v2");
+pub(crate) fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
+    let api = |endpoints| Api::new(endpoints, state, DIALECT, Login::Nacos).documented("v2");
     vec![api(NAMING).needs_serving(), api(CORE).claims(&["/v2/"])]
 }
 
@@ -104,13 +107,13 @@ static NAMING: &[Endpoint] = &[
         .takes(&[SERVICE_PARTS])
         .answers(OK),
     Endpoint::get("/v2/ns/service/list", READ, Sync(service::list))
-        .lists_many()
+        .expensive()
         .named("v2_service_list", "Lists the services of a group")
         .takes(&[&[v2::GROUP, v2::NAMESPACE, PAGE, PAGE_SIZE_20]])
         .answers(Result(|| object([("count", count()), ("services", list(text()))])))
         .limits("pageSize", || json!({ "minimum": 1, "maximum": 500 })),
     Endpoint::any("/v2/ns/catalog/instances", READ, Sync(catalog::instances))
-        .lists_many()
+        .expensive()
         .named("v2_catalog_instances", "Lists the instances of a service")
         .takes(&[&[
             CATALOG_SERVICE,
@@ -168,29 +171,29 @@ static NAMING: &[Endpoint] = &[
     .answers(OK)
     .also_at(&["/v2/ns/ops/log"]),
     Endpoint::get("/v2/ns/client/list", ADMIN_READ, Sync(clients::list))
-        .lists_many()
+        .expensive()
         .named("v2_client_list", "Lists the clients of this node")
         .answers(Result(|| list(text()))),
     Endpoint::get("/v2/ns/client", ADMIN_READ, Sync(clients::detail))
-        .lists_many()
+        .expensive()
         .named("v2_client_detail", "Shows a client")
         .takes(&[&[CLIENT_ID]])
         .answers(Result(|| see("V2Client")))
         .fails_with(&[404]),
     Endpoint::get("/v2/ns/client/publish/list", ADMIN_READ, Sync(clients::published))
-        .lists_many()
+        .expensive()
         .named("v2_client_published", "Lists what a client publishes")
         .takes(&[&[CLIENT_ID]])
         .answers(Result(|| list(see("V2Published"))))
         .fails_with(&[404]),
     Endpoint::get("/v2/ns/client/subscribe/list", ADMIN_READ, Sync(clients::subscribed))
-        .lists_many()
+        .expensive()
         .named("v2_client_subscribed", "Lists what a client subscribes to")
         .takes(&[&[CLIENT_ID]])
         .answers(Result(|| list(see("V2Subscribed"))))
         .fails_with(&[404]),
     Endpoint::get("/v2/ns/client/service/publisher/list", READ, Sync(clients::publishers))
-        .lists_many()
+        .expensive()
         .named("v2_service_publishers", "Lists the clients that publish a service")
         .takes(&[SERVICE_PARTS, &[PUBLISHER_EPHEMERAL], FILTER])
         .answers(Result(|| list(see("V2ClientAt")))),
@@ -199,7 +202,7 @@ static NAMING: &[Endpoint] = &[
         READ,
         Sync(clients::subscribers),
     )
-    .lists_many()
+    .expensive()
     .named(
         "v2_service_subscribers",
         "Lists the clients that subscribe to a service",
@@ -254,11 +257,11 @@ static CORE: &[Endpoint] = &[
         READ,
         Sync(|call| namespaces::list(call, "")),
     )
-    .lists_many()
+    .expensive()
     .named("v2_namespaces", "Lists the namespaces")
     .answers(Result(|| list(see("Namespace")))),
     Endpoint::get("/v2/console/namespace", READ, Sync(|call| namespaces::one(call, "")))
-        .lists_many()
+        .expensive()
         .named("v2_namespace", "Shows a namespace")
         .takes(&[&[NAMESPACE_ASKED]])
         .answers(Result(|| see("Namespace")))

@@ -1,8 +1,8 @@
 //! `/v2/ns/health`: health that is set by hand.
 
 use crate::result;
+use crate::state::Call;
 use crate::v2::parameters::HEALTH;
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_wire::v2;

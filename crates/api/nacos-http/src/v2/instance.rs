@@ -1,6 +1,7 @@
 //! `/v2/ns/instance`: single instances, and the list of a service.
 
 use crate::result;
+use crate::state::Call;
 use crate::v1::list::{self, ListQuery};
 use crate::v1::{beat as beats, instance};
 use crate::v2::parameters::{
@@ -8,7 +9,6 @@ use crate::v2::parameters::{
     WEIGHT_SENT,
 };
 use hyper::StatusCode;
-use muster_http::call::Call;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::nacos_error;

@@ -1,9 +1,9 @@
 //! `/v2/ns/operator`: status and switches.
 
 use crate::result;
+use crate::state::Call;
 use crate::v1::operator::{connections, set_switch, status};
 use crate::v2::parameters::{DEBUG, ENTRY, ONLY_STATUS, VALUE};
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_operations::switches::switch_object;

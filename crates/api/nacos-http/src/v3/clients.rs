@@ -2,8 +2,8 @@
 
 use crate::clients;
 use crate::result;
+use crate::state::Call;
 use crate::v2::clients::{described, filter, kind, requested};
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, ServiceKey};

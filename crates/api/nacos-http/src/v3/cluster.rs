@@ -1,8 +1,8 @@
 //! `/v3/admin/ns/cluster`, and the switches under the names of v3.
 
 use crate::result;
+use crate::state::Call;
 use crate::v2::parameters::{CHECK_PORT, CHECKER, CLUSTER_REQUIRED, SERVICE_METADATA, USE_INSTANCE_PORT};
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::ClusterSettings;

@@ -1,6 +1,7 @@
 //! The endpoints of v3: for light clients, for operators, and for the core.
 
 use crate::result;
+use crate::state::{Endpoint, Nacos};
 use crate::v1::health::known_checkers;
 use crate::v1::operator::{LOCAL_SWITCH, set_log_level};
 use crate::v1::service::SELECTOR_TYPES;
@@ -10,17 +11,19 @@ use crate::v2::not_offered::*;
 use crate::v2::parameters::*;
 use crate::v3::{clients, cluster, instance, light, loader, service};
 use muster_http::api::{Api, Login};
+use muster_http::call::Handler::{Always, NotOffered, Sync};
+use muster_http::call::future;
 use muster_http::endpoint::Answer::Result;
-use muster_http::endpoint::Handler::{Always, NotOffered, Sync};
-use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, Endpoint, PUBLIC, READ, WRITE, future};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, PUBLIC, READ, WRITE};
 use muster_http::schema::{any_of, cluster_names, just, list, map, one_of, or_null, page, said, see, text, truth};
 use muster_wire::v2::{CLUSTER, CLUSTERS, INSTANCE, NAMESPACE};
 use serde_json::json;
+use std::sync::Arc;
 
 const OK: Answer = Result(|| just("ok"));
 
-pub(crate) fn apis() -> Vec<Api> {
-    let api = |endpoints| Api::new(endpoints, DIALECT, Login::Nacos).documented("v3");
+pub(crate) fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
+    let api = |endpoints| Api::new(endpoints, state, DIALECT, Login::Nacos).documented("v3");
     vec![api(NAMING).needs_serving(), api(CORE).claims(&["/v3/"])]
 }
 
@@ -71,7 +74,7 @@ static NAMING: &[Endpoint] = &[
         .answers(OK)
         .fails_with(&[404]),
     Endpoint::get("/v3/admin/ns/instance/list", READ, Sync(instance::list))
-        .lists_many()
+        .expensive()
         .named("v3_instance_list", "Lists the instances of a service")
         .takes(&[SERVICE_PARTS, &[CLUSTERS, HEALTHY_ONLY]])
         .answers(Result(|| list(see("Host"))))
@@ -110,7 +113,7 @@ static NAMING: &[Endpoint] = &[
         .takes(&[SERVICE_PARTS])
         .answers(OK),
     Endpoint::get("/v3/admin/ns/service/list", READ, Sync(service::list))
-        .lists_many()
+        .expensive()
         .named("v3_service_list", "Lists services")
         .takes(&[&[
             NAMESPACE,
@@ -193,17 +196,17 @@ static NAMING: &[Endpoint] = &[
     .takes(&[&[LOG_NAME, LOG_LEVEL]])
     .answers(OK),
     Endpoint::get("/v3/admin/ns/client/list", ADMIN_READ, Sync(v2::clients::list))
-        .lists_many()
+        .expensive()
         .named("v3_client_list", "Lists the clients of this node")
         .answers(Result(|| list(text()))),
     Endpoint::get("/v3/admin/ns/client", ADMIN_READ, Sync(clients::detail))
-        .lists_many()
+        .expensive()
         .named("v3_client_detail", "Shows a client")
         .takes(&[&[CLIENT_ID]])
         .answers(Result(|| see("V3Client")))
         .fails_with(&[404]),
     Endpoint::get("/v3/admin/ns/client/publish/list", ADMIN_READ, Sync(clients::published))
-        .lists_many()
+        .expensive()
         .named("v3_client_published", "Lists what a client publishes")
         .takes(&[&[CLIENT_ID]])
         .answers(Result(|| list(see("V3ClientService"))))
@@ -213,7 +216,7 @@ static NAMING: &[Endpoint] = &[
         ADMIN_READ,
         Sync(clients::subscribed),
     )
-    .lists_many()
+    .expensive()
     .named("v3_client_subscribed", "Lists what a client subscribes to")
     .takes(&[&[CLIENT_ID]])
     .answers(Result(|| list(see("V3ClientService"))))
@@ -223,7 +226,7 @@ static NAMING: &[Endpoint] = &[
         READ,
         Sync(clients::publishers),
     )
-    .lists_many()
+    .expensive()
     .named("v3_service_publishers", "Lists the clients that publish a service")
     .takes(&[SERVICE_PARTS, &[PUBLISHER_EPHEMERAL], FILTER])
     .answers(Result(|| list(see("V3Publisher")))),
@@ -232,7 +235,7 @@ static NAMING: &[Endpoint] = &[
         READ,
         Sync(clients::subscribers),
     )
-    .lists_many()
+    .expensive()
     .named(
         "v3_service_subscribers",
         "Lists the clients that subscribe to a service",
@@ -286,7 +289,7 @@ static CORE: &[Endpoint] = &[
         READ,
         Sync(|call| v2::namespaces::list(call, "public")),
     )
-    .lists_many()
+    .expensive()
     .named("v3_namespaces", "Lists the namespaces")
     .answers(Result(|| list(see("Namespace")))),
     Endpoint::get(
@@ -294,13 +297,13 @@ static CORE: &[Endpoint] = &[
         READ,
         Sync(|call| v2::namespaces::one(call, "public")),
     )
-    .lists_many()
+    .expensive()
     .named("v3_namespace", "Shows a namespace")
     .takes(&[&[NAMESPACE_ASKED]])
     .answers(Result(|| see("Namespace")))
     .fails_with(&[404]),
     Endpoint::get("/v3/admin/core/namespace/check", READ, Sync(v2::namespaces::count))
-        .lists_many()
+        .expensive()
         .named("v3_namespace_check", "Counts the namespaces of an id: 0 or 1")
         .takes(&[&[NAMESPACE_ASKED]])
         .answers(Result(|| json!({ "type": "integer", "enum": [0, 1] }))),
@@ -322,7 +325,7 @@ static CORE: &[Endpoint] = &[
         .answers(Result(truth))
         .fails_with(&[404]),
     Endpoint::get("/v3/admin/core/loader/current", ADMIN_READ, Sync(loader::current))
-        .lists_many()
+        .expensive()
         .named("v3_connections", "Lists the gRPC connections of this node")
         .answers(Result(|| map(see("Connection")))),
     Endpoint::get("/v3/admin/core/loader/cluster", ADMIN_READ, Sync(loader::counts))

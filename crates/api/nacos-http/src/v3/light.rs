@@ -1,9 +1,9 @@
 //! `/v3/client/ns/instance`: for clients without a full SDK.
 
 use crate::result;
+use crate::state::Call;
 use crate::v1::list::hosts;
 use crate::v2::parameters::{HEALTHY_ONLY, HEART_BEAT};
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_naming::{Beat, BeatAnswer};
@@ -15,7 +15,7 @@ pub(crate) async fn register(call: &Call<'_>) -> Result<Reply, Failure> {
     let form = call.instance_form()?;
     if !HEART_BEAT.truth(&call.form)?.unwrap_or(false) {
         // A node that is behind takes only beats.
-        call.state.check_current()?;
+        call.server.check_current()?;
         call.naming
             .register(&call.context, &form.service, form.instance)
             .await?;

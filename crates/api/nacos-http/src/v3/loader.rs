@@ -1,7 +1,7 @@
 //! `/v3/admin/core/loader`: the gRPC connections of this node.
 
 use crate::result;
-use muster_http::call::Call;
+use crate::state::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_net::connections::ConnectionInfo;
@@ -28,14 +28,14 @@ fn connection(info: &ConnectionInfo) -> Value {
 
 /// Shows the registered connections by their ids.
 pub(crate) fn current(call: &Call<'_>) -> Result<Reply, Failure> {
-    let all = call.state.connections().map(|all| all.list()).unwrap_or_default();
+    let all = call.api.connections().map(|all| all.list()).unwrap_or_default();
     let by_id: Map<String, Value> = all.iter().map(|info| (info.name.clone(), connection(info))).collect();
     Ok(result::success(&by_id))
 }
 
 /// Counts the connections. A node knows only its own, so `completed` is false in a cluster of several members.
 pub(crate) fn counts(call: &Call<'_>) -> Result<Reply, Failure> {
-    let own = call.state.connections().map_or(0, |all| all.count());
+    let own = call.api.connections().map_or(0, |all| all.count());
     let view = call.naming.membership().view();
     let local = view.members.iter().find(|seen| seen.member.id == view.local);
     Ok(result::success(&json!({

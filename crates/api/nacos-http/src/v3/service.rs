@@ -1,12 +1,12 @@
 //! `/v3/admin/ns/service`, where it differs from v2.
 
 use crate::result;
+use crate::state::Call;
 use crate::v1::service::{pattern, subscribed};
 use crate::v2::parameters::{
     AGGREGATION, GROUP_PATTERN, IGNORE_EMPTY, NAME_PATTERN, PAGE, PAGE_SIZE_100, WITH_INSTANCES,
 };
 use crate::v2::service::existing;
-use muster_http::call::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_naming::ServiceFilter;
@@ -83,13 +83,13 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     let mut keys = call.naming.services(&call.context, &filter, 0, usize::MAX)?.services;
     keys.retain(|key| name.matches(key.name().as_str()) && group.matches(key.group().as_str()));
     if hide_empty {
-        let found = call.snapshots(&keys)?;
+        let found = call.naming.snapshots(&call.context, &keys)?;
         let used = found.iter().filter(|snapshot| !snapshot.instances.is_empty());
         keys = used.map(|snapshot| snapshot.key.clone()).collect();
     }
     let total = keys.len();
     crate::pages::check(call, total)?;
-    let shown = call.snapshots(page.of(keys.iter()))?;
+    let shown = call.naming.snapshots(&call.context, page.of(keys.iter()))?;
     let shown = shown.iter();
     if with_instances {
         let items = shown.map(|snapshot| v3::ServiceDetail::new(snapshot, true)).collect();

@@ -1,0 +1,131 @@
+//! What all requests share: the state of the server, and the stage of the node behind it.
+
+use crate::config::Config;
+use crate::document::Document;
+use crate::failure::Failure;
+use crate::listings::Listings;
+use muster_auth::Auth;
+use muster_naming::{Naming, Readiness};
+use muster_runtime::{Clock, Shutdown};
+use serde_json::Value;
+use std::ops::Deref;
+use std::sync::{Arc, LazyLock};
+use std::time::Instant;
+
+/// What stays the same as long as the server runs.
+pub struct ServerState {
+    pub config: Config,
+    pub clock: Clock,
+    /// When the node has started.
+    pub started: Instant,
+    pub listings: Listings,
+    /// Begins when the node is about to stop.
+    pub stopping: Shutdown,
+}
+
+impl ServerState {
+    pub(crate) fn new(config: Config, clock: Clock) -> Self {
+        Self {
+            listings: Listings::new(&config.source_share),
+            config,
+            started: clock.now(),
+            clock,
+            stopping: Shutdown::new(),
+        }
+    }
+
+    /// The readiness of a node that has started.
+    pub fn readiness_of(&self, naming: &Naming) -> Readiness {
+        self.unless_stopping(naming.readiness())
+    }
+
+    fn unless_stopping(&self, mut readiness: Readiness) -> Readiness {
+        if self.stopping.has_begun() {
+            readiness.ready = false;
+            readiness.reasons.insert(0, "the node is stopping".to_owned());
+        }
+        readiness
+    }
+
+    /// The scheme of the URLs of this node.
+    pub fn scheme(&self) -> &'static str {
+        if self.config.tls.is_some() { "https" } else { "http" }
+    }
+}
+
+/// What the checks of a request need of the node.
+pub enum Node {
+    /// It loads its state. The naming service, once it exists, knows what the node waits for.
+    Starting(Option<Naming>),
+    Serving {
+        naming: Naming,
+        auth: Auth,
+    },
+}
+
+/// Writes the OpenAPI document.
+pub(crate) type WriteDocument = Box<dyn FnOnce() -> Document + Send>;
+
+/// The server while the node starts, or while it serves. A request stays in the stage in which it has arrived.
+pub struct Stage {
+    server: Arc<ServerState>,
+    pub node: Node,
+    document: LazyLock<Document, WriteDocument>,
+}
+
+impl Deref for Stage {
+    type Target = ServerState;
+
+    fn deref(&self) -> &ServerState {
+        &self.server
+    }
+}
+
+impl Stage {
+    /// `describe` is called by the first request for the OpenAPI document.
+    pub(crate) fn new(server: Arc<ServerState>, node: Node, describe: impl FnOnce() -> Value + Send + 'static) -> Self {
+        Self {
+            server,
+            node,
+            document: LazyLock::new(Box::new(|| Document::new(&describe()))),
+        }
+    }
+
+    pub fn document(&self) -> &Document {
+        &self.document
+    }
+
+    /// The failure of a request that needs what the node has not loaded yet. It says what the node waits for.
+    pub(crate) fn starting(&self) -> Failure {
+        Failure::Unavailable {
+            status: "STARTING".to_owned(),
+            reasons: match &self.node {
+                Node::Starting(Some(naming)) => naming.readiness().reasons,
+                _ => Vec::new(),
+            },
+        }
+    }
+
+    /// Checks that no majority has gone on without this node.
+    ///
+    /// # Errors
+    /// [`Failure::Unavailable`].
+    pub fn check_current(&self) -> Result<(), Failure> {
+        match &self.node {
+            Node::Serving { naming, .. } if naming.is_behind() => Err(Failure::down(naming.readiness().reasons)),
+            _ => Ok(()),
+        }
+    }
+
+    pub fn readiness(&self) -> Readiness {
+        match &self.node {
+            Node::Serving { naming, .. } => self.readiness_of(naming),
+            Node::Starting(naming) => {
+                let mut readiness = naming.as_ref().map_or_else(Readiness::default, Naming::readiness);
+                readiness.ready = false;
+                readiness.reasons.insert(0, "the node is starting".to_owned());
+                self.unless_stopping(readiness)
+            }
+        }
+    }
+}
