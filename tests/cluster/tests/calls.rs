@@ -344,9 +344,7 @@ async fn idempotent_calls_are_answered_although_an_instance_hangs() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_instance_behind_a_cut_link_gets_no_more_calls() {
-    let Some((cluster, hosts)) = cluster_on_hosts(3).await else {
-        return;
-    };
+    let (cluster, hosts) = cluster_on_hosts(3).await;
     let (naming, _registration) = register_nodes(&cluster).await;
     let lost = cluster.address(3);
     // No call fails because it waits for the instance.

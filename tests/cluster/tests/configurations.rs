@@ -93,9 +93,7 @@ async fn is_reported(client: &GrpcClient, id: &str, md5: &str) -> bool {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_cut_off_leads_no_listener_back() {
-    let Some((cluster, hosts)) = cluster_on_hosts(3).await else {
-        return;
-    };
+    let (cluster, hosts) = cluster_on_hosts(3).await;
     let leader = cluster.leader(SOON).await.unwrap();
     let behind = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
     let (current, stale) = (cluster.grpc_address(leader), cluster.grpc_address(behind));

@@ -1,5 +1,4 @@
-//! Random faults, and many differences between nodes. Ten seconds later, all nodes list the same. Needs root and `ip netns`, and is
-//! skipped without them.
+//! Random faults, and many differences between nodes. Ten seconds later, all nodes list the same. Needs root and `ip netns`.
 
 use anyhow::{Context, ensure};
 use muster_cluster::{Holders, cluster_on_hosts};
@@ -126,9 +125,7 @@ async fn storm(cluster: &mut Cluster, hosts: &Hosts, seed: u64, steps: u32) -> a
 
 /// Runs the seeds on one cluster, with clients that send beats or hold connections all the time.
 async fn storms(seeds: &[u64], steps: u32) {
-    let Some((mut cluster, hosts)) = cluster_on_hosts(3).await else {
-        return;
-    };
+    let (mut cluster, hosts) = cluster_on_hosts(3).await;
     let specs = (1..=20).map(|n| Spec::ephemeral("living", "10.1.0.1", n));
     let every = Duration::from_secs(1);
     let publisher = Publisher::start(cluster.http(), &cluster.addresses(), specs.collect(), every).await;
@@ -198,9 +195,7 @@ async fn publish_many(cluster: &Cluster, node: u64, services: u16) -> anyhow::Re
 
 /// Publishes `services` lists on each side of a cut, and repairs it. Then restarts a node, which must load all lists.
 async fn many_differences(services: u16) -> anyhow::Result<()> {
-    let Some((mut cluster, hosts)) = cluster_on_hosts(3).await else {
-        return Ok(());
-    };
+    let (mut cluster, hosts) = cluster_on_hosts(3).await;
     cluster.leader(SOON).await?;
     hosts.isolate(1)?;
     let begun = Instant::now();

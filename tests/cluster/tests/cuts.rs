@@ -1,4 +1,4 @@
-//! Links between hosts that are cut and repaired. Needs root and `ip netns`, and is skipped without them.
+//! Links between hosts that are cut and repaired. Needs root and `ip netns`.
 
 use anyhow::ensure;
 use muster_cluster::cluster_on_hosts;
@@ -151,9 +151,7 @@ async fn cut_off(cluster: &Cluster, hosts: &Hosts, minority: u64) -> anyhow::Res
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_cut_off_refuses_persistent_writes_and_serves_ephemeral_ones() {
-    let Some((cluster, hosts)) = cluster_on_hosts(3).await else {
-        return;
-    };
+    let (cluster, hosts) = cluster_on_hosts(3).await;
     let leader = cluster.leader(SOON).await.unwrap();
     let follower = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
     cut_off(&cluster, &hosts, follower).await.unwrap();
@@ -161,18 +159,14 @@ async fn a_follower_cut_off_refuses_persistent_writes_and_serves_ephemeral_ones(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_cut_off_refuses_persistent_writes_and_serves_ephemeral_ones() {
-    let Some((cluster, hosts)) = cluster_on_hosts(3).await else {
-        return;
-    };
+    let (cluster, hosts) = cluster_on_hosts(3).await;
     let leader = cluster.leader(SOON).await.unwrap();
     cut_off(&cluster, &hosts, leader).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_change_on_one_host_is_pushed_from_another() {
-    let Some((cluster, hosts)) = cluster_on_hosts(3).await else {
-        return;
-    };
+    let (cluster, hosts) = cluster_on_hosts(3).await;
     let bridge = hosts.test_address();
     let subscriber = Subscriber::bind(bridge.into()).await.unwrap();
     let ip = subscriber.ip.to_string();

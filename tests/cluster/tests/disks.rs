@@ -1,5 +1,4 @@
-//! Disks that fill up, and files with flipped bits. The tests with full disks mount small file systems in memory. They need root,
-//! and are skipped without it.
+//! Disks that fill up, and files with flipped bits. The tests with full disks mount small file systems in memory. They need root.
 //!
 //! A node with an almost full disk refuses persistent writes and keeps running. If it lacks a write, it says so. A node with a damaged file names it in its log,
 //! and continues without it. A damaged log is restored from the other nodes. No list lacks an acknowledged
@@ -9,7 +8,6 @@ use anyhow::ensure;
 use muster_cluster::{nothing_lost, paths_below, written};
 use muster_testkit::{
     Cluster, Listed, SmallDisk, Spec, Writer, always, cluster, cluster_prepared, eventually, log_lines,
-    small_disks_missing,
 };
 use std::collections::BTreeSet;
 use std::fs;
@@ -38,10 +36,6 @@ async fn serves_ephemeral_instances(cluster: &Cluster, node: u64) -> anyhow::Res
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_whose_disk_is_almost_full_says_so_and_the_others_take_the_writes() {
-    if let Some(why) = small_disks_missing() {
-        eprintln!("skipped, small disks cannot be mounted: {why}");
-        return;
-    }
     let mut cluster = cluster(3).await.unwrap();
     let node = cluster.leader(SOON).await.unwrap();
     let disk = SmallDisk::under(&mut cluster, node, DISK_MEBIBYTES).await.unwrap();
@@ -70,10 +64,6 @@ async fn a_node_whose_disk_is_almost_full_says_so_and_the_others_take_the_writes
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn when_all_disks_are_almost_full_only_persistent_writes_are_refused_and_nothing_is_lost() {
-    if let Some(why) = small_disks_missing() {
-        eprintln!("skipped, small disks cannot be mounted: {why}");
-        return;
-    }
     let mut cluster = cluster(3).await.unwrap();
     let mut disks = Vec::new();
     for node in cluster.ids() {

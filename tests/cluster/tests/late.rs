@@ -126,9 +126,7 @@ async fn beats_at_one_cut_off(cluster: &Cluster, hosts: &Hosts) -> anyhow::Resul
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_beat_at_a_node_that_is_cut_off_from_the_deregistration_brings_nothing_back() {
-    let Some((cluster, hosts)) = cluster_on_hosts(3).await else {
-        return;
-    };
+    let (cluster, hosts) = cluster_on_hosts(3).await;
     let ids = cluster.ids();
     let mut rounds = 1;
     while !beats_at_one_cut_off(&cluster, &hosts).await.unwrap() {

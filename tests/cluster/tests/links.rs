@@ -1,5 +1,4 @@
-//! Clusters of three and five nodes in which one link is cut, in one direction or in both. Needs root and `ip netns`, and is
-//! skipped without them.
+//! Clusters of three and five nodes in which one link is cut, in one direction or in both. Needs root and `ip netns`.
 //!
 //! Each node has a client for each kind of instance, which writes all the time. If its node refuses a write, the client sends it to
 //! one other node, which must accept it. Living instances are never missing or unhealthy, whichever node receives their beats,
@@ -147,9 +146,7 @@ async fn one_cut(cluster: &Cluster, hosts: &Hosts, number: u8, cut: Cut, cut_for
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_write_fails_twice_and_nobody_is_marked_with_one_link_of_three_cut() {
-    let Some((cluster, hosts)) = cluster_on_hosts(3).await else {
-        return;
-    };
+    let (cluster, hosts) = cluster_on_hosts(3).await;
     let leader = cluster.leader(SOON).await.unwrap() as u8;
     let (one, other) = (leader % 3 + 1, (leader + 1) % 3 + 1);
     let cuts = [Cut::Way(one, leader), Cut::Both(one, other)];
@@ -158,9 +155,7 @@ async fn no_write_fails_twice_and_nobody_is_marked_with_one_link_of_three_cut() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_write_fails_twice_and_nobody_is_marked_with_one_link_of_five_cut() {
-    let Some((cluster, hosts)) = cluster_on_hosts(5).await else {
-        return;
-    };
+    let (cluster, hosts) = cluster_on_hosts(5).await;
     let leader = cluster.leader(SOON).await.unwrap() as u8;
     play(&cluster, &hosts, &[Cut::Way(leader, leader % 5 + 1)], CUT_FOR)
         .await
@@ -171,9 +166,7 @@ async fn no_write_fails_twice_and_nobody_is_marked_with_one_link_of_five_cut() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "takes two minutes"]
 async fn no_write_fails_twice_with_any_link_of_three_cut_either_way() {
-    let Some((cluster, hosts)) = cluster_on_hosts(3).await else {
-        return;
-    };
+    let (cluster, hosts) = cluster_on_hosts(3).await;
     play(&cluster, &hosts, &all_cuts(3), LONGER).await.unwrap();
 }
 
@@ -181,9 +174,7 @@ async fn no_write_fails_twice_with_any_link_of_three_cut_either_way() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "takes five minutes"]
 async fn no_write_fails_twice_with_any_link_of_five_cut_either_way() {
-    let Some((cluster, hosts)) = cluster_on_hosts(5).await else {
-        return;
-    };
+    let (cluster, hosts) = cluster_on_hosts(5).await;
     play(&cluster, &hosts, &all_cuts(5), LONGER).await.unwrap();
 }
 
@@ -191,9 +182,7 @@ async fn no_write_fails_twice_with_any_link_of_five_cut_either_way() {
 /// it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_acknowledges_nothing_from_the_moment_it_is_cut_off() {
-    let Some((cluster, hosts)) = cluster_on_hosts(3).await else {
-        return;
-    };
+    let (cluster, hosts) = cluster_on_hosts(3).await;
     let before = Spec::persistent("p", "10.2.0.1", 1);
     let mut rounds = 1;
     let (old, cut) = loop {
@@ -330,9 +319,7 @@ async fn a_node_that_finds_no_leader_opens_with_what_is_on_its_disk_and_says_so(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_starts_cut_off_from_a_working_leader_never_serves_its_old_lists() {
-    let Some((mut cluster, hosts)) = cluster_on_hosts(3).await else {
-        return;
-    };
+    let (mut cluster, hosts) = cluster_on_hosts(3).await;
     let (leader, late) = one_misses_writes(&mut cluster).await.unwrap();
     hosts.cut(late as u8, leader as u8).unwrap();
     cluster.start(late).unwrap();

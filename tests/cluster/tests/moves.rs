@@ -7,7 +7,7 @@ use muster_cluster::GONE_WITHIN;
 use muster_sdk::Instance;
 use muster_testkit::{
     Cluster, GrpcClient, Heard, SDK_OFFSET, Signal, SmallDisk, Spec, always, cluster, cluster_prepared, eventually,
-    free_port, small_disks_missing,
+    free_port,
 };
 use std::time::Duration;
 use tokio::io::copy_bidirectional;
@@ -98,10 +98,6 @@ async fn the_sdk_moves_although_it_knows_only_a_load_balancer() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_behind_keeps_the_instances_of_clients_that_cannot_move_and_serves_them_when_it_is_back() {
-    if let Some(why) = small_disks_missing() {
-        eprintln!("skipped, small disks cannot be mounted: {why}");
-        return;
-    }
     let mut cluster = cluster(3).await.unwrap();
     let disk = SmallDisk::under(&mut cluster, 1, 64).await.unwrap();
     cluster.voters(SOON).await.unwrap();

@@ -1,5 +1,4 @@
-//! Nodes that are slow, far or half cut off, while a healthy majority exists (G16). Needs root, `ip netns` and `nft`, and is skipped
-//! without root.
+//! Nodes that are slow, far or half cut off, while a healthy majority exists (G16). Needs root, `ip netns` and `nft`.
 //!
 //! Every test checks that writes succeed at each ready node, that some node is always ready, that no ephemeral instance is lost, that
 //! `muster doctor` names the node and the cause, and that all is well after the repair. This runs every fault at every place:
@@ -13,7 +12,7 @@ use futures_util::future::join_all;
 use muster_power::{Disk, Faults};
 use muster_testkit::{
     Answer, BadLink, Closed, ClosedPort, Cluster, Hosts, Http, LinkFault, PEER_OFFSET, Publisher, SmallDisk, Spec,
-    Starved, V1, cluster_prepared_at, eventually, login, muster, namespaces_missing, small_disks_missing,
+    Starved, V1, cluster_prepared_at, eventually, login, muster,
 };
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -107,12 +106,8 @@ struct Rig {
 }
 
 impl Rig {
-    /// Returns a cluster that is prepared for a fault, or `None` if this machine cannot have one.
-    async fn new(fault: Fault, at: At, flags: &[&str]) -> anyhow::Result<Option<Self>> {
-        if let Some(why) = namespaces_missing().or_else(small_disks_missing) {
-            eprintln!("skipped, network namespaces or small disks are not available: {why}");
-            return Ok(None);
-        }
+    /// Returns a cluster that is prepared for a fault.
+    async fn new(fault: Fault, at: At, flags: &[&str]) -> anyhow::Result<Self> {
         let (hosts, mut slow_disk, mut small_disk) = (Hosts::new(3)?, None, None);
         let mut cluster = cluster_prepared_at(hosts.places(), flags, |node| {
             node.place.port = PORT;
@@ -130,7 +125,7 @@ impl Rig {
         cluster.converged(SOON).await?;
         let mut observer = JoinSet::new();
         observer.spawn(observe(cluster.addresses(), beating.published().collect()));
-        Ok(Some(Self {
+        Ok(Self {
             faults: Vec::new(),
             observer,
             _beating: beating,
@@ -143,7 +138,7 @@ impl Rig {
             at,
             changed: Instant::now(),
             writes: AtomicU16::new(1),
-        }))
+        })
     }
 
     fn address(&self, node: u8) -> String {
@@ -400,9 +395,8 @@ async fn observe(addresses: Vec<String>, beating: BTreeSet<String>) -> anyhow::R
 
 /// Runs a scenario on a new cluster, and prints the logs if it fails.
 async fn run(fault: Fault, at: At, flags: &[&str], scenario: impl AsyncFnOnce(&mut Rig) -> anyhow::Result<()>) {
-    if let Some(mut rig) = Rig::new(fault, at, flags).await.unwrap() {
-        scenario(&mut rig).await.unwrap();
-    }
+    let mut rig = Rig::new(fault, at, flags).await.unwrap();
+    scenario(&mut rig).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

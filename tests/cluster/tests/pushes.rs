@@ -4,7 +4,6 @@ use anyhow::{Context, ensure};
 use muster_cluster::metric;
 use muster_testkit::{
     Cluster, GrpcClient, Hosts, Http, Listed, Push, Spec, Subscriber, cluster, cluster_at, eventually,
-    namespaces_missing,
 };
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -52,10 +51,6 @@ async fn register(cluster: &Cluster, node: u64, spec: &Spec) -> anyhow::Result<(
 /// The subscriber is on its own host, whose kernel silently drops all UDP packets.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_subscriber_whose_datagrams_are_dropped_learns_a_change_within_three_seconds_and_slows_nobody() {
-    if let Some(why) = namespaces_missing() {
-        eprintln!("skipped, network namespaces are not available: {why}");
-        return;
-    }
     let hosts = Hosts::new(4).unwrap();
     let cluster = cluster_at(hosts.places().into_iter().take(3).collect(), &[])
         .await
@@ -489,10 +484,6 @@ const WRITES: usize = 80;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn with_skewed_clocks_and_a_network_that_reorders_and_doubles_a_java_client_ends_with_the_last_write() {
-    if faketime().is_none() {
-        eprintln!("skipped, libfaketime is not installed");
-        return;
-    }
     let cluster = skewed_cluster().await.unwrap();
     // One subscriber for each node, without network faults. The lists from one node must never go back.
     let mut steady = JoinSet::new();

@@ -86,9 +86,7 @@ async fn told(caller: &mut GrpcClient, healthy: &[u16]) {
 /// does not answer.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn callers_avoid_a_machine_that_is_gone_before_a_program_that_does_not_answer_until_both_are_back() {
-    let Some((cluster, hosts)) = cluster_on_hosts(3).await else {
-        return;
-    };
+    let (cluster, hosts) = cluster_on_hosts(3).await;
     let machine = hosts.add_client_machine().unwrap();
     let server = cluster.grpc_address(1);
     let mute = GrpcClient::connect(&server).await.unwrap();

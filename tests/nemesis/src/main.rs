@@ -139,8 +139,7 @@ fn repeat(plan: &Plan) -> String {
 async fn play(plan: &Plan, folder: &Path) -> anyhow::Result<bool> {
     say(&format!("==> {}", repeat(plan)));
     if let Some(why) = plan.impossible() {
-        say(&format!("    NOT RUN: {why}"));
-        return Ok(true);
+        bail!(why);
     }
     let begun = Instant::now();
     let ended = run(plan, folder).await?;

@@ -8,7 +8,7 @@ use crate::recorder::Recorder;
 use crate::workload::{Phase, Stage, Workload};
 use anyhow::Context;
 use muster_history::{Event, History, Report, Verdict};
-use muster_testkit::{Cluster, Hosts, SmallDisk, cluster, cluster_at, namespaces_missing, small_disks_missing};
+use muster_testkit::{Cluster, Hosts, SmallDisk, cluster, cluster_at};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
@@ -53,7 +53,7 @@ impl Plan {
         self.nemeses.iter().map(|nemesis| nemesis.name().to_owned()).collect()
     }
 
-    /// Returns the reason if this machine does not support the plan.
+    /// Returns the reason if the faults of the plan cannot be combined.
     pub(crate) fn impossible(&self) -> Option<String> {
         let has = |nemesis| self.nemeses.contains(&nemesis);
         if has(Nemesis::Cut) && has(Nemesis::Membership) {
@@ -61,16 +61,6 @@ impl Plan {
         }
         if has(Nemesis::Membership) && has(Nemesis::Disk) {
             return Some("new members have no separate disk that could be filled".to_owned());
-        }
-        if has(Nemesis::Cut)
-            && let Some(why) = namespaces_missing()
-        {
-            return Some(format!("network namespaces are not available: {why}"));
-        }
-        if has(Nemesis::Disk)
-            && let Some(why) = small_disks_missing()
-        {
-            return Some(format!("mounting is not possible: {why}"));
         }
         None
     }

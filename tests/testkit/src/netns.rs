@@ -20,14 +20,6 @@ const PORT: u16 = 8848;
 /// The number of the machine on which the clients run.
 const CLIENTS: u8 = 100;
 
-/// Returns why this machine cannot make network namespaces, or `None` if it can.
-pub fn namespaces_missing() -> Option<String> {
-    let probe = format!("mu{}p", std::process::id());
-    let tried = ip(&["netns", "add", &probe]).and_then(|()| ip(&["netns", "exec", &probe, "true"]));
-    let removed = ip(&["netns", "del", &probe]);
-    tried.and(removed).err().map(|error| format!("{error:#}"))
-}
-
 /// The network namespaces of one test. They are removed when this value is dropped.
 #[derive(Debug)]
 pub struct Hosts {
@@ -41,7 +33,7 @@ impl Hosts {
     /// Creates `count` hosts.
     ///
     /// # Errors
-    /// Fails without root, `ip` or kernel support. Call [`namespaces_missing`] first.
+    /// Fails without root, `ip` or kernel support.
     pub fn new(count: u8) -> anyhow::Result<Self> {
         static NEXT: AtomicU8 = AtomicU8::new(0);
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
@@ -51,7 +43,7 @@ impl Hosts {
             subnet: ((200 + process % 50) as u8, (process / 50 % 200) as u8 + number % 50),
             count,
         };
-        hosts.build()?;
+        hosts.build().context("network namespaces need Linux, root and `ip`")?;
         Ok(hosts)
     }
 
@@ -238,11 +230,8 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs root and `ip`"]
     fn a_cut_link_carries_nothing_until_it_is_healed() {
-        if let Some(why) = namespaces_missing() {
-            eprintln!("not run, there are no network namespaces here: {why}");
-            return;
-        }
         let hosts = Hosts::new(2).unwrap();
         // A busy machine can need longer than one attempt.
         let is_open = || (0..20).any(|_| can_reach(&hosts, 1, 2));

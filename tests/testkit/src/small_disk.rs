@@ -7,15 +7,6 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Returns why this machine cannot mount small disks, or `None` if it can.
-pub fn small_disks_missing() -> Option<String> {
-    let tried = tempfile::tempdir().context("a new folder").and_then(|folder| {
-        mount(folder.path(), 1)?;
-        run(Command::new("umount").arg(folder.path()))
-    });
-    tried.err().map(|error| format!("{error:#}"))
-}
-
 /// A file system in memory that is mounted at the data folder of a node. It is unmounted when this value is dropped.
 #[derive(Debug)]
 pub struct SmallDisk(PathBuf);
@@ -24,14 +15,14 @@ impl SmallDisk {
     /// Stops a node, moves its files to a small disk, and starts it again.
     ///
     /// # Errors
-    /// Fails without root, or if the node does not become ready again. Call [`small_disks_missing`] first.
+    /// Fails without root, or if the node does not become ready again.
     pub async fn under(cluster: &mut Cluster, node: u64, mebibytes: u32) -> anyhow::Result<Self> {
         cluster.stop(node).await?;
         let folder = cluster.node(node).data_dir.clone();
         let aside = folder.with_extension("aside");
         fs::rename(&folder, &aside)?;
         fs::create_dir(&folder)?;
-        mount(&folder, mebibytes)?;
+        mount(&folder, mebibytes).context("a small disk needs root")?;
         let disk = Self(folder);
         run(Command::new("cp").arg("-a").arg(aside.join(".")).arg(&disk.0))?;
         cluster.restart(node).await?;

@@ -6,9 +6,7 @@ use crate::load::{Kind, Load};
 use crate::program::Program;
 use anyhow::ensure;
 use muster_sdk::{Instance, Naming};
-use muster_testkit::{
-    Cluster, Hosts, Publisher, Spec, Subscriber, cluster_prepared_at, eventually, namespaces_missing,
-};
+use muster_testkit::{Cluster, Hosts, Publisher, Spec, Subscriber, cluster_prepared_at, eventually};
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
@@ -26,19 +24,14 @@ const PUBLISH: &str = "POST /nacos/v1/cs/configs?dataId=early&group=G&content=x"
 pub async fn run(old: &Program) -> anyhow::Result<()> {
     let new = Program::current()?;
     if !old.has_records() {
-        match namespaces_missing() {
-            Some(why) => println!("skipped: nodes on three machines, because there are no network namespaces: {why}"),
-            None => {
-                let hosts = Hosts::new(3)?;
-                let install = |node: &mut _| {
-                    old.install(node, &[]);
-                    Ok(())
-                };
-                let mut cluster = cluster_prepared_at(hosts.places(), &[], install).await?;
-                let ended = follow_the_advice(&mut cluster, &new).await;
-                keep_if_failed(cluster, ended)?;
-            }
-        }
+        let hosts = Hosts::new(3)?;
+        let install = |node: &mut _| {
+            old.install(node, &[]);
+            Ok(())
+        };
+        let mut cluster = cluster_prepared_at(hosts.places(), &[], install).await?;
+        let ended = follow_the_advice(&mut cluster, &new).await;
+        keep_if_failed(cluster, ended)?;
     }
     let mut cluster = old.cluster(3, FLAGS).await?;
     let ended = upgrade_and_roll_back(&mut cluster, old, &new).await;

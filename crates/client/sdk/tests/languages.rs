@@ -1,6 +1,6 @@
 //! A typed client calls the same service written in Rust, JavaScript and Python.
 //!
-//! The programs in `languages/` need only what comes with Node.js and Python. Where those are not installed, their test says so.
+//! The programs in `languages/` need only what comes with Node.js and Python. Their tests run with `--include-ignored`.
 
 use http::{Method, Request, Response, StatusCode};
 use hyper::body::Incoming;
@@ -12,7 +12,7 @@ use muster_sdk::service_client;
 use percent_encoding::percent_decode_str;
 use serde::{Deserialize, Serialize};
 use std::convert::Infallible;
-use std::io::{BufRead, BufReader, ErrorKind};
+use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
@@ -119,17 +119,17 @@ fn values(form: &[u8], name: &str) -> Vec<String> {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn a_service_in_javascript_understands_the_calls() {
-    if let Some(service) = start("node", "server.mjs") {
-        call(&service.url).await;
-    }
+    let service = start("node", "server.mjs");
+    call(&service.url).await;
 }
 
 #[tokio::test]
+#[ignore = "needs Python"]
 async fn a_service_in_python_understands_the_calls() {
-    if let Some(service) = start("python3", "server.py") {
-        call(&service.url).await;
-    }
+    let service = start("python3", "server.py");
+    call(&service.url).await;
 }
 
 /// A running program. Dropping this value ends it.
@@ -146,21 +146,16 @@ impl Drop for Service {
     }
 }
 
-/// Starts a program in `languages/`, which prints its port. Returns `None` if the language is not installed.
-fn start(language: &str, file: &str) -> Option<Service> {
+/// Starts a program in `languages/`, which prints its port.
+fn start(language: &str, file: &str) -> Service {
     let path = format!("{}/tests/languages/{file}", env!("CARGO_MANIFEST_DIR"));
-    let mut process = match Command::new(language).arg(path).stdout(Stdio::piped()).spawn() {
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            eprintln!("skipped: {language} is not installed");
-            return None;
-        }
-        started => started.unwrap(),
-    };
+    let started = Command::new(language).arg(path).stdout(Stdio::piped()).spawn();
+    let mut process = started.unwrap_or_else(|error| panic!("cannot start {language}: {error}"));
     let mut port = String::new();
     let output = process.stdout.take().unwrap();
     BufReader::new(output).read_line(&mut port).unwrap();
-    Some(Service {
+    Service {
         process,
         url: format!("http://127.0.0.1:{}", port.trim()),
-    })
+    }
 }
