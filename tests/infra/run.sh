@@ -22,5 +22,5 @@ if [[ $* == *test_one_port* || $* == *test_moves* ]]; then
 fi
 root=$PWD/.cache/root/usr
 LD_LIBRARY_PATH=$(echo "$root"/lib/*-linux-*)
-export MUSTER LD_LIBRARY_PATH PATH=$root/bin:$root/sbin:$PATH:/usr/sbin
+export MUSTER PYTHONPATH=$PWD/../testkit LD_LIBRARY_PATH PATH=$root/bin:$root/sbin:$PATH:/usr/sbin
 exec python3 -B -m unittest --verbose "$@"

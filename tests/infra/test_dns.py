@@ -2,7 +2,8 @@
 
 import subprocess
 
-from rig import Rig, get
+from rig import Rig
+from testkit import call
 
 IPS = ["127.0.0.2", "127.0.0.3"]
 
@@ -104,7 +105,7 @@ class Dns(Rig):
         self.start("nginx", "nginx", "-e", "stderr", "-c", self.write("nginx.conf", nginx))
 
         def reached() -> list[set[str]]:
-            return [{get(f"http://127.0.0.1:{port}/") for _ in range(20)} for port in (self.haproxy, self.nginx)]
+            return [{call(f"127.0.0.1:{port}", "/") for _ in range(20)} for port in (self.haproxy, self.nginx)]
 
         self.until([set(IPS)] * 2, reached)
         self.website("127.0.0.4", self.web, "127.0.0.4")

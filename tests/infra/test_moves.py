@@ -4,7 +4,8 @@ import json
 import subprocess
 import time
 
-from rig import JAVA, Rig, get
+from rig import JAVA, Rig
+from testkit import call
 
 CLIENTS = 24
 # A client registers again up to 3 s after it has connected. One that switches twice needs 2 s more for the second connection.
@@ -12,7 +13,7 @@ SETTLE_SECONDS = 6
 
 
 def listed(address: str) -> int:
-    return len(json.loads(get(f"http://{address}/nacos/v1/ns/instance/list?serviceName=crowd&healthyOnly=true"))["hosts"])
+    return len(json.loads(call(address, "/nacos/v1/ns/instance/list?serviceName=crowd&healthyOnly=true"))["hosts"])
 
 
 class Moves(Rig):

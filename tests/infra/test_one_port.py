@@ -6,7 +6,8 @@ Each client registers an instance of the service `shared`, and prints the ports 
 import re
 import subprocess
 
-from rig import HERE, INSTALLED, JAVA, Rig, get
+from rig import HERE, INSTALLED, JAVA, Rig
+from testkit import call
 
 CLIENTS = {"java": 1, "go": 2, "python": 3}
 
@@ -32,7 +33,7 @@ class OnePort(Rig):
         addresses = self.addresses()
         nodes = [self.member(index) for index in range(3)]
         proxy = self.proxy()
-        self.until(addresses, lambda: get(f"http://127.0.0.1:{proxy}/nacos/serverlist").split())
+        self.until(addresses, lambda: call(f"127.0.0.1:{proxy}", "/nacos/serverlist").split())
         self.clients(proxy)
         ports = set(CLIENTS.values())
         self.all_have(ports)

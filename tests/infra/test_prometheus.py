@@ -2,7 +2,8 @@
 
 import json
 
-from rig import PASSWORD, Rig, get
+from rig import PASSWORD, Rig
+from testkit import call
 
 
 class Prometheus(Rig):
@@ -35,7 +36,7 @@ class Prometheus(Rig):
         self.start("prometheus", "prometheus", *flags)
 
         def targets() -> list[list[str]]:
-            active = json.loads(get(f"http://127.0.0.1:{prometheus}/api/v1/targets"))["data"]["activeTargets"]
+            active = json.loads(call(f"127.0.0.1:{prometheus}", "/api/v1/targets"))["data"]["activeTargets"]
             names = ["service", "namespace", "healthy", "_1st", "app_kubernetes_io_name"]
             return [[target["scrapeUrl"], target["health"], *map(target["labels"].get, names)] for target in active]
 

@@ -34,5 +34,6 @@ for system in "$@"; do
   esac
   rm -rf "${folder:?}/$system"
   deploy/cross.sh dev "$folder/$system" "$system"
-  SYSTEM=$system ARCHIVE=$(echo "$folder/$system"/muster-*) WINEPREFIX=$folder/wine python3 -B tests/systems/test_system.py --verbose
+  SYSTEM=$system ARCHIVE=$(echo "$folder/$system"/muster-*) WINEPREFIX=$folder/wine PYTHONPATH=$PWD/tests/testkit \
+    python3 -B tests/systems/test_system.py --verbose
 done

@@ -1,23 +1,20 @@
 """Uses the program in the archive of another system. run.sh sets SYSTEM, ARCHIVE and WINEPREFIX. Everything runs on loopback."""
 
-import contextlib
 import json
 import os
 import re
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
-import time
 import unittest
-import urllib.request
 from pathlib import Path
+
+from testkit import WAIT_SECONDS, Case, call, kill, node_arguments
 
 ROOT = Path(__file__).resolve().parents[2]
 IS_WINDOWS = os.environ["SYSTEM"] == "windows"
 # An emulated program without optimization is slow.
-WAIT_SECONDS = 120
 PATIENT = ["--set=raft.heartbeat_ms=250", "--set=raft.election_min_ms=1250", "--set=raft.election_max_ms=2500"]
 PROGRAM = []
 
@@ -38,32 +35,14 @@ def setUpModule():
         PROGRAM.extend(["qemu-aarch64", "-L", "/usr/aarch64-linux-gnu", *folder.glob("*/muster")])
 
 
-def call(address, path, method="GET"):
-    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with direct.open(urllib.request.Request(f"http://{address}{path}", method=method), timeout=30) as answer:
-        return answer.read().decode()
-
-
-class System(unittest.TestCase):
+class System(Case):
     def setUp(self):
-        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        offsets = [str(node + offset) for node in (0, 10, 20) for offset in (0, 1000, 1001)]
-        self.port = int(subprocess.check_output([sys.executable, ROOT / "tests/compat/free_ports.py", *offsets]))
+        super().setUp()
         self.addresses = [f"127.0.0.1:{self.port + offset}" for offset in (0, 10, 20)]
-        self.environment = os.environ | {"HOME": str(self.folder), "MUSTER_SERVER": self.addresses[0]}
+        self.environment = os.environ | {"HOME": str(self.folder), "MUSTER_SERVER": self.address}
 
-    def start(self, name, *words, before=()):
-        """Starts the program. Its output is in the file `NAME.log`."""
-        with (self.folder / f"{name}.log").open("a") as log:
-            options = {"stdin": subprocess.PIPE, "stdout": log, "stderr": log, "cwd": self.folder, "env": self.environment}
-            process = self.enterContext(subprocess.Popen([*before, *PROGRAM, *words], start_new_session=True, **options))
-        self.addCleanup(self.kill, process)
-        return process
-
-    def kill(self, process):
-        if process.poll() is None:
-            os.killpg(process.pid, signal.SIGKILL)
-            process.wait()
+    def start_muster(self, name, *words, before=()):
+        return self.start(name, *before, *PROGRAM, *words, start_new_session=True)
 
     def run_command(self, *words, text=""):
         options = {"cwd": self.folder, "env": self.environment, "timeout": WAIT_SECONDS, "encoding": "utf-8"}
@@ -74,36 +53,19 @@ class System(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr + self.logs())
         return done.stdout
 
-    def logs(self):
-        logs = sorted([*self.folder.glob("*.log"), *self.folder.glob("data/dev/*.log")])
-        return "".join(f"\n{log.name}:\n{log.read_text(errors='replace')[-3000:]}" for log in logs)
-
-    def until(self, ask):
-        end = time.monotonic() + WAIT_SECONDS
-        while time.monotonic() < end:
-            with contextlib.suppress(OSError):
-                if ask():
-                    return
-            time.sleep(0.2)
-        self.fail(self.logs())
-
-    def ready(self, addresses):
-        self.until(lambda: all(call(address, "/health/ready") for address in addresses))
-
     def node(self, *flags, before=()):
-        node = self.start("node", "server", "--listen", self.addresses[0], "--data-dir", "my dätä", *flags, before=before)
-        self.ready(self.addresses[:1])
+        node = self.start_muster("node", *node_arguments(self.address, "my dätä"), *flags, before=before)
+        self.ready()
         return node
 
     def cluster(self, *flags):
         (self.folder / "key").write_text(self.muster("key", "new"))
-        members = ",".join(f"{number}@{address}" for number, address in enumerate(self.addresses, 1))
-        flags = ["--members", members, "--cluster-key", "key", *PATIENT, *flags]
+        flags = ["--cluster-key", "key", *PATIENT, *flags]
         nodes = [
-            self.start(f"node-{number}", "server", f"--id={number}", f"--listen={address}", f"--data-dir=data/{number}", *flags)
+            self.start_muster(f"node-{number}", *node_arguments(address, f"data/{number}", members=self.addresses), *flags)
             for number, address in enumerate(self.addresses, 1)
         ]
-        self.ready(self.addresses)
+        self.ready(*self.addresses)
         return nodes
 
     def use_real_clients(self):
@@ -114,8 +76,8 @@ class System(unittest.TestCase):
 
     @unittest.skipUnless(IS_WINDOWS, "a program in qemu cannot start another ARM program, unless the kernel is set up for that")
     def test_real_clients_work_with_muster_dev_and_ctrl_c_stops_its_nodes(self):
-        dev = self.start("dev", "dev", f"--base-port={self.port}")
-        self.until(lambda: "all nodes are ready" in (self.folder / "dev.log").read_text())
+        dev = self.start_muster("dev", "dev", f"--base-port={self.port}")
+        self.until(True, lambda: "all nodes are ready" in (self.folder / "dev.log").read_text())
         self.use_real_clients()
         dev.send_signal(signal.SIGINT)
         self.assertEqual(dev.wait(WAIT_SECONDS), 0, self.logs())
@@ -132,17 +94,17 @@ class System(unittest.TestCase):
         flags = ["--set=raft.snapshot_every_entries=100", "--set=persistent.checkpoint_every_ms=200"]
         service = "serviceName=db&ephemeral=false&ip=127.0.0.1"
         nodes, ports = self.cluster(*flags), range(1, 351)
-        self.until(lambda: call(self.addresses[0], "/nacos/v1/ns/operator/switches?entry=check&value=false", "PUT"))
+        self.until("ok", lambda: call(self.address, "/nacos/v1/ns/operator/switches?entry=check&value=false", "PUT"))
         for port in ports:
             call(self.addresses[port % 3], f"/nacos/v1/ns/instance?{service}&port={port}", "POST")
-        self.until(lambda: list(self.folder.glob("data/1/raft/snapshots/*")))
+        self.until(True, lambda: any(self.folder.glob("data/1/raft/snapshots/*")))
         for node in nodes:
-            self.kill(node)
+            kill(node)
         self.assertEqual(self.muster("doctor", "--data-dir", "data/1").count("damaged"), 0)
         self.cluster(*flags)
         for address in self.addresses:
             path = "/nacos/v1/ns/instance/list?serviceName=db&consistency=strong"
-            self.until(lambda address=address, path=path: call(address, path))
+            self.until(True, lambda address=address, path=path: bool(call(address, path)))
             self.assertEqual(sorted(host["port"] for host in json.loads(call(address, path))["hosts"]), list(ports))
         for log in self.folder.glob("*.log"):
             self.assertNotRegex(log.read_text(), "damaged|panicked")
@@ -156,8 +118,8 @@ class System(unittest.TestCase):
 
         before = syncs("raft/log/[^>]+")
         for number in range(10):
-            call(self.addresses[0], f"/nacos/v1/cs/configs?group=g&dataId=d&content={number}", "POST")
-        self.until(lambda: syncs("raft/log/[^>]+") >= before + 10)
+            call(self.address, f"/nacos/v1/cs/configs?group=g&dataId=d&content={number}", "POST")
+        self.until(True, lambda: syncs("raft/log/[^>]+") >= before + 10)
         self.assertGreater(syncs("raft/log"), 0)
 
     @unittest.skipUnless(IS_WINDOWS, "Linux has files with such names")
@@ -165,7 +127,7 @@ class System(unittest.TestCase):
         self.node()
         for namespace, names, reason in [("a", ["x:y"], "cannot be the path"), ("b", ["x", "X"], "is the same file")]:
             for name in names:
-                call(self.addresses[0], f"/nacos/v1/cs/configs?tenant={namespace}&group=g&dataId={name}&content=1", "POST")
+                call(self.address, f"/nacos/v1/cs/configs?tenant={namespace}&group=g&dataId={name}&content=1", "POST")
             self.assertIn(reason, self.run_command("config", "export", "folder", "--namespace", namespace).stderr)
             self.assertFalse((self.folder / "folder").exists())
 
@@ -173,9 +135,9 @@ class System(unittest.TestCase):
         self.node()
         same_folder = self.run_command("server", "--listen", self.addresses[1], "--data-dir", "my dätä")
         self.assertIn("another process uses this folder", same_folder.stderr)
-        same_port = self.run_command("server", "--listen", self.addresses[0], "--data-dir", "other")
+        same_port = self.run_command("server", "--listen", self.address, "--data-dir", "other")
         self.assertEqual(same_port.returncode, 1)
-        self.assertIn(self.addresses[0], same_port.stderr)
+        self.assertIn(self.address, same_port.stderr)
 
     def test_an_operator_logs_in_edits_a_configuration_and_saves_a_backup(self):
         node = self.node("--set=access.mode=enforced")

@@ -7,13 +7,13 @@ import re
 import shutil
 import subprocess
 import sys
-import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import grpc
 import requests
+import testkit
 from opentelemetry.exporter.otlp.proto.grpc.trace_exporter import (
     OTLPSpanExporter as GrpcExporter,
 )
@@ -45,22 +45,19 @@ def rpc(node: int) -> str:
 
 def start(name: str, command: list[str], **variables: str) -> None:
     inherited = {key: value for key, value in os.environ.items() if not key.startswith(("MUSTER_", "SW_"))}
-    with (WORK / f"{name}.log").open("ab") as log:
-        running[name] = subprocess.Popen(command, stdout=log, stderr=log, env=inherited | variables)
+    running[name] = testkit.start(command, WORK / f"{name}.log", env=inherited | variables)
 
 
 def stop(name: str) -> None:
-    running[name].kill()
-    running.pop(name).wait()
+    testkit.kill(running.pop(name))
 
 
 def start_node(node: int) -> None:
-    members = ",".join(f"{member}@{http(member)}" for member in (1, 2, 3))
+    members = [http(member) for member in (1, 2, 3)]
     settings = ["access.mode=enforced", "collector.enabled=true", f"collector.grpc_listen={rpc(node)}"]
     # The relay sends no login.
     settings += ['collector.open_networks=["127.0.0.0/8"]'] if node == 2 else []
-    command = [MUSTER, "server", f"--id={node}", f"--listen={http(node)}", f"--members={members}", f"--data-dir={WORK}/{node}"]
-    start(f"node-{node}", command + [f"--set={setting}" for setting in settings])
+    start(f"node-{node}", [MUSTER, *testkit.node_arguments(http(node), WORK / str(node), settings, members)])
 
 
 def get(node: int, path: str) -> requests.Response:
@@ -74,15 +71,7 @@ def expect(what: str, found: object, wanted: object) -> None:
 
 
 def eventually(what: str, ask: Callable[[], object], wanted: object) -> None:
-    until = time.monotonic() + 90
-    while True:
-        try:
-            found = ask()
-        except (requests.RequestException, LookupError) as error:
-            found = error
-        if found == wanted or time.monotonic() > until:
-            return expect(what, found, wanted)
-        time.sleep(0.5)
+    expect(what, testkit.poll(wanted, ask), wanted)
 
 
 def chain(trace: list[dict[str, Any]]) -> list[str]:

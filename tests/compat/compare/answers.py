@@ -2,19 +2,14 @@
 
 import json
 from collections.abc import Iterator
-from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from typing import Any
 from xml.etree import ElementTree
 
+from testkit import Answer
+
 # Servers list in any order, so lists are sorted by these members.
 ORDER = ("ip", "port", "instanceId", "name", "serviceName", "dataId", "username", "role")
-
-
-@dataclass
-class Answer:
-    status: int
-    text: str
 
 
 def matches(part: str, patterns: list[str] | tuple[str, ...]) -> bool:

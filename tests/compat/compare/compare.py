@@ -17,10 +17,12 @@ from pathlib import Path
 from string import Template
 from urllib.parse import quote
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "testkit"))
 import cases
 import servers
 from answers import differences, matches
 from cases import Case, Explanation, Step
+from testkit import send
 
 HERE = Path(__file__).resolve().parent
 PAGE = HERE.parents[2] / "docs/compat.md"
@@ -81,7 +83,7 @@ def play(case: Case, real: int, ours: int, delay_s: float) -> Outcome:
         explanations = step.explanations + case.explanations
         for attempts_left in reversed(range(READ_ATTEMPTS if step.method == "GET" else 1)):
             lines, used = [], set()
-            for part, theirs, mine in differences(servers.send(real, *sent), servers.send(ours, *sent), case.varying):
+            for part, theirs, mine in differences(send(real, *sent), send(ours, *sent), case.varying):
                 if explanation := next((one for one in explanations if matches(part, one.parts)), None):
                     used.add(explanation)
                 else:
@@ -109,7 +111,7 @@ def compare(target: str, chosen: list[Case], program: Path, port: int | None) ->
             port = running.enter_context(servers.eureka(folder / "real"))
         real = port or running.enter_context(servers.nacos(NACOS[target], has_logins, folder / "real"))
         if target == "v3-login":
-            servers.send(real, "POST", f"/nacos/v3/auth/user/admin?password={servers.ADMIN_PASSWORD}")
+            send(real, "POST", f"/nacos/v3/auth/user/admin?password={servers.ADMIN_PASSWORD}")
         ours = running.enter_context(servers.muster(program, has_logins, folder / "muster"))
         delay_s = 0.0 if target == "eureka" else NACOS_DELAY_S
         # Eureka's cases also list all applications.

@@ -2,69 +2,30 @@
 
 import base64
 import contextlib
-import http.client
 import os
-import random
-import socket
 import subprocess
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from answers import Answer
+from testkit import READY_PATH, Server, eventually, free_port, node_arguments
 
 COMPAT = Path(__file__).resolve().parent.parent
 # A server that runs for a minute is faster without the optimising compiler.
 JAVA_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
-READY_WITHIN_S = 300
-# Nacos and muster derive other ports from their main port.
-PORT_OFFSETS = (-1000, 0, 1000, 1001)
 # Both servers of a comparison with logins sign tokens with this key.
 TOKEN_KEY = b"only-for-tests-on-loopback-only-for-tests"
 ADMIN_PASSWORD = "nacos"
 
 
-def send(port: int, method: str, path: str, headers: dict[str, str] | None = None, body: str | None = None) -> Answer:
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=30)) as connection:
-        connection.request(method, path, body.encode() if body else None, headers or {})
-        response = connection.getresponse()
-        return Answer(response.status, response.read().decode(errors="replace"))
-
-
-def free_port() -> int:
-    """Returns a port below those that the system gives to outgoing connections."""
-    while True:
-        port = random.randrange(12000, 30000)
-        with contextlib.suppress(OSError), contextlib.ExitStack() as sockets:
-            for offset in PORT_OFFSETS:
-                sockets.enter_context(socket.socket()).bind(("127.0.0.1", port + offset))
-            return port
-
-
 @contextlib.contextmanager
 def running(command: list[str | Path], port: int, ready_path: str, folder: Path) -> Iterator[int]:
-    """Runs a server until the block ends. It is ready when it answers `ready_path` without a failure of its own."""
-    folder.mkdir(parents=True)
-    log = folder / "output.log"
-    with log.open("w") as output:
-        process = subprocess.Popen(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+    """Runs a server until the block ends."""
+    server = Server(command, port, folder, ready_path)
     try:
-        deadline = time.monotonic() + READY_WITHIN_S
-        while not is_ready(port, ready_path):
-            if process.poll() is not None or time.monotonic() > deadline:
-                raise SystemExit(f"a server has not started, see {log}")
-            time.sleep(0.3)
+        server.wait()
         yield port
     finally:
-        process.kill()
-        process.wait()
-
-
-def is_ready(port: int, path: str) -> bool:
-    try:
-        return send(port, "GET", path).status < 500
-    except OSError:
-        return False
+        server.kill()
 
 
 def install(name: str) -> None:
@@ -110,13 +71,13 @@ def eureka(folder: Path) -> contextlib.AbstractContextManager[int]:
 @contextlib.contextmanager
 def muster(program: Path, has_logins: bool, folder: Path) -> Iterator[int]:
     port = free_port()
-    command: list[str | Path] = [program, "server", "--listen", f"127.0.0.1:{port}", "--data-dir", "data"]
+    command: list[str | Path] = [program, *node_arguments(f"127.0.0.1:{port}", "data")]
     if has_logins:
         key = folder.with_suffix(".key")
         key.parent.mkdir(parents=True, exist_ok=True)
         key.write_bytes(base64.b64encode(TOKEN_KEY))
         command += ["--set", "access.mode=enforced", "--set", f"access.token_secret_file={key}"]
-    with running(command, port, "/health/ready", folder):
+    with running(command, port, READY_PATH, folder):
         if has_logins:
             create_admin(program, port, folder / "data/bootstrap-token")
         yield port
@@ -124,8 +85,6 @@ def muster(program: Path, has_logins: bool, folder: Path) -> Iterator[int]:
 
 def create_admin(program: Path, port: int, token: Path) -> None:
     # The node writes the token a moment after it is ready.
-    deadline = time.monotonic() + READY_WITHIN_S
-    while not (token.exists() and token.read_text()) and time.monotonic() < deadline:
-        time.sleep(0.1)
+    eventually("a bootstrap token", lambda: token.exists() and token.read_text())
     command: list[str | Path] = [program, "user", "first-admin", "--bootstrap-token", token, "--server", f"127.0.0.1:{port}"]
     subprocess.run(command, input=ADMIN_PASSWORD, text=True, check=True, capture_output=True)

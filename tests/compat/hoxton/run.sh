@@ -12,7 +12,7 @@ mkdir "$work"
 # The commands keep their login there.
 export HOME=$work
 
-port=$(python3 ../free_ports.py 0 1 2 1000 1001)
+port=$(python3 -B ../../testkit/free_ports.py 0 1 2 1000 1001)
 node=http://127.0.0.1:$port provider=http://127.0.0.1:$((port + 1)) consumer=http://127.0.0.1:$((port + 2))
 export MUSTER_SERVER=127.0.0.1:$port EUREKA=$node AUTHORIZATION_SERVER=$node ZIPKIN=$node
 

@@ -7,7 +7,8 @@ import time
 from contextlib import ExitStack
 
 from programs import CACHE, PASSWORD, USER
-from sides import Front, Registries, eventually, servers
+from sides import Front, Registries, servers
+from testkit import eventually
 
 # Dubbo refuses to register a loopback address, but takes a name for one.
 HOST = "provider.test"

@@ -17,7 +17,8 @@ from collections import Counter, defaultdict
 from pathlib import Path
 from typing import Any
 
-from sides import COMPAT, eventually, servers
+from sides import COMPAT, servers
+from testkit import eventually
 
 CACHE = COMPAT / ".cache"
 HERE = Path(__file__).resolve().parent

@@ -4,10 +4,12 @@
 import argparse
 import contextlib
 import shutil
+import sys
 import time
 import traceback
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "testkit"))
 import programs
 import scale
 from scenario import Migration

@@ -5,7 +5,8 @@ import time
 from typing import Any
 
 from programs import PASSWORD, USER, Judge, Program
-from sides import Registries, eventually
+from sides import Registries
+from testkit import eventually
 
 SERVICES, BATCH = 2_000, 10
 IDLE_S = 60

@@ -10,7 +10,8 @@ from typing import Any
 
 import dubbo
 from programs import PASSWORD, USER, Judge, Program
-from sides import Front, Registries, Side, eventually, servers
+from sides import Front, Registries, Side
+from testkit import eventually, free_port
 
 # The instances of the application with the client 2.x for Java are in batches of this size.
 BATCH = 10
@@ -40,7 +41,7 @@ class Migration:
         return next((row for row in self.sides.link().get(table, []) if row["name"].endswith(name)), {})
 
     def a_wrong_address_or_password_is_explained_and_changes_nothing(self) -> None:
-        cases = [(f"127.0.0.1:{servers.free_port()}", "cannot reach"), (f"127.0.0.1:{self.muster.port}", "leads to muster")]
+        cases = [(f"127.0.0.1:{free_port()}", "cannot reach"), (f"127.0.0.1:{self.muster.port}", "leads to muster")]
         for address, text in cases + [(None, "refuses the login")] * self.sides.has_logins:
             done = self.sides.run("migrate", "start", *self.sides.source(address), password="wrong-password")
             assert done.returncode == 1 and text in done.stdout and "wrong-password" not in done.stdout, done.stdout

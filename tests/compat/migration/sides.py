@@ -3,34 +3,20 @@
 import base64
 import contextlib
 import json
-import os
 import socket
 import subprocess
 import sys
 import threading
-import time
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "compare"))
 import servers
+from testkit import LONG_LEASE, Answer, Server, free_port, node_arguments, send
 
 COMPAT = servers.COMPAT
 GRPC_OFFSET = 1000
-# An instance without a client stays for an hour.
-LONG_LEASE = {"preserved.heart.beat.timeout": "3600000", "preserved.ip.delete.timeout": "3600000"}
-
-
-def eventually(what: str, is_true: Callable[[], Any], within_s: float = 40) -> float:
-    """Waits until a condition holds, and returns the seconds that it took."""
-    begun = time.monotonic()
-    while not is_true():
-        if time.monotonic() > begun + within_s:
-            raise AssertionError(f"not within {within_s} s: {what}")
-        time.sleep(0.05)
-    return time.monotonic() - begun
 
 
 class Side:
@@ -39,12 +25,12 @@ class Side:
     def __init__(self, port: int, is_v3: bool = False) -> None:
         self.port, self.is_v3, self.token = port, is_v3, ""
 
-    def send(self, method: str, path: str, /, **form: Any) -> servers.Answer:
+    def send(self, method: str, path: str, /, **form: Any) -> Answer:
         text = urlencode({name: json.dumps(value) if isinstance(value, dict | bool) else value for name, value in form.items()})
         headers = {"Content-Type": "application/x-www-form-urlencoded", "accessToken": self.token}
         if method in ("GET", "DELETE"):
-            return servers.send(self.port, method, f"/nacos{path}?{text}", headers)
-        return servers.send(self.port, method, f"/nacos{path}", headers, text)
+            return send(self.port, method, f"/nacos{path}?{text}", headers)
+        return send(self.port, method, f"/nacos{path}", headers, text)
 
     def call(self, method: str, path: str, /, **form: Any) -> str:
         answer = self.send(method, path, **form)
@@ -81,41 +67,17 @@ class Side:
         return answer.text if answer.status == 200 else None
 
 
-class Server:
-    """A process that can be killed and started again."""
-
-    def __init__(self, command: list[Any], port: int, ready_path: str, folder: Path) -> None:
-        self.command, self.port, self.ready_path, self.folder = command, port, ready_path, folder
-        folder.mkdir(parents=True)
-        self.start()
-
-    def start(self) -> None:
-        with (self.folder / "output.log").open("a") as log:
-            self.process = subprocess.Popen(self.command, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def wait(self) -> None:
-        eventually(f"{self.folder} is ready", lambda: servers.is_ready(self.port, self.ready_path), servers.READY_WITHIN_S)
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
-
-    def cpu_s(self) -> float:
-        fields = Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 class Registries:
     """One Nacos server and a cluster of muster. Both enforce logins with the same key, except with Nacos 1, whose build has none."""
 
     def __init__(self, program: Path, version: str, nodes: int, folder: Path, stack: contextlib.ExitStack) -> None:
         self.program, self.version, self.folder, self.has_logins = program, version, folder, not version.startswith("1.")
         servers.install(f"nacos-{version}")
-        port = servers.free_port()
+        port = free_port()
         command = [COMPAT / "nacos/server.sh", version, str(port), folder / "nacos", *servers.JAVA_OPTIONS]
         settings = [f"enabled={json.dumps(self.has_logins)}", "admin.enabled=true", "caching.enabled=false"]
         command += [f"-Dnacos.core.auth.{setting}" for setting in settings] + ["-Dnacos.core.api.compatibility.admin.enabled=false"]
-        self.server = Server(command, port, "/nacos/v1/ns/instance/list?serviceName=ready", folder / "nacos")
+        self.server = Server(command, port, folder / "nacos", "/nacos/v1/ns/instance/list?serviceName=ready")
         stack.callback(self.server.kill)
         self.nacos, self.address = Side(port, version.startswith("3.")), f"127.0.0.1:{port}"
         self.server.wait()
@@ -135,13 +97,12 @@ class Registries:
     def start_nodes(self, count: int, stack: contextlib.ExitStack) -> list[Server]:
         key = self.folder / "token.key"
         key.write_bytes(base64.b64encode(servers.TOKEN_KEY))
-        ports, nodes = [servers.free_port() for _ in range(count)], []
-        members = ",".join(f"{number}@127.0.0.1:{port}" for number, port in enumerate(ports, 1))
+        ports, nodes = [free_port() for _ in range(count)], []
+        members = [f"127.0.0.1:{port}" for port in ports]
         settings = ["naming.metadata_chars_max=4096"] + ["access.mode=enforced", f"access.token_secret_file={key}"] * self.has_logins
         for number, port in enumerate(ports, 1):
-            command = [self.program, "server", "--id", str(number), "--listen", f"127.0.0.1:{port}", "--members", members]
-            command += ["--data-dir", "data", *(f"--set={setting}" for setting in settings)]
-            nodes.append(Server(command, port, "/health/ready", self.folder / f"node-{number}"))
+            command = [self.program, *node_arguments(f"127.0.0.1:{port}", "data", settings, members)]
+            nodes.append(Server(command, port, self.folder / f"node-{number}"))
             stack.callback(nodes[-1].kill)
         return nodes
 
@@ -168,7 +129,7 @@ class Registries:
 
     def link(self) -> dict[str, Any]:
         """Returns the state of the link, or nothing while no node knows it."""
-        answer = servers.send(self.muster.port, "GET", "/nacos/v3/admin/muster/migration", self.bearer())
+        answer = send(self.muster.port, "GET", "/nacos/v3/admin/muster/migration", self.bearer())
         return (json.loads(answer.text)["nacos"] or {}) if answer.status == 200 else {}
 
     def bearer(self) -> dict[str, str]:
@@ -176,7 +137,7 @@ class Registries:
 
     def writes(self) -> float:
         """Returns the number of changes that all nodes have made for the link."""
-        lines = [line for node in self.nodes for line in servers.send(node.port, "GET", "/metrics", self.bearer()).text.splitlines()]
+        lines = [line for node in self.nodes for line in send(node.port, "GET", "/metrics", self.bearer()).text.splitlines()]
         return sum(float(line.split()[1]) for line in lines if line.startswith("muster_link_writes_total"))
 
 
@@ -184,7 +145,7 @@ class Front:
     """A load balancer. When it gets another target, it closes the connections for HTTP and keeps those for gRPC."""
 
     def __init__(self, target: int) -> None:
-        self.port, self.target = servers.free_port(), target
+        self.port, self.target = free_port(), target
         self.address = f"127.0.0.1:{self.port}"
         self.open: dict[int, set[socket.socket]] = {0: set(), GRPC_OFFSET: set()}
         for offset in self.open:
