@@ -10,7 +10,6 @@ use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fs::Permissions;
-use std::net::Ipv4Addr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::{Arc, LazyLock};
@@ -154,11 +153,7 @@ async fn found(
 }
 
 fn loopback() -> anyhow::Result<Place> {
-    Ok(Place {
-        ip: Ipv4Addr::LOCALHOST.into(),
-        port: free_port()?,
-        namespace: None,
-    })
+    free_port().map(Place::loopback)
 }
 
 impl Cluster {

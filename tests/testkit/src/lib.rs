@@ -45,7 +45,7 @@ pub use cluster::{Cluster, cluster, cluster_at, cluster_prepared, cluster_prepar
 pub use grpc::{Frames, GrpcClient, Heard, encode, list_of, naming_setup};
 pub use http::{Answer, Http};
 pub use netns::Hosts;
-pub use node::{Node, Place, Signal};
+pub use node::{Node, Place, Signal, clear_settings};
 pub use ports::{PEER_OFFSET, SDK_OFFSET, free_port};
 pub use publisher::Publisher;
 pub use random::Random;

@@ -4,15 +4,13 @@ use crate::binary::muster;
 use crate::ports::SDK_OFFSET;
 use crate::wait::Waiting;
 use anyhow::{Context, ensure};
+use rustix::process::{self, Pid, kill_process};
 use std::fs::{File, OpenOptions};
-use std::io::Read;
-use std::net::IpAddr;
-use std::path::PathBuf;
-use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
+use std::net::{IpAddr, Ipv4Addr};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
-/// The default log level, whatever the environment of the tests contains.
-const LOG_LEVELS: &str = "info";
 /// The lines of a log that are printed when a test fails.
 const LOG_LINES_SHOWN: usize = 60;
 
@@ -27,6 +25,15 @@ pub struct Place {
 }
 
 impl Place {
+    /// Returns this port on loopback. With 0, the node chooses its ports and logs them.
+    pub fn loopback(port: u16) -> Self {
+        Self {
+            ip: Ipv4Addr::LOCALHOST.into(),
+            port,
+            namespace: None,
+        }
+    }
+
     /// `ip:port` of the main port.
     pub fn address(&self) -> String {
         format!("{}:{}", self.ip, self.port)
@@ -49,9 +56,11 @@ pub enum Signal {
     Stop,
     /// Continue after a pause.
     Continue,
+    /// Reload the settings.
+    Hangup,
 }
 
-/// A member of a cluster: its folder, its addresses and, while it runs, its process.
+/// A node, alone or in a cluster: its folder, its addresses and, while it runs, its process.
 #[derive(Debug)]
 pub struct Node {
     pub id: u64,
@@ -63,19 +72,23 @@ pub struct Node {
     pub program: Option<PathBuf>,
     /// Flags for the next start, instead of those that the cluster gives to all nodes: its key, the access mode and those of the test.
     pub flags: Option<Vec<String>>,
-    log: PathBuf,
-    running: Option<Running>,
+    pub log_file: PathBuf,
+    /// The node stops when the standard input of this process closes, so that no node outlives the test.
+    running: Option<Child>,
 }
 
-#[derive(Debug)]
-struct Running {
-    child: Child,
-    /// The node stops when this pipe closes, so that no node outlives the test.
-    _leash: Option<ChildStdin>,
+/// Removes the settings of muster from the environment that a command inherits.
+pub fn clear_settings(command: &mut Command) -> &mut Command {
+    let is_setting = |name: &str| name.starts_with("MUSTER_") || name == "RUST_LOG";
+    for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_setting)) {
+        command.env_remove(name);
+    }
+    command
 }
 
 impl Node {
-    pub(crate) fn new(id: u64, place: Place, folder: &std::path::Path) -> Self {
+    /// Returns a node with its data and its log in `folder`, and does not start it.
+    pub fn new(id: u64, place: Place, folder: &Path) -> Self {
         Self {
             id,
             place,
@@ -83,7 +96,7 @@ impl Node {
             environment: Vec::new(),
             program: None,
             flags: None,
-            log: folder.join(format!("node-{id}.log")),
+            log_file: folder.join(format!("node-{id}.log")),
             running: None,
         }
     }
@@ -104,11 +117,14 @@ impl Node {
 
     /// Returns the id of its process, while it runs.
     pub fn pid(&self) -> Option<u32> {
-        self.running.as_ref().map(|running| running.child.id())
+        self.running.as_ref().map(Child::id)
     }
 
     /// Starts the process, and does not wait until the node is ready.
-    pub(crate) fn start(&mut self, arguments: &[String]) -> anyhow::Result<()> {
+    ///
+    /// # Errors
+    /// Fails if it runs already, or if the program cannot be started.
+    pub fn start(&mut self, arguments: &[String]) -> anyhow::Result<()> {
         ensure!(self.running.is_none(), "node {} runs already", self.id);
         let log = self.open_log()?;
         let program = self.program.as_deref().map_or_else(|| muster(), Ok)?;
@@ -121,7 +137,7 @@ impl Node {
                 command
             }
         };
-        command
+        clear_settings(&mut command)
             .arg("server")
             .args([
                 "--id",
@@ -130,7 +146,6 @@ impl Node {
                 &self.address(),
                 "--end-with-stdin",
             ])
-            .args(["--log", LOG_LEVELS])
             .arg("--data-dir")
             .arg(&self.data_dir)
             .args(arguments)
@@ -138,15 +153,13 @@ impl Node {
             .stdin(Stdio::piped())
             .stdout(log.try_clone()?)
             .stderr(log);
-        let mut child = command.spawn().with_context(|| format!("{command:?}"))?;
-        let leash = child.stdin.take();
-        self.running = Some(Running { child, _leash: leash });
+        self.running = Some(command.spawn().with_context(|| format!("{command:?}"))?);
         Ok(())
     }
 
     fn open_log(&self) -> anyhow::Result<File> {
-        let opened = OpenOptions::new().create(true).append(true).open(&self.log);
-        opened.with_context(|| self.log.display().to_string())
+        let opened = OpenOptions::new().create(true).append(true).open(&self.log_file);
+        opened.with_context(|| self.log_file.display().to_string())
     }
 
     /// Returns the memory of the process.
@@ -154,9 +167,8 @@ impl Node {
     /// # Errors
     /// Fails if the node does not run, or if the system does not tell.
     pub fn resident_bytes(&self) -> anyhow::Result<u64> {
-        let running = self.running.as_ref();
-        let running = running.with_context(|| format!("node {} does not run", self.id))?;
-        let status = std::fs::read_to_string(format!("/proc/{}/status", running.child.id()))?;
+        let pid = self.pid().with_context(|| format!("node {} does not run", self.id))?;
+        let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
         let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
         let kibibytes = line
             .and_then(|rest| rest.trim().split(' ').next())
@@ -167,24 +179,31 @@ impl Node {
     /// # Errors
     /// Fails if the node does not run.
     pub fn signal(&mut self, signal: Signal) -> anyhow::Result<()> {
-        let running = self
-            .running
-            .as_mut()
-            .with_context(|| format!("node {} does not run", self.id))?;
-        if signal == Signal::Kill {
-            return Ok(running.child.kill()?);
-        }
-        let name = match signal {
-            Signal::Term => "-TERM",
-            Signal::Stop => "-STOP",
-            Signal::Continue => "-CONT",
-            Signal::Kill => "-KILL",
+        let signal = match signal {
+            Signal::Term => process::Signal::TERM,
+            Signal::Kill => process::Signal::KILL,
+            Signal::Stop => process::Signal::STOP,
+            Signal::Continue => process::Signal::CONT,
+            Signal::Hangup => process::Signal::HUP,
         };
-        let status = Command::new("kill")
-            .args([name, &running.child.id().to_string()])
-            .status()?;
-        ensure!(status.success(), "kill {name}: {status}");
-        Ok(())
+        Ok(kill_process(Pid::from_child(self.child()?), signal)?)
+    }
+
+    /// Closes the standard input of the node, which stops it in order. Blocks until it has ended.
+    ///
+    /// # Errors
+    /// Fails if the node does not run.
+    pub fn close_input(&mut self) -> anyhow::Result<ExitStatus> {
+        // `wait` closes it.
+        let status = self.child()?.wait()?;
+        self.running = None;
+        Ok(status)
+    }
+
+    fn child(&mut self) -> anyhow::Result<&mut Child> {
+        self.running
+            .as_mut()
+            .with_context(|| format!("node {} does not run", self.id))
     }
 
     /// Waits for the process to end.
@@ -211,11 +230,7 @@ impl Node {
     /// # Errors
     /// Fails if the node was not started, or if its process cannot be asked.
     pub fn exit_status(&mut self) -> anyhow::Result<Option<ExitStatus>> {
-        let running = self
-            .running
-            .as_mut()
-            .with_context(|| format!("node {} does not run", self.id))?;
-        let status = running.child.try_wait()?;
+        let status = self.child()?.try_wait()?;
         if status.is_some() {
             self.running = None;
         }
@@ -224,12 +239,10 @@ impl Node {
 
     /// Returns everything that the node has logged since its first start.
     pub fn log(&self) -> String {
-        let mut text = Vec::new();
-        let read = File::open(&self.log).and_then(|mut file| file.read_to_end(&mut text));
-        if let Err(error) = read {
-            return format!("{}: {error}", self.log.display());
+        match std::fs::read(&self.log_file) {
+            Ok(text) => String::from_utf8_lossy(&text).into_owned(),
+            Err(error) => format!("{}: {error}", self.log_file.display()),
         }
-        String::from_utf8_lossy(&text).into_owned()
     }
 
     /// Returns the last lines of the log.
@@ -242,10 +255,10 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        if let Some(mut running) = self.running.take() {
+        if let Some(mut child) = self.running.take() {
             // This also ends a paused process. If it fails, nothing can be done.
-            let _ = running.child.kill();
-            let _ = running.child.wait();
+            let _ = child.kill();
+            let _ = child.wait();
         }
     }
 }

@@ -532,13 +532,13 @@ fn a_lost_password_of_the_administrator_can_be_replaced_with_access_to_the_data_
     let node = start("enforced");
     let operator = Operator::of(&node);
     let elsewhere = tempfile::tempdir().unwrap();
-    let recover = |folder: &TempDir| format!("user recover-admin --data-dir {}", folder.path().display());
+    let recover = |folder: &Path| format!("user recover-admin --data-dir {}", folder.display());
     for (command, password, code, expected) in [
         ("user first-admin", "forgotten", 0, "created"),
         ("login nacos", "forgotten", 0, "logged in"),
-        (&recover(&elsewhere), "new", 1, "the data folder of this server?"),
+        (&recover(elsewhere.path()), "new", 1, "the data folder of this server?"),
         (
-            &recover(&node.data),
+            &recover(node.data_dir()),
             "new",
             0,
             "set the password of the administrator nacos",
@@ -552,7 +552,7 @@ fn a_lost_password_of_the_administrator_can_be_replaced_with_access_to_the_data_
         assert_eq!(ended, Some(code), "{command}: {said}");
         assert!(said.contains(expected), "{command}: {said}");
     }
-    assert!(!node.data.path().join("recovery-token").exists());
+    assert!(!node.data_dir().join("recovery-token").exists());
 }
 
 #[test]

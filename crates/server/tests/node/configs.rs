@@ -7,7 +7,7 @@ use std::fs;
 fn run(node: &Process, command: &str, succeeds: bool) -> String {
     let mut muster = muster();
     muster.args(command.split(' ')).args(["--server", &node.http]);
-    muster.current_dir(node.data.path()).env("VISUAL", "sh editor.sh");
+    muster.current_dir(node.data_dir()).env("VISUAL", "sh editor.sh");
     let output = muster.output().unwrap();
     let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert_eq!(output.status.success(), succeeds, "{command}: {printed}");
@@ -63,7 +63,7 @@ fn the_second_of_two_editors_publishes_nothing_and_keeps_its_text() {
     let node = Process::start(&[]);
     let (program, server) = (env!("CARGO_BIN_EXE_muster"), &node.http);
     let editor = format!("'{program}' config set a --content first --server {server}; echo second > \"$1\"");
-    fs::write(node.data.path().join("editor.sh"), editor).unwrap();
+    fs::write(node.data_dir().join("editor.sh"), editor).unwrap();
     run(&node, "config set a --content old", true);
     let printed = run(&node, "config edit a", false);
     let kept = printed
@@ -80,7 +80,7 @@ fn an_import_writes_all_or_nothing_and_a_second_one_changes_nothing() {
     let node = Process::start(&[]);
     let dump = "INSERT INTO tenant_info (tenant_id, tenant_name) VALUES ('dev', 'Development');\n\
                 INSERT INTO config_info (data_id, group_id, tenant_id, content) VALUES ('a','G','dev','1'), ('b','G','','2');";
-    fs::write(node.data.path().join("dump.sql"), dump).unwrap();
+    fs::write(node.data_dir().join("dump.sql"), dump).unwrap();
     expect(
         &node,
         &[
@@ -115,7 +115,7 @@ fn an_import_writes_all_or_nothing_and_a_second_one_changes_nothing() {
 #[test]
 fn an_export_in_format_2_is_imported_and_written_again_with_selectors_and_configurations() {
     let (node, export) = (Process::start(&[]), include_str!("exports/format-2.jsonl"));
-    fs::write(node.data.path().join("export"), export).unwrap();
+    fs::write(node.data_dir().join("export"), export).unwrap();
     expect(
         &node,
         &[

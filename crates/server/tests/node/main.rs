@@ -9,5 +9,6 @@ mod memory;
 mod metrics;
 mod papers;
 mod process;
+mod reload;
 mod settings;
 mod tls;

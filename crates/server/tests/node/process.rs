@@ -1,35 +1,34 @@
-//! Starts a node as a process.
+//! A standalone node, and the lines of its log.
 
+use muster_testkit::{Node, Place, clear_settings};
 use serde_json::Value;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::process::{Child, Command, Output, Stdio};
-use std::sync::mpsc::{Receiver, channel};
+use std::path::Path;
+use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 use tempfile::TempDir;
 
-/// Maximum time to wait for the next line of the log.
-const SILENCE_MAX: Duration = Duration::from_secs(60);
+const PROGRAM: &str = env!("CARGO_BIN_EXE_muster");
+/// A test waits at least a minute for a line of the log.
+const POLLS_MAX: u32 = 6_000;
+const POLL_PAUSE: Duration = Duration::from_millis(10);
 
 /// A standalone node on ports that the system chooses. Dropping this value kills the node.
 pub(crate) struct Process {
-    child: Child,
-    log: Receiver<Value>,
+    pub(crate) node: Node,
+    lines_read: usize,
     /// `ip:port`.
     pub(crate) http: String,
     pub(crate) grpc: String,
     /// The line of the log that the node writes when it has opened its ports.
     pub(crate) started: Value,
-    pub(crate) data: TempDir,
+    _folder: TempDir,
 }
 
 pub(crate) fn muster() -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_muster"));
-    // Settings in the environment of the test must not affect the node.
-    let ours = std::env::vars().filter(|(name, _)| name.starts_with("MUSTER_") || name == "RUST_LOG");
-    for (name, _) in ours {
-        command.env_remove(name);
-    }
+    let mut command = Command::new(PROGRAM);
+    clear_settings(&mut command);
     command
 }
 
@@ -41,54 +40,68 @@ pub(crate) fn said(arguments: &[&str]) -> Output {
 impl Process {
     /// Starts a node and waits until it is ready.
     pub(crate) fn start(arguments: &[String]) -> Self {
-        let data = tempfile::tempdir().unwrap();
-        let mut child = muster()
-            .args(["server", "--listen", "127.0.0.1:0", "--end-with-stdin"])
-            .args(["--log", "info", "--log-format", "json", "--data-dir"])
-            .arg(data.path())
-            .args(arguments)
-            .stdin(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
+        let mut process = Self::spawn(arguments, Vec::new());
+        process.line("ready");
+        process
+    }
+
+    /// Starts a node and waits until it has opened its ports.
+    pub(crate) fn spawn(arguments: &[String], environment: Vec<(String, String)>) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let mut node = Node::new(1, Place::loopback(0), folder.path());
+        (node.program, node.environment) = (Some(PROGRAM.into()), environment);
+        node.start(&[&["--log-format=json".to_owned()], arguments].concat())
             .unwrap();
-        let (lines, log) = channel();
-        let stderr = BufReader::new(child.stderr.take().unwrap());
-        std::thread::spawn(move || {
-            for line in stderr.lines().map_while(Result::ok) {
-                // The receiver is dropped at the end of the test.
-                let _ = lines.send(serde_json::from_str(&line).unwrap_or(Value::String(line)));
-            }
-        });
         let mut process = Self {
-            child,
-            log,
+            node,
+            lines_read: 0,
             http: String::new(),
             grpc: String::new(),
             started: Value::Null,
-            data,
+            _folder: folder,
         };
         let started = process.line("started, loading");
         let field = |name: &str| started[name].as_str().unwrap().to_owned();
         (process.http, process.grpc) = (field("listen"), field("grpc_listen"));
         process.started = started;
-        process.line("ready");
         process
     }
 
     /// Reads the log up to the line with this message, and returns the line.
+    #[track_caller]
     pub(crate) fn line(&mut self, message: &str) -> Value {
-        loop {
-            match self.log.recv_timeout(SILENCE_MAX) {
-                Ok(line) if line["message"] == message => return line,
-                Ok(_) => {}
-                Err(error) => panic!("the node did not say {message:?}: {error}"),
+        self.line_where(|line| line["message"] == message)
+    }
+
+    /// Reads the log up to a line that is wanted, and returns the line.
+    #[track_caller]
+    pub(crate) fn line_where(&mut self, is_wanted: impl Fn(&Value) -> bool) -> Value {
+        for _ in 0..POLLS_MAX {
+            for line in self.unread_lines() {
+                self.lines_read += 1;
+                if is_wanted(&line) {
+                    return line;
+                }
             }
+            std::thread::sleep(POLL_PAUSE);
         }
+        panic!("the node has not logged the expected line:\n{}", self.node.log_tail());
+    }
+
+    fn unread_lines(&self) -> Vec<Value> {
+        let log = self.node.log();
+        let complete = log.split_inclusive('\n').filter(|line| line.ends_with('\n'));
+        let parse = |line| serde_json::from_str(line).unwrap_or_else(|_| Value::from(line));
+        complete.skip(self.lines_read).map(parse).collect()
+    }
+
+    pub(crate) fn data_dir(&self) -> &Path {
+        &self.node.data_dir
     }
 
     /// Returns the anonymous memory of the process, without the pages of files.
     pub(crate) fn own_kib(&self) -> u64 {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.node.pid().unwrap())).unwrap();
         let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:"));
         line.unwrap().trim().trim_end_matches(" kB").parse().unwrap()
     }
@@ -124,18 +137,7 @@ impl Process {
 
     /// Stops the node. Returns the lines of its log that were not read before.
     pub(crate) fn stop_and_read_log(mut self) -> Vec<Value> {
-        drop(self.child.stdin.take());
-        let next = || self.log.recv_timeout(SILENCE_MAX).ok();
-        let lines = std::iter::from_fn(next).collect();
-        assert!(self.child.wait().unwrap().success());
-        lines
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        // This fails if the process has ended already, which is no error.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        assert!(self.node.close_input().unwrap().success());
+        self.unread_lines()
     }
 }
