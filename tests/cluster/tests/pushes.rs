@@ -8,7 +8,6 @@ use muster_testkit::{
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 use tokio::net::UdpSocket;
@@ -447,25 +446,12 @@ impl BadNetwork {
     }
 }
 
-/// The library that changes the wall clock of a process.
-fn faketime() -> Option<PathBuf> {
-    let folders = std::fs::read_dir("/usr/lib").ok()?.flatten();
-    let mut found = folders.map(|folder| folder.path().join("faketime/libfaketimeMT.so.1"));
-    found.find(|path| path.exists())
-}
-
 /// Starts three nodes. The wall clock of the second is 5 s ahead, that of the third 5 s behind.
 async fn skewed_cluster() -> anyhow::Result<Cluster> {
-    let library = faketime().context("libfaketime is not installed")?;
     let mut cluster = cluster(3).await?;
-    for (node, skew) in [(2, "+5s"), (3, "-5s")] {
+    for (node, skew) in [(2, 5), (3, -5)] {
         cluster.stop(node).await?;
-        cluster.node_mut(node).environment = vec![
-            ("LD_PRELOAD".to_owned(), library.display().to_string()),
-            ("FAKETIME".to_owned(), skew.to_owned()),
-            // The monotonic clock must stay correct.
-            ("FAKETIME_DONT_FAKE_MONOTONIC".to_owned(), "1".to_owned()),
-        ];
+        cluster.node_mut(node).skew_clock(skew)?;
         cluster.restart(node).await?;
     }
     cluster.voters(SOON).await?;

@@ -1,4 +1,4 @@
-"""Starts rotel, a collector for OpenTelemetry. It takes the spans of the nodes at port 4318 (crates/tools/xtask/src/compat.rs), and sends them on to the
+"""Starts rotel, a collector for OpenTelemetry. It takes the spans of the nodes at port 4318 (tests/compat/src/main.rs), and sends them on to the
 collector of a node. Settings come in the environment: COMPAT_NODES, COMPAT_IP, COMPAT_USER, COMPAT_PASSWORD.
 """
 

@@ -20,7 +20,7 @@ NODE = os.environ["COMPAT_NODES"].split(",")[0]
 RUN = os.environ["COMPAT_RUN"]
 IP = os.environ["COMPAT_IP"]
 USER, PASSWORD = os.environ.get("COMPAT_USER", ""), os.environ.get("COMPAT_PASSWORD", "")
-# The nodes send their traces to this port (crates/tools/xtask/src/compat.rs).
+# The nodes send their traces to this port (tests/compat/src/main.rs).
 ZIPKIN = "%s:9411" % IP
 
 

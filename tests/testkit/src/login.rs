@@ -10,8 +10,9 @@ use std::time::Duration;
 
 /// Environment: `enforced` runs every scenario with access control, and its clients as an administrator.
 const MODE: &str = "TEST_ACCESS_MODE";
-const ADMIN: &str = "nacos";
-const PASSWORD: &str = "secret";
+/// The administrator of each cluster that enforces access control.
+pub const ADMIN: &str = "nacos";
+pub const PASSWORD: &str = "secret";
 /// A node writes the token a moment after it is ready.
 const OFFERED_WITHIN: Duration = Duration::from_secs(10);
 

@@ -72,7 +72,7 @@ pub struct Node {
     pub program: Option<PathBuf>,
     /// Flags for the next start, instead of those that the cluster gives to all nodes: its key, the access mode and those of the test.
     pub flags: Option<Vec<String>>,
-    pub log_file: PathBuf,
+    log_file: PathBuf,
     /// The node stops when the standard input of this process closes, so that no node outlives the test.
     running: Option<Child>,
 }
@@ -118,6 +118,25 @@ impl Node {
     /// Returns the id of its process, while it runs.
     pub fn pid(&self) -> Option<u32> {
         self.running.as_ref().map(Child::id)
+    }
+
+    /// Lets the wall clock of the node be `seconds` ahead, from its next start.
+    ///
+    /// # Errors
+    /// Fails without libfaketime. Debian installs it below `/usr/lib/TRIPLET`.
+    pub fn skew_clock(&mut self, seconds: i32) -> anyhow::Result<()> {
+        let folders = std::fs::read_dir("/usr/lib")?.flatten();
+        let mut libraries = folders.map(|folder| folder.path().join("faketime/libfaketimeMT.so.1"));
+        let library = libraries
+            .find(|path| path.exists())
+            .context("libfaketime is not installed")?;
+        self.environment.extend([
+            ("LD_PRELOAD".to_owned(), library.display().to_string()),
+            ("FAKETIME".to_owned(), format!("{seconds:+}s")),
+            // The monotonic clock must stay correct.
+            ("FAKETIME_DONT_FAKE_MONOTONIC".to_owned(), "1".to_owned()),
+        ]);
+        Ok(())
     }
 
     /// Starts the process, and does not wait until the node is ready.

@@ -1,9 +1,8 @@
 //! `cargo xtask docs`: writes the generated pages in `docs/`, and checks all pages.
 
 use crate::cargo::build;
-use crate::{api_pages, manual, metrics_page, openapi, root};
+use crate::{api_pages, manual, metrics_page, root};
 use anyhow::{Context, ensure};
-use std::path::Path;
 use std::process::Command;
 
 /// Writes the pages. With `check` it only tells which of them are out of date.
@@ -11,12 +10,19 @@ use std::process::Command;
 /// # Errors
 /// Fails if a page is out of date (`check`), if it cannot be made, or if [`manual::check`] fails.
 pub(crate) fn run(check: bool) -> anyhow::Result<()> {
-    let program = build("dev", &["muster"])?.join("muster");
-    let document = openapi::document(&program)?;
+    let built = build("dev", &["muster", "openapi"])?;
+    let program = built.join("muster");
+    let document = output(
+        Command::new(built.join("openapi"))
+            .arg("--print")
+            .arg("--bin")
+            .arg(&program),
+    )?;
+    let document = serde_json::from_str(&document).context("openapi.json")?;
     let pages = [
         ("docs/http-api.md", api_pages::nacos(&document)),
         ("docs/admin-api.md", api_pages::admin(&document)),
-        ("docs/config.md", config_page(&program)?),
+        ("docs/config.md", output(Command::new(&program).arg("config-page"))?),
         ("docs/metrics.md", metrics_page::page()?),
     ];
     write(&pages, check, "cargo xtask docs")?;
@@ -42,13 +48,10 @@ pub(crate) fn write(files: &[(&str, String)], check: bool, command: &str) -> any
     Ok(())
 }
 
-/// The program describes its settings itself.
-fn config_page(program: &Path) -> anyhow::Result<String> {
-    let output = Command::new(program)
-        .arg("config-page")
-        .output()
-        .context("muster config-page")?;
+/// Returns what a program prints.
+fn output(command: &mut Command) -> anyhow::Result<String> {
+    let output = command.output().with_context(|| format!("{command:?}"))?;
     let error = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "muster config-page: {error}");
+    ensure!(output.status.success(), "{command:?}: {error}");
     Ok(String::from_utf8(output.stdout)?)
 }

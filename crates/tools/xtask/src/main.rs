@@ -6,7 +6,6 @@
 
 mod api_pages;
 mod cargo;
-mod compat;
 mod console;
 mod deny;
 mod dist;
@@ -19,13 +18,13 @@ mod metrics_page;
 mod modules;
 mod mutate;
 mod oauth;
-mod openapi;
 mod overload;
 mod power;
 mod proof;
 mod protobuf;
 mod sim;
 mod steps;
+mod suites;
 mod upgrade;
 
 use anyhow::{Context, bail};
@@ -108,11 +107,10 @@ fn run(arguments: &[String]) -> anyhow::Result<()> {
         "deny" => deny::run(),
         "dist" => dist::run(rest),
         "cluster" => run_all(cluster(rest), false),
-        "compat" => compat::run(rest),
+        "compat" | "openapi" => suites::run(command, rest),
         "console" => console::run(rest),
         "mutate" => mutate::run(rest),
         "oauth" => oauth::run(rest),
-        "openapi" => openapi::run(rest),
         "sim" => sim::run(rest),
         "histories" => histories::run(rest),
         "power" => power::run(rest),

@@ -1,6 +1,6 @@
 //! `cargo xtask oauth [spring]`: uses the OAuth2 endpoints of three nodes with clients that others have written.
 
-use crate::compat::server;
+use crate::cargo::build;
 use crate::root;
 use anyhow::{Context, Result, ensure};
 use std::process::Command;
@@ -11,7 +11,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<()> {
     let script = root().join("tests/oauth/run.sh");
     let status = Command::new("bash")
         .arg(&script)
-        .arg(server(false)?)
+        .arg(build("dev", &["muster"])?.join("muster"))
         .args(arguments)
         .status()
         .context("cannot run bash")?;

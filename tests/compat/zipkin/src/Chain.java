@@ -31,7 +31,7 @@ import zipkin2.reporter.okhttp3.OkHttpSender;
  */
 public final class Chain {
     private static final String NODE = System.getenv("COMPAT_NODES").split(",")[0];
-    /** The nodes send their traces to these ports (crates/tools/xtask/src/compat.rs). */
+    /** The nodes send their traces to these ports (tests/compat/src/main.rs). */
     private static final String ZIPKIN = System.getenv("COMPAT_IP") + ":9411";
     private static final String ROTEL = System.getenv("COMPAT_IP") + ":4318";
     private static final String PYTHON = System.getenv("COMPAT_PYTHON");

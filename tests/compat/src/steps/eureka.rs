@@ -81,7 +81,7 @@ const SERVER: Client = Client::new("eureka-server", "2021.0.9", java);
 pub(super) const CLIENTS: &[Client] = &[PYTHON, NODE, SPRING, SPRING_2021, NETFLIX_1, NETFLIX_2, NACOS, SERVER];
 
 /// The steps in the scenario `migration`.
-pub(in crate::compat) fn migration(client: &Client) -> &'static [&'static str] {
+pub(crate) fn migration(client: &Client) -> &'static [&'static str] {
     if client.name != SERVER.name {
         return &[];
     }

@@ -1,6 +1,6 @@
 //! `cargo xtask compat [NAME ...]`: runs real clients of Nacos, Eureka and Zipkin against real nodes.
 //!
-//! The client programs are in `tests/compat`, one folder for each language. They print a line of JSON for each step. This command
+//! The client programs are beside `src`, one folder for each language. They print a line of JSON for each step. This command
 //! installs them, starts nodes in a network namespace ([`place`]), runs the programs, ends a node while they use it, and prints a
 //! table. It fails if a step fails or a required step ([`steps`]) is missing.
 #![allow(
@@ -12,8 +12,9 @@
 mod access;
 mod accounts;
 mod certificates;
+mod folders;
 mod mixed;
-pub(crate) mod nodes;
+mod nodes;
 mod place;
 mod program;
 mod report;
@@ -25,11 +26,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
-use crate::cargo::build;
 use anyhow::{Context, Result, bail, ensure};
 use clap::Parser;
+use muster_testkit::muster;
 
 use certificates::Certificates;
+use folders::{cache, folder};
 use nodes::{Nodes, Plan};
 use report::Report;
 use scene::{Ending, Scene, Victim, Way};
@@ -56,7 +58,10 @@ const EUREKA_PORT: u16 = 8761;
 
 /// Runs real clients of Nacos, Eureka and Zipkin against three nodes
 #[derive(Parser)]
-#[command(name = "cargo xtask compat", no_binary_name = true)]
+#[command(
+    bin_name = "cargo xtask compat",
+    after_help = "--release builds the server with optimisations"
+)]
 struct Options {
     /// Clients: node, java, python, python-1.0, go, go2, python-2, python-3, rust, java-2.0, java-2.4, java-3, spring, dubbo,
     /// eureka-python, eureka-node, zipkin-python, zipkin-node; those that all leaves out: dubbo-2.7, dubbo-modes, zipkin,
@@ -70,14 +75,11 @@ struct Options {
     /// Use this server instead of building one
     #[arg(long)]
     bin: Option<PathBuf>,
-    /// Build the server with optimisations
-    #[arg(long)]
-    release: bool,
     /// Where the nodes listen: 127.0.0.1, as with `muster dev`, or an address of the network namespace
     #[arg(long, default_value = place::ADDRESS)]
     listen: Ipv4Addr,
     /// Enforce access control, and let all clients log in
-    #[arg(long)]
+    #[arg(long, conflicts_with = "servers")]
     login: bool,
     /// Run only these scenarios
     #[arg(long, value_delimiter = ',')]
@@ -90,47 +92,40 @@ struct Options {
     inside: Option<PathBuf>,
 }
 
-/// # Errors
-/// Fails if a client or the server cannot be installed, or if a step fails or is missing.
-pub(crate) fn run(args: &[String]) -> Result<()> {
+fn main() -> Result<()> {
+    let args: &[String] = &std::env::args().skip(1).collect::<Vec<_>>();
     if let Some(("compare", args)) = args.split_first().map(|(first, args)| (first.as_str(), args)) {
         return compare(args);
     }
-    let options = Options::parse_from(args);
+    let options = Options::parse();
     let clients = chosen(&options.names)?;
-    let root = &crate::root();
     if options.inside.is_some() {
-        place::set_up(&compat_folder(root).join(".cache"))?;
-        return play(root, &options, &clients);
+        place::set_up(&cache())?;
+        return play(&options, &clients);
     }
-    install(root, &clients)?;
+    install(&clients)?;
     if !options.servers.is_empty() {
         ensure!(
             options.servers.len() == 3,
             "--servers takes three addresses, not {}",
             options.servers.len()
         );
-        return play(root, &options, &clients);
+        return play(&options, &clients);
     }
     let bin = match &options.bin {
         Some(bin) => bin
             .canonicalize()
             .with_context(|| format!("no server at {}", bin.display()))?,
-        None => server(options.release)?,
+        None => muster()?.to_owned(),
     };
     place::enter(args, &bin)
 }
 
 /// Sends the same requests to muster and to real Nacos and Eureka servers.
 fn compare(args: &[String]) -> Result<()> {
-    let script = compat_folder(&crate::root()).join("compare/compare.py");
+    let script = folder().join("compare/compare.py");
     let mut command = Command::new("python3");
-    command
-        .arg("-B")
-        .arg(&script)
-        .arg("--bin")
-        .arg(server(false)?)
-        .args(args);
+    command.arg("-B").arg(&script).arg("--bin").arg(muster()?).args(args);
     let status = command.status().context("cannot run python3")?;
     ensure!(status.success(), "{} failed: {status}", script.display());
     Ok(())
@@ -149,12 +144,8 @@ fn chosen(names: &[String]) -> Result<Vec<&'static Client>> {
         .collect())
 }
 
-fn compat_folder(root: &Path) -> PathBuf {
-    root.join("tests/compat")
-}
-
-fn install(root: &Path, clients: &[&Client]) -> Result<()> {
-    let script = compat_folder(root).join("install.sh");
+fn install(clients: &[&Client]) -> Result<()> {
+    let script = folder().join("install.sh");
     let mut names: Vec<_> = clients.iter().map(|client| client.install).collect();
     names.dedup();
     println!("installing {}", names.join(", "));
@@ -167,12 +158,6 @@ fn install(root: &Path, clients: &[&Client]) -> Result<()> {
     ensure!(status.success(), "{} failed: {status}", script.display());
     println!("installed in {:.1} s", start.elapsed().as_secs_f64());
     Ok(())
-}
-
-/// Builds the server and returns its path.
-pub(crate) fn server(release: bool) -> Result<PathBuf> {
-    let profile = if release { "release" } else { "dev" };
-    Ok(build(profile, &["muster"])?.join("muster"))
 }
 
 /// Whether a scenario runs: those given by name or `--only`, otherwise all. `mixed` runs by default only with all clients, and `access`
@@ -195,18 +180,17 @@ fn wanted(options: &Options, scenario: &str, every_client: bool) -> bool {
 }
 
 /// Runs the scenarios one after another and prints the table.
-fn play(root: &Path, options: &Options, clients: &[&'static Client]) -> Result<()> {
-    let folder = compat_folder(root);
-    scene::clear_logs(&folder)?;
+fn play(options: &Options, clients: &[&'static Client]) -> Result<()> {
+    scene::clear_logs()?;
     let start = Instant::now();
     let mut report = Report::default();
-    let played = play_all(&folder, options, clients, &mut report);
+    let played = play_all(options, clients, &mut report);
     report.print();
     println!(
         "{} steps in {:.0} s; logs in {}",
         report.len(),
         start.elapsed().as_secs_f64(),
-        scene::logs(&folder).display()
+        scene::logs().display()
     );
     if let Some(path) = &options.markdown {
         report.write_markdown(path)?;
@@ -221,7 +205,7 @@ fn play(root: &Path, options: &Options, clients: &[&'static Client]) -> Result<(
     }
 }
 
-fn play_all(folder: &Path, options: &Options, clients: &[&'static Client], report: &mut Report) -> Result<()> {
+fn play_all(options: &Options, clients: &[&'static Client], report: &mut Report) -> Result<()> {
     let every_client = steps::clients()
         .filter(|client| client.in_all())
         .all(|client| clients.iter().any(|playing| playing.name == client.name));
@@ -250,9 +234,12 @@ fn play_all(folder: &Path, options: &Options, clients: &[&'static Client], repor
     let ending = endings.map(|ending| (taking_part(ending.scenario, ending.steps), ending));
     let mixed = wanted(options, "mixed", every_client);
     if mixed || !stepping.is_empty() || !configuring.is_empty() || ending.iter().any(|(group, _)| !group.is_empty()) {
-        let nodes = main_nodes(folder, options)?;
-        let login = login(options, &nodes)?;
-        let mut scene = Scene::new(folder.to_owned(), nodes, login)?;
+        let start = |bin: &PathBuf| Nodes::start(bin, plan(options)?);
+        let mut nodes = options.inside.as_ref().map(start).transpose()?;
+        let scene = match &nodes {
+            Some(nodes) => Scene::new(nodes.addresses(), login(options, nodes)?)?,
+            None => Scene::new(options.servers.clone(), Vec::new())?,
+        };
         // In two groups: thirteen programs at a time on two cores would slow each other down.
         let (first, second): (Vec<_>, Vec<_>) = stepping.iter().partition(|client| client.stop.is_empty());
         for group in [first, second] {
@@ -267,8 +254,10 @@ fn play_all(folder: &Path, options: &Options, clients: &[&'static Client], repor
             mixed::play(&scene, clients, report)?;
         }
         for (group, ending) in &ending {
-            if !group.is_empty() && scene.nodes.can_stop() {
-                scene.ending(ending, group, report)?;
+            if !group.is_empty()
+                && let Some(nodes) = &mut nodes
+            {
+                scene.ending(nodes, ending, group, report)?;
             }
         }
     }
@@ -276,24 +265,13 @@ fn play_all(folder: &Path, options: &Options, clients: &[&'static Client], repor
         println!("skipped: scenarios that stop or configure nodes, which this command did not start");
         return Ok(());
     };
-    let ground = Ground { folder, options, bin };
-    skewed(&ground, &taking_part("skew", |client| client.skew), report)?;
+    skewed(options, bin, &taking_part("skew", |client| client.skew), report)?;
     if wanted(options, "access", every_client) {
         let clients: Vec<_> = clients.iter().copied().filter(|client| client.mixed).collect();
-        accessing(&ground, &clients, report)?;
+        accessing(options, bin, &clients, report)?;
     }
-    through_tls(&ground, &taking_part("tls", |client| client.tls), report)?;
-    migration(&ground, &taking_part("migration", steps::migration), report)
-}
-
-fn main_nodes(folder: &Path, options: &Options) -> Result<Nodes> {
-    match &options.inside {
-        Some(bin) => {
-            let cache = folder.join(".cache");
-            Nodes::start(bin, plan(options, &cache)?, &cache)
-        }
-        None => Ok(Nodes::external(&options.servers)),
-    }
+    through_tls(options, bin, &taking_part("tls", |client| client.tls), report)?;
+    migration(options, bin, &taking_part("migration", steps::migration), report)
 }
 
 /// Returns what the programs need to log in, if they have to.
@@ -305,7 +283,7 @@ fn login(options: &Options, nodes: &Nodes) -> Result<Vec<(String, String)>> {
     }
 }
 
-fn plan(options: &Options, cache: &Path) -> Result<Plan> {
+fn plan(options: &Options) -> Result<Plan> {
     // Dubbo writes the names of all methods of an interface into the metadata.
     let mut settings = vec![
         "naming.metadata_chars_max=8192".to_owned(),
@@ -319,89 +297,65 @@ fn plan(options: &Options, cache: &Path) -> Result<Plan> {
     if is_named("zipkin-java") {
         settings.push(format!("tracing.otlp=http://{}:4318", options.listen));
     }
-    if let Some(bin) = &options.inside {
-        settings.extend(access_settings(options, bin, cache)?);
-    }
+    settings.extend(access_setting(options));
     Ok(Plan {
         name: "nodes",
         listen: place::listeners(options.listen, PORTS)?,
         skew_s: &[],
-        arguments: arguments(settings),
+        settings,
     })
 }
 
-/// The settings that let nodes refuse clients without a login, if all clients have one.
-fn access_settings(options: &Options, bin: &Path, cache: &Path) -> Result<Vec<String>> {
-    match options.login {
-        true => Ok(accounts::settings(bin, cache)?.into()),
-        false => Ok(Vec::new()),
-    }
-}
-
-fn arguments(settings: impl IntoIterator<Item = String>) -> Vec<String> {
-    let settings = settings.into_iter();
-    settings.flat_map(|setting| ["--set".to_owned(), setting]).collect()
-}
-
-/// What the scenarios need that start nodes with settings of their own.
-struct Ground<'a> {
-    folder: &'a Path,
-    options: &'a Options,
-    bin: &'a Path,
+/// The setting that lets nodes refuse clients without a login, if all clients have one.
+fn access_setting(options: &Options) -> Option<String> {
+    options.login.then(|| accounts::ENFORCED.to_owned())
 }
 
 /// Runs three nodes whose clocks differ. The one ahead stops, so that its clients move to the one behind.
-fn skewed(ground: &Ground<'_>, clients: &[&'static Client], report: &mut Report) -> Result<()> {
+fn skewed(options: &Options, bin: &Path, clients: &[&'static Client], report: &mut Report) -> Result<()> {
     if clients.is_empty() {
         return Ok(());
     }
-    let Ground { folder, options, bin } = *ground;
-    let cache = folder.join(".cache");
     let plan = Plan {
         name: "nodes-skewed",
         skew_s: &[0, 5, -5],
-        ..plan(options, &cache)?
+        ..plan(options)?
     };
-    let nodes = Nodes::start(bin, plan, &cache)?;
+    let mut nodes = Nodes::start(bin, plan)?;
     let ending = Ending {
         scenario: "skew",
-        victim: Victim::Node(1),
+        victim: Victim::Node(2),
         way: Way::Terminate,
         steps: |client| client.skew,
     };
     let login = login(options, &nodes)?;
-    Scene::new(folder.to_owned(), nodes, login)?.ending(&ending, clients, report)
+    Scene::new(nodes.addresses(), login)?.ending(&mut nodes, &ending, clients, report)
 }
 
 /// Runs three nodes whose logins end soon.
-fn accessing(ground: &Ground<'_>, clients: &[&'static Client], report: &mut Report) -> Result<()> {
+fn accessing(options: &Options, bin: &Path, clients: &[&'static Client], report: &mut Report) -> Result<()> {
     if clients.is_empty() {
         return Ok(());
     }
-    let Ground { folder, options, bin } = *ground;
-    let cache = folder.join(".cache");
     let short = format!("access.token_seconds={}", access::LOGIN.as_secs());
-    let settings = accounts::settings(bin, &cache)?.into_iter().chain([short]);
+    let settings = vec![accounts::ENFORCED.to_owned(), short];
     let plan = Plan {
         name: "nodes-access",
         listen: place::listeners(options.listen, PORTS)?,
         skew_s: &[],
-        arguments: arguments(settings),
+        settings,
     };
-    let nodes = Nodes::start(bin, plan, &cache)?;
+    let nodes = Nodes::start(bin, plan)?;
     let login = accounts::create(&nodes)?;
-    access::play(&Scene::new(folder.to_owned(), nodes, login)?, clients, report)
+    access::play(&Scene::new(nodes.addresses(), login)?, &nodes, clients, report)
 }
 
 /// Runs two standalone nodes that accept gRPC only with TLS. The second requires a client certificate.
-fn through_tls(ground: &Ground<'_>, clients: &[&'static Client], report: &mut Report) -> Result<()> {
+fn through_tls(options: &Options, bin: &Path, clients: &[&'static Client], report: &mut Report) -> Result<()> {
     if clients.is_empty() {
         return Ok(());
     }
-    let Ground { folder, options, bin } = *ground;
-    let cache = folder.join(".cache");
-    let made = Certificates::make(&cache.join("tls"), options.listen)?;
-    let access = access_settings(options, bin, &cache)?;
+    let made = Certificates::make(&cache().join("tls"), options.listen)?;
     let start = |name: &'static str, port: u16, more: Vec<String>| {
         let files = [
             format!("tls.certificate={}", made.path("server.pem")),
@@ -412,17 +366,17 @@ fn through_tls(ground: &Ground<'_>, clients: &[&'static Client], report: &mut Re
         let plan = Plan {
             name,
             listen: place::listeners(options.listen, &[port])?,
-            arguments: arguments(files.into_iter().chain(access.clone()).chain(more)),
+            settings: files.into_iter().chain(access_setting(options)).chain(more).collect(),
             skew_s: &[],
         };
-        Nodes::start(bin, plan, &cache)
+        Nodes::start(bin, plan)
     };
     let nodes = start("nodes-tls", PORTS[0], Vec::new())?;
     let authority = format!("tls.client_authority={}", made.path("ca.pem"));
     let asking = start("nodes-tls-mutual", PORTS[1], vec![authority, "tls.http=tls".to_owned()])?;
     let more = [
-        ("COMPAT_TLS", nodes.addresses.join(",")),
-        ("COMPAT_TLS_MUTUAL", asking.addresses.join(",")),
+        ("COMPAT_TLS", nodes.addresses().join(",")),
+        ("COMPAT_TLS_MUTUAL", asking.addresses().join(",")),
         ("COMPAT_TLS_CA", made.path("ca.pem")),
         ("NODE_EXTRA_CA_CERTS", made.path("ca.pem")),
         ("COMPAT_TLS_OTHER_CA", made.path("other-ca.pem")),
@@ -437,18 +391,16 @@ fn through_tls(ground: &Ground<'_>, clients: &[&'static Client], report: &mut Re
         // The Rust client reads the certificate authority for its login only from this variable.
         more.push(("SSL_CERT_FILE".to_owned(), made.path("ca.pem")));
     }
-    Scene::new(folder.to_owned(), nodes, more)?.independent("tls", clients, report, |client| client.tls)
+    Scene::new(nodes.addresses(), more)?.independent("tls", clients, report, |client| client.tls)
 }
 
 /// Runs three nodes that replicate with two Eureka servers. The program starts the servers, ends them for good, and lets their names lead
 /// to the nodes.
-fn migration(ground: &Ground<'_>, clients: &[&'static Client], report: &mut Report) -> Result<()> {
+fn migration(options: &Options, bin: &Path, clients: &[&'static Client], report: &mut Report) -> Result<()> {
     if clients.is_empty() {
         return Ok(());
     }
-    let Ground { folder, options, bin } = *ground;
-    let cache = folder.join(".cache");
-    let old_login = cache.join("eureka-login");
+    let old_login = cache().join("eureka-login");
     std::fs::write(&old_login, "old:secret\n").context("cannot write the login for the Eureka servers")?;
     let servers = ["eureka-1", "eureka-2"].map(|name| format!("{name}:{EUREKA_PORT}"));
     let peers = servers.each_ref().map(|server| format!("http://{server}/eureka/"));
@@ -456,18 +408,18 @@ fn migration(ground: &Ground<'_>, clients: &[&'static Client], report: &mut Repo
         format!("eureka.peers={}", peers.join(",")),
         format!("eureka.peers_login_file={}", old_login.display()),
     ];
-    let settings = settings.into_iter().chain(access_settings(options, bin, &cache)?);
+    let settings = settings.into_iter().chain(access_setting(options)).collect();
     let plan = Plan {
         name: "nodes-migration",
         // Each node has its own address, whatever the options say, because the clients only know this port.
         listen: place::listeners(place::ADDRESS.parse()?, &[EUREKA_PORT; 3])?,
         skew_s: &[],
-        arguments: arguments(settings),
+        settings,
     };
-    let nodes = Nodes::start(bin, plan, &cache)?;
+    let nodes = Nodes::start(bin, plan)?;
     let mut more = vec![
         ("COMPAT_EUREKA".to_owned(), servers.join(",")),
-        ("COMPAT_HOSTS".to_owned(), place::hosts(&cache).display().to_string()),
+        ("COMPAT_HOSTS".to_owned(), place::hosts(&cache()).display().to_string()),
     ];
     more.extend(login(options, &nodes)?);
     if options.login {
@@ -476,5 +428,5 @@ fn migration(ground: &Ground<'_>, clients: &[&'static Client], report: &mut Repo
         nodes.operate(&["role", "add", "old-clients", "old"], "")?;
         nodes.operate(&["permission", "add", "old-clients", "public:*:*", "rw"], "")?;
     }
-    Scene::new(folder.to_owned(), nodes, more)?.independent("migration", clients, report, steps::migration)
+    Scene::new(nodes.addresses(), more)?.independent("migration", clients, report, steps::migration)
 }

@@ -5,14 +5,15 @@
 //! namespace: when its first process ends, for whatever reason, the kernel removes everything in it.
 
 use std::fs;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, bail, ensure};
+use muster_testkit::Place;
 
 /// The address of the first node. Clients find it as their own address.
-pub(super) const ADDRESS: &str = "10.99.0.1";
+pub(crate) const ADDRESS: &str = "10.99.0.1";
 
 /// The addresses of the other nodes. They differ because some clients tell nodes apart only by IP address.
 const OTHERS: [&str; 2] = ["10.99.0.2", "10.99.0.3"];
@@ -23,7 +24,7 @@ const EUREKA_SERVERS: &str = "127.0.1.1 eureka-1\n127.0.1.2 eureka-2\n";
 const UNSHARE: [&str; 6] = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
 
 /// Runs this command again inside a new namespace, and ends with its exit code.
-pub(super) fn enter(args: &[String], bin: &Path) -> Result<()> {
+pub(crate) fn enter(args: &[String], bin: &Path) -> Result<()> {
     let probe = Command::new("unshare")
         .args(UNSHARE)
         .args(["ip", "link", "set", "lo", "up"])
@@ -40,7 +41,6 @@ pub(super) fn enter(args: &[String], bin: &Path) -> Result<()> {
         .args(["--pdeathsig", "KILL", "unshare"])
         .args(UNSHARE)
         .arg(own)
-        .arg("compat")
         .args(args)
         .arg("--inside")
         .arg(bin)
@@ -50,7 +50,7 @@ pub(super) fn enter(args: &[String], bin: &Path) -> Result<()> {
 }
 
 /// Creates the network interface of the namespace. Maps the host name to its address, because Java resolves it.
-pub(super) fn set_up(cache: &Path) -> Result<()> {
+pub(crate) fn set_up(cache: &Path) -> Result<()> {
     ip("link set lo up")?;
     // Only one end of the pair is used, but the other one must be up as well. Node looks for `eth0` first.
     ip("link add eth0 type veth peer name peer0")?;
@@ -75,17 +75,21 @@ pub(super) fn set_up(cache: &Path) -> Result<()> {
 }
 
 /// The file with the addresses of names in the namespace.
-pub(super) fn hosts(cache: &Path) -> PathBuf {
+pub(crate) fn hosts(cache: &Path) -> PathBuf {
     cache.join("hosts")
 }
 
 /// Returns where nodes with these ports listen. Each has its own address, unless `on` is not the one of the namespace.
-pub(super) fn listeners(on: Ipv4Addr, ports: &[u16]) -> Result<Vec<SocketAddrV4>> {
+pub(crate) fn listeners(on: Ipv4Addr, ports: &[u16]) -> Result<Vec<Place>> {
     let of_namespace = [ADDRESS, OTHERS[0], OTHERS[1]].map(str::parse::<Ipv4Addr>);
     let mut listeners = Vec::new();
     for (port, own) in ports.iter().zip(of_namespace) {
         let shared = on.to_string() != ADDRESS;
-        listeners.push(SocketAddrV4::new(if shared { on } else { own? }, *port));
+        listeners.push(Place {
+            ip: if shared { on } else { own? }.into(),
+            port: *port,
+            namespace: None,
+        });
     }
     Ok(listeners)
 }

@@ -7,13 +7,13 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-pub(super) struct Certificates {
+pub(crate) struct Certificates {
     folder: PathBuf,
 }
 
 impl Certificates {
     /// Creates them with openssl. They are valid for a day and for the addresses of the nodes.
-    pub(super) fn make(folder: &Path, listen: Ipv4Addr) -> Result<Self> {
+    pub(crate) fn make(folder: &Path, listen: Ipv4Addr) -> Result<Self> {
         if folder.exists() {
             fs::remove_dir_all(folder).context("cannot remove the certificates of the last run")?;
         }
@@ -36,7 +36,7 @@ impl Certificates {
         Ok(made)
     }
 
-    pub(super) fn path(&self, name: &str) -> String {
+    pub(crate) fn path(&self, name: &str) -> String {
         self.folder.join(name).display().to_string()
     }
 

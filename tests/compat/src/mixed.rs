@@ -5,17 +5,17 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail};
 use serde_json::Value;
 
-use super::program::{Output, first_port};
-use super::report::{Report, Row};
-use super::scene::{Programs, Scene};
-use super::steps::Client;
+use crate::program::{Output, first_port};
+use crate::report::{Report, Row};
+use crate::scene::{Programs, Scene};
+use crate::steps::Client;
 
 /// Clients with pushes see a change at once, others poll every 10 s (`cacheMillis` of Nacos).
 const AGREED_WITHIN: Duration = Duration::from_secs(20);
 
 /// Spreads the clients over the nodes. Returns when all wait for commands, and fails if one ends before that.
-pub(super) fn start(scene: &Scene, clients: &[&'static Client]) -> Result<Programs> {
-    let addresses = &scene.nodes.addresses;
+pub(crate) fn start(scene: &Scene, clients: &[&'static Client]) -> Result<Programs> {
+    let addresses = &scene.addresses;
     let mut programs = scene.start(clients, "mixed", |index| {
         vec![addresses[index % addresses.len()].clone()]
     })?;
@@ -36,12 +36,12 @@ pub(super) fn start(scene: &Scene, clients: &[&'static Client]) -> Result<Progra
 }
 
 /// The instance that a client registers with `register 70 WEIGHT`, as all list it.
-pub(super) fn host(index: usize, weight: usize) -> String {
+pub(crate) fn host(index: usize, weight: usize) -> String {
     format!("{}/{weight}/true", first_port(index) + 70)
 }
 
 /// Each client makes a change in turn, and then all must list it.
-pub(super) fn play(scene: &Scene, clients: &[&'static Client], report: &mut Report) -> Result<()> {
+pub(crate) fn play(scene: &Scene, clients: &[&'static Client], report: &mut Report) -> Result<()> {
     let clients: Vec<_> = clients.iter().copied().filter(|client| client.mixed).collect();
     let clients = clients.as_slice();
     let mut programs = start(scene, clients)?;
@@ -81,7 +81,7 @@ pub(super) fn play(scene: &Scene, clients: &[&'static Client], report: &mut Repo
 }
 
 /// Lets one client make a change. Then asks all for their lists until these are as expected.
-pub(super) fn change(
+pub(crate) fn change(
     programs: &mut Programs,
     clients: &[&'static Client],
     report: &mut Report,
@@ -136,7 +136,7 @@ pub(super) fn change(
 }
 
 /// Sends a command to one client and returns the instances in its answer.
-pub(super) fn send(programs: &mut Programs, index: usize, command: &str) -> Result<Vec<String>, String> {
+pub(crate) fn send(programs: &mut Programs, index: usize, command: &str) -> Result<Vec<String>, String> {
     programs.all[index].answer(command);
     loop {
         match programs.next() {

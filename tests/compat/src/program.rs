@@ -10,27 +10,27 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use serde_json::Value;
 
-use super::steps::Client;
+use crate::steps::Client;
 
 /// What the environment tells the programs of a run.
-pub(super) struct Environment<'a> {
-    pub(super) folder: &'a Path,
-    pub(super) logs: &'a Path,
+pub(crate) struct Environment<'a> {
+    pub(crate) folder: &'a Path,
+    pub(crate) logs: &'a Path,
     /// The address of the registered instances.
-    pub(super) ip: &'a str,
+    pub(crate) ip: &'a str,
     /// Part of all service names, different for each run.
-    pub(super) run: &'a str,
+    pub(crate) run: &'a str,
     /// Further variables of one scenario.
-    pub(super) more: &'a [(String, String)],
+    pub(crate) more: &'a [(String, String)],
 }
 
-pub(super) enum Output {
+pub(crate) enum Output {
     Line(Value),
     End,
 }
 
-pub(super) struct Program {
-    pub(super) client: &'static Client,
+pub(crate) struct Program {
+    pub(crate) client: &'static Client,
     child: Child,
     input: ChildStdin,
     log: PathBuf,
@@ -38,7 +38,7 @@ pub(super) struct Program {
 
 impl Program {
     /// Starts the program of `client` for a scenario. Its output is sent to `output` together with `index`.
-    pub(super) fn start(
+    pub(crate) fn start(
         client: &'static Client,
         scenario: &str,
         nodes: &[String],
@@ -85,12 +85,12 @@ impl Program {
     }
 
     /// Sends a line to the program. If it has ended, its missing steps are reported.
-    pub(super) fn answer(&mut self, text: &str) {
+    pub(crate) fn answer(&mut self, text: &str) {
         let _ = writeln!(self.input, "{text}").and_then(|()| self.input.flush());
     }
 
     /// Describes how the program ended, unless it succeeded.
-    pub(super) fn failure(&mut self) -> Option<String> {
+    pub(crate) fn failure(&mut self) -> Option<String> {
         for _ in 0..20 {
             match self.child.try_wait() {
                 Ok(Some(status)) if status.success() => return None,
@@ -121,7 +121,7 @@ impl Drop for Program {
 }
 
 /// Returns the first instance port of a client. Each has a thousand, so that two clients never register the same address.
-pub(super) fn first_port(index: usize) -> usize {
+pub(crate) fn first_port(index: usize) -> usize {
     20_000 + 1000 * index
 }
 

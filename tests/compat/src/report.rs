@@ -7,23 +7,23 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use serde_json::Value;
 
-pub(super) struct Row {
-    pub(super) client: String,
-    pub(super) version: String,
-    pub(super) step: String,
-    pub(super) result: String,
-    pub(super) ms: Option<f64>,
-    pub(super) detail: String,
+pub(crate) struct Row {
+    pub(crate) client: String,
+    pub(crate) version: String,
+    pub(crate) step: String,
+    pub(crate) result: String,
+    pub(crate) ms: Option<f64>,
+    pub(crate) detail: String,
 }
 
 #[derive(Default)]
-pub(super) struct Report {
+pub(crate) struct Report {
     rows: Vec<Row>,
 }
 
 impl Report {
     /// Adds the result in a line of a client, and prints it.
-    pub(super) fn add(&mut self, line: &Value) {
+    pub(crate) fn add(&mut self, line: &Value) {
         let text = |key: &str| line.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
         self.push(Row {
             client: text("client"),
@@ -35,13 +35,13 @@ impl Report {
         });
     }
 
-    pub(super) fn push(&mut self, row: Row) {
+    pub(crate) fn push(&mut self, row: Row) {
         println!("  {}", line(&row));
         self.rows.push(row);
     }
 
     /// Adds a row for each required step without a result.
-    pub(super) fn require(&mut self, client: &str, version: &str, steps: &[&str]) {
+    pub(crate) fn require(&mut self, client: &str, version: &str, steps: &[&str]) {
         for step in steps {
             if !self
                 .rows
@@ -60,11 +60,11 @@ impl Report {
         }
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.rows.len()
     }
 
-    pub(super) fn bad(&self) -> usize {
+    pub(crate) fn bad(&self) -> usize {
         self.rows.iter().filter(|row| row.result != "ok").count()
     }
 
@@ -76,7 +76,7 @@ impl Report {
     }
 
     /// Writes the table to the page at `path`. Keeps the text above an earlier table.
-    pub(super) fn write_markdown(&self, path: &Path) -> Result<()> {
+    pub(crate) fn write_markdown(&self, path: &Path) -> Result<()> {
         let old = fs::read_to_string(path).unwrap_or_default();
         let mut page = old.split("| client |").next().unwrap_or_default().to_owned();
         page.push_str("| client | version | step | result | ms | seen |\n| --- | --- | --- | --- | ---: | --- |\n");
@@ -92,7 +92,7 @@ impl Report {
         fs::write(path, page).with_context(|| format!("cannot write {}", path.display()))
     }
 
-    pub(super) fn print(&self) {
+    pub(crate) fn print(&self) {
         println!(
             "\n{:8} {:16} {:31} {:7} {:>9}  detail",
             "client", "version", "step", "result", "ms"
@@ -104,7 +104,7 @@ impl Report {
     }
 
     /// Prints the failed steps again, below the long table.
-    pub(super) fn print_failed(&self) {
+    pub(crate) fn print_failed(&self) {
         for row in self.sorted().into_iter().filter(|row| row.result != "ok") {
             println!("{}", line(row));
         }

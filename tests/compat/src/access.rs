@@ -5,24 +5,25 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use super::accounts;
-use super::mixed::{change, host, send, start};
-use super::report::{Report, Row};
-use super::scene::Scene;
-use super::steps::Client;
+use crate::accounts;
+use crate::mixed::{change, host, send, start};
+use crate::nodes::Nodes;
+use crate::report::{Report, Row};
+use crate::scene::Scene;
+use crate::steps::Client;
 
 /// How long a login lasts. Java clients try to renew it every 5 s in its last tenth, or a minute after a refusal.
-pub(super) const LOGIN: Duration = Duration::from_secs(100);
+pub(crate) const LOGIN: Duration = Duration::from_secs(100);
 /// When all nodes know a changed permission.
 const KNOWN_WITHIN: Duration = Duration::from_secs(1);
 
-pub(super) fn play(scene: &Scene, clients: &[&'static Client], report: &mut Report) -> Result<()> {
+pub(crate) fn play(scene: &Scene, nodes: &Nodes, clients: &[&'static Client], report: &mut Report) -> Result<()> {
     let mut programs = start(scene, clients)?;
     let first_logins_end = Instant::now() + LOGIN;
     // The next logins get tokens of the new key, and those of the old one stay valid.
-    accounts::rotate_key(&scene.nodes)?;
+    accounts::rotate_key(nodes)?;
 
-    accounts::replace_permission(&scene.nodes, "rw", "r")?;
+    accounts::replace_permission(nodes, "rw", "r")?;
     thread::sleep(KNOWN_WITHIN);
     for (index, client) in clients.iter().enumerate() {
         let begun = Instant::now();
@@ -42,7 +43,7 @@ pub(super) fn play(scene: &Scene, clients: &[&'static Client], report: &mut Repo
         });
     }
 
-    accounts::replace_permission(&scene.nodes, "r", "rw")?;
+    accounts::replace_permission(nodes, "r", "rw")?;
     thread::sleep(KNOWN_WITHIN);
     // Some clients repeat a refused registration until it succeeds.
     for index in 0..clients.len() {

@@ -2,44 +2,45 @@
 
 use std::fs;
 use std::net::UdpSocket;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result};
 use serde_json::Value;
 
-use super::nodes::Nodes;
-use super::program::{Environment, Output, Program};
-use super::report::Report;
-use super::steps::Client;
+use crate::folders::{cache, folder};
+use crate::nodes::Nodes;
+use crate::program::{Environment, Output, Program};
+use crate::report::Report;
+use crate::steps::Client;
 
 /// In the longest scenario a node is down for 45 s, and clients may register again 30 s after it is back. A busy machine may take
 /// several times as long.
 const SCENARIO_WITHIN: Duration = Duration::from_secs(480);
 
 /// A scenario in which a node ends while clients use it.
-pub(super) struct Ending {
-    pub(super) scenario: &'static str,
-    pub(super) victim: Victim,
-    pub(super) way: Way,
-    pub(super) steps: fn(&Client) -> &'static [&'static str],
+pub(crate) struct Ending {
+    pub(crate) scenario: &'static str,
+    pub(crate) victim: Victim,
+    pub(crate) way: Way,
+    pub(crate) steps: fn(&Client) -> &'static [&'static str],
 }
 
-pub(super) enum Victim {
+pub(crate) enum Victim {
     /// The hardest case: a new leader must be elected, too.
     Leader,
-    Node(usize),
+    Node(u64),
 }
 
-pub(super) enum Way {
+pub(crate) enum Way {
     Kill,
     Terminate,
 }
 
-pub(super) struct Scene {
-    folder: PathBuf,
-    pub(super) nodes: Nodes,
+pub(crate) struct Scene {
+    /// `ip:port` of each node.
+    pub(crate) addresses: Vec<String>,
     ip: String,
     run: String,
     /// Further environment variables of the programs.
@@ -47,15 +48,15 @@ pub(super) struct Scene {
 }
 
 /// The programs of one scenario and their output.
-pub(super) struct Programs {
-    pub(super) all: Vec<Program>,
+pub(crate) struct Programs {
+    pub(crate) all: Vec<Program>,
     output: Receiver<(usize, Output)>,
     deadline: Instant,
 }
 
 impl Programs {
     /// Waits for the next output of any program. Returns `None` when the time of the scenario is over.
-    pub(super) fn next(&self) -> Option<(usize, Output)> {
+    pub(crate) fn next(&self) -> Option<(usize, Output)> {
         self.output
             .recv_timeout(self.deadline.saturating_duration_since(Instant::now()))
             .ok()
@@ -63,16 +64,15 @@ impl Programs {
 }
 
 impl Scene {
-    pub(super) fn new(folder: PathBuf, nodes: Nodes, more: Vec<(String, String)>) -> Result<Self> {
+    pub(crate) fn new(addresses: Vec<String>, more: Vec<(String, String)>) -> Result<Self> {
         let run = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .context("the clock shows a time before 1970")?
             .as_secs()
             .to_string();
-        let ip = own_address(&nodes.addresses[0])?;
+        let ip = own_address(&addresses[0])?;
         Ok(Self {
-            folder,
-            nodes,
+            addresses,
             ip,
             run,
             more,
@@ -80,16 +80,16 @@ impl Scene {
     }
 
     /// Starts the programs of the clients for one scenario.
-    pub(super) fn start(
+    pub(crate) fn start(
         &self,
         clients: &[&'static Client],
         scenario: &str,
         nodes: impl Fn(usize) -> Vec<String>,
     ) -> Result<Programs> {
         println!("{scenario}");
-        let logs = logs(&self.folder);
+        let logs = logs();
         let environment = Environment {
-            folder: &self.folder,
+            folder: folder(),
             logs: &logs,
             ip: &self.ip,
             run: &self.run,
@@ -108,8 +108,8 @@ impl Scene {
     }
 
     /// Runs the steps of all clients at the same time. Programs that measure delays ask for a turn, so that only one does.
-    pub(super) fn steps(&mut self, clients: &[&'static Client], report: &mut Report) -> Result<()> {
-        let mut programs = self.start(clients, "steps", |_| self.nodes.addresses.clone())?;
+    pub(crate) fn steps(&self, clients: &[&'static Client], report: &mut Report) -> Result<()> {
+        let mut programs = self.start(clients, "steps", |_| self.addresses.clone())?;
         let mut playing = clients.len();
         let mut holder = None;
         let mut queue = std::collections::VecDeque::new();
@@ -140,11 +140,17 @@ impl Scene {
     }
 
     /// Ends a node when all clients are ready for it, and starts it again when all clients have seen the effects.
-    pub(super) fn ending(&mut self, ending: &Ending, clients: &[&'static Client], report: &mut Report) -> Result<()> {
-        let mut programs = self.start(clients, ending.scenario, |_| self.nodes.addresses.clone())?;
+    pub(crate) fn ending(
+        &self,
+        nodes: &mut Nodes,
+        ending: &Ending,
+        clients: &[&'static Client],
+        report: &mut Report,
+    ) -> Result<()> {
+        let mut programs = self.start(clients, ending.scenario, |_| self.addresses.clone())?;
         let victim = match ending.victim {
-            Victim::Leader => self.leader().context("the leader is unknown")?,
-            Victim::Node(index) => index,
+            Victim::Leader => nodes.leader()?,
+            Victim::Node(id) => id,
         };
         let mut playing = vec![true; clients.len()];
         let mut asked: Vec<Option<String>> = vec![None; clients.len()];
@@ -165,17 +171,17 @@ impl Scene {
             };
             if all(["kill", "stop"]) {
                 match ending.way {
-                    Way::Kill => self.nodes.kill(victim)?,
-                    Way::Terminate => self.nodes.stop(victim)?,
+                    Way::Kill => nodes.kill(victim)?,
+                    Way::Terminate => nodes.stop(victim)?,
                 }
             } else if all(["restart", "start"]) {
-                self.nodes.restart(victim)?;
+                nodes.restart(victim)?;
             } else {
                 continue;
             }
             asked.fill(None);
             for program in &mut programs.all {
-                program.answer(&self.nodes.addresses[victim]);
+                program.answer(&self.addresses[victim as usize - 1]);
             }
         }
         self.finish(&mut programs, report, ending.steps);
@@ -183,14 +189,14 @@ impl Scene {
     }
 
     /// Runs programs that need no coordination.
-    pub(super) fn independent(
-        &mut self,
+    pub(crate) fn independent(
+        &self,
         scenario: &str,
         clients: &[&'static Client],
         report: &mut Report,
         steps: fn(&Client) -> &'static [&'static str],
     ) -> Result<()> {
-        let mut programs = self.start(clients, scenario, |_| self.nodes.addresses.clone())?;
+        let mut programs = self.start(clients, scenario, |_| self.addresses.clone())?;
         let mut playing = clients.len();
         while playing > 0 {
             match programs.next() {
@@ -203,20 +209,9 @@ impl Scene {
         Ok(())
     }
 
-    /// Asks a node for the leader and returns its index.
-    fn leader(&self) -> Option<usize> {
-        let answer = self
-            .nodes
-            .operate(&["cluster", "status", "--output", "json"], "")
-            .ok()?;
-        let status: Value = serde_json::from_str(&answer).ok()?;
-        let id = usize::try_from(status.get("leader")?.as_u64()?).ok()?;
-        (1..=3).contains(&id).then(|| id - 1)
-    }
-
     /// Reports missing steps, and prints what may explain them.
-    pub(super) fn finish(
-        &mut self,
+    pub(crate) fn finish(
+        &self,
         programs: &mut Programs,
         report: &mut Report,
         steps: impl Fn(&Client) -> &'static [&'static str],
@@ -228,20 +223,17 @@ impl Scene {
                 println!("  {failure}");
             }
         }
-        for crashed in self.nodes.crashed() {
-            println!("  {crashed}");
-        }
     }
 }
 
 /// The folder for the logs of the programs.
-pub(super) fn logs(folder: &Path) -> PathBuf {
-    folder.join(".cache/logs")
+pub(crate) fn logs() -> PathBuf {
+    cache().join("logs")
 }
 
 /// Empties the folder for logs.
-pub(super) fn clear_logs(folder: &Path) -> Result<()> {
-    let logs = logs(folder);
+pub(crate) fn clear_logs() -> Result<()> {
+    let logs = logs();
     if logs.exists() {
         fs::remove_dir_all(&logs).context("cannot remove the logs of the last run")?;
     }
