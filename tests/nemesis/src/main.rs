@@ -7,7 +7,6 @@
 //! history is kept, and `--check` checks it again.
 
 mod client;
-mod dice;
 mod judge;
 mod nemesis;
 mod recorder;

@@ -1,13 +1,12 @@
 //! Injects faults into the cluster.
 
 use crate::client::{Client, Place, Places};
-use crate::dice::Dice;
 use crate::recorder::Recorder;
 use anyhow::{Context, ensure};
 use clap::ValueEnum;
 use hyper::Method;
 use muster_history::Event;
-use muster_testkit::{Cluster, Hosts, PEER_OFFSET, Signal, SmallDisk};
+use muster_testkit::{Cluster, Hosts, PEER_OFFSET, Random, Signal, SmallDisk};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -71,7 +70,7 @@ pub(crate) struct Injector<'a> {
     pub(crate) recorder: Recorder,
     pub(crate) places: Places,
     pub(crate) nemeses: Vec<Nemesis>,
-    pub(crate) dice: Dice,
+    pub(crate) random: Random,
     pub(crate) operator: Client,
     /// Nodes that were added later, and are not initial members.
     pub(crate) joined: BTreeSet<u64>,
@@ -86,17 +85,17 @@ impl Injector<'_> {
     /// Fails if the cluster does not recover in time, or if a node exits unexpectedly.
     pub(crate) async fn run(&mut self, until: Instant) -> anyhow::Result<usize> {
         let mut faults = 0;
-        let pause = self.dice.between_ms(1_500, 3_000);
+        let pause = self.random.between_ms(1_500, 3_000);
         tokio::time::sleep(pause).await;
         while Instant::now() < until && !self.nemeses.is_empty() {
             let mut undos = Vec::new();
             undos.extend(self.inject().await?);
-            let mut dwell = self.dice.between_ms(800, 5_000);
-            if self.dice.once_in(3) {
+            let mut dwell = self.random.between_ms(800, 5_000);
+            if self.random.once_in(3) {
                 // long enough to detect a dead member (3 s), take over its clients and let their leases expire (9 s)
-                dwell = self.dice.between_ms(15_000, 18_000);
+                dwell = self.random.between_ms(15_000, 18_000);
             }
-            if self.nemeses.len() > 1 && self.dice.once_in(3) {
+            if self.nemeses.len() > 1 && self.random.once_in(3) {
                 // a second fault at the same time
                 self.dwell(dwell / 2, &undos).await?;
                 undos.extend(self.inject().await?);
@@ -111,14 +110,14 @@ impl Injector<'_> {
                 at_us: self.recorder.now(),
             });
             faults += 1;
-            let pause = self.dice.between_ms(1_000, 4_000);
+            let pause = self.random.between_ms(1_000, 4_000);
             tokio::time::sleep(pause).await;
         }
         Ok(faults)
     }
 
     async fn inject(&mut self) -> anyhow::Result<Option<Undo>> {
-        let Some(nemesis) = self.dice.pick(&self.nemeses) else {
+        let Some(nemesis) = self.random.pick(&self.nemeses) else {
             return Ok(None);
         };
         match nemesis {
@@ -144,12 +143,12 @@ impl Injector<'_> {
     /// Picks a running node. In half of the cases it is the leader.
     async fn victim(&mut self) -> Option<u64> {
         let running = self.cluster.running();
-        if self.dice.once_in(2)
+        if self.random.once_in(2)
             && let Some(leader) = self.leader().await
         {
             return Some(leader);
         }
-        self.dice.pick(&running)
+        self.random.pick(&running)
     }
 
     /// The first running node that reports itself as leader.
@@ -166,7 +165,7 @@ impl Injector<'_> {
     }
 
     async fn kill(&mut self) -> anyhow::Result<Option<Undo>> {
-        if self.dice.once_in(4) {
+        if self.random.once_in(4) {
             let all = self.cluster.running();
             self.fault(format!("kill -9 of all: {all:?}"), &all);
             self.cluster.kill_all().await?;
@@ -204,8 +203,8 @@ impl Injector<'_> {
             return Ok(None);
         };
         let others: Vec<_> = all.iter().copied().filter(|id| *id != victim).collect();
-        let other = self.dice.pick(&others).context("a cluster has several nodes")?;
-        match self.dice.below(6) {
+        let other = self.random.pick(&others).context("a cluster has several nodes")?;
+        match self.random.index(6) {
             0..3 => {
                 self.fault(format!("node {victim} is isolated"), &[victim]);
                 hosts.isolate(victim as u8)?;
@@ -267,7 +266,7 @@ impl Injector<'_> {
         if founders.len() < 2 || !all_run {
             return Ok(None);
         }
-        let victim = self.dice.pick(&founders).context("there are founders")?;
+        let victim = self.random.pick(&founders).context("there are founders")?;
         let new = self.cluster.ids().into_iter().max().unwrap_or(0) + 1;
         self.fault(format!("node {victim} is replaced by node {new}"), &[victim, new]);
         let other = self.places.all().into_iter().find(|place| place.id != victim);

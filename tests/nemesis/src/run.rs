@@ -1,14 +1,13 @@
 //! A run: cluster, clients, faults and verdict.
 
 use crate::client::{Client, Places};
-use crate::dice::Dice;
 use crate::judge::{self, judge};
 use crate::nemesis::{Injector, Nemesis, places_of};
 use crate::recorder::Recorder;
 use crate::workload::{Phase, Stage, Workload};
 use anyhow::Context;
 use muster_history::{Event, History, Report, Verdict};
-use muster_testkit::{Cluster, Hosts, SmallDisk, cluster, cluster_at};
+use muster_testkit::{Cluster, Hosts, Random, SmallDisk, cluster, cluster_at};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
@@ -120,7 +119,7 @@ pub(crate) async fn run(plan: &Plan, folder: &Path) -> anyhow::Result<Ended> {
         recorder: recorder.clone(),
         places: places.clone(),
         nemeses: plan.nemeses.clone(),
-        dice: Dice::new(plan.seed, 0),
+        random: Random::for_lane(plan.seed, 0),
         operator: Client::new(0, &recorder),
         joined: BTreeSet::new(),
         gone: Vec::new(),

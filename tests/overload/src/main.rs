@@ -8,7 +8,6 @@
 //! prints delays and does not check them, because they depend on the machine.
 #![allow(clippy::print_stdout, reason = "a program for the terminal prints its figures")]
 
-mod dice;
 mod flood;
 mod http;
 mod live;

@@ -2,8 +2,8 @@
 
 use super::Stage;
 use crate::client::{Client, Place};
-use crate::dice::Dice;
 use muster_history::{Event, Time};
+use muster_testkit::Random;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -30,18 +30,18 @@ pub(super) fn start(stage: &Stage, tasks: &mut JoinSet<()>) {
 
 /// Publishes one instance after the other, each with a new address.
 async fn publisher(stage: Stage, addresses: Arc<AtomicU32>) {
-    let (client, mut dice) = stage.client();
-    stage.pause(dice.between_ms(0, 1_000)).await;
+    let (client, mut random) = stage.client();
+    stage.pause(random.between_ms(0, 1_000)).await;
     while stage.is_active() {
         let number = addresses.fetch_add(1, Ordering::Relaxed);
         let instance = format!("10.66.{}.{}:80", number / 250, number % 250 + 1);
-        live(&stage, &client, &mut dice, &instance).await;
-        stage.pause(dice.between_ms(200, 1_500)).await;
+        live(&stage, &client, &mut random, &instance).await;
+        stage.pause(random.between_ms(200, 1_500)).await;
     }
 }
 
-async fn live(stage: &Stage, client: &Client, dice: &mut Dice, instance: &str) {
-    let mut number = dice.below(1 << 16);
+async fn live(stage: &Stage, client: &Client, random: &mut Random, instance: &str) {
+    let mut number = random.index(1 << 16);
     let mut place = stage.places.nth(number);
     let registered = client.register_ephemeral(&place, SERVICE, instance, LEASE).await;
     let mut last_beat_us = stage.recorder.now();
@@ -52,7 +52,7 @@ async fn live(stage: &Stage, client: &Client, dice: &mut Dice, instance: &str) {
     while registered && !stage.is_over() {
         stage.pause(BEAT_EVERY).await;
         if stage.is_active() {
-            match dice.below(40) {
+            match random.index(40) {
                 0 => break,
                 1 => {
                     client.deregister_ephemeral(&place, SERVICE, instance).await;

@@ -6,9 +6,9 @@ mod set;
 mod watch;
 
 use crate::client::{Client, Place, Places};
-use crate::dice::Dice;
 use crate::recorder::Recorder;
 use clap::ValueEnum;
+use muster_testkit::Random;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
@@ -101,11 +101,11 @@ impl Stage {
     }
 
     /// Creates a client with its own number and random sequence.
-    fn client(&self) -> (Client, Dice) {
+    fn client(&self) -> (Client, Random) {
         let number = self.clients.fetch_add(1, Ordering::Relaxed) + 1;
         (
             Client::new(number, &self.recorder),
-            Dice::new(self.seed, u64::from(number)),
+            Random::for_lane(self.seed, u64::from(number)),
         )
     }
 
@@ -115,8 +115,8 @@ impl Stage {
     }
 
     /// Picks a random node.
-    fn place(&self, dice: &mut Dice) -> Place {
-        self.places.nth(dice.below(1 << 16))
+    fn place(&self, random: &mut Random) -> Place {
+        self.places.nth(random.index(1 << 16))
     }
 
     /// Adds a service to those that are read at the end.

@@ -1,8 +1,8 @@
 //! Many clients that change a few instances.
 
 use super::{Stage, weight_of};
-use crate::dice::Dice;
 use muster_history::{Edit, Operation, Value};
+use muster_testkit::Random;
 use tokio::task::JoinSet;
 
 const SERVICES: usize = 2;
@@ -16,28 +16,28 @@ pub(super) fn start(stage: &Stage, tasks: &mut JoinSet<()>) {
 }
 
 async fn client(stage: Stage) {
-    let (client, mut dice) = stage.client();
+    let (client, mut random) = stage.client();
     while stage.is_active() {
-        let service = format!("register-{}", dice.below(SERVICES));
+        let service = format!("register-{}", random.index(SERVICES));
         stage.uses(&service);
-        let place = stage.place(&mut dice);
-        match dice.below(10) {
+        let place = stage.place(&mut random);
+        match random.index(10) {
             0..4 => drop(client.strong_read(&place, &service).await),
             4 => drop(client.local_read(&place, &service).await),
             _ => {
-                let operation = write(&stage, &mut dice);
+                let operation = write(&stage, &mut random);
                 client.write(&place, &service, operation).await;
             }
         }
-        stage.pause(dice.between_ms(5, 60)).await;
+        stage.pause(random.between_ms(5, 60)).await;
     }
 }
 
-fn write(stage: &Stage, dice: &mut Dice) -> Operation {
-    let instance = format!("10.64.0.{}:80", dice.below(INSTANCES) + 1);
+fn write(stage: &Stage, random: &mut Random) -> Operation {
+    let instance = format!("10.64.0.{}:80", random.index(INSTANCES) + 1);
     let tag = stage.tag();
     let weight = weight_of(tag);
-    match dice.below(6) {
+    match random.index(6) {
         0..3 => Operation::Register {
             instance,
             value: Value { weight, tag },

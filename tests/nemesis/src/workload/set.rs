@@ -17,7 +17,7 @@ pub(super) fn start(stage: &Stage, tasks: &mut JoinSet<()>) {
 }
 
 async fn writer(stage: Stage, number: u32) {
-    let (client, mut dice) = stage.client();
+    let (client, mut random) = stage.client();
     for count in 0.. {
         if !stage.is_active() {
             return;
@@ -32,14 +32,14 @@ async fn writer(stage: Stage, number: u32) {
                 tag,
             },
         };
-        let place = stage.place(&mut dice);
+        let place = stage.place(&mut random);
         client.write(&place, &service, operation).await;
-        stage.pause(dice.between_ms(5, 40)).await;
+        stage.pause(random.between_ms(5, 40)).await;
     }
 }
 
 async fn reader(stage: Stage) {
-    let (client, mut dice) = stage.client();
+    let (client, mut random) = stage.client();
     while stage.is_active() {
         let services: Vec<_> = stage
             .services()
@@ -47,9 +47,9 @@ async fn reader(stage: Stage) {
             .filter(|it| it.starts_with("set-"))
             .collect();
         if !services.is_empty() {
-            let service = &services[dice.below(services.len())];
-            let place = stage.place(&mut dice);
-            if dice.once_in(2) {
+            let service = &services[random.index(services.len())];
+            let place = stage.place(&mut random);
+            if random.once_in(2) {
                 client.strong_read(&place, service).await;
             } else {
                 client.local_read(&place, service).await;

@@ -35,7 +35,7 @@ pub(super) fn start(stage: &Stage, tasks: &mut JoinSet<()>) {
 
 /// Registers the same instance repeatedly, one call at a time.
 async fn write(stage: Stage, number: usize, writer: usize) {
-    let (client, mut dice) = stage.client();
+    let (client, mut random) = stage.client();
     while stage.is_active() {
         let tag = stage.tag();
         let operation = Operation::Register {
@@ -45,17 +45,19 @@ async fn write(stage: Stage, number: usize, writer: usize) {
                 tag,
             },
         };
-        let place = stage.place(&mut dice);
+        let place = stage.place(&mut random);
         let outcome = client.write(&place, &service(number), operation).await;
         let refused = matches!(outcome, Outcome::Refused(_));
-        stage.pause(dice.between_ms(50, if refused { 400 } else { 200 })).await;
+        stage
+            .pause(random.between_ms(50, if refused { 400 } else { 200 }))
+            .await;
     }
 }
 
 /// A 1.x client at one node. It polls, acknowledges pushes, and polls again soon if the node does not answer.
 async fn by_udp(stage: Stage, node: usize) {
-    let (client, mut dice) = stage.client();
-    let service = service(dice.below(SERVICES));
+    let (client, mut random) = stage.client();
+    let service = service(random.index(SERVICES));
     let Ok(socket) = Subscriber::bind(stage.here).await else {
         return;
     };
@@ -101,8 +103,8 @@ async fn received(socket: &Subscriber, wait: Duration) -> anyhow::Result<(u64, S
 
 /// A 2.x client at one node. It reconnects when its connection ends.
 async fn by_grpc(stage: Stage, node: usize) {
-    let (client, mut dice) = stage.client();
-    let service = service(dice.below(SERVICES));
+    let (client, mut random) = stage.client();
+    let service = service(random.index(SERVICES));
     let place = stage.places.nth(node);
     let mut session = 0;
     while !stage.is_over() && is_there(&stage, &place) {

@@ -4,14 +4,13 @@
 mod http2;
 
 use super::{Ground, address_of, hold_members_together, settle, start};
-use crate::dice::Dice;
 use crate::http;
 use crate::live::Live;
 use crate::report::{Report, mib};
 use crate::watch::{Watch, column, highest, last, metric};
 use anyhow::{Context, Result};
 use bytes::Bytes;
-use muster_testkit::{Cluster, PEER_OFFSET, SDK_OFFSET};
+use muster_testkit::{Cluster, PEER_OFFSET, Random, SDK_OFFSET};
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -87,15 +86,15 @@ pub(crate) async fn run(ground: &Ground) -> Result<Report> {
     live.take().figures("before", &mut report);
     let before = watch.samples()[&1].last().cloned().context("no sample")?;
 
-    let (counts, until, mut dice) = (Counts::default(), Instant::now() + length, Dice::new(ground.seed));
+    let (counts, until, mut random) = (Counts::default(), Instant::now() + length, Random::new(ground.seed));
     let mut tasks = JoinSet::new();
     for manner in MANNERS {
         for _ in 0..each {
-            tasks.spawn(be_bad(peer, manner, until, dice.another(), counts.clone()));
+            tasks.spawn(be_bad(peer, manner, until, random.fork(), counts.clone()));
         }
     }
     // The socket for acks uses the main port.
-    tasks.spawn(send_datagrams(node, until, dice.another(), counts.clone()));
+    tasks.spawn(send_datagrams(node, until, random.fork(), counts.clone()));
     while tasks.join_next().await.is_some() {}
 
     let during = live.take();
@@ -142,39 +141,39 @@ fn lives(cluster: &mut Cluster, id: u64) -> bool {
     matches!(cluster.node_mut(id).exit_status(), Ok(None))
 }
 
-async fn be_bad(peer: SocketAddr, manner: Manner, until: Instant, mut dice: Dice, counts: Counts) {
+async fn be_bad(peer: SocketAddr, manner: Manner, until: Instant, mut random: Random, counts: Counts) {
     while Instant::now() < until {
         let bout = (Instant::now() + BOUT).min(until);
         // The node may close the connection. The next attack uses another one.
         if let Ok(stream) = http::open(peer, WITHIN).await {
-            let _ = tokio::time::timeout_at(bout, bout_of(stream, manner, &mut dice, &counts)).await;
+            let _ = tokio::time::timeout_at(bout, bout_of(stream, manner, &mut random, &counts)).await;
         }
         tokio::time::sleep(PAUSE).await;
     }
 }
 
-async fn bout_of(mut stream: TcpStream, manner: Manner, dice: &mut Dice, counts: &Counts) -> Result<()> {
+async fn bout_of(mut stream: TcpStream, manner: Manner, random: &mut Random, counts: &Counts) -> Result<()> {
     match manner {
         Manner::Noise => {
-            let length = 1 + dice.throw(60_000);
-            stream.write_all(&dice.bytes(length)).await?;
+            let length = 1 + random.index(60_000);
+            stream.write_all(&random.bytes(length)).await?;
             counts.add("connections of noise", 1);
         }
         Manner::OtherProtocols => {
-            let words = OTHER_PROTOCOLS[dice.throw(OTHER_PROTOCOLS.len())];
+            let words = OTHER_PROTOCOLS[random.index(OTHER_PROTOCOLS.len())];
             stream.write_all(words).await?;
             counts.add("connections of other protocols", 1);
             let _ = stream.read(&mut [0; 1_024]).await;
         }
         Manner::NoiseInFrames => {
             stream.write_all(&http2::begin()).await?;
-            for _ in 0..1 + dice.throw(50) {
-                let length = dice.throw(2_000);
+            for _ in 0..1 + random.index(50) {
+                let length = random.index(2_000);
                 let frame = http2::frame(
-                    dice.throw(12) as u8,
-                    dice.next() as u8,
-                    dice.throw(9) as u32,
-                    &dice.bytes(length),
+                    random.index(12) as u8,
+                    random.number() as u8,
+                    random.index(9) as u32,
+                    &random.bytes(length),
                 );
                 stream.write_all(&frame).await?;
                 counts.add("frames of noise", 1);
@@ -186,7 +185,7 @@ async fn bout_of(mut stream: TcpStream, manner: Manner, dice: &mut Dice, counts:
         }
         Manner::SettingsWithoutEnd => return endless(stream, counts, "settings and pings", http2::settings).await,
         Manner::BodiesWithoutEnd => return bodies(stream, counts).await,
-        Manner::OtherClusters => return calls(stream, dice, counts).await,
+        Manner::OtherClusters => return calls(stream, random, counts).await,
     }
     Ok(())
 }
@@ -242,16 +241,22 @@ async fn bodies(stream: TcpStream, counts: &Counts) -> Result<()> {
 }
 
 /// Sends complete calls: of another cluster, to another member, to unknown routes, or with random bytes.
-async fn calls(mut stream: TcpStream, dice: &mut Dice, counts: &Counts) -> Result<()> {
+async fn calls(mut stream: TcpStream, random: &mut Random, counts: &Counts) -> Result<()> {
     stream.write_all(&http2::begin()).await?;
     for number in 0.. {
-        let length = dice.throw(500);
-        let noise = dice.bytes(length);
-        let message = match dice.throw(3) {
+        let length = random.index(500);
+        let noise = random.bytes(length);
+        let message = match random.index(3) {
             0 => noise,
             // Field 1, the cluster; 2, the caller; 3, the receiver; 4, the route; 5, the body.
-            1 => http2::request(dice.next(), 1 + dice.next() % 3, 1, 1 + dice.next() % 50, &noise),
-            _ => http2::request(0, dice.next(), dice.next(), dice.next(), &noise),
+            1 => http2::request(
+                random.number(),
+                1 + random.number() % 3,
+                1,
+                1 + random.number() % 50,
+                &noise,
+            ),
+            _ => http2::request(0, random.number(), random.number(), random.number(), &noise),
         };
         stream.write_all(&http2::call(number, false)).await?;
         stream.write_all(&http2::whole_body(number, &message)).await?;
@@ -263,19 +268,19 @@ async fn calls(mut stream: TcpStream, dice: &mut Dice, counts: &Counts) -> Resul
     Ok(())
 }
 
-async fn send_datagrams(node: SocketAddr, until: Instant, mut dice: Dice, counts: Counts) {
+async fn send_datagrams(node: SocketAddr, until: Instant, mut random: Random, counts: Counts) {
     let Ok(socket) = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await else {
         return;
     };
     while Instant::now() < until {
         for _ in 0..DATAGRAMS_AT_ONCE {
-            let datagram = match dice.throw(3) {
+            let datagram = match random.index(3) {
                 0 => {
-                    let length = dice.throw(1_400);
-                    dice.bytes(length)
+                    let length = random.index(1_400);
+                    random.bytes(length)
                 }
-                1 => format!(r#"{{"type":"push-ack","lastRefTime":"{}","data":""}}"#, dice.next()).into_bytes(),
-                _ => format!(r#"{{"type":"push-ack","lastRefTime":"{}"#, dice.next()).into_bytes(),
+                1 => format!(r#"{{"type":"push-ack","lastRefTime":"{}","data":""}}"#, random.number()).into_bytes(),
+                _ => format!(r#"{{"type":"push-ack","lastRefTime":"{}"#, random.number()).into_bytes(),
             };
             let _ = socket.send_to(&datagram, node).await;
         }

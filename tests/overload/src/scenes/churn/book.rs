@@ -1,10 +1,9 @@
 //! Records what was done, what was acknowledged, and what failed.
 
-use crate::dice::Dice;
 use crate::http::{self, Answer, Connection, Spec};
 use crate::report::Report;
 use anyhow::{Context, Result, ensure};
-use muster_testkit::{Cluster, Listed};
+use muster_testkit::{Cluster, Listed, Random};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,7 +16,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 /// The most errors that are kept. Further ones are only counted.
 const ERRORS_KEPT: usize = 20;
 /// After this percentage of writes, the writer lists at once.
-const READ_AFTER: usize = 10;
+const READ_AFTER: u64 = 10;
 /// A follower learns what is committed with the next message of the leader, which sends a heartbeat every 100 ms.
 const HEARD_WITHIN: Duration = Duration::from_secs(2);
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
@@ -48,7 +47,7 @@ pub(super) struct Book {
     errors: Arc<AtomicU64>,
     operations: Arc<AtomicU64>,
     phase: Arc<watch::Sender<Phase>>,
-    dice: Arc<Mutex<Dice>>,
+    random: Arc<Mutex<Random>>,
 }
 
 impl Book {
@@ -63,7 +62,7 @@ impl Book {
             errors: Arc::default(),
             operations: Arc::default(),
             phase: Arc::new(watch::Sender::new(Phase::Churn)),
-            dice: Arc::new(Mutex::new(Dice::new(seed))),
+            random: Arc::new(Mutex::new(Random::new(seed))),
         })
     }
 
@@ -71,8 +70,8 @@ impl Book {
         self.pages.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn dice(&self) -> Dice {
-        self.dice.lock().unwrap_or_else(PoisonError::into_inner).another()
+    pub(super) fn random(&self) -> Random {
+        self.random.lock().unwrap_or_else(PoisonError::into_inner).fork()
     }
 
     pub(super) fn go(&self, phase: Phase) {
@@ -157,7 +156,7 @@ impl Book {
 /// The connection of a worker to one node. It records all errors.
 pub(super) struct Desk {
     pub(super) book: Book,
-    pub(super) dice: Dice,
+    pub(super) random: Random,
     node: SocketAddr,
     connection: Option<Connection>,
 }
@@ -165,7 +164,7 @@ pub(super) struct Desk {
 impl Desk {
     pub(super) fn new(book: &Book, node: usize) -> Self {
         Self {
-            dice: book.dice(),
+            random: book.random(),
             node: book.nodes[node % book.nodes.len()],
             book: book.clone(),
             connection: None,
@@ -215,7 +214,7 @@ impl Desk {
     /// Sometimes checks whether this node lists what it has just acknowledged: an ephemeral write at once, a persistent one when
     /// the node has learned that it is committed. The leader answers when it has applied the write itself.
     async fn look(&mut self, spec: &Spec, is_there: bool) {
-        if !self.dice.percent(READ_AFTER) {
+        if !self.random.percent(READ_AFTER) {
             return;
         }
         self.book.count("own writes read");

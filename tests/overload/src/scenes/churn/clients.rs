@@ -31,7 +31,7 @@ pub(super) fn start(book: &Book, workers: &mut JoinSet<Result<()>>) {
 
 async fn ask_and_go(mut desk: Desk) -> Result<()> {
     while desk.book.phase() == Phase::Churn {
-        let service = format!("churned-{}", desk.dice.throw(SERVICES));
+        let service = format!("churned-{}", desk.random.index(SERVICES));
         desk.ask("HTTP connections", &crate::http::list(&service)).await;
         desk.hang_up();
         desk.book.rest(HTTP_EVERY).await;
@@ -42,7 +42,7 @@ async fn ask_and_go(mut desk: Desk) -> Result<()> {
 async fn live_and_die(mut desk: Desk, worker: usize) -> Result<()> {
     while desk.book.phase() == Phase::Churn {
         desk.book.count("gRPC connections");
-        let stays = STAYS_S.0 + desk.dice.throw(STAYS_S.1 - STAYS_S.0);
+        let stays = STAYS_S.0 + desk.random.index(STAYS_S.1 - STAYS_S.0);
         let until = Instant::now() + Duration::from_secs(stays as u64);
         if let Err(error) = live(&mut desk, worker, until).await {
             desk.book.error("a gRPC client", &error);
@@ -55,9 +55,12 @@ async fn live_and_die(mut desk: Desk, worker: usize) -> Result<()> {
 /// killed.
 async fn live(desk: &mut Desk, worker: usize, until: Instant) -> Result<()> {
     let nodes = desk.book.grpc.clone();
-    let node = nodes[desk.dice.throw(nodes.len())];
+    let node = nodes[desk.random.index(nodes.len())];
     let mut client = GrpcClient::connect(&node.to_string()).await.context("connect")?;
-    let (own, port) = (format!("connected-{}", worker % 4), 1 + desk.dice.throw(60_000) as u16);
+    let (own, port) = (
+        format!("connected-{}", worker % 4),
+        1 + desk.random.index(60_000) as u16,
+    );
     client.register(&own, &format!("10.5.0.{worker}"), port).await?;
     let listed = client.subscribe(&own).await?;
     ensure!(
@@ -65,8 +68,8 @@ async fn live(desk: &mut Desk, worker: usize, until: Instant) -> Result<()> {
         "its own instance is not in {own}"
     );
     while desk.book.phase() == Phase::Churn && Instant::now() < until {
-        let service = format!("churned-{}", desk.dice.throw(SERVICES));
-        match desk.dice.throw(4) {
+        let service = format!("churned-{}", desk.random.index(SERVICES));
+        match desk.random.index(4) {
             0 => drop(client.subscribe(&service).await?),
             1 => unsubscribe(&client, &service).await?,
             2 => drop(client.query(&service).await?),

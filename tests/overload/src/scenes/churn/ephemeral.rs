@@ -96,7 +96,7 @@ async fn change(mut desk: Desk, worker: usize) -> Result<()> {
     while desk.book.phase() != Phase::Over {
         let next = Instant::now() + CHANGE_EVERY;
         if desk.book.phase() == Phase::Churn {
-            let chosen = desk.dice.throw(all.len());
+            let chosen = desk.random.index(all.len());
             turn(&mut desk, &mut all[chosen]).await;
         }
         let due = all
@@ -113,11 +113,11 @@ async fn change(mut desk: Desk, worker: usize) -> Result<()> {
 
 /// Registers, changes or deregisters one instance.
 async fn turn(desk: &mut Desk, own: &mut Own) {
-    if own.is_there && desk.dice.percent(40) {
+    if own.is_there && desk.random.percent(40) {
         own.is_there = !desk.deregister("deregistrations", &own.spec).await;
         return;
     }
-    own.spec.metadata = format!(r#"{{"n":"{}"}}"#, desk.dice.throw(1_000_000));
+    own.spec.metadata = format!(r#"{{"n":"{}"}}"#, desk.random.index(1_000_000));
     own.is_there |= desk.register("registrations", &own.spec).await;
     own.beaten = Instant::now();
 }
@@ -125,8 +125,8 @@ async fn turn(desk: &mut Desk, own: &mut Own) {
 /// Queries unknown names. For one in four, it also registers and deregisters an instance.
 async fn use_names_once(mut desk: Desk) -> Result<()> {
     while desk.book.phase() == Phase::Churn {
-        let name = format!("once-{:016x}", desk.dice.next());
-        if desk.dice.percent(25) {
+        let name = format!("once-{:016x}", desk.random.number());
+        if desk.random.percent(25) {
             let spec = Spec::ephemeral(&name, "10.3.0.1", 80);
             if desk.register("registrations", &spec).await && desk.deregister("deregistrations", &spec).await {
                 desk.book.forget(&name);

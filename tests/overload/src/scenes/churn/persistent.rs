@@ -32,12 +32,12 @@ async fn change(mut desk: Desk, worker: usize) -> Result<()> {
         .collect();
     while desk.book.phase() == Phase::Churn {
         let next = Instant::now() + CHANGE_EVERY;
-        let chosen = desk.dice.throw(all.len());
+        let chosen = desk.random.index(all.len());
         let (spec, is_there) = &mut all[chosen];
-        if *is_there && desk.dice.percent(20) {
+        if *is_there && desk.random.percent(20) {
             *is_there = !desk.deregister("persistent deregistrations", spec).await;
         } else {
-            spec.metadata = long_metadata(desk.dice.next());
+            spec.metadata = long_metadata(desk.random.number());
             *is_there |= desk.register("persistent registrations", spec).await;
         }
         desk.book.rest(next.saturating_duration_since(Instant::now())).await;

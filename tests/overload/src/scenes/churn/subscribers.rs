@@ -25,12 +25,12 @@ pub(super) fn start(book: &Book, workers: &mut JoinSet<Result<()>>) {
 async fn come_and_go(mut desk: Desk) -> Result<()> {
     while desk.book.phase() == Phase::Churn {
         let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-        let service = format!("churned-{}", desk.dice.throw(SERVICES));
-        let stays = STAYS_S.0 + desk.dice.throw(STAYS_S.1 - STAYS_S.0);
+        let service = format!("churned-{}", desk.random.index(SERVICES));
+        let stays = STAYS_S.0 + desk.random.index(STAYS_S.1 - STAYS_S.0);
         desk.ask("UDP subscriptions", &http::subscribe(&service, socket.local_addr()?))
             .await;
         listen(&desk.book, &socket, Instant::now() + Duration::from_secs(stays as u64)).await;
-        if desk.dice.percent(50) {
+        if desk.random.percent(50) {
             desk.hang_up();
         }
     }
