@@ -1,6 +1,7 @@
 //! A small HTTP client and a reader of datagrams for the push benchmarks.
 
-use anyhow::{Context, Result, bail, ensure};
+use crate::http::Frame;
+use anyhow::{Context, Result, ensure};
 use std::io::Read;
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
@@ -52,21 +53,15 @@ impl Http {
             self.server
         );
         std::io::Write::write_all(&mut self.stream, request.as_bytes())?;
-        let (head, mut body) = self.read_head()?;
-        let status = head.get(9..12).context("no status line")?.parse()?;
-        let lower = head.to_ascii_lowercase();
-        if let Some(length) = header(&lower, "content-length") {
-            let length: usize = length.parse().context("content-length")?;
-            while body.len() < length {
-                self.read_more(&mut body)?;
+        let (mut received, mut piece) = (Vec::new(), [0; 16 * 1024]);
+        loop {
+            let length = self.stream.read(&mut piece)?;
+            ensure!(length > 0, "{} closed the connection", self.server);
+            received.extend_from_slice(&piece[..length]);
+            if let Some(frame) = Frame::parse(&received)? {
+                return Ok((frame.status, frame.body(&received)?));
             }
-        } else if header(&lower, "transfer-encoding") == Some("chunked") {
-            while !body.ends_with(b"0\r\n\r\n") {
-                self.read_more(&mut body)?;
-            }
-            body = unchunked(&body).context("chunks")?;
         }
-        Ok((status, body))
     }
 
     /// Returns the metrics of muster, each in a line of its own.
@@ -87,26 +82,6 @@ impl Http {
             .lines()
             .filter_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
         Ok(values.next().map(str::parse::<u64>).transpose()?)
-    }
-
-    fn read_head(&mut self) -> Result<(String, Vec<u8>)> {
-        let mut bytes = Vec::new();
-        loop {
-            if let Some(end) = bytes.windows(4).position(|window| window == b"\r\n\r\n") {
-                let body = bytes.split_off(end + 4);
-                return Ok((String::from_utf8(bytes)?, body));
-            }
-            self.read_more(&mut bytes)?;
-        }
-    }
-
-    fn read_more(&mut self, bytes: &mut Vec<u8>) -> Result<()> {
-        let mut piece = [0; 16 * 1024];
-        match self.stream.read(&mut piece)? {
-            0 => bail!("{} closed the connection", self.server),
-            length => bytes.extend_from_slice(&piece[..length]),
-        }
-        Ok(())
     }
 
     /// Polls the list of `service`, which subscribes `subscriber` to it.
@@ -133,30 +108,9 @@ impl Http {
     }
 }
 
-fn header<'a>(lower_head: &'a str, name: &str) -> Option<&'a str> {
-    let lines = lower_head.lines().filter_map(|line| line.split_once(':'));
-    lines
-        .filter(|(key, _)| *key == name)
-        .map(|(_, value)| value.trim())
-        .next()
-}
-
-fn unchunked(mut bytes: &[u8]) -> Option<Vec<u8>> {
-    let mut body = Vec::new();
-    loop {
-        let end = bytes.windows(2).position(|window| window == b"\r\n")?;
-        let length = usize::from_str_radix(std::str::from_utf8(&bytes[..end]).ok()?.trim(), 16).ok()?;
-        if length == 0 {
-            return Some(body);
-        }
-        body.extend_from_slice(bytes.get(end + 2..end + 2 + length)?);
-        bytes = bytes.get(end + 4 + length..)?;
-    }
-}
-
 /// The content of a datagram.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Told {
+pub struct Datagram {
     /// The text of the ack.
     pub ack: String,
     /// The `n` of [`Http::change`]. `None` for an empty list and for a probe.
@@ -165,7 +119,7 @@ pub struct Told {
 
 /// # Errors
 /// Fails if Nacos clients would not understand the datagram.
-pub fn read_datagram(datagram: &[u8]) -> Result<Told> {
+pub fn read_datagram(datagram: &[u8]) -> Result<Datagram> {
     let mut unzipped = Vec::new();
     let packet = if datagram.starts_with(&[0x1f, 0x8b]) {
         flate2::read::GzDecoder::new(datagram).read_to_end(&mut unzipped)?;
@@ -185,7 +139,7 @@ pub fn read_datagram(datagram: &[u8]) -> Result<Told> {
         r#"{{"type": "push-ack", "lastRefTime":"{}", "data":""}}"#,
         outer["lastRefTime"]
     );
-    Ok(Told { ack, n })
+    Ok(Datagram { ack, n })
 }
 
 /// Returns a service name that was not used before, so that a run does not find instances of an earlier one.
@@ -210,16 +164,10 @@ mod tests {
 
     #[test]
     fn a_datagram_gives_its_change_and_the_ack_java_would_send() {
-        let told =
+        let datagram =
             read_datagram(br#"{"type":"dom","data":"{\"hosts\":[{\"metadata\":{\"n\":\"7\"}}]}","lastRefTime":5}"#);
-        let told = told.unwrap();
-        assert_eq!(told.n, Some(7));
-        assert_eq!(told.ack, r#"{"type": "push-ack", "lastRefTime":"5", "data":""}"#);
-    }
-
-    #[test]
-    fn chunks_are_joined() {
-        assert_eq!(unchunked(b"3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n").unwrap(), b"abcde");
-        assert_eq!(unchunked(b"zz\r\n"), None);
+        let datagram = datagram.unwrap();
+        assert_eq!(datagram.n, Some(7));
+        assert_eq!(datagram.ack, r#"{"type": "push-ack", "lastRefTime":"5", "data":""}"#);
     }
 }

@@ -1,8 +1,9 @@
 //! An HTTP client that uses very little CPU, to leave it to the server. It has one connection, sends prepared requests,
 //! and reads only the length of a response.
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use bytes::{Bytes, BytesMut};
+use muster_benches::http::Frame;
 use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -10,8 +11,6 @@ use tokio::net::TcpStream;
 
 /// The longest answer of a node: a list of the largest service here.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
-/// The longest head of an answer. Nodes write some 200 bytes.
-const HEAD_BYTES_MAX: usize = 16 << 10;
 /// The user agent of a 1.x client. Nodes treat older ones differently.
 const AGENT: &str = "Nacos-Java-Client:v1.4.7";
 
@@ -75,27 +74,24 @@ impl Connection {
     /// # Errors
     /// Fails if the connection ends, or if the node sends something else.
     pub(crate) async fn answer(&mut self) -> Result<Answer> {
-        let (head_bytes, status, body_bytes) = loop {
-            if let Some(head) = head_of(&self.received)? {
-                break head;
+        loop {
+            // Nodes send the length of each answer, and no chunks.
+            if let Some(Frame {
+                status,
+                head_bytes,
+                body_bytes,
+                ..
+            }) = Frame::parse(&self.received)?
+            {
+                drop(self.received.split_to(head_bytes));
+                let body = self.received.split_to(body_bytes).freeze();
+                return Ok(Answer { status, body });
             }
-            self.read().await?;
-        };
-        while self.received.len() < head_bytes + body_bytes {
-            self.read().await?;
+            ensure!(self.received.len() <= ANSWER_BYTES_MAX, "an answer is too long");
+            self.received.reserve(4 << 10);
+            let read = self.stream.read_buf(&mut self.received).await?;
+            ensure!(read > 0, "the node closed the connection");
         }
-        drop(self.received.split_to(head_bytes));
-        let body = self.received.split_to(body_bytes).freeze();
-        Ok(Answer { status, body })
-    }
-
-    async fn read(&mut self) -> Result<()> {
-        self.received.reserve(4 << 10);
-        ensure!(
-            self.stream.read_buf(&mut self.received).await? > 0,
-            "the node closed the connection"
-        );
-        Ok(())
     }
 }
 
@@ -113,26 +109,6 @@ pub(crate) async fn open(address: SocketAddr, within: Duration) -> Result<TcpStr
     stream.set_nodelay(true)?;
     stream.set_zero_linger()?;
     Ok(stream)
-}
-
-/// Returns the length of the head, the status and the length of the body, or `None` if the head is not complete.
-fn head_of(received: &[u8]) -> Result<Option<(usize, u16, usize)>> {
-    let Some(end) = received.windows(4).position(|bytes| bytes == b"\r\n\r\n") else {
-        ensure!(received.len() < HEAD_BYTES_MAX, "a head without an end");
-        return Ok(None);
-    };
-    let head = std::str::from_utf8(&received[..end]).context("a head that is no text")?;
-    let status = head.get(9..12).and_then(|status| status.parse().ok());
-    let status = status.with_context(|| format!("no status in {head}"))?;
-    for line in head.lines().skip(1) {
-        let (name, value) = line.split_once(':').unwrap_or((line, ""));
-        if name.eq_ignore_ascii_case("content-length") {
-            let length: usize = value.trim().parse().context("content-length")?;
-            ensure!(length <= ANSWER_BYTES_MAX, "an answer of {length} bytes");
-            return Ok(Some((end + 4, status, length)));
-        }
-    }
-    bail!("an answer that does not say its length: {head}");
 }
 
 fn request(method: &str, path: &str, parameters: &[(&str, &str)]) -> Bytes {
@@ -242,14 +218,6 @@ impl Spec {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_answer_is_whole_when_its_head_is() {
-        assert_eq!(head_of(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r").unwrap(), None);
-        let whole = b"HTTP/1.1 503 Service Unavailable\r\ncontent-length: 2\r\n\r\nok";
-        assert_eq!(head_of(whole).unwrap(), Some((whole.len() - 2, 503, 2)));
-        assert!(head_of(b"HTTP/1.1 200 OK\r\n\r\n").is_err());
-    }
 
     #[test]
     fn a_beat_is_what_clients_send() {

@@ -13,7 +13,7 @@ use crate::report::Report;
 use crate::watch::{Samples, metric};
 use anyhow::{Context, Result, bail};
 use muster_testkit::{Cluster, Place, cluster_at, eventually, free_port};
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -57,15 +57,7 @@ pub(crate) async fn play(name: &str, ground: &Ground) -> Result<Report> {
 
 /// Starts nodes on this machine with the settings of a scene.
 async fn start(nodes: u64, settings: &[&str]) -> Result<Cluster> {
-    let places: Result<Vec<_>> = (0..nodes)
-        .map(|_| {
-            Ok(Place {
-                ip: Ipv4Addr::LOCALHOST.into(),
-                port: free_port()?,
-                namespace: None,
-            })
-        })
-        .collect();
+    let places: Result<Vec<_>> = (0..nodes).map(|_| free_port().map(Place::loopback)).collect();
     let arguments: Vec<_> = settings.iter().flat_map(|setting| ["--set", setting]).collect();
     cluster_at(places?, &arguments).await
 }
