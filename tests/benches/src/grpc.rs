@@ -55,7 +55,7 @@ pub enum Event {
     /// The answer to a request: its number, and whether it succeeded.
     Answered { request: u32, ok: bool },
     /// A message that the server has sent by itself: protobuf that contains JSON.
-    Told(Bytes),
+    Push(Bytes),
 }
 
 /// A connection that is set up as that of a naming client.
@@ -194,7 +194,7 @@ impl Client {
             tokio::select! {
                 _ = &mut end => return Ok(()),
                 event = self.next() => match event? {
-                    Event::Told(message) => {
+                    Event::Push(message) => {
                         if let Some(ack) = push_ack(&message) {
                             self.answer(&ack);
                         }
@@ -273,7 +273,7 @@ impl Client {
     /// Reads the next frame, if it is complete.
     fn read_frame(&mut self) -> Result<Option<Option<Event>>> {
         if let Some(message) = self.whole_message() {
-            return Ok(Some(Some(Event::Told(message))));
+            return Ok(Some(Some(Event::Push(message))));
         }
         if self.received.len() < FRAME_HEAD_BYTES {
             return Ok(None);
@@ -292,7 +292,7 @@ impl Client {
                 self.give_back(stream, length as u32);
                 if stream == self.stream {
                     self.told.extend_from_slice(&body);
-                    return Ok(Some(self.whole_message().map(Event::Told)));
+                    return Ok(Some(self.whole_message().map(Event::Push)));
                 }
                 if find(&body, self.success).is_some() {
                     self.good.push(stream);

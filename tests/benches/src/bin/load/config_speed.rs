@@ -137,7 +137,7 @@ async fn follow(mut client: Client, config: Value, fetched: mpsc::UnboundedSende
     loop {
         tokio::select! {
             event = client.next() => match event? {
-                Event::Told(message) => {
+                Event::Push(message) => {
                     if let Some(ack) = grpc::push_ack(&message) {
                         client.answer(&ack);
                     }

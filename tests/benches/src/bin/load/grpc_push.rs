@@ -39,7 +39,7 @@ pub(crate) struct GrpcPush {
 }
 
 /// Which change a subscriber received, and when.
-struct Told {
+struct Delivery {
     place: usize,
     n: u64,
     at: Instant,
@@ -120,14 +120,14 @@ async fn measure(args: &GrpcPush, running: &Running) -> Result<()> {
 }
 
 /// Acknowledges the messages of the server, returns them, and checks the connection as SDKs do.
-async fn listen(mut client: Client, place: usize, told: mpsc::UnboundedSender<Told>) -> Result<()> {
+async fn listen(mut client: Client, place: usize, told: mpsc::UnboundedSender<Delivery>) -> Result<()> {
     let health = grpc::health_request();
     let mut quiet = tokio::time::interval(HEALTH_EVERY);
     quiet.reset();
     loop {
         let message = tokio::select! {
             event = client.next() => match event? {
-                Event::Told(message) => message,
+                Event::Push(message) => message,
                 Event::Answered { .. } => continue,
             },
             _ = quiet.tick() => {
@@ -141,7 +141,7 @@ async fn listen(mut client: Client, place: usize, told: mpsc::UnboundedSender<To
             client.answer(&ack);
         }
         if let Some(n) = grpc::text_of(&message, "n").and_then(|n| n.parse().ok())
-            && told.send(Told { place, n, at }).is_err()
+            && told.send(Delivery { place, n, at }).is_err()
         {
             return Ok(());
         }

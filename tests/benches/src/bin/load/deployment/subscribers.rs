@@ -236,7 +236,7 @@ async fn listen(mut client: Client, services: Services, heard: Arc<Heard>) -> Re
     let mut lowest = FIRST_PORT;
     loop {
         let message = match client.next().await? {
-            Event::Told(message) => message,
+            Event::Push(message) => message,
             Event::Answered { ok, .. } => {
                 ensure!(ok, "a subscription was refused");
                 continue;

@@ -230,7 +230,7 @@ impl Member {
                             world.registered(number);
                         }
                     }
-                    Event::Told(message) => {
+                    Event::Push(message) => {
                         if let Some(ack) = grpc::push_ack(&message) {
                             client.answer(&ack);
                         }
