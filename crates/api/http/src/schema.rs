@@ -1,6 +1,46 @@
-//! Functions that build the JSON schemas of answers.
+//! The JSON schemas of answers.
+//!
+//! [`derived`] describes an answer that has a type. The other functions describe plain values and what is around such types.
 
+use schemars::JsonSchema;
+use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
+
+/// Holds the named schemas that a schema refers to, until [`move_definitions`] takes them out.
+const DEFINITIONS: &str = "$defs";
+
+/// The schema of `T`. The document lists it among its components, unless `T` has `#[schemars(inline)]`.
+pub fn derived<T: JsonSchema>() -> Value {
+    let mut settings = SchemaSettings::draft2020_12().for_serialize();
+    settings.definitions_path = "/components/schemas".into();
+    let mut generator = settings.into_generator();
+    let mut schema = generator.subschema_for::<T>().to_value();
+    schema[DEFINITIONS] = generator.take_definitions(true).into();
+    schema
+}
+
+/// Refers to `schema`, which the document lists among its components.
+pub fn component(name: &str, schema: Value) -> Value {
+    let mut reference = see(name);
+    reference[DEFINITIONS][name] = schema;
+    reference
+}
+
+/// Moves the named schemas of [`derived`] and [`component`] from all parts of `value` to `components`.
+pub(crate) fn move_definitions(value: &mut Value, components: &mut Map<String, Value>) {
+    if let Some(Value::Object(definitions)) = value.as_object_mut().and_then(|fields| fields.remove(DEFINITIONS)) {
+        for (name, mut schema) in definitions {
+            move_definitions(&mut schema, components);
+            let known = components.entry(&name).or_insert_with(|| schema.clone());
+            debug_assert_eq!(*known, schema, "two schemas are called {name}");
+        }
+    }
+    match value {
+        Value::Object(fields) => fields.values_mut().for_each(|part| move_definitions(part, components)),
+        Value::Array(items) => items.iter_mut().for_each(|part| move_definitions(part, components)),
+        _ => {}
+    }
+}
 
 pub fn text() -> Value {
     json!({ "type": "string" })
@@ -14,7 +54,7 @@ pub fn one_of(texts: &[&str]) -> Value {
     json!({ "type": "string", "enum": texts })
 }
 
-pub fn whole() -> Value {
+pub fn integer() -> Value {
     json!({ "type": "integer" })
 }
 
@@ -27,7 +67,7 @@ pub fn number() -> Value {
     json!({ "type": "number" })
 }
 
-pub fn truth() -> Value {
+pub fn boolean() -> Value {
     json!({ "type": "boolean" })
 }
 
@@ -63,14 +103,14 @@ pub fn see_response(name: &str) -> Value {
 }
 
 /// An object with these fields. A field whose name ends with `?` is optional. Later versions can add fields.
-pub fn object<'n>(members: impl AsRef<[(&'n str, Value)]>) -> Value {
-    let members = members.as_ref();
-    let required: Vec<&str> = members
+pub fn object<'n>(fields: impl AsRef<[(&'n str, Value)]>) -> Value {
+    let fields = fields.as_ref();
+    let required: Vec<&str> = fields
         .iter()
         .map(|(name, _)| *name)
         .filter(|name| !name.ends_with('?'))
         .collect();
-    let properties: Map<String, Value> = members
+    let properties: Map<String, Value> = fields
         .iter()
         .map(|(name, schema)| (name.trim_end_matches('?').to_owned(), schema.clone()))
         .collect();
@@ -78,34 +118,11 @@ pub fn object<'n>(members: impl AsRef<[(&'n str, Value)]>) -> Value {
 }
 
 /// Adds a description.
-pub fn said(mut schema: Value, description: &str) -> Value {
-    if let Some(members) = schema.as_object_mut() {
-        members.insert("description".to_owned(), json!(description));
+pub fn described(mut schema: Value, description: &str) -> Value {
+    if let Some(fields) = schema.as_object_mut() {
+        fields.insert("description".to_owned(), json!(description));
     }
     schema
-}
-
-/// A page of a list in v3.
-pub fn page(items: Value) -> Value {
-    object([
-        ("totalCount", count()),
-        ("pageNumber", count()),
-        ("pagesAvailable", count()),
-        ("pageItems", list(items)),
-    ])
-}
-
-/// The services in v1's catalog: rows with a count, or an array of services with their instances.
-pub fn v1_catalog() -> Value {
-    any_of([
-        object([("serviceList", list(see("ServiceRow"))), ("count", count())]),
-        list(see("V1ServiceWithHosts")),
-    ])
-}
-
-/// v1's answers about namespaces: a list, one namespace, or whether one exists.
-pub fn v1_namespaces(rows: Value) -> Value {
-    any_of([rows, see("Namespace"), truth()])
 }
 
 /// v1's `{"code":200,"message":null,"data":…}`.

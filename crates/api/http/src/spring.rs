@@ -2,14 +2,15 @@
 
 use crate::dialect::{FailureBody, Rejection, RequestHead};
 use crate::reply::Reply;
-use crate::schema::{object, said, text, whole};
 use hyper::StatusCode;
 use muster_auth::LoginError;
 use muster_model::utc_date_time;
+use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
-#[derive(Serialize)]
+/// A request that was refused before it reached an endpoint.
+#[derive(Serialize, JsonSchema)]
 struct SpringError<'a> {
     timestamp: String,
     status: u16,
@@ -25,19 +26,7 @@ pub const BODY: FailureBody = FailureBody {
 
 /// The schema that [`BODY`] names.
 pub(crate) fn schema() -> (&'static str, Value) {
-    (
-        "FrameworkError",
-        said(
-            object([
-                ("timestamp", text()),
-                ("status", whole()),
-                ("error", text()),
-                ("message", text()),
-                ("path", text()),
-            ]),
-            "A request that was refused before it reached an endpoint.",
-        ),
-    )
+    ("FrameworkError", crate::describe::schema_of::<SpringError<'_>>())
 }
 
 /// `{"timestamp":…,"status":…,"error":…,"message":…,"path":…}`.

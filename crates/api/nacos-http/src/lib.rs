@@ -2,6 +2,9 @@
 //!
 //! Every endpoint is one row in an `endpoints.rs`: method, path, required permission, handler, parameters and answer. A handler reads
 //! the parameters, makes one call to the domain and encodes the answer.
+//!
+//! The type of an answer is beside its handler or in `muster_wire`, and derives its schema. Fields are sent in the order of their
+//! declaration. `json!` sorts them by name, also those of the types inside it.
 
 mod auth;
 mod clients;
@@ -9,7 +12,6 @@ mod configs;
 mod discovery;
 mod pages;
 mod result;
-mod shapes;
 mod state;
 mod v1;
 mod v2;

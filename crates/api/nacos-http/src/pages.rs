@@ -1,7 +1,10 @@
-//! The limit of the rows of a page.
+//! Pages of lists.
 
 use crate::state::Call;
-use muster_wire::Refusal;
+use muster_http::describe::schema_of;
+use muster_http::schema::list;
+use muster_wire::{Refusal, v3};
+use serde_json::Value;
 
 /// Refuses a page that the limit would cut, of a list with `total` rows. Clients ask for huge pages to get everything, so the size
 /// alone is no error.
@@ -13,4 +16,11 @@ pub(crate) fn check(call: &Call<'_>, total: usize) -> Result<(), Refusal> {
         return Err(Refusal::Text(why));
     }
     Ok(())
+}
+
+/// The schema of a page with these items.
+pub(crate) fn page(items: Value) -> Value {
+    let mut page = schema_of::<v3::Page<()>>();
+    page["properties"]["pageItems"] = list(items);
+    page
 }

@@ -5,17 +5,27 @@
 use bytes::Bytes;
 use hyper::StatusCode;
 use muster_http::code::Code;
+use muster_http::describe::schema_of;
 use muster_http::reply::{Reply, start_of};
+use muster_http::schema::described;
+use schemars::JsonSchema;
 use serde::Serialize;
+use serde_json::Value;
 
 /// The longest `data` of a failure. It can contain what the client sent.
 const ECHO_BYTES_MAX: usize = 4_096;
 
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 struct Wrapped<T> {
     code: u32,
     message: &'static str,
     data: T,
+}
+
+/// The schema of a failure, with the name by which the dialect refers to it.
+pub(crate) fn schemas() -> Vec<(&'static str, Value)> {
+    let about = "A failure in v2 and v3: the detail code, its fixed text, and a description of this failure.";
+    vec![("Refusal", described(schema_of::<Wrapped<Option<String>>>(), about))]
 }
 
 /// A successful answer.

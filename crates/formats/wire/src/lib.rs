@@ -27,6 +27,8 @@ pub mod naming_errors;
 mod parameter;
 mod protection;
 mod refusal;
+#[cfg(feature = "schema")]
+pub mod schema;
 mod selector;
 mod udp;
 pub mod v1;

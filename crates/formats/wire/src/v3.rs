@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 /// One page of a list. The first page has the number 1.
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(inline))]
 #[serde(rename_all = "camelCase")]
 pub struct Page<T> {
     total_count: usize,
@@ -32,7 +33,7 @@ impl<T> Page<T> {
     }
 }
 
-/// An instance with all members that it has in a list.
+/// An instance with all fields that it has in a list.
 #[derive(Clone, Debug)]
 pub struct Host {
     service: ServiceKey,
@@ -55,6 +56,7 @@ impl Serialize for Host {
 }
 
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(inline))]
 #[serde(rename_all = "camelCase")]
 struct Cluster {
     cluster_name: String,
@@ -65,8 +67,9 @@ struct Cluster {
     hosts: Option<Vec<Host>>,
 }
 
-/// `GET /v3/admin/ns/service`, and an item of its list.
+/// A service in v3.
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "V3Service"))]
 #[serde(rename_all = "camelCase")]
 pub struct ServiceDetail {
     namespace_id: String,

@@ -26,6 +26,8 @@ pub fn document(apis: &[&Api], prefix: &str, version: &str) -> Value {
     for api in apis {
         add(&mut paths, api, &mut responses);
     }
+    let (mut paths, mut schemas) = (Value::Object(paths), schemas(apis));
+    crate::schema::move_definitions(&mut paths, &mut schemas);
     let tags: Vec<Value> = operation::TAGS
         .iter()
         .map(|(name, description)| json!({ "name": name, "description": description }))
@@ -41,7 +43,7 @@ pub fn document(apis: &[&Api], prefix: &str, version: &str) -> Value {
         "servers": [{ "url": if prefix.is_empty() { "/" } else { prefix } }],
         "tags": tags,
         "paths": paths,
-        "components": { "schemas": schemas(apis), "responses": responses },
+        "components": { "schemas": schemas, "responses": responses },
     })
 }
 

@@ -2,6 +2,7 @@
 
 use crate::auth::parameters::*;
 use crate::auth::{login, permissions, roles, users};
+use crate::pages::page;
 use crate::result;
 use crate::state::{Endpoint, Nacos};
 use crate::v1::cluster::rest_result;
@@ -12,7 +13,7 @@ use muster_http::call::{Handler, future};
 use muster_http::endpoint::Answer::{Json, RestResult, Result};
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, PUBLIC};
 use muster_http::reply::Reply;
-use muster_http::schema::{just, list, object, page, see, text, truth};
+use muster_http::schema::{boolean, derived, just, list, object, text};
 use muster_wire::Parameter;
 use serde_json::Value;
 use std::sync::Arc;
@@ -57,7 +58,7 @@ static OF_V1: &[Endpoint] = &[
         .while_behind()
         .also_at(&["/v1/auth/login"])
         .takes(&[&[USERNAME, PASSWORD]])
-        .answers(Json(|| see("Token")))
+        .answers(Json(derived::<login::Token>))
         .fails_with(&[403, 429])
         .within(HASHING),
     Endpoint::post("/v1/auth/users/admin", PUBLIC, bare!(users::create_first_admin))
@@ -96,7 +97,7 @@ static OF_V1: &[Endpoint] = &[
     Endpoint::get("/v1/auth/users", ADMIN_READ, bare!(users::list))
         .named("v1_user_list", "Lists users")
         .takes(&[&[USERNAME_ASKED], PAGES])
-        .answers(Json(|| page(see("User"))))
+        .answers(Json(|| page(derived::<users::User>())))
         .fails_with(&[403]),
     Endpoint::get("/v1/auth/users/search", ADMIN_READ, bare!(users::search))
         .named("v1_user_search", "Lists the names of users that contain a text")
@@ -116,7 +117,7 @@ static OF_V1: &[Endpoint] = &[
     Endpoint::get("/v1/auth/roles", ADMIN_READ, bare!(roles::list))
         .named("v1_role_list", "Lists the roles of users")
         .takes(&[&[ROLE_ASKED, USERNAME_ASKED], PAGES])
-        .answers(Json(|| page(see("Role"))))
+        .answers(Json(|| page(derived::<roles::Role>())))
         .fails_with(&[403]),
     Endpoint::get("/v1/auth/roles/search", ADMIN_READ, bare!(roles::search))
         .named("v1_role_search", "Lists the names of roles that contain a text")
@@ -136,7 +137,7 @@ static OF_V1: &[Endpoint] = &[
     Endpoint::get("/v1/auth/permissions", ADMIN_READ, bare!(permissions::list))
         .named("v1_permission_list", "Lists the permissions of roles")
         .takes(&[&[ROLE_ASKED], PAGES])
-        .answers(Json(|| page(see("Permission"))))
+        .answers(Json(|| page(derived::<permissions::Permission>())))
         .fails_with(&[403]),
 ];
 
@@ -145,7 +146,7 @@ static OF_V3: &[Endpoint] = &[
         .named("v3_login", "Checks a password and returns a token")
         .while_behind()
         .takes(&[&[USERNAME, PASSWORD, PERSON]])
-        .answers(Json(|| see("Token")))
+        .answers(Json(derived::<login::Token>))
         .fails_with(&[403, 429])
         .within(HASHING),
     Endpoint::post("/v3/auth/user/admin", PUBLIC, wrapped!(users::create_first_admin))
@@ -174,7 +175,7 @@ static OF_V3: &[Endpoint] = &[
     Endpoint::get("/v3/auth/user/list", ADMIN_READ, wrapped!(users::list))
         .named("v3_user_list", "Lists users")
         .takes(&[&[USERNAME_ASKED], PAGES])
-        .answers(Result(|| page(see("User"))))
+        .answers(Result(|| page(derived::<users::User>())))
         .fails_with(&[403]),
     Endpoint::get("/v3/auth/user/search", ADMIN_READ, wrapped!(users::search))
         .named("v3_user_search", "Lists the names of users that contain a text")
@@ -194,7 +195,7 @@ static OF_V3: &[Endpoint] = &[
     Endpoint::get("/v3/auth/role/list", ADMIN_READ, wrapped!(roles::list))
         .named("v3_role_list", "Lists the roles of users")
         .takes(&[&[ROLE_ASKED, USERNAME_ASKED], PAGES])
-        .answers(Result(|| page(see("Role"))))
+        .answers(Result(|| page(derived::<roles::Role>())))
         .fails_with(&[403]),
     Endpoint::get("/v3/auth/role/search", ADMIN_READ, wrapped!(roles::search))
         .named("v3_role_search", "Lists the names of roles that contain a text")
@@ -214,11 +215,11 @@ static OF_V3: &[Endpoint] = &[
     Endpoint::get("/v3/auth/permission", ADMIN_READ, wrapped!(permissions::exists))
         .named("v3_permission_exists", "Answers whether a role has a permission")
         .takes(&[GRANT])
-        .answers(Result(truth))
+        .answers(Result(boolean))
         .fails_with(&[403]),
     Endpoint::get("/v3/auth/permission/list", ADMIN_READ, wrapped!(permissions::list))
         .named("v3_permission_list", "Lists the permissions of roles")
         .takes(&[&[ROLE_ASKED], PAGES])
-        .answers(Result(|| page(see("Permission"))))
+        .answers(Result(|| page(derived::<permissions::Permission>())))
         .fails_with(&[403]),
 ];

@@ -6,7 +6,18 @@ use hyper::header::{self, HeaderValue};
 use muster_auth::{NO_TOKEN, Session};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Token<'a> {
+    access_token: &'a str,
+    global_admin: bool,
+    /// In seconds.
+    token_ttl: u64,
+    username: &'a str,
+}
 
 pub(super) async fn login(call: &Call<'_>) -> Result<Reply, Failure> {
     let (user, password) = (USERNAME.value(&call.form)?, PASSWORD.value(&call.form)?);
@@ -23,13 +34,12 @@ pub(super) async fn login(call: &Call<'_>) -> Result<Reply, Failure> {
         auth.record_session(user, source, "log in", "command line");
     }
     let bearer = HeaderValue::try_from(format!("Bearer {token}")).expect("a token has only letters, digits and dots");
-    let body = json!({
-        "accessToken": token,
-        // A number.
-        "tokenTtl": ttl.as_secs(),
-        "globalAdmin": is_admin,
-        "username": user,
-    });
+    let body = Token {
+        access_token: &token,
+        global_admin: is_admin,
+        token_ttl: ttl.as_secs(),
+        username: user,
+    };
     Ok(Reply::json(&body)
         .not_cached()
         .with_header(header::AUTHORIZATION, bearer))

@@ -9,7 +9,8 @@ use muster_http::accounts::request;
 use muster_http::failure::Failure;
 use muster_wire::v3::Page;
 use muster_wire::{Form, Refusal};
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 fn grant(form: &Form<'_>) -> Result<Grant, Refusal> {
     Ok(Grant {
@@ -37,13 +38,21 @@ pub(super) async fn exists(call: &Call<'_>) -> Result<bool, Failure> {
     Ok(call.auth.grants(&request(call).await?)?.contains(&grant))
 }
 
-pub(super) async fn list(call: &Call<'_>) -> Result<Page<Value>, Failure> {
+#[derive(Serialize, JsonSchema)]
+pub(super) struct Permission {
+    action: String,
+    resource: String,
+    role: String,
+}
+
+pub(super) async fn list(call: &Call<'_>) -> Result<Page<Permission>, Failure> {
     let page = PageRequest::read(call)?;
     let wanted = matcher(&call.form, ROLE_ASKED.read(&call.form)?)?;
     let grants = call.auth.grants(&request(call).await?)?.into_iter();
     let found: Vec<_> = grants.filter(|grant| wanted(&grant.role)).collect();
     crate::pages::check(call, found.len())?;
-    let row = |grant: &Grant| json!({ "role": grant.role, "resource": grant.resource, "action": grant.action });
-    let rows = page.of(found.iter()).map(row).collect();
-    Ok(page.answer(found.len(), rows))
+    let total = found.len();
+    let rows = page.of(found.into_iter());
+    let rows = rows.map(|Grant { role, resource, action }| Permission { action, resource, role });
+    Ok(page.answer(total, rows.collect()))
 }

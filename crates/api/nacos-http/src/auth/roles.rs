@@ -7,7 +7,8 @@ use crate::v3::service::PageRequest;
 use muster_http::accounts::request;
 use muster_http::failure::Failure;
 use muster_wire::v3::Page;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 use std::collections::BTreeSet;
 
 pub(super) async fn add(call: &Call<'_>) -> Result<&'static str, Failure> {
@@ -23,8 +24,14 @@ pub(super) async fn remove(call: &Call<'_>) -> Result<String, Failure> {
     Ok(format!("delete role of user {} ok!", user.unwrap_or("")))
 }
 
+#[derive(Serialize, JsonSchema)]
+pub(super) struct Role {
+    role: String,
+    username: String,
+}
+
 /// Lists each role of each user as a row.
-pub(super) async fn list(call: &Call<'_>) -> Result<Page<Value>, Failure> {
+pub(super) async fn list(call: &Call<'_>) -> Result<Page<Role>, Failure> {
     let form = &call.form;
     let page = PageRequest::read(call)?;
     let wanted_user = matcher(form, USERNAME_ASKED.read(form)?)?;
@@ -37,9 +44,10 @@ pub(super) async fn list(call: &Call<'_>) -> Result<Page<Value>, Failure> {
         .filter(|(role, _)| wanted_role(role))
         .collect();
     crate::pages::check(call, rows.len())?;
-    let shown = page
-        .of(rows.iter())
-        .map(|(role, user)| json!({ "role": role, "username": user }));
+    let shown = page.of(rows.iter()).map(|(role, user)| Role {
+        role: role.to_string(),
+        username: user.to_string(),
+    });
     Ok(page.answer(rows.len(), shown.collect()))
 }
 

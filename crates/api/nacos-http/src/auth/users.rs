@@ -12,6 +12,8 @@ use muster_http::failure::Failure;
 use muster_model::Caller;
 use muster_wire::Form;
 use muster_wire::v3::Page;
+use schemars::JsonSchema;
+use serde::Serialize;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
@@ -60,8 +62,16 @@ pub(super) async fn create_first_admin(call: &Call<'_>) -> Result<Value, Failure
     Ok(json!({ "username": FIRST_ADMIN, "password": created.await? }))
 }
 
+#[derive(Serialize, JsonSchema)]
+pub(super) struct User {
+    /// Always empty.
+    password: &'static str,
+    roles: Vec<String>,
+    username: String,
+}
+
 /// Lists users. Unlike Nacos's, the rows have no password hashes.
-pub(super) async fn list(call: &Call<'_>) -> Result<Page<Value>, Failure> {
+pub(super) async fn list(call: &Call<'_>) -> Result<Page<User>, Failure> {
     let page = PageRequest::read(call)?;
     let wanted = matcher(&call.form, USERNAME_ASKED.read(&call.form)?)?;
     let users = call.auth.users(&request(call).await?)?.into_iter();
@@ -69,7 +79,11 @@ pub(super) async fn list(call: &Call<'_>) -> Result<Page<Value>, Failure> {
     let total = found.len();
     crate::pages::check(call, total)?;
     let rows = page.of(found.into_iter());
-    let rows = rows.map(|user| json!({ "username": user.name, "password": "", "roles": user.roles }));
+    let rows = rows.map(|user| User {
+        password: "",
+        roles: user.roles,
+        username: user.name,
+    });
     Ok(page.answer(total, rows.collect()))
 }
 

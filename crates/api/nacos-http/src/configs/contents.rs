@@ -13,6 +13,8 @@ use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ConfigDraft, ConfigKey, Resource};
 use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Serialize;
 use serde_json::json;
 
 const MISSING: &str = "config data not exist";
@@ -73,6 +75,22 @@ pub(super) fn v2_get(call: &Call<'_>) -> Result<Reply, Failure> {
     Ok(described(result::success(&entry.content.as_str()), &entry))
 }
 
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+pub(super) struct ClientConfig<'a> {
+    beta: bool,
+    content: &'a str,
+    content_type: &'a str,
+    encrypted_data_key: Option<&'a str>,
+    error_code: u32,
+    last_modified: u64,
+    md5: &'a str,
+    result_code: u32,
+    success: bool,
+    tag: Option<&'a str>,
+}
+
 /// Returns a configuration as clients without a full SDK read it. A missing one is no failure of HTTP.
 pub(super) fn v3_client_get(call: &Call<'_>) -> Result<Reply, Failure> {
     let Some(entry) = call
@@ -85,18 +103,18 @@ pub(super) fn v3_client_get(call: &Call<'_>) -> Result<Reply, Failure> {
             &json!({ "code": code as u32, "message": code.text(), "data": null }),
         ));
     };
-    Ok(result::success(&json!({
-        "resultCode": 200,
-        "errorCode": 0,
-        "content": entry.content.as_str(),
-        "encryptedDataKey": Some(&entry.data_key).filter(|key| !key.is_empty()),
-        "contentType": entry.format,
-        "md5": entry.md5,
-        "lastModified": entry.modified_ms,
-        "tag": tag(&entry),
-        "beta": entry.is_beta(),
-        "success": true,
-    })))
+    Ok(result::success(&ClientConfig {
+        beta: entry.is_beta(),
+        content: entry.content.as_str(),
+        content_type: &entry.format,
+        encrypted_data_key: Some(entry.data_key.as_str()).filter(|key| !key.is_empty()),
+        error_code: 0,
+        last_modified: entry.modified_ms,
+        md5: &entry.md5,
+        result_code: 200,
+        success: true,
+        tag: tag(&entry),
+    }))
 }
 
 /// Returns a configuration as operators read it.

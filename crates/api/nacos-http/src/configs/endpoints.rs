@@ -5,8 +5,8 @@ use super::parameters::{self as names, DESCRIPTION, DRAFT, IDS, NAMESPACE, SEARC
 use super::transfer::POLICY;
 use super::version::Version::{V1, V2, V3};
 use super::{contents, gray, history, listeners, search, selectors, transfer};
-use crate::state::Endpoint;
-use crate::state::Nacos;
+use crate::pages::page;
+use crate::state::{Endpoint, Nacos};
 use crate::v2::parameters::{PAGE, PAGE_SIZE_100};
 use muster_config::BETA;
 use muster_config_files::ZipFormat;
@@ -15,7 +15,9 @@ use muster_http::call::Handler::{Async, NotOffered, Sync};
 use muster_http::call::future;
 use muster_http::endpoint::Answer::{Binary, Json, RestResult, Result, Text};
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, BodyKind, READ, WRITE};
-use muster_http::schema::{any_of, count, list, map, object, one_of, or_null, page, see, text, truth, whole};
+use muster_http::schema::{
+    any_of, boolean, component, count, derived, integer, list, map, object, one_of, or_null, text,
+};
 use muster_wire::Parameter;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -50,23 +52,34 @@ macro_rules! with {
     };
 }
 
-/// An object whose members are texts, besides `others`. The names are separated by spaces.
-fn texts_and(names: &'static str, others: impl IntoIterator<Item = (&'static str, Value)>) -> Value {
-    object(
-        names
-            .split(' ')
-            .map(|name| (name, text()))
-            .chain(others)
-            .collect::<Vec<_>>(),
-    )
+/// An object whose fields are texts, besides `others`. The names are separated by spaces.
+fn texts_and<'n>(names: &'n str, others: impl IntoIterator<Item = (&'n str, Value)>) -> Value {
+    let texts = names.split(' ').map(|name| (name, text()));
+    object(texts.chain(others).collect::<Vec<_>>())
+}
+
+/// A configuration with these texts. Versions and endpoints differ in their fields, so no type describes it.
+fn config(texts: &str) -> Value {
+    let times = ["createTime", "modifyTime", "lastModified?"];
+    texts_and(texts, times.map(|name| (name, count())))
 }
 
 /// A configuration in v1 and v2.
 fn config_row() -> Value {
-    texts_and(
+    config(
         "id dataId group tenant md5 type appName desc configTags content? encryptedDataKey? createUser? createIp? use? effect? schema?",
-        ["createTime", "modifyTime", "lastModified?"].map(|name| (name, count())),
     )
+}
+
+const V3_TEXTS: &str = "id namespaceId groupName dataId md5 type appName desc configTags";
+
+fn v3_row() -> Value {
+    component("ConfigRow", config(V3_TEXTS))
+}
+
+fn v3_detail() -> Value {
+    let more = "content use effect schema encryptedDataKey createUser createIp grayName? grayRule?";
+    component("ConfigDetail", config(&format!("{V3_TEXTS} {more}")))
 }
 
 /// A row of the history in any version.
@@ -76,7 +89,7 @@ fn history_row() -> Value {
          lastModifiedTime? content? md5? encryptedDataKey? originalContent? originalMd5? updatedContent? updatedMd5?",
         [
             ("opType", one_of(&["I", "U", "D"])),
-            ("lastId?", whole()),
+            ("lastId?", integer()),
             ("createTime?", count()),
             ("modifyTime?", count()),
         ],
@@ -128,7 +141,7 @@ static OF_V1: &[Endpoint] = &[
         .takes(&[names::V1, DRAFT])
         .reads(BodyKind::FormOrFile)
         .body_up_to(BODY_BYTES_MAX)
-        .answers(Json(truth))
+        .answers(Json(boolean))
         .fails_with(&[409]),
     Endpoint::delete("/v1/cs/configs", WRITE, with!(selectors::delete, V1))
         .named(
@@ -136,7 +149,7 @@ static OF_V1: &[Endpoint] = &[
             "Removes a configuration, with beta=true or a tag only that version, and with delType=ids several",
         )
         .takes(&[names::V1])
-        .answers(Json(truth)),
+        .answers(Json(boolean)),
     Endpoint::get("/v1/cs/configs/catalog", READ, Sync(contents::v1_catalog))
         .named("config_catalog", "Shows the details of a configuration")
         .takes(&[names::V1])
@@ -183,12 +196,12 @@ static OF_V2: &[Endpoint] = &[
         .named("v2_config_publish", "Publishes a configuration")
         .takes(&[names::V2, DRAFT])
         .body_up_to(BODY_BYTES_MAX)
-        .answers(Result(truth))
+        .answers(Result(boolean))
         .fails_with(&[409]),
     Endpoint::delete("/v2/cs/config", WRITE, with!(selectors::delete, V2))
         .named("v2_config_remove", "Removes a configuration")
         .takes(&[names::V2])
-        .answers(Result(truth)),
+        .answers(Result(boolean)),
     Endpoint::get("/v2/cs/config/searchDetail", READ, with!(search::page, V2))
         .named("v2_config_search", "Lists configurations with their contents")
         .takes(&[SEARCH, PAGED])
@@ -233,43 +246,30 @@ static OF_V3: &[Endpoint] = &[
             "Returns a configuration, or the code 20004 if there is none",
         )
         .takes(&[names::V3])
-        .answers(Json(|| {
-            with_any_code(object([
-                ("resultCode", count()),
-                ("errorCode", count()),
-                ("content", text()),
-                ("encryptedDataKey", or_null(text())),
-                ("contentType", text()),
-                ("md5", text()),
-                ("lastModified", count()),
-                ("tag", or_null(text())),
-                ("beta", truth()),
-                ("success", truth()),
-            ]))
-        })),
+        .answers(Json(|| with_any_code(derived::<contents::ClientConfig>()))),
     Endpoint::get("/v3/admin/cs/config", READ, Sync(contents::v3_detail))
         .also_at(&["/v3/console/cs/config"])
         .named("v3_config_get", "Shows a configuration")
         .takes(&[names::V3])
-        .answers(Result(|| see("ConfigDetail")))
+        .answers(Result(v3_detail))
         .fails_with(&[404]),
     Endpoint::post("/v3/admin/cs/config", WRITE, with!(selectors::post, V3))
         .also_at(&["/v3/console/cs/config"])
         .named("v3_config_publish", "Publishes a configuration")
         .takes(&[names::V3, DRAFT])
         .body_up_to(BODY_BYTES_MAX)
-        .answers(Result(truth))
+        .answers(Result(boolean))
         .fails_with(&[409]),
     Endpoint::delete("/v3/admin/cs/config", WRITE, with!(selectors::delete, V3))
         .also_at(&["/v3/console/cs/config"])
         .named("v3_config_remove", "Removes a configuration")
         .takes(&[names::V3])
-        .answers(Result(truth)),
+        .answers(Result(boolean)),
     Endpoint::get("/v3/admin/cs/config/list", READ, with!(search::page, V3))
         .also_at(&["/v3/console/cs/config/list", "/v3/console/cs/config/searchDetail"])
         .named("v3_config_list", "Lists configurations")
         .takes(&[SEARCH, PAGED])
-        .answers(Result(|| page(see("ConfigRow"))))
+        .answers(Result(|| page(v3_row())))
         .limits("groupName", || json!({})),
     Endpoint::put("/v3/admin/cs/config/metadata", WRITE, future!(contents::describe))
         .named("v3_config_metadata", "Changes description and tags")
@@ -277,13 +277,13 @@ static OF_V3: &[Endpoint] = &[
             names::V3,
             &[DESCRIPTION, Parameter::text("configTags", "tags, separated by commas")],
         ])
-        .answers(Result(truth))
+        .answers(Result(boolean))
         .fails_with(&[404, 409]),
     Endpoint::delete("/v3/admin/cs/config/batch", WRITE, with!(contents::remove_several, V3))
         .also_at(&["/v3/console/cs/config/batchDelete"])
         .named("v3_config_remove_several", "Removes several configurations")
         .takes(&[&[IDS.required()]])
-        .answers(Result(truth))
+        .answers(Result(boolean))
         .within(TRANSFER_WAIT),
     Endpoint::get(
         "/v3/admin/cs/config/beta",
@@ -293,13 +293,13 @@ static OF_V3: &[Endpoint] = &[
     .also_at(&["/v3/console/cs/config/beta"])
     .named("v3_config_beta", "Shows a beta release")
     .takes(&[names::V3])
-    .answers(Result(|| see("ConfigDetail")))
+    .answers(Result(v3_detail))
     .fails_with(&[404]),
     Endpoint::delete("/v3/admin/cs/config/beta", WRITE, with!(gray::end, V3, BETA))
         .also_at(&["/v3/console/cs/config/beta"])
         .named("v3_config_beta_end", "Ends a beta release")
         .takes(&[names::V3])
-        .answers(Result(truth)),
+        .answers(Result(boolean)),
     Endpoint::post("/v3/admin/cs/config/gray", WRITE, future!(gray::publish_named))
         .named(
             "v3_config_gray_publish",
@@ -307,17 +307,17 @@ static OF_V3: &[Endpoint] = &[
         )
         .takes(&[names::V3, DRAFT, gray::RULE])
         .body_up_to(BODY_BYTES_MAX)
-        .answers(Result(truth))
+        .answers(Result(boolean))
         .fails_with(&[409]),
     Endpoint::get("/v3/admin/cs/config/gray", READ, Sync(gray::show_named))
         .named("v3_config_gray", "Shows a gray version")
         .takes(&[names::V3, &[gray::NAME]])
-        .answers(Result(|| see("ConfigDetail")))
+        .answers(Result(v3_detail))
         .fails_with(&[404]),
     Endpoint::delete("/v3/admin/cs/config/gray", WRITE, future!(gray::end_named))
         .named("v3_config_gray_end", "Ends a gray version")
         .takes(&[names::V3, &[gray::NAME]])
-        .answers(Result(truth)),
+        .answers(Result(boolean)),
     Endpoint::post("/v3/admin/cs/config/import", WRITE, with!(transfer::import, V3))
         .also_at(&["/v3/console/cs/config/import"])
         .named("v3_config_import", "Imports the zip file in the multipart field file")
@@ -384,7 +384,7 @@ static OF_V3: &[Endpoint] = &[
         .also_at(&["/v3/console/cs/history/configs"])
         .named("v3_config_names", "Lists the configurations of a namespace")
         .takes(&[&[NAMESPACE]])
-        .answers(Result(|| list(see("ConfigRow")))),
+        .answers(Result(|| list(v3_row()))),
     Endpoint::get("/v3/admin/cs/capacity", ADMIN_READ, NotOffered(QUOTAS)).named("config_disabled", "Shows a quota"),
     Endpoint::post("/v3/admin/cs/capacity", ADMIN_WRITE, NotOffered(QUOTAS)).named("config_disabled", "Sets a quota"),
 ];

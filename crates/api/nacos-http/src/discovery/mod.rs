@@ -9,7 +9,7 @@ use muster_http::endpoint::Answer::{Json, Text};
 use muster_http::endpoint::{PUBLIC, READ};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_http::schema::{list, map, object, said, text};
+use muster_http::schema::{derived, described, list, text};
 use muster_http::text_errors::DIALECT;
 use muster_wire::Parameter;
 use serde_json::Value;
@@ -37,7 +37,7 @@ static ENDPOINTS: &[Endpoint] = &[
             "server_list",
             "Lists the members for clients that use an address server",
         )
-        .answers(Text(|| said(text(), "one line host:port for each member"))),
+        .answers(Text(|| described(text(), "one line host:port for each member"))),
     Endpoint::get("/prometheus", READ, Sync(prometheus::all))
         .named("prometheus", "Lists all instances as targets for Prometheus")
         .expensive()
@@ -63,7 +63,7 @@ static ENDPOINTS: &[Endpoint] = &[
 ];
 
 fn targets() -> Value {
-    list(object([("targets", list(text())), ("labels", map(text()))]))
+    list(derived::<prometheus::Group>())
 }
 
 /// Also lists members that do not answer. Clients keep the list for 30 s, and try the next server by themselves.

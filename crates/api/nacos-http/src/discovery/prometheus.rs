@@ -6,14 +6,16 @@ use muster_http::reply::Reply;
 use muster_model::{Instance, NamespaceId, ServiceKey, ServiceName};
 use muster_naming::ServiceFilter;
 use muster_wire::{Refusal, v1};
+use schemars::JsonSchema;
 use serde::Serialize;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 /// One instance.
-#[derive(Serialize)]
-struct Group<'a> {
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+pub(super) struct Group<'a> {
     targets: [String; 1],
     labels: BTreeMap<Cow<'a, str>, &'a str>,
 }

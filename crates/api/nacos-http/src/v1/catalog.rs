@@ -9,7 +9,10 @@ use muster_http::reply::Reply;
 use muster_model::{Instance, ServiceSnapshot};
 use muster_naming::ServiceFilter;
 use muster_wire::{Pairs, Refusal, v1};
-use serde_json::{Map, Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::json;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Rows of a page if the request does not say.
@@ -69,42 +72,63 @@ pub(crate) fn services(call: &Call<'_>) -> Result<Reply, Failure> {
     pages::check(call, count)?;
     let shown = call.naming.snapshots(&call.context, &page.of(keys))?;
     if with_instances {
-        let rows: Vec<Value> = shown.iter().map(|snapshot| with_hosts(snapshot)).collect();
+        let rows: Vec<_> = shown.iter().map(|snapshot| with_hosts(snapshot)).collect();
         return Ok(Reply::json(&rows));
     }
     let rows: Vec<_> = shown.iter().map(|snapshot| v1::CatalogRow::new(snapshot)).collect();
     Ok(Reply::json(&json!({ "serviceList": rows, "count": count })))
 }
 
-fn with_hosts(snapshot: &ServiceSnapshot) -> Value {
-    let mut clusters: Map<String, Value> = snapshot
-        .clusters()
-        .into_keys()
-        .map(|name| (name.to_string(), json!({ "hosts": [] })))
-        .collect();
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(rename = "V1ServiceWithHosts")]
+pub(crate) struct ServiceWithHosts {
+    cluster_map: BTreeMap<String, Cluster>,
+    group_name: String,
+    metadata: Pairs,
+    service_name: String,
+}
+
+#[derive(Default, Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Cluster {
+    hosts: Vec<Host>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Host {
+    enabled: bool,
+    healthy: bool,
+    ip: String,
+    metadata: Pairs,
+    port: u16,
+    valid: bool,
+    weight: f64,
+}
+
+fn with_hosts(snapshot: &ServiceSnapshot) -> ServiceWithHosts {
+    let names = snapshot.clusters().into_keys();
+    let mut cluster_map: BTreeMap<_, _> = names.map(|name| (name.to_string(), Cluster::default())).collect();
     for instance in &snapshot.instances {
-        let host = json!({
-            "ip": instance.key.host.as_str(),
-            "port": instance.key.port,
-            "valid": instance.healthy,
-            "healthy": instance.healthy,
-            "weight": instance.weight.get(),
-            "enabled": instance.enabled,
-            "metadata": Pairs(instance.metadata.clone()),
-        });
-        if let Some(Value::Array(hosts)) = clusters
-            .get_mut(instance.cluster.as_str())
-            .and_then(|cluster| cluster.get_mut("hosts"))
-        {
-            hosts.push(host);
+        if let Some(cluster) = cluster_map.get_mut(instance.cluster.as_str()) {
+            cluster.hosts.push(Host {
+                enabled: instance.enabled,
+                healthy: instance.healthy,
+                ip: instance.key.host.as_str().to_owned(),
+                metadata: Pairs(instance.metadata.clone()),
+                port: instance.key.port,
+                valid: instance.healthy,
+                weight: instance.weight.get(),
+            });
         }
     }
-    json!({
-        "serviceName": snapshot.key.name().as_str(),
-        "groupName": snapshot.key.group().as_str(),
-        "clusterMap": clusters,
-        "metadata": Pairs(snapshot.settings.metadata.clone()),
-    })
+    ServiceWithHosts {
+        cluster_map,
+        group_name: snapshot.key.group().to_string(),
+        metadata: Pairs(snapshot.settings.metadata.clone()),
+        service_name: snapshot.key.name().to_string(),
+    }
 }
 
 pub(crate) fn service(call: &Call<'_>) -> Result<Reply, Failure> {

@@ -5,7 +5,8 @@ use hyper::header::HeaderMap;
 use muster_auth::Mode;
 use muster_http::reply::Reply;
 use muster_http::stage::Stage;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 pub(crate) const NOT_READY: &str = "Naming is not in readiness";
 
@@ -13,22 +14,38 @@ pub(crate) fn state(state: &Stage, _: &HeaderMap) -> Reply {
     Reply::json(&server_state(state))
 }
 
-/// The answer has the mode under two names: 1.4 reads one, 2.4's server writes the other, and its console still reads the first.
-pub(crate) fn server_state(state: &Stage) -> Value {
+/// Version and mode of the node. The mode has two names, because Nacos's versions and their consoles differ in which they read.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct State {
+    #[schemars(extend("enum" = ["true", "false"]))]
+    auth_enabled: String,
+    #[schemars(extend("const" = "naming"))]
+    function_mode: &'static str,
+    #[schemars(extend("const" = "false"))]
+    login_page_enabled: &'static str,
+    server_port: String,
+    #[schemars(extend("enum" = ["standalone", "cluster"]))]
+    standalone_mode: &'static str,
+    #[schemars(extend("enum" = ["standalone", "cluster"]))]
+    startup_mode: &'static str,
+    version: String,
+}
+
+pub(crate) fn server_state(state: &Stage) -> State {
     let mode = if state.config.standalone {
         "standalone"
     } else {
         "cluster"
     };
-    json!({
-        "standalone_mode": mode,
-        "startup_mode": mode,
-        "function_mode": "naming",
-        "version": state.config.version,
-        "server_port": state.config.listen.port().to_string(),
-        "auth_enabled": (state.config.access == Mode::Enforced).to_string(),
-        "login_page_enabled": "false",
-    })
+    State {
+        auth_enabled: (state.config.access == Mode::Enforced).to_string(),
+        function_mode: "naming",
+        login_page_enabled: "false",
+        server_port: state.config.listen.port().to_string(),
+        standalone_mode: mode,
+        startup_mode: mode,
+        version: state.config.version.clone(),
+    }
 }
 
 pub(crate) fn liveness(_: &Stage, _: &HeaderMap) -> Reply {

@@ -18,11 +18,11 @@ use muster_http::endpoint::Described::Also;
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, PUBLIC, READ, WRITE};
 use muster_http::reply::Reply;
 use muster_http::schema::{
-    count, just, list, map, number, object, one_of, or_null, rest_result, said, see, text, truth, v1_catalog,
-    v1_namespaces,
+    any_of, boolean, count, derived, described, just, list, map, number, object, one_of, or_null, rest_result, text,
 };
 use muster_http::text_errors::DIALECT;
-use muster_wire::Parameter;
+use muster_wire::schema::ServiceList;
+use muster_wire::{Parameter, v1};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
@@ -76,8 +76,8 @@ const PAGE_OR_FIRST: &[Parameter] = &[
 ];
 
 fn namespace_done() -> Value {
-    said(
-        truth(),
+    described(
+        boolean(),
         "false if the id or the name is not allowed, the id is taken, or the namespace does not exist",
     )
 }
@@ -88,7 +88,9 @@ pub(crate) fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
     let api = |endpoints, dialect| Api::new(endpoints, state, dialect, Login::Nacos).documented("v1");
     vec![
         api(NAMING, NAMING_DIALECT).needs_serving().claims(&["/v1/ns/"]),
-        api(CORE, DIALECT).claims(&["/v1/"]).with_schemas(crate::shapes::all),
+        api(CORE, DIALECT)
+            .claims(&["/v1/"])
+            .with_schemas(crate::result::schemas),
     ]
 }
 
@@ -106,7 +108,7 @@ static NAMING: &[Endpoint] = &[
                 BEAT_PORT,
             ],
         ])
-        .answers(Json(|| see("BeatAnswer")))
+        .answers(Json(derived::<v1::BeatAnswer>))
         .responds(&[(500, Also("for a beat that is not JSON"))]),
     Endpoint::get("/v1/ns/instance/list", READ, Sync(lists::list))
         .named(
@@ -115,7 +117,7 @@ static NAMING: &[Endpoint] = &[
         )
         .shortcut()
         .takes(&[SERVICE, LIST])
-        .answers(Json(|| see("ServiceList"))),
+        .answers(Json(derived::<ServiceList>)),
     Endpoint::post("/v1/ns/instance", WRITE, future!(instance::register))
         .named("instance_register", "Registers an instance")
         .shortcut()
@@ -148,21 +150,21 @@ static NAMING: &[Endpoint] = &[
     Endpoint::get("/v1/ns/instance", READ, Sync(instance::detail))
         .named("instance_detail", "Shows an instance")
         .takes(&[SERVICE, &[muster_wire::v2::IP, muster_wire::v2::PORT, CLUSTER_ASKED]])
-        .answers(Json(|| see("V1Instance")))
+        .answers(Json(derived::<v1::InstanceDetail>))
         .fails_with(&[404]),
     Endpoint::any("/v1/ns/instance/statuses", READ, Sync(instance::statuses))
         .named("instance_statuses", "Lists the health of a service's instances")
         .takes(&[&[Parameter::text("key", "NAMESPACE##GROUP@@NAME, or GROUP@@NAME").required()]])
-        .answers(Json(|| see("States")))
+        .answers(Json(derived::<instance::States>))
         .fails_with(&[404]),
     Endpoint::put("/v1/ns/instance/metadata/batch", WRITE, future!(metadata::update))
         .named("metadata_update", "Adds metadata to instances")
         .takes(&[SERVICE, BATCH])
-        .answers(Json(|| see("Updated"))),
+        .answers(Json(derived::<metadata::Updated>)),
     Endpoint::delete("/v1/ns/instance/metadata/batch", WRITE, future!(metadata::delete))
         .named("metadata_delete", "Removes metadata of instances")
         .takes(&[SERVICE, BATCH])
-        .answers(Json(|| see("Updated"))),
+        .answers(Json(derived::<metadata::Updated>)),
     Endpoint::post("/v1/ns/service", WRITE, future!(service::create))
         .named("service_create", "Creates a service")
         .takes(&[SERVICE, SETTINGS])
@@ -174,7 +176,7 @@ static NAMING: &[Endpoint] = &[
     Endpoint::get("/v1/ns/service", READ, Sync(service::detail))
         .named("service_detail", "Shows a service")
         .takes(&[SERVICE])
-        .answers(Json(|| see("V1Service")))
+        .answers(Json(derived::<v1::ServiceDetail>))
         .fails_with(&[404]),
     Endpoint::delete("/v1/ns/service", WRITE, future!(service::delete))
         .named("service_delete", "Deletes a service without instances")
@@ -197,7 +199,7 @@ static NAMING: &[Endpoint] = &[
             Parameter::text("expr", "regular expression that a part of the name matches"),
         ]])
         .answers(Json(|| {
-            let by_namespace = || said(map(list(text())), "by namespace");
+            let by_namespace = || described(map(list(text())), "by namespace");
             object([
                 ("services", by_namespace()),
                 ("META-INF/services", by_namespace()),
@@ -208,7 +210,10 @@ static NAMING: &[Endpoint] = &[
         .named("service_subscribers", "Lists who subscribes to a service")
         .takes(&[SERVICE, PAGE_OR_FIRST, &[AGGREGATION]])
         .answers(Json(|| {
-            object([("count", count()), ("subscribers", list(see("V1Subscriber")))])
+            object([
+                ("count", count()),
+                ("subscribers", list(derived::<service::Subscriber>())),
+            ])
         })),
     Endpoint::get(
         "/v1/ns/service/selector/types",
@@ -230,11 +235,14 @@ static NAMING: &[Endpoint] = &[
             Parameter::flag("hasIpCount", "only services with instances").or("false"),
             Parameter::flag("withInstances", "include the instances").or("false"),
         ]])
-        .answers(Json(v1_catalog)),
+        .answers(Json(|| {
+            let rows = object([("serviceList", list(derived::<v1::CatalogRow>())), ("count", count())]);
+            any_of([rows, list(derived::<catalog::ServiceWithHosts>())])
+        })),
     Endpoint::get("/v1/ns/catalog/service", READ, Sync(catalog::service))
         .named("catalog_service", "Shows a service for a console")
         .takes(&[SERVICE])
-        .answers(Json(|| see("V1CatalogService")))
+        .answers(Json(derived::<v1::CatalogService>))
         .fails_with(&[404]),
     Endpoint::any("/v1/ns/catalog/instances", READ, Sync(catalog::instances))
         .expensive()
@@ -245,7 +253,7 @@ static NAMING: &[Endpoint] = &[
             PAGE,
         ])
         .answers(Json(|| {
-            object([("list", list(see("V1CatalogHost"))), ("count", count())])
+            object([("list", list(derived::<v1::CatalogHost>())), ("count", count())])
         }))
         .fails_with(&[404]),
     Endpoint::get("/v1/ns/operator/metrics", AUTHENTICATED, Sync(operator::metrics))
@@ -253,11 +261,11 @@ static NAMING: &[Endpoint] = &[
         .unlimited()
         .also_at(&["/v1/ns/ops/metrics"])
         .takes(&[&[Parameter::flag("onlyStatus", "without the counters").or("false")]])
-        .answers(Json(|| see("V1Metrics"))),
+        .answers(Json(derived::<operator::V1Metrics>)),
     Endpoint::get("/v1/ns/operator/switches", ADMIN_READ, Sync(operator::switches))
         .named("switches", "Shows the switches")
         .also_at(&["/v1/ns/ops/switches"])
-        .answers(Json(|| see("Switches")))
+        .answers(Json(operator::switches_schema))
         .while_closed(),
     Endpoint::put(
         "/v1/ns/operator/switches",
@@ -283,7 +291,7 @@ static NAMING: &[Endpoint] = &[
         .named("operator_servers", "Lists the members")
         .also_at(&["/v1/ns/ops/servers"])
         .takes(&[&[Parameter::flag("healthy", "only living members").or("false")]])
-        .answers(Json(|| object([("servers", list(see("Member")))]))),
+        .answers(Json(|| object([("servers", list(derived::<cluster::Member>()))]))),
     Endpoint::any("/v1/ns/operator/push/state", ADMIN_READ, Sync(operator::push_state))
         .named("push_state", "Counts pushes")
         .also_at(&["/v1/ns/ops/push/state"])
@@ -293,7 +301,7 @@ static NAMING: &[Endpoint] = &[
                 ("succeed", count()),
                 ("total", count()),
                 ("ratio", number()),
-                ("reset", truth()),
+                ("reset", boolean()),
             ])
         }))
         .fails_with(&[400]),
@@ -315,7 +323,7 @@ static NAMING: &[Endpoint] = &[
         .answers(OK),
     Endpoint::get("/v1/ns/health/checkers", AUTHENTICATED, Sync(health::checkers))
         .named("health_checkers", "Lists the supported health checks")
-        .answers(Json(|| see("Checkers"))),
+        .answers(Json(derived::<health::Checkers>)),
     Endpoint::put("/v1/ns/cluster", WRITE, future!(health::update_cluster))
         .named("cluster_update", "Sets the health check of a cluster")
         .takes(&[
@@ -336,12 +344,15 @@ static CORE: &[Endpoint] = &[
     Endpoint::get("/v1/core/cluster/self", ADMIN_READ, Sync(cluster::local))
         .named("core_self", "Shows this member")
         .answers(RestResult(|| {
-            said(or_null(see("Member")), "null until the cluster has accepted this node")
+            described(
+                or_null(derived::<cluster::Member>()),
+                "null until the cluster has accepted this node",
+            )
         })),
     Endpoint::get("/v1/core/cluster/nodes", ADMIN_READ, Sync(cluster::nodes))
         .named("core_nodes", "Lists the members")
         .takes(&[&[Parameter::text("keyword", "only addresses that begin with this text")]])
-        .answers(RestResult(|| list(see("Member")))),
+        .answers(RestResult(|| list(derived::<cluster::Member>()))),
     Endpoint::get("/v1/core/cluster/simple/nodes", ADMIN_READ, Sync(cluster::simple_nodes))
         .named("core_simple_nodes", "Lists the members' addresses")
         .answers(RestResult(|| list(text()))),
@@ -351,7 +362,7 @@ static CORE: &[Endpoint] = &[
         .answers(RestResult(|| one_of(&["UP", "STARTING"]))),
     Endpoint::get("/v1/console/server/state", AUTHENTICATED, Always(console::state))
         .named("console_state", "Shows version and mode of the node")
-        .answers(Json(|| see("State"))),
+        .answers(Json(derived::<console::State>)),
     Endpoint::get("/v1/console/health/liveness", PUBLIC, Always(console::liveness))
         .named("console_liveness", "Checks that the process runs")
         .answers(Text(|| just("OK"))),
@@ -367,7 +378,10 @@ static CORE: &[Endpoint] = &[
             Parameter::flag("checkNamespaceIdExist", "answers whether customNamespaceId exists").or("false"),
             Parameter::text("customNamespaceId", "with checkNamespaceIdExist"),
         ]])
-        .answers(Json(|| v1_namespaces(rest_result(list(see("Namespace")))))),
+        .answers(Json(|| {
+            let row = derived::<namespaces::NamespaceRow>();
+            any_of([rest_result(list(row.clone())), row, boolean()])
+        })),
     Endpoint::post("/v1/console/namespaces", ADMIN_WRITE, future!(namespaces::create))
         .named("console_namespace_create", "Creates a namespace")
         .takes(&[&[

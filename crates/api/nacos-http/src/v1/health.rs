@@ -4,10 +4,12 @@ use crate::state::Call;
 use hyper::StatusCode;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{ClusterSettings, InstanceKey, Metadata};
+use muster_model::{ClusterSettings, HealthChecker, InstanceKey, Metadata};
 use muster_naming::Error;
-use muster_wire::{Refusal, grouped_name, parse_checker, parse_host, parse_metadata, v1};
-use serde_json::json;
+use muster_wire::{Checker, Refusal, grouped_name, parse_checker, parse_host, parse_metadata, v1};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::{Value, json};
 
 pub(crate) fn server(call: &Call<'_>) -> Result<Reply, Failure> {
     let services = call.naming.counts().services;
@@ -36,11 +38,23 @@ pub(crate) fn checkers(_: &Call<'_>) -> Result<Reply, Failure> {
 }
 
 /// The types of health checks. Nacos also lists `MYSQL`, which muster does not support.
-pub(crate) fn known_checkers() -> serde_json::Value {
-    json!({
-        "TCP": {"type": "TCP"},
-        "HTTP": {"type": "HTTP", "path": "", "headers": "", "expectedResponseCode": 200},
-        "NONE": {"type": "NONE"},
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "UPPERCASE")]
+pub(crate) struct Checkers {
+    http: Checker,
+    none: Checker,
+    tcp: Checker,
+}
+
+pub(crate) fn known_checkers() -> Value {
+    json!(Checkers {
+        http: Checker(HealthChecker::Http {
+            path: String::new(),
+            headers: String::new(),
+            expected_code: 200,
+        }),
+        none: Checker(HealthChecker::None),
+        tcp: Checker(HealthChecker::Tcp),
     })
 }
 

@@ -9,7 +9,8 @@ use muster_model::{
 };
 use muster_naming::Error;
 use muster_wire::{Refusal, grouped_name, parse_cluster, parse_grouped, parse_host, parse_metadata, v1};
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
 use std::sync::Arc;
 
 pub(crate) async fn register(call: &Call<'_>) -> Result<Reply, Failure> {
@@ -136,12 +137,17 @@ pub(crate) fn service_of_key(key: &str) -> Result<ServiceKey, Refusal> {
     }
 }
 
-/// `{"ips":["ip:port_healthy"]}`.
-pub(crate) fn states(snapshot: &ServiceSnapshot) -> serde_json::Value {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct States {
+    /// ip:port_healthy
+    ips: Vec<String>,
+}
+
+pub(crate) fn states(snapshot: &ServiceSnapshot) -> States {
     let ips: Vec<String> = snapshot
         .instances
         .iter()
         .map(|instance| format!("{}_{}", instance.key, instance.healthy))
         .collect();
-    json!({ "ips": ips })
+    States { ips }
 }

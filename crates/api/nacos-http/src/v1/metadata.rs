@@ -6,7 +6,14 @@ use muster_http::reply::Reply;
 use muster_model::{Instance, InstanceEdit, Kind, Metadata, MetadataEdit, ServiceKey};
 use muster_naming::InstanceSelection;
 use muster_wire::{Refusal, parse_batch_targets, parse_metadata, v1};
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Updated {
+    /// ip:port:unknown:cluster:kind
+    updated: Vec<String>,
+}
 
 /// Adds metadata. Existing keys are overwritten.
 pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {
@@ -49,7 +56,7 @@ async fn edit(call: &Call<'_>, how: fn(Metadata) -> MetadataEdit) -> Result<Repl
         selection.named = Some(Vec::new());
     }
     let updated = edit_selected(call, &service, &selection, how(metadata)).await?;
-    Ok(Reply::json(&json!({ "updated": updated })))
+    Ok(Reply::json(&updated))
 }
 
 /// Changes the selected instances and returns their names.
@@ -58,13 +65,14 @@ pub(crate) async fn edit_selected(
     service: &ServiceKey,
     selection: &InstanceSelection,
     metadata: MetadataEdit,
-) -> Result<Vec<String>, Failure> {
+) -> Result<Updated, Failure> {
     let edit = InstanceEdit {
         metadata: Some(metadata),
         ..InstanceEdit::default()
     };
     let edited = call.naming.edit_selected(&call.context, service, selection, &edit);
-    Ok(edited.await?.iter().map(|instance| described(instance)).collect())
+    let updated = edited.await?.iter().map(|instance| described(instance)).collect();
+    Ok(Updated { updated })
 }
 
 /// `ip:port:unknown:cluster:ephemeral`.

@@ -8,34 +8,48 @@ use muster_model::{NamespaceId, NamespaceInfo};
 use muster_naming::{Error, Namespace};
 use muster_operations::namespaces::new_id;
 use muster_wire::{Refusal, v1};
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 const PUBLIC: &str = "public";
 
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(rename = "Namespace")]
+pub(crate) struct NamespaceRow {
+    config_count: usize,
+    namespace: String,
+    namespace_desc: Option<String>,
+    namespace_show_name: String,
+    quota: u32,
+    service_count: usize,
+    #[schemars(extend("enum" = [0, 2]))]
+    r#type: u8,
+}
+
 /// A namespace in Nacos's form. `public_id` is the id of `public`: empty in 1.4 and 2.x, `public` in 3.x.
-pub(crate) fn row(id: &str, namespace: &Namespace, public_id: &str) -> Value {
+pub(crate) fn row(id: &str, namespace: &Namespace, public_id: &str) -> NamespaceRow {
     let is_public = id == PUBLIC;
     let info = namespace.info.as_ref();
-    json!({
-        "namespace": if is_public { public_id } else { id },
-        "namespaceShowName": info.map_or(id, |info| &info.name),
-        "namespaceDesc": info.map(|info| &info.description),
-        "quota": 200,
-        "configCount": 0,
-        "type": if is_public { 0 } else { 2 },
-        "serviceCount": namespace.services,
-    })
+    NamespaceRow {
+        config_count: 0,
+        namespace: if is_public { public_id } else { id }.to_owned(),
+        namespace_desc: info.map(|info| info.description.clone()),
+        namespace_show_name: info.map_or(id, |info| &info.name).to_owned(),
+        quota: 200,
+        service_count: namespace.services,
+        r#type: if is_public { 0 } else { 2 },
+    }
 }
 
 /// All namespaces in which the caller may read something, `public` first.
-pub(crate) fn rows(call: &Call<'_>, public_id: &str) -> Result<Vec<Value>, Error> {
+pub(crate) fn rows(call: &Call<'_>, public_id: &str) -> Result<Vec<NamespaceRow>, Error> {
     let mut all: Vec<_> = call.naming.list_namespaces(&call.context)?.into_iter().collect();
     all.sort_by_key(|(id, _)| id.as_str() != PUBLIC);
     let configs = call.api.configs.namespaces(&call.context);
-    let rows = all.iter().map(|(id, namespace)| {
-        let mut row = row(id.as_str(), namespace, public_id);
-        row["configCount"] = json!(configs.get(id).unwrap_or(&0));
-        row
+    let rows = all.iter().map(|(id, namespace)| NamespaceRow {
+        config_count: configs.get(id).copied().unwrap_or(0),
+        ..row(id.as_str(), namespace, public_id)
     });
     Ok(rows.collect())
 }

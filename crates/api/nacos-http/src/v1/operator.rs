@@ -4,49 +4,109 @@ use crate::state::Call;
 use crate::v1::cluster::members;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
+use muster_http::schema::{boolean, component, count, described, object, or_null, text};
 use muster_http::unsupported::Unsupported;
-use muster_naming::Switches;
+use muster_naming::{Counts, Switches};
 use muster_operations::switches::switch_object;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+/// The status of the node, with or without its counters.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Metrics {
+    status: String,
+    #[serde(flatten)]
+    counters: Option<Counters>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+struct Counters {
+    client_count: usize,
+    connection_based_client_count: usize,
+    ephemeral_ip_port_client_count: usize,
+    instance_count: usize,
+    persistent_ip_port_client_count: usize,
+    responsible_client_count: usize,
+    service_count: usize,
+    subscribe_count: usize,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct V1Metrics {
+    #[serde(flatten)]
+    common: Metrics,
+    #[serde(flatten)]
+    counters: Option<V1Counters>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+struct V1Counters {
+    raft_notify_task_count: usize,
+    responsible_instance_count: usize,
+    responsible_service_count: usize,
+}
+
+impl Metrics {
+    pub(crate) fn new(call: &Call<'_>, counts: Option<&Counts>) -> Self {
+        let connections = call.api.connections().map_or(0, |all| all.count());
+        let counters = counts.map(|counts| Counters {
+            client_count: connections + counts.ephemeral_instances + counts.persistent_instances,
+            connection_based_client_count: connections,
+            ephemeral_ip_port_client_count: counts.ephemeral_instances,
+            instance_count: counts.instances,
+            persistent_ip_port_client_count: counts.persistent_instances,
+            responsible_client_count: connections + counts.responsible_instances,
+            service_count: counts.services,
+            subscribe_count: counts.subscriptions,
+        });
+        let switches = call.naming.switches();
+        // An operator can override the status.
+        let status = switches.server_status.as_deref().unwrap_or("UP").to_owned();
+        Self { status, counters }
+    }
+}
 
 /// Shows the status of the node, which clients read through `getServerStatus`. As in 1.4, the counters are left out only with
 /// `onlyStatus=true`, because dashboards read them.
 pub(crate) fn metrics(call: &Call<'_>) -> Result<Reply, Failure> {
-    let switches = call.naming.switches();
-    let status = status(&switches);
-    if call.form.is_true("onlyStatus") {
-        return Ok(Reply::json(&json!({ "status": status })));
-    }
-    let (counts, connections) = (call.naming.counts(), connections(call));
-    Ok(Reply::json(&json!({
-        "status": status,
-        "serviceCount": counts.services,
-        "instanceCount": counts.instances,
-        "subscribeCount": counts.subscriptions,
+    let counts = (!call.form.is_true("onlyStatus")).then(|| call.naming.counts());
+    let common = Metrics::new(call, counts.as_ref());
+    let counters = counts.map(|counts| V1Counters {
+        raft_notify_task_count: 0,
+        responsible_instance_count: counts.responsible_instances,
         // Every member serves all services.
-        "responsibleServiceCount": counts.services,
-        "responsibleInstanceCount": counts.responsible_instances,
-        "clientCount": connections + counts.ephemeral_instances + counts.persistent_instances,
-        "responsibleClientCount": connections + counts.responsible_instances,
-        "ephemeralIpPortClientCount": counts.ephemeral_instances,
-        "persistentIpPortClientCount": counts.persistent_instances,
-        "connectionBasedClientCount": connections,
-        "raftNotifyTaskCount": 0,
-    })))
-}
-
-/// The status of the node. An operator can override it.
-pub(crate) fn status(switches: &Switches) -> &str {
-    switches.server_status.as_deref().unwrap_or("UP")
-}
-
-/// The number of open gRPC connections.
-pub(crate) fn connections(call: &Call<'_>) -> usize {
-    call.api.connections().map_or(0, |all| all.count())
+        responsible_service_count: counts.services,
+    });
+    Ok(Reply::json(&json!(V1Metrics { common, counters })))
 }
 
 pub(crate) fn switches(call: &Call<'_>) -> Result<Reply, Failure> {
     Ok(Reply::json(&switch_object(&call.naming.switches())))
+}
+
+/// The schema of the switches that have an effect.
+pub(crate) fn switches_schema() -> Value {
+    let mut switches = object([
+        ("name", text()),
+        ("defaultPushCacheMillis", count()),
+        ("clientBeatInterval", count()),
+        ("defaultCacheMillis", count()),
+        ("healthCheckEnabled", boolean()),
+        ("pushEnabled", boolean()),
+        ("checkTimes", count()),
+        ("lightBeatEnabled", boolean()),
+        ("overriddenServerStatus", or_null(text())),
+        ("defaultInstanceEphemeral", boolean()),
+        ("removalHoldPercent", count()),
+    ]);
+    switches["additionalProperties"] = json!(true);
+    let about = "Other switches have no effect and show Nacos's defaults.";
+    component("Switches", described(switches, about))
 }
 
 /// Sets a switch on every node. The answer has a `Warning` header if the switch has no effect.

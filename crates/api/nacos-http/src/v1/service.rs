@@ -10,6 +10,8 @@ use muster_model::{Metadata, NamespaceId, Resource, Selector, ServiceKey, Servic
 use muster_naming::{Error, NamePattern, ServiceFilter};
 use muster_operations::subscribers::{self, Query, SubscriberInfo, SubscriberKey, Subscribers};
 use muster_wire::{Refusal, grouped_name, parse_metadata, parse_selector, v1};
+use schemars::JsonSchema;
+use serde::Serialize;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -221,17 +223,31 @@ pub(crate) async fn subscribed(
     })
 }
 
-fn subscriber((key, info): (&SubscriberKey, &SubscriberInfo)) -> serde_json::Value {
-    json!({
-        "addrStr": key.target.to_string(),
-        "agent": info.agent,
-        "app": info.app,
-        "ip": key.target.ip().to_string(),
-        "port": key.target.port(),
-        "namespaceId": key.service.namespace().as_str(),
-        "serviceName": grouped_name(&key.service).to_string(),
-        "cluster": key.clusters,
-    })
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(rename = "V1Subscriber")]
+pub(crate) struct Subscriber {
+    addr_str: String,
+    agent: String,
+    app: String,
+    cluster: String,
+    ip: String,
+    namespace_id: String,
+    port: u16,
+    service_name: String,
+}
+
+fn subscriber((key, info): (&SubscriberKey, &SubscriberInfo)) -> Subscriber {
+    Subscriber {
+        addr_str: key.target.to_string(),
+        agent: info.agent.to_string(),
+        app: info.app.to_string(),
+        cluster: key.clusters.to_string(),
+        ip: key.target.ip().to_string(),
+        namespace_id: key.service.namespace().as_str().to_owned(),
+        port: key.target.port(),
+        service_name: grouped_name(&key.service).to_string(),
+    }
 }
 
 pub(crate) const SELECTOR_TYPES: [&str; 2] = ["none", "label"];

@@ -2,7 +2,11 @@
 
 use crate::result;
 use crate::state::{Endpoint, Nacos};
-use crate::v1::operator::{LOCAL_SWITCH, set_log_level};
+use crate::v1::cluster::Member;
+use crate::v1::instance::States;
+use crate::v1::metadata::Updated;
+use crate::v1::namespaces::NamespaceRow;
+use crate::v1::operator::{LOCAL_SWITCH, Metrics, set_log_level, switches_schema};
 use crate::v2::failure::DIALECT;
 use crate::v2::not_offered::*;
 use crate::v2::parameters::*;
@@ -14,9 +18,11 @@ use muster_http::endpoint::Answer::{Json, Result, Text};
 use muster_http::endpoint::Described::{Also, As};
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, PUBLIC, READ, WRITE};
 use muster_http::schema::{
-    cluster_names, count, just, list, object, one_of, or_null, said, see, see_response, text, truth,
+    boolean, cluster_names, component, count, derived, described, just, list, object, one_of, or_null, see_response,
+    text,
 };
-use muster_wire::v2;
+use muster_wire::schema::ServiceList;
+use muster_wire::{v1, v2, v3};
 use serde_json::json;
 use std::sync::Arc;
 
@@ -61,7 +67,7 @@ static NAMING: &[Endpoint] = &[
     Endpoint::get("/v2/ns/instance", READ, Sync(instance::detail))
         .named("v2_instance_detail", "Shows an instance")
         .takes(&[ADDRESS, &[CLUSTER_ASKED]])
-        .answers(Result(|| see("V2Instance")))
+        .answers(Result(derived::<v2::InstanceDetail>))
         .fails_with(&[404]),
     Endpoint::get("/v2/ns/instance/list", READ, Sync(instance::list))
         .named(
@@ -69,27 +75,27 @@ static NAMING: &[Endpoint] = &[
             "Lists the instances of a service, and subscribes to it",
         )
         .takes(&[SERVICE_PARTS, &[v2::CLUSTERS, PUSH_IP, PUSH_PORT, HEALTHY_ONLY, APP]])
-        .answers(Result(|| see("ServiceList")))
+        .answers(Result(derived::<ServiceList>))
         .limits("clusterName", cluster_names),
     Endpoint::put("/v2/ns/instance/beat", WRITE, Sync(instance::beat))
         .named("v2_instance_beat", "Renews the lease of an instance")
         .while_behind()
         .unlimited()
         .takes(&[GROUPED, &[BEAT, BEAT_IP, BEAT_PORT, v2::CLUSTER]])
-        .answers(Json(|| see("BeatAnswer")))
+        .answers(Json(derived::<v1::BeatAnswer>))
         .responds(&[(500, Also("for a beat that is not JSON"))]),
     Endpoint::put("/v2/ns/instance/metadata/batch", WRITE, future!(metadata::update))
         .named("v2_metadata_update", "Adds metadata to instances")
         .takes(&[SERVICE_PARTS, BATCH])
-        .answers(Result(|| see("Updated"))),
+        .answers(Result(derived::<Updated>)),
     Endpoint::delete("/v2/ns/instance/metadata/batch", WRITE, future!(metadata::delete))
         .named("v2_metadata_delete", "Removes metadata of instances")
         .takes(&[SERVICE_PARTS, BATCH])
-        .answers(Result(|| see("Updated"))),
+        .answers(Result(derived::<Updated>)),
     Endpoint::any("/v2/ns/instance/statuses/{key}", READ, Sync(instance::statuses))
         .named("v2_instance_statuses", "Lists the health of instances")
         .takes(&[&[STATUS_KEY]])
-        .answers(Json(|| see("States"))),
+        .answers(Json(derived::<States>)),
     Endpoint::post("/v2/ns/service", WRITE, future!(service::create))
         .named("v2_service_create", "Creates a service")
         .takes(&[SERVICE_PARTS, SETTINGS])
@@ -101,7 +107,7 @@ static NAMING: &[Endpoint] = &[
     Endpoint::get("/v2/ns/service", READ, Sync(service::detail))
         .named("v2_service_detail", "Shows a service")
         .takes(&[SERVICE_PARTS])
-        .answers(Result(|| see("V2Service"))),
+        .answers(Result(derived::<v2::ServiceDetail>)),
     Endpoint::delete("/v2/ns/service", WRITE, future!(service::delete))
         .named("v2_service_delete", "Deletes a service without instances")
         .takes(&[SERVICE_PARTS])
@@ -124,7 +130,7 @@ static NAMING: &[Endpoint] = &[
             ENABLED_IS,
         ]])
         .answers(Result(|| {
-            object([("instances?", list(see("Host"))), ("count", count())])
+            object([("instances?", list(derived::<v3::Host>())), ("count", count())])
         }))
         .fails_with(&[404])
         .responds(&[
@@ -143,7 +149,7 @@ static NAMING: &[Endpoint] = &[
     Endpoint::get("/v2/ns/operator/switches", ADMIN_READ, Sync(operator::switches))
         .named("v2_switches", "Shows the switches")
         .also_at(&["/v2/ns/ops/switches"])
-        .answers(Result(|| see("Switches")))
+        .answers(Result(switches_schema))
         .while_closed(),
     Endpoint::put(
         "/v2/ns/operator/switches",
@@ -160,7 +166,7 @@ static NAMING: &[Endpoint] = &[
         .named("v2_operator_metrics", "Shows the status of the node")
         .also_at(&["/v2/ns/ops/metrics"])
         .takes(&[&[ONLY_STATUS]])
-        .answers(Result(|| see("Metrics"))),
+        .answers(Result(derived::<Metrics>)),
     Endpoint::put(
         "/v2/ns/operator/log",
         ADMIN_WRITE,
@@ -178,25 +184,27 @@ static NAMING: &[Endpoint] = &[
         .expensive()
         .named("v2_client_detail", "Shows a client")
         .takes(&[&[CLIENT_ID]])
-        .answers(Result(|| see("V2Client")))
+        .answers(Result(|| {
+            component("V2Client", derived::<clients::ClientDetail<String>>())
+        }))
         .fails_with(&[404]),
     Endpoint::get("/v2/ns/client/publish/list", ADMIN_READ, Sync(clients::published))
         .expensive()
         .named("v2_client_published", "Lists what a client publishes")
         .takes(&[&[CLIENT_ID]])
-        .answers(Result(|| list(see("V2Published"))))
+        .answers(Result(|| list(derived::<clients::Publication>())))
         .fails_with(&[404]),
     Endpoint::get("/v2/ns/client/subscribe/list", ADMIN_READ, Sync(clients::subscribed))
         .expensive()
         .named("v2_client_subscribed", "Lists what a client subscribes to")
         .takes(&[&[CLIENT_ID]])
-        .answers(Result(|| list(see("V2Subscribed"))))
+        .answers(Result(|| list(derived::<clients::Subscription>())))
         .fails_with(&[404]),
     Endpoint::get("/v2/ns/client/service/publisher/list", READ, Sync(clients::publishers))
         .expensive()
         .named("v2_service_publishers", "Lists the clients that publish a service")
         .takes(&[SERVICE_PARTS, &[PUBLISHER_EPHEMERAL], FILTER])
-        .answers(Result(|| list(see("V2ClientAt")))),
+        .answers(Result(|| list(derived::<clients::ClientAddress>()))),
     Endpoint::get(
         "/v2/ns/client/service/subscriber/list",
         READ,
@@ -208,7 +216,7 @@ static NAMING: &[Endpoint] = &[
         "Lists the clients that subscribe to a service",
     )
     .takes(&[SERVICE_PARTS, FILTER])
-    .answers(Result(|| list(see("V2ClientAt")))),
+    .answers(Result(|| list(derived::<clients::ClientAddress>()))),
 ];
 
 /// Members, namespaces and the state of the node.
@@ -216,7 +224,10 @@ static CORE: &[Endpoint] = &[
     Endpoint::get("/v2/core/cluster/node/self", ADMIN_READ, Sync(cluster::this_node))
         .named("v2_core_self", "Shows this member")
         .answers(Result(|| {
-            said(or_null(see("Member")), "null until the cluster has accepted this node")
+            described(
+                or_null(derived::<Member>()),
+                "null until the cluster has accepted this node",
+            )
         })),
     Endpoint::get("/v2/core/cluster/node/self/health", PUBLIC, Sync(cluster::health))
         .named("v2_core_health", "Shows whether this node is up")
@@ -225,7 +236,7 @@ static CORE: &[Endpoint] = &[
     Endpoint::get("/v2/core/cluster/node/list", ADMIN_READ, Sync(cluster::nodes))
         .named("v2_core_nodes", "Lists the members")
         .takes(&[&[ADDRESS_START, STATE]])
-        .answers(Result(|| list(see("Member")))),
+        .answers(Result(|| list(derived::<Member>()))),
     Endpoint::put("/v2/core/cluster/node/list", ADMIN_WRITE, NotOffered(MEMBERS))
         .named("v2_disabled", "Reports members"),
     Endpoint::put("/v2/core/cluster/lookup", ADMIN_WRITE, NotOffered(LOOKUP))
@@ -250,7 +261,7 @@ static CORE: &[Endpoint] = &[
     Endpoint::get("/v2/console/health/readiness", PUBLIC, Always(console::readiness))
         .named("v2_readiness", "Checks that the node is ready")
         .answers(Result(|| {
-            said(text(), "`ok`; with code 30000 the reason why the node is not ready")
+            described(text(), "`ok`; with code 30000 the reason why the node is not ready")
         })),
     Endpoint::get(
         "/v2/console/namespace/list",
@@ -259,21 +270,21 @@ static CORE: &[Endpoint] = &[
     )
     .expensive()
     .named("v2_namespaces", "Lists the namespaces")
-    .answers(Result(|| list(see("Namespace")))),
+    .answers(Result(|| list(derived::<NamespaceRow>()))),
     Endpoint::get("/v2/console/namespace", READ, Sync(|call| namespaces::one(call, "")))
         .expensive()
         .named("v2_namespace", "Shows a namespace")
         .takes(&[&[NAMESPACE_ASKED]])
-        .answers(Result(|| see("Namespace")))
+        .answers(Result(derived::<NamespaceRow>))
         .fails_with(&[404]),
     Endpoint::post("/v2/console/namespace", ADMIN_WRITE, future!(namespaces::create))
         .named("v2_namespace_create", "Creates a namespace")
         .takes(&[&[NEW_NAMESPACE, NAMESPACE_NAME, NAMESPACE_DESCRIPTION]])
-        .answers(Result(truth)),
+        .answers(Result(boolean)),
     Endpoint::put("/v2/console/namespace", ADMIN_WRITE, future!(namespaces::update))
         .named("v2_namespace_update", "Changes name and description of a namespace")
         .takes(&[&[NAMESPACE_ASKED, NAMESPACE_NAME, NAMESPACE_DESCRIPTION]])
-        .answers(Result(truth))
+        .answers(Result(boolean))
         .fails_with(&[404]),
     Endpoint::delete("/v2/console/namespace", ADMIN_WRITE, future!(namespaces::delete))
         .named(
@@ -281,6 +292,6 @@ static CORE: &[Endpoint] = &[
             "Deletes name and description of a namespace; its services stay",
         )
         .takes(&[&[NAMESPACE_ASKED]])
-        .answers(Result(truth))
+        .answers(Result(boolean))
         .fails_with(&[404]),
 ];

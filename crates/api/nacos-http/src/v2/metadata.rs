@@ -8,7 +8,6 @@ use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Metadata, MetadataEdit};
 use muster_wire::v2;
-use serde_json::json;
 
 /// Adds metadata. Existing keys are overwritten.
 pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {
@@ -26,5 +25,5 @@ async fn edit(call: &Call<'_>, how: fn(Metadata) -> MetadataEdit) -> Result<Repl
     let metadata = v2::metadata(&BATCH_METADATA, &call.form)?.unwrap_or_default();
     let selection = selection(CONSISTENCY.read(&call.form)?, INSTANCES.read(&call.form)?)?;
     let updated = edit_selected(call, &service, &selection, how(metadata)).await?;
-    Ok(result::success(&json!({ "updated": updated })))
+    Ok(result::success(&updated))
 }

@@ -2,7 +2,7 @@
 
 use crate::result;
 use crate::state::Call;
-use crate::v1::operator::{connections, set_switch, status};
+use crate::v1::operator::{Metrics, set_switch};
 use crate::v2::parameters::{DEBUG, ENTRY, ONLY_STATUS, VALUE};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -23,21 +23,6 @@ pub(crate) async fn update_switch(call: &Call<'_>) -> Result<Reply, Failure> {
 /// Shows the status of the node, with `onlyStatus=false` also the counters. CPU, load and memory are not measured and left out.
 pub(crate) fn metrics(call: &Call<'_>) -> Result<Reply, Failure> {
     let only_status = ONLY_STATUS.truth(&call.form)?.unwrap_or(true);
-    let switches = call.naming.switches();
-    let status = status(&switches);
-    if only_status {
-        return Ok(result::success(&json!({ "status": status })));
-    }
-    let (counts, connections) = (call.naming.counts(), connections(call));
-    Ok(result::success(&json!({
-        "status": status,
-        "serviceCount": counts.services,
-        "instanceCount": counts.instances,
-        "subscribeCount": counts.subscriptions,
-        "clientCount": connections + counts.ephemeral_instances + counts.persistent_instances,
-        "connectionBasedClientCount": connections,
-        "ephemeralIpPortClientCount": counts.ephemeral_instances,
-        "persistentIpPortClientCount": counts.persistent_instances,
-        "responsibleClientCount": connections + counts.responsible_instances,
-    })))
+    let counts = (!only_status).then(|| call.naming.counts());
+    Ok(result::success(&json!(Metrics::new(call, counts.as_ref()))))
 }

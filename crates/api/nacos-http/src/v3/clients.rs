@@ -3,45 +3,81 @@
 use crate::clients;
 use crate::result;
 use crate::state::Call;
-use crate::v2::clients::{described, filter, kind, requested};
+use crate::v2::clients::{ClientDetail, filter, kind, requested};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, ServiceKey};
 use muster_push::SubscriptionStatus;
 use muster_wire::v2;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
-fn publisher(id: &str, instance: &Instance) -> Value {
-    json!({
-        "clientId": id,
-        "ip": instance.key.host.as_str(),
-        "port": instance.key.port,
-        "clusterName": instance.cluster.as_str(),
-    })
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(rename = "V3Publisher")]
+pub(crate) struct Publisher<'a> {
+    client_id: &'a str,
+    cluster_name: &'a str,
+    ip: &'a str,
+    port: u16,
 }
 
-fn subscriber(id: &str, listed: &SubscriptionStatus) -> Value {
-    json!({
-        "clientId": id,
-        "appName": listed.info.app,
-        "agent": listed.info.agent,
-        "address": listed.key.target.to_string(),
-    })
+fn publisher<'a>(client_id: &'a str, instance: &'a Instance) -> Publisher<'a> {
+    Publisher {
+        client_id,
+        cluster_name: instance.cluster.as_str(),
+        ip: instance.key.host.as_str(),
+        port: instance.key.port,
+    }
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(rename = "V3Subscriber")]
+pub(crate) struct Subscriber<'a> {
+    address: String,
+    agent: &'a str,
+    app_name: &'a str,
+    client_id: &'a str,
+}
+
+fn subscriber<'a>(client_id: &'a str, listed: &'a SubscriptionStatus) -> Subscriber<'a> {
+    Subscriber {
+        address: listed.key.target.to_string(),
+        agent: &listed.info.agent,
+        app_name: &listed.info.app,
+        client_id,
+    }
 }
 
 /// A service that a client publishes or subscribes to. One of the two infos is null.
-fn service_row(service: &ServiceKey, publisher: Option<Value>, subscriber: Option<Value>) -> Value {
-    json!({
-        "namespaceId": service.namespace().as_str(),
-        "groupName": service.group().as_str(),
-        "serviceName": service.name().as_str(),
-        "publisherInfo": publisher,
-        "subscriberInfo": subscriber,
-    })
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(rename = "V3ClientService")]
+pub(crate) struct ServiceRow<'a> {
+    group_name: &'a str,
+    namespace_id: &'a str,
+    publisher_info: Option<Publisher<'a>>,
+    service_name: &'a str,
+    subscriber_info: Option<Subscriber<'a>>,
+}
+
+fn service_row<'a>(
+    service: &'a ServiceKey,
+    publisher_info: Option<Publisher<'a>>,
+    subscriber_info: Option<Subscriber<'a>>,
+) -> ServiceRow<'a> {
+    ServiceRow {
+        group_name: service.group().as_str(),
+        namespace_id: service.namespace().as_str(),
+        publisher_info,
+        service_name: service.name().as_str(),
+        subscriber_info,
+    }
 }
 
 pub(crate) fn detail(call: &Call<'_>) -> Result<Reply, Failure> {
-    Ok(result::success(&described(&requested(call)?, |port| json!(port))))
+    Ok(result::success(&ClientDetail::new(&requested(call)?, |port| port)))
 }
 
 /// The client id in the request.
@@ -50,35 +86,31 @@ fn id<'c>(call: &'c Call<'_>) -> &'c str {
 }
 
 pub(crate) fn published(call: &Call<'_>) -> Result<Reply, Failure> {
-    let rows: Vec<Value> = clients::published(call, &requested(call)?)?
+    let all = clients::published(call, &requested(call)?)?;
+    let rows = all
         .iter()
-        .map(|(service, instance)| service_row(service, Some(publisher(id(call), instance)), None))
-        .collect();
-    Ok(result::success(&rows))
+        .map(|(service, instance)| service_row(service, Some(publisher(id(call), instance)), None));
+    Ok(result::success(&rows.collect::<Vec<_>>()))
 }
 
 pub(crate) fn subscribed(call: &Call<'_>) -> Result<Reply, Failure> {
-    let rows: Vec<Value> = clients::subscribed(call, &requested(call)?)
+    let all = clients::subscribed(call, &requested(call)?);
+    let rows = all
         .iter()
-        .map(|listed| service_row(&listed.key.service, None, Some(subscriber(id(call), listed))))
-        .collect();
-    Ok(result::success(&rows))
+        .map(|listed| service_row(&listed.key.service, None, Some(subscriber(id(call), listed))));
+    Ok(result::success(&rows.collect::<Vec<_>>()))
 }
 
 pub(crate) fn publishers(call: &Call<'_>) -> Result<Reply, Failure> {
     let (service, kind, filter) = (v2::service(&call.form)?, kind(&call.form)?, filter(&call.form)?);
-    let rows: Vec<Value> = clients::publishers(call, &service, kind, &filter)?
-        .iter()
-        .map(|(id, instance)| publisher(id, instance))
-        .collect();
-    Ok(result::success(&rows))
+    let all = clients::publishers(call, &service, kind, &filter)?;
+    let rows = all.iter().map(|(id, instance)| publisher(id, instance));
+    Ok(result::success(&rows.collect::<Vec<_>>()))
 }
 
 pub(crate) fn subscribers(call: &Call<'_>) -> Result<Reply, Failure> {
     let (service, filter) = (v2::service(&call.form)?, filter(&call.form)?);
-    let rows: Vec<Value> = clients::subscribers(call, &service, &filter)?
-        .iter()
-        .map(|(id, listed)| subscriber(id, listed))
-        .collect();
-    Ok(result::success(&rows))
+    let all = clients::subscribers(call, &service, &filter)?;
+    let rows = all.iter().map(|(id, listed)| subscriber(id, listed));
+    Ok(result::success(&rows.collect::<Vec<_>>()))
 }

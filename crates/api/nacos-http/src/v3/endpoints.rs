@@ -1,12 +1,18 @@
 //! The endpoints of v3: for light clients, for operators, and for the core.
 
+use crate::pages::page;
 use crate::result;
 use crate::state::{Endpoint, Nacos};
-use crate::v1::health::known_checkers;
-use crate::v1::operator::{LOCAL_SWITCH, set_log_level};
+use crate::v1::cluster::Member;
+use crate::v1::console::State;
+use crate::v1::health::{Checkers, known_checkers};
+use crate::v1::metadata::Updated;
+use crate::v1::namespaces::NamespaceRow;
+use crate::v1::operator::{LOCAL_SWITCH, Metrics, set_log_level, switches_schema};
 use crate::v1::service::SELECTOR_TYPES;
 use crate::v2;
 use crate::v2::DIALECT;
+use crate::v2::clients::ClientDetail;
 use crate::v2::not_offered::*;
 use crate::v2::parameters::*;
 use crate::v3::{clients, cluster, instance, light, loader, service};
@@ -15,8 +21,11 @@ use muster_http::call::Handler::{Always, NotOffered, Sync};
 use muster_http::call::future;
 use muster_http::endpoint::Answer::Result;
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, PUBLIC, READ, WRITE};
-use muster_http::schema::{any_of, cluster_names, just, list, map, one_of, or_null, page, said, see, text, truth};
+use muster_http::schema::{
+    any_of, boolean, cluster_names, component, derived, described, just, list, map, one_of, or_null, text,
+};
 use muster_wire::v2::{CLUSTER, CLUSTERS, INSTANCE, NAMESPACE};
+use muster_wire::{v1, v3};
 use serde_json::json;
 use std::sync::Arc;
 
@@ -34,7 +43,7 @@ static NAMING: &[Endpoint] = &[
         .unlimited()
         .takes(&[INSTANCE, &[HEART_BEAT]])
         .answers(Result(|| {
-            said(
+            described(
                 or_null(just("ok")),
                 "null with code 21003: the instance is unknown and has to be registered again",
             )
@@ -46,7 +55,7 @@ static NAMING: &[Endpoint] = &[
     Endpoint::get("/v3/client/ns/instance/list", READ, Sync(light::list))
         .named("v3_light_list", "Lists the enabled instances of a service")
         .takes(&[SERVICE_PARTS, &[CLUSTERS, HEALTHY_ONLY]])
-        .answers(Result(|| list(see("Host"))))
+        .answers(Result(|| list(derived::<v3::Host>())))
         .limits("clusterName", cluster_names),
     Endpoint::post("/v3/admin/ns/instance", WRITE, future!(instance::register))
         .named("v3_instance_register", "Registers an instance")
@@ -66,7 +75,7 @@ static NAMING: &[Endpoint] = &[
     Endpoint::get("/v3/admin/ns/instance", READ, Sync(instance::detail))
         .named("v3_instance_detail", "Shows an instance")
         .takes(&[ADDRESS, &[CLUSTER_ASKED]])
-        .answers(Result(|| see("Host")))
+        .answers(Result(derived::<v3::Host>))
         .fails_with(&[404]),
     Endpoint::put("/v3/admin/ns/instance/partial", WRITE, future!(instance::partial))
         .named("v3_instance_partial", "Changes the fields of an instance that are sent")
@@ -77,7 +86,7 @@ static NAMING: &[Endpoint] = &[
         .expensive()
         .named("v3_instance_list", "Lists the instances of a service")
         .takes(&[SERVICE_PARTS, &[CLUSTERS, HEALTHY_ONLY]])
-        .answers(Result(|| list(see("Host"))))
+        .answers(Result(|| list(derived::<v3::Host>())))
         .fails_with(&[404])
         .limits("clusterName", cluster_names),
     Endpoint::put(
@@ -87,7 +96,7 @@ static NAMING: &[Endpoint] = &[
     )
     .named("v3_metadata_update", "Adds metadata to instances")
     .takes(&[SERVICE_PARTS, BATCH])
-    .answers(Result(|| see("Updated"))),
+    .answers(Result(derived::<Updated>)),
     Endpoint::delete(
         "/v3/admin/ns/instance/metadata/batch",
         WRITE,
@@ -95,7 +104,7 @@ static NAMING: &[Endpoint] = &[
     )
     .named("v3_metadata_delete", "Removes metadata of instances")
     .takes(&[SERVICE_PARTS, BATCH])
-    .answers(Result(|| see("Updated"))),
+    .answers(Result(derived::<Updated>)),
     Endpoint::post("/v3/admin/ns/service", WRITE, future!(v2::service::create))
         .named("v3_service_create", "Creates a service")
         .takes(&[SERVICE_PARTS, SETTINGS])
@@ -107,7 +116,7 @@ static NAMING: &[Endpoint] = &[
     Endpoint::get("/v3/admin/ns/service", READ, Sync(service::detail))
         .named("v3_service_detail", "Shows a service")
         .takes(&[SERVICE_PARTS])
-        .answers(Result(|| see("V3Service"))),
+        .answers(Result(derived::<v3::ServiceDetail>)),
     Endpoint::delete("/v3/admin/ns/service", WRITE, future!(v2::service::delete))
         .named("v3_service_delete", "Deletes a service without instances")
         .takes(&[SERVICE_PARTS])
@@ -124,11 +133,13 @@ static NAMING: &[Endpoint] = &[
             PAGE,
             PAGE_SIZE_100,
         ]])
-        .answers(Result(|| page(any_of([see("ServiceRow"), see("V3Service")])))),
+        .answers(Result(|| {
+            page(any_of([derived::<v1::CatalogRow>(), derived::<v3::ServiceDetail>()]))
+        })),
     Endpoint::get("/v3/admin/ns/service/subscribers", READ, future!(service::subscribers))
         .named("v3_subscribers", "Lists who subscribes to a service")
         .takes(&[SERVICE_PARTS, &[PAGE, PAGE_SIZE_100, AGGREGATION]])
-        .answers(Result(|| page(see("V3ServiceSubscriber")))),
+        .answers(Result(|| page(derived::<service::Subscriber>()))),
     Endpoint::get(
         "/v3/admin/ns/service/selector/types",
         AUTHENTICATED,
@@ -163,12 +174,12 @@ static NAMING: &[Endpoint] = &[
         Sync(|_| Ok(result::success(&known_checkers()))),
     )
     .named("v3_health_checkers", "Lists the supported health checks")
-    .answers(Result(|| see("Checkers"))),
+    .answers(Result(derived::<Checkers>)),
     Endpoint::get("/v3/admin/ns/ops/switches", ADMIN_READ, Sync(cluster::switches))
         .named("v3_switches", "Shows the switches")
         .answers(Result(|| {
-            said(
-                see("Switches"),
+            described(
+                switches_schema(),
                 "As in v2, but with fields such as pushVersionOfGo instead of pushGoVersion.",
             )
         }))
@@ -186,7 +197,7 @@ static NAMING: &[Endpoint] = &[
     Endpoint::get("/v3/admin/ns/ops/metrics", AUTHENTICATED, Sync(v2::operator::metrics))
         .named("v3_operator_metrics", "Shows the status of the node")
         .takes(&[&[ONLY_STATUS]])
-        .answers(Result(|| see("Metrics"))),
+        .answers(Result(derived::<Metrics>)),
     Endpoint::put(
         "/v3/admin/ns/ops/log",
         ADMIN_WRITE,
@@ -203,13 +214,13 @@ static NAMING: &[Endpoint] = &[
         .expensive()
         .named("v3_client_detail", "Shows a client")
         .takes(&[&[CLIENT_ID]])
-        .answers(Result(|| see("V3Client")))
+        .answers(Result(|| component("V3Client", derived::<ClientDetail<u16>>())))
         .fails_with(&[404]),
     Endpoint::get("/v3/admin/ns/client/publish/list", ADMIN_READ, Sync(clients::published))
         .expensive()
         .named("v3_client_published", "Lists what a client publishes")
         .takes(&[&[CLIENT_ID]])
-        .answers(Result(|| list(see("V3ClientService"))))
+        .answers(Result(|| list(derived::<clients::ServiceRow>())))
         .fails_with(&[404]),
     Endpoint::get(
         "/v3/admin/ns/client/subscribe/list",
@@ -219,7 +230,7 @@ static NAMING: &[Endpoint] = &[
     .expensive()
     .named("v3_client_subscribed", "Lists what a client subscribes to")
     .takes(&[&[CLIENT_ID]])
-    .answers(Result(|| list(see("V3ClientService"))))
+    .answers(Result(|| list(derived::<clients::ServiceRow>())))
     .fails_with(&[404]),
     Endpoint::get(
         "/v3/admin/ns/client/service/publisher/list",
@@ -229,7 +240,7 @@ static NAMING: &[Endpoint] = &[
     .expensive()
     .named("v3_service_publishers", "Lists the clients that publish a service")
     .takes(&[SERVICE_PARTS, &[PUBLISHER_EPHEMERAL], FILTER])
-    .answers(Result(|| list(see("V3Publisher")))),
+    .answers(Result(|| list(derived::<clients::Publisher>()))),
     Endpoint::get(
         "/v3/admin/ns/client/service/subscriber/list",
         READ,
@@ -241,7 +252,7 @@ static NAMING: &[Endpoint] = &[
         "Lists the clients that subscribe to a service",
     )
     .takes(&[SERVICE_PARTS, FILTER])
-    .answers(Result(|| list(see("V3Subscriber")))),
+    .answers(Result(|| list(derived::<clients::Subscriber>()))),
     Endpoint::get("/v3/admin/ns/client/distro", ADMIN_READ, NotOffered(RESPONSIBLE))
         .named("v3_disabled", "Shows the member that is responsible for a client"),
 ];
@@ -250,14 +261,14 @@ static NAMING: &[Endpoint] = &[
 static CORE: &[Endpoint] = &[
     Endpoint::get("/v3/admin/core/state", AUTHENTICATED, Always(v2::console::state))
         .named("v3_state", "Shows version and mode of the node")
-        .answers(Result(|| see("State"))),
+        .answers(Result(derived::<State>)),
     Endpoint::get("/v3/admin/core/state/liveness", PUBLIC, Always(v2::console::liveness))
         .named("state_liveness", "Checks that the process runs")
         .answers(OK),
     Endpoint::get("/v3/admin/core/state/readiness", PUBLIC, Always(v2::console::readiness))
         .named("state_readiness", "Checks that the node is ready")
         .answers(Result(|| {
-            said(text(), "`ok`; with code 30000 the reason why the node is not ready")
+            described(text(), "`ok`; with code 30000 the reason why the node is not ready")
         })),
     Endpoint::get(
         "/v3/admin/core/cluster/node/self",
@@ -266,7 +277,10 @@ static CORE: &[Endpoint] = &[
     )
     .named("v3_core_self", "Shows this member")
     .answers(Result(|| {
-        said(or_null(see("Member")), "null until the cluster has accepted this node")
+        described(
+            or_null(derived::<Member>()),
+            "null until the cluster has accepted this node",
+        )
     })),
     Endpoint::get(
         "/v3/admin/core/cluster/node/self/health",
@@ -279,7 +293,7 @@ static CORE: &[Endpoint] = &[
     Endpoint::get("/v3/admin/core/cluster/node/list", ADMIN_READ, Sync(v2::cluster::nodes))
         .named("v3_core_nodes", "Lists the members")
         .takes(&[&[ADDRESS_START, STATE]])
-        .answers(Result(|| list(see("Member")))),
+        .answers(Result(|| list(derived::<Member>()))),
     Endpoint::put("/v3/admin/core/cluster/node/list", ADMIN_WRITE, NotOffered(MEMBERS))
         .named("v3_disabled", "Reports members"),
     Endpoint::put("/v3/admin/core/cluster/lookup", ADMIN_WRITE, NotOffered(LOOKUP))
@@ -291,7 +305,7 @@ static CORE: &[Endpoint] = &[
     )
     .expensive()
     .named("v3_namespaces", "Lists the namespaces")
-    .answers(Result(|| list(see("Namespace")))),
+    .answers(Result(|| list(derived::<NamespaceRow>()))),
     Endpoint::get(
         "/v3/admin/core/namespace",
         READ,
@@ -300,7 +314,7 @@ static CORE: &[Endpoint] = &[
     .expensive()
     .named("v3_namespace", "Shows a namespace")
     .takes(&[&[NAMESPACE_ASKED]])
-    .answers(Result(|| see("Namespace")))
+    .answers(Result(derived::<NamespaceRow>))
     .fails_with(&[404]),
     Endpoint::get("/v3/admin/core/namespace/check", READ, Sync(v2::namespaces::count))
         .expensive()
@@ -310,11 +324,11 @@ static CORE: &[Endpoint] = &[
     Endpoint::post("/v3/admin/core/namespace", ADMIN_WRITE, future!(v2::namespaces::create))
         .named("v3_namespace_create", "Creates a namespace")
         .takes(&[&[NEW_NAMESPACE, NAMESPACE_NAME, NAMESPACE_DESCRIPTION]])
-        .answers(Result(truth)),
+        .answers(Result(boolean)),
     Endpoint::put("/v3/admin/core/namespace", ADMIN_WRITE, future!(v2::namespaces::update))
         .named("v3_namespace_update", "Changes name and description of a namespace")
         .takes(&[&[NAMESPACE_ASKED, NAMESPACE_NAME, NAMESPACE_DESCRIPTION]])
-        .answers(Result(truth))
+        .answers(Result(boolean))
         .fails_with(&[404]),
     Endpoint::delete("/v3/admin/core/namespace", ADMIN_WRITE, future!(v2::namespaces::delete))
         .named(
@@ -322,15 +336,15 @@ static CORE: &[Endpoint] = &[
             "Deletes name and description of a namespace; its services stay",
         )
         .takes(&[&[NAMESPACE_ASKED]])
-        .answers(Result(truth))
+        .answers(Result(boolean))
         .fails_with(&[404]),
     Endpoint::get("/v3/admin/core/loader/current", ADMIN_READ, Sync(loader::current))
         .expensive()
         .named("v3_connections", "Lists the gRPC connections of this node")
-        .answers(Result(|| map(see("Connection")))),
+        .answers(Result(|| map(derived::<loader::Connection>()))),
     Endpoint::get("/v3/admin/core/loader/cluster", ADMIN_READ, Sync(loader::counts))
         .named("v3_connection_counts", "Counts the gRPC connections of this node")
-        .answers(Result(|| see("ConnectionCounts"))),
+        .answers(Result(derived::<loader::ConnectionCounts>)),
     Endpoint::post("/v3/admin/core/loader/reloadCurrent", ADMIN_WRITE, NotOffered(LOADER))
         .named("v3_disabled", "Moves connections"),
     Endpoint::post(

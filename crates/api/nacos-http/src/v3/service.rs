@@ -12,7 +12,8 @@ use muster_http::reply::Reply;
 use muster_naming::ServiceFilter;
 use muster_operations::subscribers::{SubscriberInfo, SubscriberKey, Subscribers};
 use muster_wire::{Refusal, v1, v2, v3};
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 /// The requested page.
 pub(crate) struct PageRequest {
@@ -31,11 +32,11 @@ impl PageRequest {
         let form = &call.form;
         let positive = |value: Option<i32>, name: &str| {
             let value = value.unwrap_or(1);
-            let said = || format!("Required parameter '{name}' should be positive integer, current is {value}");
+            let message = || format!("Required parameter '{name}' should be positive integer, current is {value}");
             usize::try_from(value)
                 .ok()
                 .filter(|value| *value > 0)
-                .ok_or_else(|| Refusal::Text(said()))
+                .ok_or_else(|| Refusal::Text(message()))
         };
         Ok(Self {
             number: positive(PAGE.int(form)?, "pageNo")?,
@@ -106,20 +107,33 @@ pub(crate) async fn subscribers(call: &Call<'_>) -> Result<Reply, Failure> {
     let of_all_members = AGGREGATION.truth(&call.form)?.unwrap_or(true);
     let answer = |found: Subscribers| {
         crate::pages::check(call, found.len())?;
-        let items: Vec<Value> = page.of(found.iter()).map(subscriber).collect();
+        let items: Vec<_> = page.of(found.iter()).map(subscriber).collect();
         Ok(result::success(&page.answer(found.len(), items)))
     };
     subscribed(call, &service, of_all_members, answer).await
 }
 
-fn subscriber((key, info): (&SubscriberKey, &SubscriberInfo)) -> Value {
-    json!({
-        "namespaceId": key.service.namespace().as_str(),
-        "groupName": key.service.group().as_str(),
-        "serviceName": key.service.name().as_str(),
-        "ip": key.target.ip().to_string(),
-        "port": key.target.port(),
-        "agent": info.agent,
-        "appName": info.app,
-    })
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(rename = "V3ServiceSubscriber")]
+pub(crate) struct Subscriber<'a> {
+    agent: &'a str,
+    app_name: &'a str,
+    group_name: &'a str,
+    ip: String,
+    namespace_id: &'a str,
+    port: u16,
+    service_name: &'a str,
+}
+
+fn subscriber<'a>((key, info): (&'a SubscriberKey, &'a SubscriberInfo)) -> Subscriber<'a> {
+    Subscriber {
+        agent: &info.agent,
+        app_name: &info.app,
+        group_name: key.service.group().as_str(),
+        ip: key.target.ip().to_string(),
+        namespace_id: key.service.namespace().as_str(),
+        port: key.target.port(),
+        service_name: key.service.name().as_str(),
+    }
 }

@@ -6,27 +6,29 @@ use crate::metadata::Pairs;
 use crate::selector::SelectorJson;
 use muster_model::{Instance, ServiceKey, ServiceSnapshot};
 
-/// `GET /instance`.
+/// An instance in v1.
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "V1Instance"))]
 pub struct InstanceDetail {
     service: String,
     #[serde(flatten)]
-    instance: InstanceMembers,
+    instance: InstanceFields,
 }
 
 impl InstanceDetail {
     pub fn new(service: &ServiceKey, instance: &Instance) -> Self {
         Self {
             service: grouped_name(service).to_string(),
-            instance: InstanceMembers::new(service, instance),
+            instance: InstanceFields::new(service, instance),
         }
     }
 }
 
-/// The members of an instance that are the same in v1 and v2.
+/// The fields of an instance that are the same in v1 and v2.
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(inline))]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct InstanceMembers {
+pub(crate) struct InstanceFields {
     ip: String,
     port: u16,
     cluster_name: String,
@@ -36,7 +38,7 @@ pub(crate) struct InstanceMembers {
     metadata: Pairs,
 }
 
-impl InstanceMembers {
+impl InstanceFields {
     pub(crate) fn new(service: &ServiceKey, instance: &Instance) -> Self {
         Self {
             ip: instance.key.host.to_string(),
@@ -52,6 +54,7 @@ impl InstanceMembers {
 
 /// An instance in `GET /catalog/instances`, which also lists disabled and unhealthy ones.
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "V1CatalogHost"))]
 #[serde(rename_all = "camelCase")]
 pub struct CatalogHost {
     instance_id: String,
@@ -93,6 +96,7 @@ impl CatalogHost {
 }
 
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(inline))]
 #[serde(rename_all = "camelCase")]
 struct ClusterDetail {
     name: String,
@@ -100,8 +104,9 @@ struct ClusterDetail {
     metadata: Pairs,
 }
 
-/// `GET /service`.
+/// A service in v1.
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "V1Service"))]
 #[serde(rename_all = "camelCase")]
 pub struct ServiceDetail {
     name: String,
@@ -135,8 +140,9 @@ impl ServiceDetail {
     }
 }
 
-/// A service in `GET /catalog/services`. `trigger_flag` is a string in JSON.
+/// A service in `GET /catalog/services`.
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "ServiceRow"))]
 #[serde(rename_all = "camelCase")]
 pub struct CatalogRow {
     name: String,
@@ -144,6 +150,7 @@ pub struct CatalogRow {
     cluster_count: usize,
     ip_count: usize,
     healthy_instance_count: usize,
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["true", "false"])))]
     trigger_flag: &'static str,
 }
 
@@ -165,6 +172,7 @@ impl CatalogRow {
 }
 
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(inline))]
 #[serde(rename_all = "camelCase")]
 struct CatalogServiceHead {
     name: String,
@@ -175,6 +183,7 @@ struct CatalogServiceHead {
 }
 
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(inline))]
 #[serde(rename_all = "camelCase")]
 struct CatalogCluster {
     service_name: String,
@@ -187,8 +196,13 @@ struct CatalogCluster {
     metadata: Pairs,
 }
 
-/// `GET /catalog/service`.
+/// A service in v1's catalog.
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "V1CatalogService")
+)]
 pub struct CatalogService {
     service: CatalogServiceHead,
     clusters: Vec<CatalogCluster>,
@@ -224,9 +238,13 @@ impl CatalogService {
 
 /// The answer to a beat. The HTTP status is 200 for code 20404, too.
 #[derive(Clone, Copy, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct BeatAnswer {
+    /// In milliseconds.
     pub client_beat_interval: u64,
+    /// 20404: the instance is unknown and has to be registered again.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = [10_200, 20_404])))]
     pub code: u16,
     pub light_beat_enabled: bool,
 }

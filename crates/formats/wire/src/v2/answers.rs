@@ -4,40 +4,43 @@ use crate::checker::Checker;
 use crate::list::grouped_name;
 use crate::metadata::Pairs;
 use crate::selector::SelectorJson;
-use crate::v1::answers::InstanceMembers;
+use crate::v1::answers::InstanceFields;
 use muster_model::{Instance, Kind, ServiceKey, ServiceSnapshot};
 use std::collections::BTreeMap;
 
-/// `GET /v2/ns/instance`.
+/// An instance in v2.
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "V2Instance"))]
 #[serde(rename_all = "camelCase")]
 pub struct InstanceDetail {
     service_name: String,
     #[serde(flatten)]
-    instance: InstanceMembers,
+    instance: InstanceFields,
 }
 
 impl InstanceDetail {
     pub fn new(service: &ServiceKey, instance: &Instance) -> Self {
         Self {
             service_name: grouped_name(service).to_string(),
-            instance: InstanceMembers::new(service, instance),
+            instance: InstanceFields::new(service, instance),
         }
     }
 }
 
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(inline))]
 #[serde(rename_all = "camelCase")]
 struct Cluster {
     cluster_name: String,
     health_checker: Checker,
     metadata: Pairs,
     /// Always `null` in v2.
-    hosts: Option<()>,
+    hosts: (),
 }
 
-/// `GET /v2/ns/service`.
+/// A service in v2.
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "V2Service"))]
 #[serde(rename_all = "camelCase")]
 pub struct ServiceDetail {
     namespace: String,
@@ -64,7 +67,7 @@ impl ServiceDetail {
                         cluster_name: name.to_string(),
                         health_checker: Checker(settings.checker),
                         metadata: Pairs(settings.metadata),
-                        hosts: None,
+                        hosts: (),
                     };
                     (name.to_string(), cluster)
                 })
