@@ -2,8 +2,8 @@
 
 use crate::auth::parameters::{ACTION, RESOURCE, ROLE, ROLE_ASKED};
 use crate::auth::users::matcher;
+use crate::pages::PageRequest;
 use crate::state::Call;
-use crate::v3::service::PageRequest;
 use muster_auth::Grant;
 use muster_http::accounts::request;
 use muster_http::failure::Failure;

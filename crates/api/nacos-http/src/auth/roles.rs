@@ -2,8 +2,8 @@
 
 use crate::auth::parameters::{ROLE, ROLE_ASKED, USERNAME, USERNAME_ASKED};
 use crate::auth::users::matcher;
+use crate::pages::PageRequest;
 use crate::state::Call;
-use crate::v3::service::PageRequest;
 use muster_http::accounts::request;
 use muster_http::failure::Failure;
 use muster_wire::v3::Page;

@@ -4,8 +4,8 @@ use crate::auth::parameters::{
     BOOTSTRAP_TOKEN, FIRST_PASSWORD, NAME_FRAGMENT, NEW_PASSWORD, OLD_PASSWORD, PASSWORD, SEARCH, USERNAME,
     USERNAME_ASKED,
 };
+use crate::pages::PageRequest;
 use crate::state::Call;
-use crate::v3::service::PageRequest;
 use muster_auth::{Credentials, FIRST_ADMIN, Request};
 use muster_http::accounts::{is_local, request};
 use muster_http::failure::Failure;

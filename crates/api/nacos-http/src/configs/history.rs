@@ -2,8 +2,8 @@
 
 use super::parameters::number;
 use super::version::{Version, merged, not_found};
+use crate::pages::PageRequest;
 use crate::state::Call;
-use crate::v3::PageRequest;
 use muster_config::{Entry, Operation};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;

@@ -2,9 +2,9 @@
 
 use super::parameters::{namespace, search};
 use super::version::{Version, merged};
+use crate::pages::PageRequest;
 use crate::result;
 use crate::state::Call;
-use crate::v3::PageRequest;
 use muster_config::{Page, Search};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;

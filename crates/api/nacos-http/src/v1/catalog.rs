@@ -1,6 +1,6 @@
 //! `/v1/ns/catalog`: lists for consoles.
 
-use crate::pages;
+use crate::pages::{self, PageRequest};
 use crate::state::Call;
 use crate::v1::service::{existing, pattern};
 use hyper::StatusCode;
@@ -18,35 +18,24 @@ use std::sync::Arc;
 /// Rows of a page if the request does not say.
 const PAGE_SIZE: i32 = 20;
 
-struct PageRequest {
-    /// From 1.
-    number: usize,
-    size: usize,
+fn page_request(call: &Call<'_>) -> Result<PageRequest, Refusal> {
+    let number = call.form.int("pageNo")?.unwrap_or(1);
+    let size = call.form.int("pageSize")?.unwrap_or(PAGE_SIZE);
+    Ok(PageRequest::new(number, size.max(1)).limited(call))
 }
 
-impl PageRequest {
-    fn read(call: &Call<'_>) -> Result<Self, Refusal> {
-        let at_least_one = |value: i32| usize::try_from(value).unwrap_or(1).max(1);
-        Ok(Self {
-            number: at_least_one(call.form.int("pageNo")?.unwrap_or(1)),
-            size: call.page_rows(at_least_one(call.form.int("pageSize")?.unwrap_or(PAGE_SIZE))),
-        })
-    }
-
-    fn of<T>(&self, all: Vec<T>) -> Vec<T> {
-        // If all rows fit into one page, every page holds all of them, as in Nacos.
-        if self.size >= all.len() {
-            return all;
-        }
-        let offset = (self.number - 1).saturating_mul(self.size);
-        all.into_iter().skip(offset).take(self.size).collect()
+/// If all rows fit into one page, every page holds all of them, as in Nacos.
+fn rows_of<T>(page: &PageRequest, all: Vec<T>) -> Vec<T> {
+    match page.size >= all.len() {
+        true => all,
+        false => page.of(all.into_iter()).collect(),
     }
 }
 
 pub(crate) fn services(call: &Call<'_>) -> Result<Reply, Failure> {
     let form = &call.form;
     let with_instances = form.strict_flag("withInstances")?.unwrap_or(false);
-    let page = PageRequest::read(call)?;
+    let page = page_request(call)?;
     let hide_empty = form.strict_flag("hasIpCount")?.unwrap_or(false);
     let name = pattern(form.optional("serviceNameParam"))?;
     let group = pattern(form.optional("groupNameParam"))?;
@@ -70,7 +59,7 @@ pub(crate) fn services(call: &Call<'_>) -> Result<Reply, Failure> {
     }
     let count = keys.len();
     pages::check(call, count)?;
-    let shown = call.naming.snapshots(&call.context, &page.of(keys))?;
+    let shown = call.naming.snapshots(&call.context, &rows_of(&page, keys))?;
     if with_instances {
         let rows: Vec<_> = shown.iter().map(|snapshot| with_hosts(snapshot)).collect();
         return Ok(Reply::json(&rows));
@@ -141,7 +130,7 @@ pub(crate) fn instances(call: &Call<'_>) -> Result<Reply, Failure> {
     let cluster = call.form.declared("clusterName")?.to_owned();
     call.form.declared("pageNo")?;
     call.form.declared("pageSize")?;
-    let page = PageRequest::read(call)?;
+    let page = page_request(call)?;
     let snapshot = existing(call)?;
     if !snapshot.clusters().contains_key(cluster.as_str()) {
         return Err(Failure::text(
@@ -156,8 +145,7 @@ pub(crate) fn instances(call: &Call<'_>) -> Result<Reply, Failure> {
         .collect();
     let count = all.len();
     pages::check(call, count)?;
-    let list: Vec<_> = page
-        .of(all)
+    let list: Vec<_> = rows_of(&page, all)
         .into_iter()
         .map(|instance| v1::CatalogHost::new(&snapshot.key, instance))
         .collect();

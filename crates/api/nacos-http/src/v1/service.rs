@@ -1,5 +1,6 @@
 //! `/v1/ns/service`: services and their subscribers.
 
+use crate::pages::PageRequest;
 use crate::state::Call;
 use crate::v1::cluster::rest_result;
 use hyper::StatusCode;
@@ -116,15 +117,14 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     let form = &call.form;
     form.required("pageNo")?;
     form.required("pageSize")?;
-    let page = i64::from(form.int_or_zero("pageNo").unwrap_or(0));
-    let size = call.page_rows(form.int_or_zero("pageSize").unwrap_or(0).max(0) as usize);
+    let number = |name| form.int_or_zero(name).unwrap_or(0);
+    let page = PageRequest::new(number("pageNo"), number("pageSize")).limited(call);
     let all_groups = form.optional("groupName") == Some("*");
     let filter = ServiceFilter {
         namespace: v1::namespace(form)?,
         group: if all_groups { None } else { Some(v1::group(form)?) },
     };
-    let offset = usize::try_from(page - 1).unwrap_or(0).saturating_mul(size);
-    let found = call.naming.services(&call.context, &filter, offset, size)?;
+    let found = call.naming.services(&call.context, &filter, page.offset(), page.size)?;
     crate::pages::check(call, found.total)?;
     let doms: Vec<String> = found
         .services
@@ -178,13 +178,12 @@ pub(crate) fn names(call: &Call<'_>) -> Result<Reply, Failure> {
 /// match if they contain the text.
 pub(crate) async fn subscribers(call: &Call<'_>) -> Result<Reply, Failure> {
     let service = v1::service(&call.form, v1::ServiceParam::Required)?;
-    let page = i64::from(call.form.int_or_zero("pageNo").unwrap_or(1));
-    let size = call.page_rows(call.form.int_or_zero("pageSize").unwrap_or(1_000).max(0) as usize);
-    let offset = usize::try_from(page - 1).unwrap_or(0).saturating_mul(size);
+    let number = |name, default| call.form.int_or_zero(name).unwrap_or(default);
+    let page = PageRequest::new(number("pageNo", 1), number("pageSize", 1_000)).limited(call);
     let of_all_members = call.form.strict_flag("aggregation")?.unwrap_or(true);
     let answer = |found: Subscribers| {
         crate::pages::check(call, found.len())?;
-        let shown: Vec<_> = found.iter().skip(offset).take(size).map(subscriber).collect();
+        let shown: Vec<_> = page.of(found.iter()).map(subscriber).collect();
         Ok(Reply::json(&json!({ "count": found.len(), "subscribers": shown })))
     };
     subscribed(call, &service, of_all_members, answer).await

@@ -1,5 +1,6 @@
 //! `/v2/ns/catalog`. Its failures are worded as in v1.
 
+use crate::pages::PageRequest;
 use crate::result;
 use crate::state::Call;
 use crate::v2::parameters::{CATALOG_PAGE, CATALOG_PAGE_SIZE, CATALOG_SERVICE, ENABLED_IS, HEALTHY_IS};
@@ -25,9 +26,8 @@ fn page(call: &Call<'_>) -> Result<Reply, Failure> {
         true => parse_grouped(namespace, name)?,
         false => service_key(namespace, GroupName::default_group(), name)?,
     };
-    let at_least_one = |value: Option<i32>| usize::try_from(value.unwrap_or(1)).unwrap_or(1).max(1);
-    let page = at_least_one(CATALOG_PAGE.int(form)?);
-    let size = call.page_rows(at_least_one(CATALOG_PAGE_SIZE.int(form)?));
+    let (number, size) = (CATALOG_PAGE.int(form)?, CATALOG_PAGE_SIZE.int(form)?);
+    let page = PageRequest::new(number.unwrap_or(1), size.unwrap_or(1).max(1)).limited(call);
     let (healthy, enabled) = (HEALTHY_IS.truth(form)?, ENABLED_IS.truth(form)?);
     let snapshot = call.naming.snapshot(&call.context, &service)?;
     if !snapshot.exists {
@@ -40,16 +40,10 @@ fn page(call: &Call<'_>) -> Result<Reply, Failure> {
         .filter(|one| healthy.is_none_or(|is| one.healthy == is) && enabled.is_none_or(|is| one.enabled == is))
         .collect();
     crate::pages::check(call, wanted.len())?;
-    let offset = (page - 1).saturating_mul(size);
-    if offset > 0 && offset >= wanted.len() {
+    if page.offset() > 0 && page.offset() >= wanted.len() {
         return Ok(result::success(&json!({ "count": wanted.len() })));
     }
-    let shown: Vec<_> = wanted
-        .iter()
-        .skip(offset)
-        .take(size)
-        .map(|one| host(&service, one))
-        .collect();
+    let shown: Vec<_> = page.of(wanted.iter()).map(|one| host(&service, one)).collect();
     let (instances, count) = (json!(shown), wanted.len());
     Ok(result::success(&json!({ "instances": instances, "count": count })))
 }

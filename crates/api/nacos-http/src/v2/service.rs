@@ -1,5 +1,6 @@
 //! `/v2/ns/service`: services and their settings.
 
+use crate::pages::PageRequest;
 use crate::result;
 use crate::state::Call;
 use crate::v1::service::{noted, refused, threshold};
@@ -68,15 +69,13 @@ pub(crate) fn detail(call: &Call<'_>) -> Result<Reply, Failure> {
 /// Lists the names of a group's services in a stable order.
 pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     let form = &call.form;
-    let number = |value: Option<i32>| usize::try_from(value.unwrap_or(0)).unwrap_or(0);
-    let page = number(PAGE.int(form)?);
-    let size = number(PAGE_SIZE_20.int(form)?).min(PAGE_SIZE_MAX);
+    let mut page = PageRequest::new(PAGE.int(form)?.unwrap_or(0), PAGE_SIZE_20.int(form)?.unwrap_or(0));
+    page.size = page.size.min(PAGE_SIZE_MAX);
     let filter = ServiceFilter {
         namespace: v2::namespace(form)?,
         group: Some(GroupName::parse(v2::GROUP.value(form)?).map_err(Refusal::from)?),
     };
-    let offset = page.saturating_sub(1).saturating_mul(size);
-    let found = call.naming.services(&call.context, &filter, offset, size)?;
+    let found = call.naming.services(&call.context, &filter, page.offset(), page.size)?;
     let services: Vec<&str> = found.services.iter().map(|service| service.name().as_str()).collect();
     Ok(result::success(&json!({ "count": found.total, "services": services })))
 }

@@ -6,7 +6,6 @@ mod endpoints;
 mod instance;
 mod light;
 mod loader;
-pub(crate) mod service;
+mod service;
 
 pub(crate) use endpoints::apis;
-pub(crate) use service::PageRequest;

@@ -1,70 +1,18 @@
 //! `/v3/admin/ns/service`, where it differs from v2.
 
+use crate::pages::PageRequest;
 use crate::result;
 use crate::state::Call;
 use crate::v1::service::{pattern, subscribed};
-use crate::v2::parameters::{
-    AGGREGATION, GROUP_PATTERN, IGNORE_EMPTY, NAME_PATTERN, PAGE, PAGE_SIZE_100, WITH_INSTANCES,
-};
+use crate::v2::parameters::{AGGREGATION, GROUP_PATTERN, IGNORE_EMPTY, NAME_PATTERN, WITH_INSTANCES};
 use crate::v2::service::existing;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_naming::ServiceFilter;
 use muster_operations::subscribers::{SubscriberInfo, SubscriberKey, Subscribers};
-use muster_wire::{Refusal, v1, v2, v3};
+use muster_wire::{v1, v2, v3};
 use schemars::JsonSchema;
 use serde::Serialize;
-
-/// The requested page.
-pub(crate) struct PageRequest {
-    number: usize,
-    pub(crate) size: usize,
-}
-
-impl PageRequest {
-    /// Number and size have to be positive, as in Nacos.
-    pub(crate) fn read(call: &Call<'_>) -> Result<Self, Refusal> {
-        Ok(Self::as_asked(call)?.of_at_most(call.page_rows(usize::MAX)))
-    }
-
-    /// The same without the limit on rows. The caller has to limit the answer.
-    pub(crate) fn as_asked(call: &Call<'_>) -> Result<Self, Refusal> {
-        let form = &call.form;
-        let positive = |value: Option<i32>, name: &str| {
-            let value = value.unwrap_or(1);
-            let message = || format!("Required parameter '{name}' should be positive integer, current is {value}");
-            usize::try_from(value)
-                .ok()
-                .filter(|value| *value > 0)
-                .ok_or_else(|| Refusal::Text(message()))
-        };
-        Ok(Self {
-            number: positive(PAGE.int(form)?, "pageNo")?,
-            size: positive(PAGE_SIZE_100.int(form)?, "pageSize")?,
-        })
-    }
-
-    /// The same page, with at most `rows_max` rows.
-    pub(crate) fn of_at_most(self, rows_max: usize) -> Self {
-        Self {
-            size: self.size.min(rows_max),
-            ..self
-        }
-    }
-
-    /// The number of rows before the page.
-    pub(crate) fn offset(&self) -> usize {
-        (self.number - 1).saturating_mul(self.size)
-    }
-
-    pub(crate) fn of<'a, T>(&self, all: impl Iterator<Item = T> + 'a) -> impl Iterator<Item = T> + 'a {
-        all.skip(self.offset()).take(self.size)
-    }
-
-    pub(crate) fn answer<T>(&self, total: usize, items: Vec<T>) -> v3::Page<T> {
-        v3::Page::new(total, self.number, self.size, items)
-    }
-}
 
 pub(crate) fn detail(call: &Call<'_>) -> Result<Reply, Failure> {
     Ok(result::success(&v3::ServiceDetail::new(&*existing(call)?, false)))
