@@ -7,7 +7,7 @@ use crate::responder::Responder;
 use muster_auth::Auth;
 use muster_naming::Naming;
 use muster_net::catch_panic::catch_panic;
-use muster_net::listener::{ACCEPT_PAUSE, listen};
+use muster_net::listener::{ACCEPT_PAUSE, incoming, listen};
 use muster_operations::Dns;
 use muster_runtime::{Clock, Quota, TaskKind, Tasks, long_work};
 use socket2::SockRef;
@@ -114,27 +114,24 @@ async fn receive(socket: UdpSocket, responder: Arc<Responder>) {
 }
 
 async fn accept(listener: TcpListener, connections: Arc<Quota>, responder: Arc<Responder>, tasks: Tasks) {
+    let log = |error| tracing::warn!(%error, "cannot accept a DNS connection");
     loop {
-        match listener.accept().await {
-            // Strangers take no place from those who may ask.
-            Ok((_, peer)) if !responder.allows(peer.ip()) => Outcome::Refused.count(),
-            Ok((mut stream, peer)) => {
-                let Ok(permit) = connections.take(peer.ip(), 1) else {
-                    Outcome::Limited.count();
-                    continue;
-                };
-                let responder = responder.clone();
-                tasks.spawn_until_shutdown("dns connection", TaskKind::Contained, async move {
-                    let (_permit, source) = (permit, peer.ip());
-                    let _ = stream.set_nodelay(true);
-                    while let Ok(Ok(())) = timeout(EXCHANGE_WAIT, exchange(&mut stream, source, &responder)).await {}
-                });
-            }
-            Err(error) => {
-                tracing::warn!(%error, "cannot accept a DNS connection");
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-            }
+        let (mut stream, peer) = incoming(&listener, log).await;
+        // Clients that may not ask must not use up the connections.
+        if !responder.allows(peer.ip()) {
+            Outcome::Refused.count();
+            continue;
         }
+        let Ok(permit) = connections.take(peer.ip(), 1) else {
+            Outcome::Limited.count();
+            continue;
+        };
+        let responder = responder.clone();
+        tasks.spawn_until_shutdown("dns connection", TaskKind::Contained, async move {
+            let (_permit, source) = (permit, peer.ip());
+            let _ = stream.set_nodelay(true);
+            while let Ok(Ok(())) = timeout(EXCHANGE_WAIT, exchange(&mut stream, source, &responder)).await {}
+        });
     }
 }
 

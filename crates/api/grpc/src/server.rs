@@ -5,7 +5,7 @@ use crate::handle::Connections;
 use crate::lifecycle::EndReason;
 use crate::registry::{ConnectionRegistry, REFUSAL_DELAY};
 use crate::{http2, messages, metrics};
-use muster_net::listener::{ACCEPT_PAUSE, listen};
+use muster_net::listener::{incoming, listen};
 use muster_net::main_port::ServeGrpc;
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
 use std::net::SocketAddr;
@@ -95,14 +95,10 @@ impl GrpcServer {
 }
 
 async fn accept(listener: &TcpListener, registry: &Arc<ConnectionRegistry>, tasks: &Tasks) {
+    let log = |error| tracing::warn!(%error, "cannot accept a gRPC connection");
     loop {
-        match listener.accept().await {
-            Ok((socket, peer)) => admit(socket, peer, None, registry, tasks),
-            Err(error) => {
-                tracing::warn!(%error, "cannot accept a gRPC connection");
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-            }
-        }
+        let (socket, peer) = incoming(listener, log).await;
+        admit(socket, peer, None, registry, tasks);
     }
 }
 

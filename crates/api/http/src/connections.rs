@@ -8,7 +8,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use muster_net::client_stream::ClientStream;
 use muster_net::limiter::OpenConnection;
-use muster_net::listener::ACCEPT_PAUSE;
+use muster_net::listener::incoming;
 use muster_net::main_port::{ServeGrpc, protocol_of};
 use muster_net::timer::SharedTimer;
 use muster_net::tls::{self, Protocol};
@@ -48,22 +48,15 @@ pub(crate) async fn run(
     tasks: Tasks,
 ) {
     let (stage, watched) = watch::channel(Stage::Serving);
+    let log = |error| tracing::warn!(%error, "cannot accept a connection");
     loop {
-        let accepted = tokio::select! {
+        let (stream, peer) = tokio::select! {
             () = shutdown.begun() => break,
-            accepted = listener.accept() => accepted,
+            accepted = incoming(&listener, log) => accepted,
         };
-        match accepted {
-            Ok((stream, peer)) => {
-                let client = service.limits.open(peer);
-                let serving = serve(stream, client, grpc.clone(), service.clone(), watched.clone());
-                tasks.spawn("http connection", TaskKind::Contained, serving);
-            }
-            Err(error) => {
-                tracing::warn!(%error, "cannot accept a connection");
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-            }
-        }
+        let client = service.limits.open(peer);
+        let serving = serve(stream, client, grpc.clone(), service.clone(), watched.clone());
+        tasks.spawn("http connection", TaskKind::Contained, serving);
     }
     drop(listener);
     stage.send_replace(Stage::Draining);

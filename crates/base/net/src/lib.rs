@@ -1,7 +1,7 @@
 //! What all listeners of this node share.
 //!
 //! - [`tls`]: TLS and plaintext on one port, and certificates that are renewed while the node runs.
-//! - [`listener`]: how the TCP listeners are bound.
+//! - [`listener`]: how the TCP listeners are bound, and how they accept.
 //! - [`main_port`]: HTTP and gRPC on one port.
 //! - [`limiter`], [`client_stream`] and [`timer`]: limits on the number and on the idle time of connections.
 //! - [`request_bytes`]: a limit on the memory of requests that arrive slowly.

@@ -1,9 +1,9 @@
-//! Binds TCP listeners.
+//! Binds TCP listeners, and accepts their connections.
 
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
-use tokio::net::{TcpListener, TcpSocket};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 /// Connections that the kernel holds until they are accepted. Its own limit (`somaxconn`, 4096) is usually smaller.
 const BACKLOG: u32 = 4_096;
@@ -24,4 +24,15 @@ pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     socket.set_reuseaddr(muster_runtime::system::REUSES_ADDRESS)?;
     socket.bind(address)?;
     socket.listen(BACKLOG)
+}
+
+/// Waits for the next connection. After a failure it calls `log`, pauses and tries again. Cancel safe.
+pub async fn incoming(listener: &TcpListener, log: impl Fn(io::Error)) -> (TcpStream, SocketAddr) {
+    loop {
+        match listener.accept().await {
+            Ok(accepted) => return accepted,
+            Err(error) => log(error),
+        }
+        tokio::time::sleep(ACCEPT_PAUSE).await;
+    }
 }

@@ -7,7 +7,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use muster_http::HttpHandle;
 use muster_net::limiter::ConnectionLimiter;
-use muster_net::listener::{ACCEPT_PAUSE, listen};
+use muster_net::listener::{incoming, listen};
 use muster_net::tls::{self, Tls};
 use muster_runtime::{Shutdown, TaskKind, Tasks, Threads};
 use std::convert::Infallible;
@@ -71,29 +71,22 @@ impl GrpcPort {
 async fn accept(listener: TcpListener, config: GrpcConfig, shared: Arc<Shared>, stop: Shutdown, tasks: Tasks) {
     let state = shared.http.state();
     let limiter = ConnectionLimiter::new(config.connections_max, &state.config.source_share, state.clock.clone());
+    let log = |error| tracing::warn!(%error, "cannot accept a connection for spans");
     loop {
-        let accepted = tokio::select! {
+        let (stream, peer) = tokio::select! {
             () = stop.begun() => return,
-            accepted = listener.accept() => accepted,
+            accepted = incoming(&listener, log) => accepted,
         };
-        match accepted {
-            Ok((stream, peer)) => {
-                let client = Client::new(shared.clone(), peer.ip(), limiter.open(peer.ip()));
-                let (tls, stop) = (config.tls.clone(), stop.clone());
-                tasks.spawn_until_shutdown("span connection", TaskKind::Contained, async move {
-                    tokio::select! {
-                        () = client.open.replaced() => {}
-                        served = serve(stream, tls, client.clone(), stop) => if let Err(error) = served {
-                            tracing::debug!(%peer, %error, "connection failed");
-                        }
-                    }
-                });
+        let client = Client::new(shared.clone(), peer.ip(), limiter.open(peer.ip()));
+        let (tls, stop) = (config.tls.clone(), stop.clone());
+        tasks.spawn_until_shutdown("span connection", TaskKind::Contained, async move {
+            tokio::select! {
+                () = client.open.replaced() => {}
+                served = serve(stream, tls, client.clone(), stop) => if let Err(error) = served {
+                    tracing::debug!(%peer, %error, "connection failed");
+                }
             }
-            Err(error) => {
-                tracing::warn!(%error, "cannot accept a connection for spans");
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-            }
-        }
+        });
     }
 }
 
