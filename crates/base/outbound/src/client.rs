@@ -2,10 +2,12 @@
 
 use crate::connector::{Connector, Options};
 use bytes::Bytes;
-use http_body_util::Full;
-use hyper::Request;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::{Request, Response};
 use hyper_util::client::legacy::{self, ResponseFuture};
 use hyper_util::rt::TokioExecutor;
+use muster_certificates::explain;
+use std::time::Duration;
 
 /// An HTTP client. Cheap to clone.
 #[derive(Clone)]
@@ -31,5 +33,26 @@ impl Client {
             request.headers_mut().entry(name).or_insert_with(|| value.clone());
         }
         self.pool.request(request)
+    }
+
+    /// Sends a request and reads the answer. Its body is an error if it breaks off or has more than `bytes_max` bytes.
+    ///
+    /// # Errors
+    /// A text for operators: there is no answer, or it has not ended within `timeout`.
+    pub async fn fetch(
+        &self,
+        request: Request<Full<Bytes>>,
+        bytes_max: usize,
+        timeout: Duration,
+    ) -> Result<Response<Result<Bytes, String>>, String> {
+        let exchange = async {
+            let response = self.request(request).await.map_err(|error| explain(&error))?;
+            let (head, body) = response.into_parts();
+            let body = Limited::new(body, bytes_max).collect().await;
+            let body = body.map(|body| body.to_bytes()).map_err(|error| error.to_string());
+            Ok(Response::from_parts(head, body))
+        };
+        let answer = tokio::time::timeout(timeout, exchange).await;
+        answer.unwrap_or_else(|_| Err(format!("no answer within {timeout:?}")))
     }
 }

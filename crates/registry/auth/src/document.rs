@@ -3,12 +3,13 @@
 //! Redirects are not followed. Otherwise an issuer could choose which servers a node connects to.
 
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full, Limited};
+use http_body_util::Full;
 use hyper::header::ACCEPT;
 use hyper::{Request, StatusCode};
-use muster_outbound::{Client, Options, explain};
+use muster_outbound::{Client, Options};
 use muster_runtime::blocking;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 /// The largest document that is read over HTTP. Key sets with certificates have some 10 KiB.
 const DOCUMENT_BYTES_MAX: usize = 1 << 20;
@@ -41,12 +42,10 @@ pub(crate) async fn client(authority: Option<&Path>) -> Result<Client, Error> {
     Ok(blocking(move || Client::new(Options::external(authority.as_deref()))).await??)
 }
 
-/// Sends a request to an issuer, and returns the status and the body of the response.
+/// Sends a request to an issuer, and returns the status and the body of the response. The caller limits the time.
 pub(crate) async fn send(client: &Client, request: Request<Full<Bytes>>) -> Result<(StatusCode, Bytes), Error> {
-    let response = client.request(request).await.map_err(|error| explain(&error))?;
-    let status = response.status();
-    let body = Limited::new(response.into_body(), DOCUMENT_BYTES_MAX);
-    Ok((status, body.collect().await?.to_bytes()))
+    let response = client.fetch(request, DOCUMENT_BYTES_MAX, Duration::MAX).await?;
+    Ok((response.status(), response.into_body()?))
 }
 
 #[cfg(test)]

@@ -12,13 +12,13 @@ use crate::metrics::WEBHOOK_EVENTS;
 use crate::operations::Operations;
 use crate::recent_changes::{Change, event};
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full, Limited};
+use http_body_util::Full;
 use hyper::header::CONTENT_TYPE;
 use hyper::{Request, StatusCode, Uri};
 use hyper_util::client::legacy::connect::capture_connection;
 use muster_model::{InstanceChange, MemberId};
 use muster_naming::{NamePattern, Naming, RequestedChange};
-use muster_outbound::{Client, FileError, Options, explain};
+use muster_outbound::{Client, FileError, Options};
 use muster_runtime::{Clock, TaskKind, Tasks};
 use muster_transport::{HandlerError, Route, Transport};
 use ring::hmac;
@@ -272,18 +272,10 @@ impl Server {
             .body(Full::new(body))
             .expect("the URL and the headers are valid");
         let connection = capture_connection(&mut request);
-        let exchange = async {
-            let response = self.http.request(request).await.map_err(|error| {
-                // Errors of TLS name the host.
-                let host = self.url.host().unwrap_or_default();
-                explain(&error).replace(host, "***")
-            })?;
-            let status = response.status();
-            drop(Limited::new(response.into_body(), ANSWER_BYTES_MAX).collect().await);
-            Ok(status)
-        };
-        let answered = tokio::time::timeout(ANSWER_WITHIN, exchange).await;
-        let answer = answered.unwrap_or_else(|_| Err(format!("no answer within {ANSWER_WITHIN:?}")));
+        let response = self.http.fetch(request, ANSWER_BYTES_MAX, ANSWER_WITHIN).await;
+        // Errors of TLS name the host.
+        let hide_host = |reason: String| reason.replace(self.url.host().unwrap_or_default(), "***");
+        let answer = response.map(|response| response.status()).map_err(hide_host);
         let is_connected = connection.connection_metadata().is_some();
         match answer {
             Err(reason) if !is_connected => Err(reason),

@@ -5,10 +5,10 @@ use crate::batch::{self, Item};
 use crate::body::{self, SentBody};
 use bytes::Bytes;
 use form_urlencoded::byte_serialize;
-use http_body_util::{BodyExt, Full, Limited};
+use http_body_util::Full;
 use hyper::header::{ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, HeaderValue};
 use hyper::{Method, Request, StatusCode};
-use muster_outbound::{Client, FileError, Options, basic_authorization, explain};
+use muster_outbound::{Client, FileError, Options, basic_authorization};
 use serde::Serialize;
 use serde_json::Value;
 use std::borrow::Cow;
@@ -141,28 +141,23 @@ impl Server {
         let request = request
             .body(Full::new(body))
             .map_err(|error| Error::Failed(error.to_string()))?;
-        let exchange = async {
-            let response = self.http.request(request).await;
-            let response = response.map_err(|error| Error::Failed(explain(&error)))?;
-            match response.status() {
-                StatusCode::MISDIRECTED_REQUEST => return Err(Error::Replaced),
-                StatusCode::NOT_FOUND => return Ok(None),
-                status if !status.is_success() => return Err(Error::Failed(format!("it answers {status}"))),
-                _ => {}
-            }
-            let is_gzip = response
-                .headers()
-                .get(CONTENT_ENCODING)
-                .is_some_and(|encoding| encoding == "gzip");
-            let body = Limited::new(response.into_body(), bytes_max).collect().await;
-            let bytes = body.map_err(|error| Error::Failed(error.to_string()))?.to_bytes();
-            Ok(Some(Body {
-                is_gzip,
-                bytes,
-                bytes_max,
-            }))
-        };
-        let answered = tokio::time::timeout(TIMEOUT, exchange).await;
-        answered.unwrap_or_else(|_| Err(Error::Failed(format!("no answer within {TIMEOUT:?}"))))
+        let response = self.http.fetch(request, bytes_max, TIMEOUT).await;
+        let response = response.map_err(Error::Failed)?;
+        match response.status() {
+            StatusCode::MISDIRECTED_REQUEST => return Err(Error::Replaced),
+            StatusCode::NOT_FOUND => return Ok(None),
+            status if !status.is_success() => return Err(Error::Failed(format!("it answers {status}"))),
+            _ => {}
+        }
+        let is_gzip = response
+            .headers()
+            .get(CONTENT_ENCODING)
+            .is_some_and(|encoding| encoding == "gzip");
+        let bytes = response.into_body().map_err(Error::Failed)?;
+        Ok(Some(Body {
+            is_gzip,
+            bytes,
+            bytes_max,
+        }))
     }
 }

@@ -3,11 +3,11 @@
 use crate::Error;
 use crate::record::Record;
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full, Limited};
+use http_body_util::Full;
 use hyper::header::{CONTENT_TYPE, USER_AGENT};
 use hyper::{Method, Request};
 use muster_net::link;
-use muster_outbound::{Client, Options, explain};
+use muster_outbound::{Client, Options};
 use muster_runtime::{Clock, blocking};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -169,14 +169,8 @@ impl Source {
             request = request.header("accessToken", token);
         }
         let request = request.body(Full::from(body)).map_err(Error::failed)?;
-        let exchange = async {
-            let response = self.http.request(request).await.map_err(|error| explain(&error))?;
-            let status = response.status().as_u16();
-            let body = Limited::new(response.into_body(), ANSWER_BYTES_MAX).collect().await;
-            Ok((status, body.map_err(|error| error.to_string())?.to_bytes()))
-        };
-        let answer = tokio::time::timeout(TIMEOUT, exchange).await;
-        match answer.unwrap_or_else(|_| Err(format!("no answer within {TIMEOUT:?}"))) {
+        let response = self.http.fetch(request, ANSWER_BYTES_MAX, TIMEOUT).await;
+        match response.and_then(|response| Ok((response.status().as_u16(), response.into_body()?))) {
             Ok((link::MISDIRECTED, _)) => Err(Error::IsMuster(url.to_owned())),
             Ok(answer) => Ok(answer),
             Err(reason) => Err(Error::Unreachable(format!("cannot reach Nacos at {url}: {reason}"))),
