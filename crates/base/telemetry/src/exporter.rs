@@ -4,6 +4,7 @@
 
 use crate::metrics::{FAILED, SENT, SPANS};
 use crate::otlp;
+use crate::otlp_messages::{ExportResponse, PartialSuccess};
 use crate::queue::Receiver;
 use crate::zipkin::{self, Span};
 use bytes::Bytes;
@@ -106,22 +107,6 @@ impl Format {
             Format::Otlp => otlp::encode(spans),
         }
     }
-}
-
-/// `ExportTraceServiceResponse` of OTLP.
-#[derive(Clone, PartialEq, Message)]
-struct Exported {
-    #[prost(message, optional, tag = "1")]
-    partial_success: Option<Rejected>,
-}
-
-/// `ExportTracePartialSuccess` of OTLP: the spans of a batch that a collector has not taken. They must not be sent again.
-#[derive(Clone, PartialEq, Message)]
-struct Rejected {
-    #[prost(int64, tag = "1")]
-    spans: i64,
-    #[prost(string, tag = "2")]
-    explanation: String,
 }
 
 /// Why a collector has not taken a batch.
@@ -239,9 +224,11 @@ impl<C: Connect + Clone + Send + Sync + 'static> Exporter<C> {
         self.pause = None;
         match &posted {
             Ok(rejected) => {
-                let count = usize::try_from(rejected.spans).unwrap_or(0).min(self.batch.len());
+                let count = usize::try_from(rejected.rejected_spans)
+                    .unwrap_or(0)
+                    .min(self.batch.len());
                 self.finish_batch(count);
-                let explanation: String = rejected.explanation.chars().take(EXPLANATION_CHARS_MAX).collect();
+                let explanation: String = rejected.error_message.chars().take(EXPLANATION_CHARS_MAX).collect();
                 let reason = format!("the collector has rejected {count} spans: {explanation:?}");
                 self.log((count > 0).then_some(reason.as_str()));
             }
@@ -294,7 +281,7 @@ impl<C: Connect + Clone + Send + Sync + 'static> Exporter<C> {
         self.is_failing = error.is_some();
     }
 
-    async fn post(&self) -> Result<Rejected, Failure> {
+    async fn post(&self) -> Result<PartialSuccess, Failure> {
         let mut request = Request::post(&self.url)
             .header(hyper::header::USER_AGENT, concat!("muster/", env!("CARGO_PKG_VERSION")))
             .header(CONTENT_TYPE, self.format.content_type())
@@ -317,7 +304,7 @@ impl<C: Connect + Clone + Send + Sync + 'static> Exporter<C> {
         }
         // The status says that the batch has arrived, also if the rest of the answer cannot be read.
         let answer = answer.ok().filter(|_| self.format == Format::Otlp);
-        let exported = answer.and_then(|answer| Exported::decode(answer.to_bytes()).ok());
+        let exported = answer.and_then(|answer| ExportResponse::decode(answer.to_bytes()).ok());
         Ok(exported
             .and_then(|exported| exported.partial_success)
             .unwrap_or_default())

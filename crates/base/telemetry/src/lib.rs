@@ -3,6 +3,7 @@
 //! - [`TraceId`] and [`SpanId`] identify a trace and one of its spans.
 //! - [`TraceContext`] is what a request says about its trace. It reads the headers.
 //! - [`zipkin`] reads and writes spans in the format of Zipkin, version 2, and [`otlp`] writes them in that of OpenTelemetry.
+//! - `otlp_messages` and `protobuf_json` are shared with muster's collector. They are no stable interface.
 //! - [`start`] records muster's own spans and sends them to collectors. The client library does the same with those of its program.
 //! - [`propagate`] passes the context on to a called service.
 //!
@@ -21,7 +22,11 @@ mod exporter;
 mod ids;
 mod metrics;
 pub mod otlp;
+#[doc(hidden)]
+pub mod otlp_messages;
 mod propagation;
+#[doc(hidden)]
+pub mod protobuf_json;
 mod pushes;
 mod queue;
 mod recorder;

@@ -1,104 +1,12 @@
 //! Writes spans in the format of OpenTelemetry, for OTLP over HTTP.
-//!
-//! These are the messages of `opentelemetry/proto/collector/trace/v1/trace_service.proto`, with the fields that a span of Zipkin has. They
-//! are declared here, because the crate `opentelemetry-proto` would add ten crates, among them a second tracing system.
 
 use crate::ids::TraceId;
+use crate::otlp_messages::{
+    AnyValue, Event, ExportRequest, KeyValue, Link, OtlpSpan, Resource, ResourceSpans, ScopeSpans, Status,
+};
 use crate::pushes::ALSO_IN;
 use crate::zipkin::{Kind, Span};
 use prost::Message;
-
-#[derive(Clone, PartialEq, Message)]
-struct ExportRequest {
-    #[prost(message, repeated, tag = "1")]
-    resource_spans: Vec<ResourceSpans>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct ResourceSpans {
-    #[prost(message, optional, tag = "1")]
-    resource: Option<Resource>,
-    #[prost(message, repeated, tag = "2")]
-    scope_spans: Vec<ScopeSpans>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct Resource {
-    #[prost(message, repeated, tag = "1")]
-    attributes: Vec<KeyValue>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct ScopeSpans {
-    #[prost(message, repeated, tag = "2")]
-    spans: Vec<OtlpSpan>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct OtlpSpan {
-    #[prost(bytes = "vec", tag = "1")]
-    trace_id: Vec<u8>,
-    #[prost(bytes = "vec", tag = "2")]
-    span_id: Vec<u8>,
-    #[prost(bytes = "vec", tag = "4")]
-    parent_span_id: Vec<u8>,
-    #[prost(string, tag = "5")]
-    name: String,
-    #[prost(int32, tag = "6")]
-    kind: i32,
-    #[prost(fixed64, tag = "7")]
-    start_time_unix_nano: u64,
-    #[prost(fixed64, tag = "8")]
-    end_time_unix_nano: u64,
-    #[prost(message, repeated, tag = "9")]
-    attributes: Vec<KeyValue>,
-    #[prost(message, repeated, tag = "11")]
-    events: Vec<Event>,
-    #[prost(message, repeated, tag = "13")]
-    links: Vec<Link>,
-    #[prost(message, optional, tag = "15")]
-    status: Option<Status>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct Event {
-    #[prost(fixed64, tag = "1")]
-    time_unix_nano: u64,
-    #[prost(string, tag = "2")]
-    name: String,
-}
-
-/// Names a span of another trace.
-#[derive(Clone, PartialEq, Message)]
-struct Link {
-    #[prost(bytes = "vec", tag = "1")]
-    trace_id: Vec<u8>,
-    #[prost(bytes = "vec", tag = "2")]
-    span_id: Vec<u8>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct Status {
-    #[prost(string, tag = "2")]
-    message: String,
-    #[prost(int32, tag = "3")]
-    code: i32,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct KeyValue {
-    #[prost(string, tag = "1")]
-    key: String,
-    #[prost(message, optional, tag = "2")]
-    value: Option<AnyValue>,
-}
-
-/// muster's spans have only text.
-#[derive(Clone, PartialEq, Message)]
-struct AnyValue {
-    #[prost(string, optional, tag = "1")]
-    string_value: Option<String>,
-}
 
 /// `STATUS_CODE_ERROR`.
 const ERROR: i32 = 2;
@@ -115,6 +23,7 @@ pub fn encode<'a>(spans: impl Iterator<Item = &'a Span>) -> Vec<u8> {
         resource_spans: vec![ResourceSpans {
             resource: Some(resource),
             scope_spans: vec![ScopeSpans {
+                scope: None,
                 spans: spans.map(convert).collect(),
             }],
         }],
@@ -152,6 +61,7 @@ fn convert(span: &Span) -> OtlpSpan {
             .map(|note| Event {
                 time_unix_nano: nanos(note.timestamp_us),
                 name: note.value.clone(),
+                attributes: Vec::new(),
             })
             .collect(),
         links: other_traces.filter_map(|id| id.parse().ok()).map(link).collect(),
@@ -159,6 +69,7 @@ fn convert(span: &Span) -> OtlpSpan {
             message: message.clone(),
             code: ERROR,
         }),
+        ..OtlpSpan::default()
     }
 }
 
@@ -167,6 +78,7 @@ fn attribute(key: &str, value: &str) -> KeyValue {
         key: key.to_owned(),
         value: Some(AnyValue {
             string_value: Some(value.to_owned()),
+            ..AnyValue::default()
         }),
     }
 }

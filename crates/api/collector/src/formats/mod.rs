@@ -5,11 +5,10 @@ mod body;
 mod fields;
 mod json;
 mod otlp;
-mod otlp_messages;
 mod skywalking;
 mod skywalking_proto;
 pub(crate) mod zipkin_proto;
 
 pub use batch::Batch;
 pub use body::{BODY_BYTES_MAX, Compression, Error, Format, Sent};
-pub(crate) use otlp_messages::{ExportResponse, Refusal};
+pub(crate) use muster_telemetry::otlp_messages::{ExportResponse, Refusal};

@@ -2,9 +2,9 @@
 //! trace state.
 
 use super::batch::{Batch, NAME_BYTES_MAX, cut, event, in_order, service};
-use super::otlp_messages::{AnyValue, ExportRequest, KeyValue, OtlpSpan};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use muster_telemetry::otlp_messages::{AnyValue, ExportRequest, KeyValue, OtlpSpan};
 use muster_telemetry::zipkin::{Endpoint, Kind, Span, lower_case};
 use muster_telemetry::{SpanId, TraceId};
 use serde_json::{Map, Value};

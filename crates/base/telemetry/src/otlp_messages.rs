@@ -1,8 +1,8 @@
-//! The messages of OpenTelemetry's `TraceService`, in protobuf and in JSON, with the fields that the collector reads.
+//! The messages of OpenTelemetry's `TraceService`, in protobuf and in JSON, with the fields that muster reads or writes.
 //!
 //! They are declared here, because the crate `opentelemetry-proto` would add ten crates, among them a second tracing system.
 
-use super::json::lenient;
+use crate::protobuf_json::lenient;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use prost::Message;
@@ -10,197 +10,211 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 #[derive(Clone, PartialEq, Message, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct ExportRequest {
+pub struct ExportRequest {
     #[prost(message, repeated, tag = "1")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) resource_spans: Vec<ResourceSpans>,
+    pub resource_spans: Vec<ResourceSpans>,
 }
 
 #[derive(Clone, PartialEq, Message, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct ResourceSpans {
+pub struct ResourceSpans {
     #[prost(message, optional, tag = "1")]
-    pub(super) resource: Option<Resource>,
+    pub resource: Option<Resource>,
     #[prost(message, repeated, tag = "2")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) scope_spans: Vec<ScopeSpans>,
+    pub scope_spans: Vec<ScopeSpans>,
 }
 
 #[derive(Clone, PartialEq, Message, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct Resource {
+pub struct Resource {
     #[prost(message, repeated, tag = "1")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) attributes: Vec<KeyValue>,
+    pub attributes: Vec<KeyValue>,
 }
 
 #[derive(Clone, PartialEq, Message, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct ScopeSpans {
+pub struct ScopeSpans {
     #[prost(message, optional, tag = "1")]
-    pub(super) scope: Option<Scope>,
+    pub scope: Option<Scope>,
     #[prost(message, repeated, tag = "2")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) spans: Vec<OtlpSpan>,
+    pub spans: Vec<OtlpSpan>,
 }
 
 /// The library that has recorded spans.
 #[derive(Clone, PartialEq, Message, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct Scope {
+pub struct Scope {
     #[prost(string, tag = "1")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) name: String,
+    pub name: String,
     #[prost(string, tag = "2")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) version: String,
+    pub version: String,
     #[prost(message, repeated, tag = "3")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) attributes: Vec<KeyValue>,
+    pub attributes: Vec<KeyValue>,
 }
 
 #[derive(Clone, PartialEq, Message, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct OtlpSpan {
+pub struct OtlpSpan {
     #[prost(bytes = "vec", tag = "1")]
     #[serde(deserialize_with = "hex")]
-    pub(super) trace_id: Vec<u8>,
+    pub trace_id: Vec<u8>,
     #[prost(bytes = "vec", tag = "2")]
     #[serde(deserialize_with = "hex")]
-    pub(super) span_id: Vec<u8>,
+    pub span_id: Vec<u8>,
     #[prost(bytes = "vec", tag = "4")]
     #[serde(deserialize_with = "hex")]
-    pub(super) parent_span_id: Vec<u8>,
+    pub parent_span_id: Vec<u8>,
     #[prost(string, tag = "5")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) name: String,
+    pub name: String,
     #[prost(int32, tag = "6")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) kind: i32,
+    pub kind: i32,
     #[prost(fixed64, tag = "7")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) start_time_unix_nano: u64,
+    pub start_time_unix_nano: u64,
     #[prost(fixed64, tag = "8")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) end_time_unix_nano: u64,
+    pub end_time_unix_nano: u64,
     #[prost(message, repeated, tag = "9")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) attributes: Vec<KeyValue>,
+    pub attributes: Vec<KeyValue>,
     #[prost(uint32, tag = "10")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) dropped_attributes_count: u32,
+    pub dropped_attributes_count: u32,
     #[prost(message, repeated, tag = "11")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) events: Vec<Event>,
+    pub events: Vec<Event>,
     #[prost(uint32, tag = "12")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) dropped_events_count: u32,
+    pub dropped_events_count: u32,
+    /// The collector ignores these.
+    #[prost(message, repeated, tag = "13")]
+    #[serde(skip)]
+    pub links: Vec<Link>,
     #[prost(uint32, tag = "14")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) dropped_links_count: u32,
+    pub dropped_links_count: u32,
     #[prost(message, optional, tag = "15")]
-    pub(super) status: Option<Status>,
+    pub status: Option<Status>,
 }
 
 #[derive(Clone, PartialEq, Message, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct Event {
+pub struct Event {
     #[prost(fixed64, tag = "1")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) time_unix_nano: u64,
+    pub time_unix_nano: u64,
     #[prost(string, tag = "2")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) name: String,
+    pub name: String,
     #[prost(message, repeated, tag = "3")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) attributes: Vec<KeyValue>,
+    pub attributes: Vec<KeyValue>,
+}
+
+/// Names a span of another trace.
+#[derive(Clone, PartialEq, Message)]
+pub struct Link {
+    #[prost(bytes = "vec", tag = "1")]
+    pub trace_id: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    pub span_id: Vec<u8>,
 }
 
 #[derive(Clone, PartialEq, Message, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct Status {
+pub struct Status {
     #[prost(string, tag = "2")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) message: String,
+    pub message: String,
     #[prost(int32, tag = "3")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) code: i32,
+    pub code: i32,
 }
 
 #[derive(Clone, PartialEq, Message, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct KeyValue {
+pub struct KeyValue {
     #[prost(string, tag = "1")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) key: String,
+    pub key: String,
     #[prost(message, optional, tag = "2")]
-    pub(super) value: Option<AnyValue>,
+    pub value: Option<AnyValue>,
 }
 
-/// One of these.
+/// A value. One of the fields is set.
 #[derive(Clone, PartialEq, Message, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct AnyValue {
+pub struct AnyValue {
     #[prost(string, optional, tag = "1")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) string_value: Option<String>,
+    pub string_value: Option<String>,
     #[prost(bool, optional, tag = "2")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) bool_value: Option<bool>,
+    pub bool_value: Option<bool>,
     #[prost(int64, optional, tag = "3")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) int_value: Option<i64>,
+    pub int_value: Option<i64>,
     #[prost(double, optional, tag = "4")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) double_value: Option<f64>,
+    pub double_value: Option<f64>,
     #[prost(message, optional, tag = "5")]
-    pub(super) array_value: Option<ArrayValue>,
+    pub array_value: Option<ArrayValue>,
     #[prost(message, optional, tag = "6")]
-    pub(super) kvlist_value: Option<KeyValueList>,
+    pub kvlist_value: Option<KeyValueList>,
     #[prost(bytes = "vec", optional, tag = "7")]
     #[serde(deserialize_with = "bytes")]
-    pub(super) bytes_value: Option<Vec<u8>>,
+    pub bytes_value: Option<Vec<u8>>,
 }
 
 #[derive(Clone, PartialEq, Message, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct ArrayValue {
+pub struct ArrayValue {
     #[prost(message, repeated, tag = "1")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) values: Vec<AnyValue>,
+    pub values: Vec<AnyValue>,
 }
 
 #[derive(Clone, PartialEq, Message, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct KeyValueList {
+pub struct KeyValueList {
     #[prost(message, repeated, tag = "1")]
     #[serde(deserialize_with = "lenient")]
-    pub(super) values: Vec<KeyValue>,
+    pub values: Vec<KeyValue>,
 }
 
 /// The answer to a request that was not refused.
 #[derive(Clone, PartialEq, Message, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ExportResponse {
+pub struct ExportResponse {
     /// Set only if some spans were not stored.
     #[prost(message, optional, tag = "1")]
     #[serde(skip_serializing_if = "Option::is_none")]
-    partial_success: Option<PartialSuccess>,
+    pub partial_success: Option<PartialSuccess>,
 }
 
+/// The spans of a request that a collector has not taken. They must not be sent again.
 #[derive(Clone, PartialEq, Message, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct PartialSuccess {
+pub struct PartialSuccess {
     #[prost(int64, tag = "1")]
     #[serde(serialize_with = "as_text")]
-    rejected_spans: i64,
+    pub rejected_spans: i64,
     #[prost(string, tag = "2")]
-    error_message: String,
+    pub error_message: String,
 }
 
 impl ExportResponse {
     /// The answer if this number of spans was not stored.
-    pub(crate) fn rejecting(spans: usize) -> Self {
+    pub fn rejecting(spans: usize) -> Self {
         let reason =
             "these spans have no ids, their request or their trace is too large, or their trace has been deleted";
         let partial_success = (spans > 0).then(|| PartialSuccess {
@@ -213,9 +227,9 @@ impl ExportResponse {
 
 /// The body of a failure over HTTP, `google.rpc.Status`. The protocol does not use its code.
 #[derive(Clone, PartialEq, Message, Serialize)]
-pub(crate) struct Refusal {
+pub struct Refusal {
     #[prost(string, tag = "2")]
-    pub(crate) message: String,
+    pub message: String,
 }
 
 /// In JSON, numbers of 64 bits are strings.
