@@ -138,7 +138,7 @@ impl Core {
         report_state(&membership, &naming);
         let configs = muster_config::Store::start(
             settings.configs(),
-            naming.clone(),
+            naming.rights().clone(),
             persistent.clone(),
             clock.clone(),
             &tasks,

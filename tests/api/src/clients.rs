@@ -162,7 +162,8 @@ impl Connected {
         let tasks = Tasks::new(rig.shutdown.clone());
         let server = GrpcServer::bind(config, rig.bed.clock.clone(), &tasks).await.unwrap();
         let (address, connections) = (server.local_addr(), server.connections());
-        let configs = muster_config::testing::store(&rig.bed);
+        let bed = &rig.bed;
+        let configs = muster_config::testing::store(bed.naming.rights(), &bed.persistent, &bed.clock, &bed.tasks);
         connections.open(
             rig.bed.naming.clone(),
             rig.bed.naming.push().clone(),

@@ -223,7 +223,12 @@ impl Rig {
         let (naming, auth) = (self.bed.naming.clone(), self.auth.clone());
         let parts = apis::Parts {
             naming: naming.clone(),
-            configs: muster_config::testing::store(&self.bed),
+            configs: muster_config::testing::store(
+                naming.rights(),
+                &self.bed.persistent,
+                &self.bed.clock,
+                &self.bed.tasks,
+            ),
             auth: auth.clone(),
             transport: self.transport.clone(),
             link: Arc::default(),

@@ -47,7 +47,7 @@ struct Connection {
 pub struct Listeners {
     pub run: Run,
     wire: Wire,
-    configs: OnceLock<Store>,
+    stores: OnceLock<(Naming, Store)>,
     open: AtomicBool,
     connections: Mutex<BTreeMap<ConnectionId, Connection>>,
     connected: AtomicU64,
@@ -58,7 +58,7 @@ impl Listeners {
         Arc::new(Self {
             run,
             wire,
-            configs: OnceLock::new(),
+            stores: OnceLock::new(),
             open: AtomicBool::new(false),
             connections: Mutex::default(),
             // In the product, the numbers begin again with each run of a process. Here they differ, so that a trace can be read.
@@ -67,9 +67,9 @@ impl Listeners {
     }
 
     /// Connects the listeners to the node. They answer after [`Self::open`].
-    pub fn join(self: &Arc<Self>, configs: Store, clock: Clock, tasks: &Tasks) {
-        let naming = configs.naming().clone();
-        assert!(self.configs.set(configs).is_ok(), "listeners are joined once");
+    pub fn join(self: &Arc<Self>, naming: Naming, configs: Store, clock: Clock, tasks: &Tasks) {
+        let stores = (naming.clone(), configs);
+        assert!(self.stores.set(stores).is_ok(), "listeners are joined once");
         let (listeners, looking) = (self.clone(), clock.clone());
         tasks.spawn("sim-connections", TaskKind::Critical, async move {
             loop {
@@ -102,7 +102,7 @@ impl Listeners {
     }
 
     fn naming(&self) -> Option<&Naming> {
-        self.configs.get().map(Store::naming)
+        self.stores.get().map(|(naming, _)| naming)
     }
 
     fn note(&self, fact: Fact) {
@@ -183,17 +183,16 @@ impl Listeners {
             _ => {}
         }
         let keeps_alive = matches!(request, Request::Beat { .. } | Request::HealthCheck(_));
-        let reply = match self.configs.get() {
-            Some(configs) if self.serves() || (keeps_alive && self.is_behind()) => {
-                self.answer(configs, request, now).await
+        let reply = match self.stores.get() {
+            Some((naming, configs)) if self.serves() || (keeps_alive && self.is_behind()) => {
+                self.answer(naming, configs, request, now).await
             }
             _ => Reply::NotReady,
         };
         self.wire.post(Posted::Replied { request: id, reply });
     }
 
-    async fn answer(&self, configs: &Store, request: Request, now: Instant) -> Reply {
-        let naming = configs.naming();
+    async fn answer(&self, naming: &Naming, configs: &Store, request: Request, now: Instant) -> Reply {
         let within = |limit: Duration| Context::unrestricted(now, now + limit);
         let context = within(WRITE_WITHIN);
         match request {

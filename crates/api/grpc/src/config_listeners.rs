@@ -9,7 +9,7 @@ use crate::requests::Gone;
 use bytes::Bytes;
 use muster_config::{Client, Error, Listener, Store};
 use muster_model::{Caller, ConfigKey, ConnectionId, NamespaceId};
-use muster_naming::Context;
+use muster_naming::{Context, Naming};
 use muster_runtime::{TaskKind, Tasks};
 use muster_wire::ListenedConfig;
 use muster_wire::grpc::{CONFIG_CHANGE_NOTIFY_REQUEST, config_change_members};
@@ -34,6 +34,7 @@ struct Running {
 struct Session {
     listener: Listener,
     store: Store,
+    naming: Naming,
     /// The context of the last request to listen. It tells whether the caller may still read what has changed.
     context: Mutex<Context>,
     /// How the client writes the default namespace: as `public` or as an empty text. It knows its configurations by that.
@@ -55,12 +56,13 @@ impl ConfigListeners {
     pub(crate) async fn listen<'c>(
         &self,
         store: &Store,
+        naming: &Naming,
         connection: &Arc<Connection>,
         context: &Context,
         client: Client,
         configs: &'c [ListenedConfig],
     ) -> Result<Vec<&'c ListenedConfig>, Error> {
-        let session = self.session(store, connection, context);
+        let session = self.session(store, naming, connection, context);
         if let Some(config) = configs
             .iter()
             .find(|config| config.key.namespace == NamespaceId::public())
@@ -117,7 +119,7 @@ impl ConfigListeners {
     }
 
     /// Returns the session of a connection. Starts one if there is none, or if it ended with an earlier stream.
-    fn session(&self, store: &Store, connection: &Arc<Connection>, context: &Context) -> Arc<Session> {
+    fn session(&self, store: &Store, naming: &Naming, connection: &Arc<Connection>, context: &Context) -> Arc<Session> {
         let mut sessions = self.sessions.lock();
         if let Some(running) = sessions.get(&connection.id)
             && !running.task.is_closed()
@@ -128,6 +130,7 @@ impl ConfigListeners {
         let session = Arc::new(Session {
             listener: store.listener(),
             store: store.clone(),
+            naming: naming.clone(),
             context: Mutex::new(context.clone()),
             public: Mutex::default(),
         });
@@ -160,7 +163,7 @@ impl Session {
                     notifications.repeat(again).await?;
                 }
                 changed = self.listener.changed() => {
-                    self.store.naming().until_current().await;
+                    self.naming.until_current().await;
                     for key in changed {
                         if let Some(members) = self.members(&key) {
                             notifications.send(key, members).await?;

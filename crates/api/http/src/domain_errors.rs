@@ -67,7 +67,7 @@ impl From<muster_config::Error> for Failure {
             Error::TooManyGrays { .. } => detailed(StatusCode::BAD_REQUEST, Code::TooManyGrays),
             Error::Invalid(_) => detailed(StatusCode::BAD_REQUEST, Code::ParameterIllegal),
             Error::Full(_) => detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server),
-            Error::Denied(error) => Failure::Naming(error),
+            Error::Denied(error) => Failure::Naming(error.into()),
             Error::Consensus(error) => Failure::Naming(error.into()),
             Error::Internal(text) => Failure::Naming(muster_naming::Error::Internal(text)),
         }

@@ -1,5 +1,6 @@
 //! Errors of the configuration store.
 
+use muster_access::Denied;
 use muster_consensus::ProposeError;
 use muster_persistent::{Rejection, WriteError};
 
@@ -19,9 +20,9 @@ pub enum Error {
     Invalid(String),
     #[error("{0}")]
     Full(String),
-    /// The caller has no permission. Contains an [`Error::Denied`](muster_naming::Error::Denied).
+    /// The caller has no permission.
     #[error(transparent)]
-    Denied(#[from] muster_naming::Error),
+    Denied(#[from] Denied),
     /// The write failed, or its outcome is unknown. See [`ProposeError`].
     #[error(transparent)]
     Consensus(#[from] ProposeError),

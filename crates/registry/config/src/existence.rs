@@ -2,8 +2,7 @@
 
 use crate::Store;
 use muster_model::ConfigKey;
-use muster_naming::Lagged;
-use muster_persistent::{KeysChanged, Persistent, config_name};
+use muster_persistent::{KeysChanged, Lagged, Persistent, config_name};
 use std::sync::Arc;
 use tokio::sync::broadcast::{self, error::RecvError};
 

@@ -3,8 +3,8 @@
 use crate::store::{reading, resource};
 use crate::writes::Change;
 use crate::{Entry, Error, Expect, Published, Store};
+use muster_access::Context;
 use muster_model::{ConfigKey, NamespaceId, Resource};
-use muster_naming::Context;
 use muster_persistent::{KeyValues, StoredConfig};
 use std::collections::BTreeMap;
 
@@ -101,7 +101,7 @@ impl Store {
     pub fn removed(&self, context: &Context, namespace: &NamespaceId) -> Result<Vec<(ConfigKey, Version)>, Error> {
         self.check_read(context, Resource::Namespace(namespace))?;
         let (table, context) = (self.persistent().table(), reading(context));
-        let visible = self.naming().visible(&context);
+        let visible = self.rights().visible(&context);
         let removal = |name: &str| {
             let key = ConfigKey::from_name(name)
                 .filter(|key| table.config(name).is_none() && visible.shows(resource(key)))?;

@@ -3,8 +3,8 @@
 use crate::store::{reading, resource};
 use crate::writes::Change;
 use crate::{Entry, Error, Expect, Store};
+use muster_access::Context;
 use muster_model::{ConfigDraft, ConfigKey};
-use muster_naming::Context;
 use muster_runtime::long_work;
 use std::collections::HashMap;
 
@@ -106,7 +106,7 @@ impl Store {
         policy: Policy,
     ) -> Result<(Plan, Vec<Change<'i>>), Error> {
         let (table, as_reader) = (self.persistent().table(), reading(context));
-        let visible = self.naming().visible(&as_reader);
+        let visible = self.rights().visible(&as_reader);
         let last: HashMap<_, _> = items.iter().enumerate().map(|(index, (key, _))| (key, index)).collect();
         let expect = match policy {
             Policy::Overwrite => Expect::Any,

@@ -7,8 +7,8 @@
 use crate::listeners::{Listening, Mailbox, Named, State};
 use crate::store::resource;
 use crate::{Barrier, Client, Error, Store};
+use muster_access::Context;
 use muster_model::ConfigKey;
-use muster_naming::Context;
 use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
@@ -120,7 +120,7 @@ impl Listener {
 
     /// Returns the result of [`Barrier::passed`], or 0 if it does not come in time.
     async fn wait_for(&self, barrier: &mut Barrier) -> u64 {
-        if self.store.naming().raft_status().leader.is_none() {
+        if !self.store.persistent().has_leader() {
             return 0;
         }
         tokio::time::timeout(BARRIER_WAIT, barrier.passed()).await.unwrap_or(0)

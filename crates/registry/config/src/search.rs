@@ -3,8 +3,8 @@
 use crate::entry::{Entry, id_of};
 use crate::store::{reading, resource};
 use crate::{Error, Store};
+use muster_access::Context;
 use muster_model::{ConfigKey, NamespaceId, Resource, matches_wildcards};
-use muster_naming::Context;
 use std::collections::{BTreeMap, HashSet};
 
 /// The longest filter. Enough for five tags, the most that a configuration can have.
@@ -107,7 +107,7 @@ impl Store {
         self.check_read(context, Resource::Namespace(&search.namespace))?;
         search.check()?;
         let (table, context) = (self.persistent().table(), reading(context));
-        let visible = self.naming().visible(&context);
+        let visible = self.rights().visible(&context);
         let mut page = Page::default();
         for name in table.config_names(&format!("{}/", search.namespace)) {
             let Some(key) =
@@ -134,7 +134,7 @@ impl Store {
     pub fn keys(&self, context: &Context, namespace: &NamespaceId) -> Result<Vec<ConfigKey>, Error> {
         self.check_read(context, Resource::Namespace(namespace))?;
         let (table, context) = (self.persistent().table(), reading(context));
-        let visible = self.naming().visible(&context);
+        let visible = self.rights().visible(&context);
         let keys = table
             .config_names(&format!("{namespace}/"))
             .into_iter()
@@ -145,7 +145,7 @@ impl Store {
     /// Returns the namespaces with configurations that the caller may read, and the number of these.
     pub fn namespaces(&self, context: &Context) -> BTreeMap<NamespaceId, usize> {
         let (table, context) = (self.persistent().table(), reading(context));
-        let visible = self.naming().visible(&context);
+        let visible = self.rights().visible(&context);
         let names = table.config_names("");
         let parts: Vec<_> = names.iter().filter_map(|name| name.split_once('/')).collect();
         let count = |of_namespace: &[(&str, &str)]| {
@@ -168,7 +168,7 @@ impl Store {
         ids: &[u64],
     ) -> Vec<(u64, ConfigKey)> {
         let (table, as_reader) = (self.persistent().table(), reading(context));
-        let visible = [context, &*as_reader].map(|context| self.naming().visible(context));
+        let visible = [context, &*as_reader].map(|context| self.rights().visible(context));
         let wanted: HashSet<_> = ids.iter().collect();
         let start = namespace.map(|namespace| format!("{namespace}/")).unwrap_or_default();
         let found = table.config_names(&start).into_iter().filter_map(|name| {

@@ -7,8 +7,8 @@ use crate::listeners::Listeners;
 use crate::metrics::{self, CONFIG_HISTORY_BYTES};
 use crate::usage::Usage;
 use crate::{Client, Entry, Error, Limits};
+use muster_access::{Context, Rights};
 use muster_model::{Access, Action, ConfigKey, Resource};
-use muster_naming::{Context, Naming};
 use muster_persistent::{KeysChanged, Persistent, config_name};
 use muster_runtime::{Clock, TaskKind, Tasks};
 use parking_lot::Mutex;
@@ -43,7 +43,7 @@ pub struct Store {
 }
 
 struct Inner {
-    naming: Naming,
+    rights: Arc<dyn Rights>,
     persistent: Persistent,
     clock: Clock,
     limits: Limits,
@@ -54,13 +54,13 @@ struct Inner {
 }
 
 impl Store {
-    /// Starts the store on the replicated table. `naming` knows who may do what.
-    pub fn start(limits: Limits, naming: Naming, persistent: Persistent, clock: Clock, tasks: &Tasks) -> Self {
+    /// Starts the store on the replicated table.
+    pub fn start(limits: Limits, rights: Arc<dyn Rights>, persistent: Persistent, clock: Clock, tasks: &Tasks) -> Self {
         metrics::init();
         // Created before the table is read, so that no change is missed.
         let mut changes = persistent.watch_keys();
         let inner = Inner {
-            naming,
+            rights,
             persistent,
             clock,
             limits,
@@ -110,9 +110,8 @@ impl Store {
         &self.inner.limits
     }
 
-    /// Knows who may do what.
-    pub fn naming(&self) -> &Naming {
-        &self.inner.naming
+    pub(crate) fn rights(&self) -> &Arc<dyn Rights> {
+        &self.inner.rights
     }
 
     pub(crate) fn clock(&self) -> &Clock {
@@ -124,7 +123,7 @@ impl Store {
     }
 
     pub(crate) fn check_read(&self, context: &Context, resource: Resource<'_>) -> Result<(), Error> {
-        Ok(self.naming().check_read(&reading(context), resource)?)
+        Ok(self.rights().check_read(&reading(context), resource)?)
     }
 
     /// Returns the main content of a configuration as this member knows it.
@@ -169,13 +168,13 @@ impl Store {
 
     /// Whether lists for this caller show a configuration.
     pub fn shows(&self, context: &Context, key: &ConfigKey) -> bool {
-        self.naming().visible(&reading(context)).shows(resource(key))
+        self.rights().visible(&reading(context)).shows(resource(key))
     }
 
     /// Whether the caller of a request may read a configuration now. For requests that wait, during which rights can change.
     pub fn may_still_read(&self, context: &Context, key: &ConfigKey) -> bool {
         let mut context = context.clone();
-        self.naming().renew_rights(&mut context);
+        self.rights().renew(&mut context);
         self.check_read(&context, resource(key)).is_ok()
     }
 

@@ -1,14 +1,13 @@
-//! The store in memory, for tests of the crates above.
+//! The store for tests of the crates above.
 
 use crate::{Limits, Store};
-use muster_naming::testing::Testbed;
+use muster_access::Rights;
+use muster_persistent::Persistent;
+use muster_runtime::{Clock, Tasks};
+use std::sync::Arc;
 
-/// Creates a store over the replicated state of a test bed.
-pub fn store(bed: &Testbed) -> Store {
-    store_with(bed, Limits::default())
-}
-
-pub(crate) fn store_with(bed: &Testbed, limits: Limits) -> Store {
-    let (naming, persistent) = (bed.naming.clone(), bed.persistent.clone());
-    Store::start(limits, naming, persistent, bed.clock.clone(), &bed.tasks)
+/// Starts a store with the default limits on the parts of a test bed.
+pub fn store(rights: &Arc<dyn Rights>, persistent: &Persistent, clock: &Clock, tasks: &Tasks) -> Store {
+    let limits = Limits::default();
+    Store::start(limits, rights.clone(), persistent.clone(), clock.clone(), tasks)
 }

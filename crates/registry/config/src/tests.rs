@@ -3,19 +3,23 @@
 mod going_back;
 
 use crate::cache;
-use crate::testing::store_with;
 use crate::{Client, Effect, Error, Expect, Gray, Limits, Listener, Operation, Policy, ROLLOUT, Rule, Search, Store};
 use bytes::Bytes;
+use muster_access::Context;
 use muster_consensus::ProposeError;
 use muster_model::{
     Access, Action, Caller, ConfigDraft, ConfigId, ConfigKey, GroupName, NamespaceId, Permission, Permissions,
     Principal,
 };
-use muster_naming::Context;
 use muster_naming::testing::{Auditor, Parts, Testbed};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
+
+fn store_with(bed: &Testbed, limits: Limits) -> Store {
+    let (rights, persistent) = (bed.naming.rights().clone(), bed.persistent.clone());
+    Store::start(limits, rights, persistent, bed.clock.clone(), &bed.tasks)
+}
 
 struct Rig {
     bed: Testbed,

@@ -4,8 +4,8 @@
 use crate::entry::put_of;
 use crate::store::resource;
 use crate::{Entry, Error, Gray, Rule, Store, gray, rules};
+use muster_access::Context;
 use muster_model::{ConfigDraft, ConfigKey, Principal};
-use muster_naming::Context;
 use muster_persistent::{ConfigChange, ConfigExpect, ConfigWrite, GrayRecord, KeyValues};
 use prost::Message;
 
@@ -242,7 +242,7 @@ impl Store {
     /// # Errors
     /// [`Error::Denied`].
     pub fn check_write(&self, context: &Context, key: &ConfigKey) -> Result<(), Error> {
-        Ok(self.naming().check_write(context, resource(key))?)
+        Ok(self.rights().check_write(context, resource(key))?)
     }
 
     pub(crate) fn check_draft(&self, context: &Context, key: &ConfigKey, draft: &ConfigDraft) -> Result<(), Error> {
@@ -299,7 +299,7 @@ impl Store {
     /// Writes changes in one command, and returns whether anything has changed. The caller has checked the permissions.
     async fn write(&self, context: &Context, author: Option<&str>, changes: Vec<Change<'_>>) -> Result<bool, Error> {
         let stores = self.check_room(&changes)?;
-        let audit = |(name, key): &(&'static str, &ConfigKey)| self.naming().audit(context, name, resource(key));
+        let audit = |(name, key): &(&'static str, &ConfigKey)| self.rights().audit(context, name, resource(key));
         let audited: Vec<_> = changes.iter().map(|change| (change.audited_as, change.key)).collect();
         let changes: Vec<_> = changes.into_iter().map(|change| change.stored).collect();
         let paths: Vec<_> = changes.iter().map(ConfigChange::key).collect();

@@ -1,19 +1,16 @@
 //! Errors of the naming service.
 
+use muster_access::Denied;
 use muster_consensus::ProposeError;
-use muster_model::{Access, Action, ClusterName, InstanceKey, Kind, NamespaceId, Principal, ServiceKey, TimingsError};
+use muster_model::{ClusterName, InstanceKey, Kind, NamespaceId, ServiceKey, TimingsError};
 use muster_persistent::{Rejection, WriteError};
 
 /// Why a request failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The caller may not do this.
-    #[error("{}", denial(principal, *access, resource))]
-    Denied {
-        principal: Principal,
-        access: Access,
-        resource: String,
-    },
+    #[error(transparent)]
+    Denied(#[from] Denied),
     #[error("service {service} holds {found} instances, not {asked}")]
     KindMismatch {
         service: ServiceKey,
@@ -58,21 +55,6 @@ pub enum Error {
     Consensus(#[from] ProposeError),
     #[error("{0}")]
     Internal(String),
-}
-
-fn denial(principal: &Principal, access: Access, resource: &str) -> String {
-    match (principal, access) {
-        (Principal::Anonymous, Access::Authenticated) => "log in first".to_owned(),
-        (Principal::Anonymous, _) => format!("log in first, as a user with the permission {access} for {resource}"),
-        _ => {
-            let writes = matches!(access, Access::Naming(Action::Write) | Access::Admin(Action::Write));
-            let (action, quoted) = (if writes { "w" } else { "r" }, resource.replace('\'', r"'\''"));
-            format!(
-                "{principal} has no permission {access} for {resource}; an administrator gives it to a role with: muster permission add \
-                 ROLE '{quoted}' {action}"
-            )
-        }
-    }
 }
 
 impl From<Rejection> for Error {

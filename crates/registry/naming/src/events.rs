@@ -1,6 +1,7 @@
 //! Events about services that appear in the list of services or disappear from it.
 
 use muster_model::ServiceKey;
+use muster_persistent::Lagged;
 use muster_runtime::Shutdown;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -16,11 +17,6 @@ pub struct ServiceEvent {
     pub service: ServiceKey,
     pub exists: bool,
 }
-
-/// Events were dropped because the receiver was too slow. Read the list of services again.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("events were dropped")]
-pub struct Lagged;
 
 /// Sends events to all streams. Without a stream it costs one load for each changed service.
 pub(crate) struct ServiceEvents {

@@ -364,8 +364,8 @@ impl Naming {
         &self.0.components.persistent
     }
 
-    pub(crate) fn rights(&self) -> &dyn Rights {
-        &*self.0.components.rights
+    pub fn rights(&self) -> &Arc<dyn Rights> {
+        &self.0.components.rights
     }
 
     pub(crate) fn config(&self) -> &Config {

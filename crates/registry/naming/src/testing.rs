@@ -231,7 +231,9 @@ impl Testbed {
 
     /// Changes what the Raft group reports as its status.
     pub fn set_status(&self, change: impl FnOnce(&mut Status)) {
-        change(&mut self.group.status.lock());
+        let mut status = self.group.status.lock();
+        change(&mut status);
+        self.group.log.set_has_leader(status.leader.is_some());
     }
 
     /// Marks an ephemeral instance healthy or unhealthy.

@@ -62,7 +62,10 @@ pub async fn of_config(
     key: &ConfigKey,
 ) -> Result<Delivery, Error> {
     configs.current(context, key)?;
-    naming.read_barrier(context).await?;
+    naming.read_barrier(context).await.map_err(|error| match error {
+        muster_naming::Error::Consensus(error) => Error::Consensus(error),
+        other => Error::Internal(other.to_string()),
+    })?;
     let query = ConfigListenersQuery {
         key: key.to_string(),
         address: None,

@@ -32,3 +32,8 @@ pub enum WriteError {
     #[error(transparent)]
     Rejected(#[from] Rejection),
 }
+
+/// Events were dropped because the receiver was too slow. Read the state again.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("events were dropped")]
+pub struct Lagged;

@@ -342,6 +342,11 @@ impl Persistent {
         self.proposer()?.read_barrier(deadline).await
     }
 
+    /// Whether this node knows a Raft leader. Without one, a read barrier has to wait for an election.
+    pub fn has_leader(&self) -> bool {
+        self.proposer().is_ok_and(|proposer| proposer.has_leader())
+    }
+
     pub(crate) fn store(&self) -> &Store {
         &self.inner.store
     }

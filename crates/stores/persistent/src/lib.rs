@@ -52,7 +52,7 @@ mod window;
 mod tests;
 
 pub use configs::{StoredConfig, config_name};
-pub use errors::{Rejection, WriteError};
+pub use errors::{Lagged, Rejection, WriteError};
 pub use handle::{Config, Persistent};
 pub use instances::Instances;
 pub use key_values::{Condition, KEY_BYTES_MAX, KeyValue, KeyValues, Transaction, VALUE_BYTES_MAX, Write};

@@ -14,6 +14,7 @@ pub(crate) trait Proposer: Send + Sync + 'static {
     fn read_barrier(&self, deadline: Instant) -> ProposalFuture<'_, u64>;
     fn member_levels(&self, deadline: Instant) -> ProposalFuture<'_, Vec<MemberLevel>>;
     fn founding_level(&self) -> Option<Level>;
+    fn has_leader(&self) -> bool;
 
     /// Whether the newest level counts as recorded, so that the log of a test has only the commands of that test.
     fn assumes_newest_level(&self) -> bool {
@@ -36,5 +37,9 @@ impl Proposer for Consensus {
 
     fn founding_level(&self) -> Option<Level> {
         self.founding_level()
+    }
+
+    fn has_leader(&self) -> bool {
+        self.status().leader.is_some()
     }
 }

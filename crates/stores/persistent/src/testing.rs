@@ -34,6 +34,7 @@ struct Log {
     unapplied: Vec<Bytes>,
     /// Number of elections after the first one.
     elections: u64,
+    is_leaderless: bool,
     /// The members of a cluster that is being upgraded. Without them, the cluster has the newest level.
     members: Option<Vec<MemberLevel>>,
 }
@@ -82,6 +83,11 @@ impl InstantGroup {
     /// Sets the error that every further proposal and read barrier returns. `None` lets them succeed again.
     pub fn refuse_with(&self, refusal: Option<ProposeError>) {
         self.log.lock().refusal = refusal;
+    }
+
+    /// Sets what [`Persistent::has_leader`] returns.
+    pub fn set_has_leader(&self, has_leader: bool) {
+        self.log.lock().is_leaderless = !has_leader;
     }
 
     /// Makes this a cluster that is being upgraded, whose members know these levels.
@@ -152,6 +158,10 @@ impl InstantGroup {
 }
 
 impl Proposer for InstantGroup {
+    fn has_leader(&self) -> bool {
+        !self.log.lock().is_leaderless
+    }
+
     fn propose(&self, command: Bytes, _deadline: Instant) -> ProposalFuture<'_, Committed, FailedProposal> {
         let waited = Duration::from_millis(1);
         let mut log = self.log.lock();

@@ -16,6 +16,9 @@ const APART: &[(&[&str], &[&str])] = &[
     // Each store works without the other one.
     (&["ephemeral", "membership"], &["consensus", "persistent"]),
     (&["consensus", "persistent"], &["ephemeral", "membership"]),
+    // The two services are siblings.
+    (&["config"], &["naming"]),
+    (&["naming"], &["config"]),
     // Nothing here knows services.
     (&["storage"], &["model"]),
     (

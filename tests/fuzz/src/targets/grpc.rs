@@ -114,7 +114,8 @@ pub(crate) fn grpc_calls(input: &[u8]) {
         let node = node();
         let open = |setup| {
             let (naming, tasks, clock) = (node.naming.clone(), node.tasks.clone(), node.clock.clone());
-            let configs = muster_config::testing::store(&node);
+            let configs =
+                muster_config::testing::store(node.naming.rights(), &node.persistent, &node.clock, &node.tasks);
             GrpcService::open(naming, configs, tasks, clock, setup, "10.0.0.5")
         };
         let service = open(setup)

@@ -31,7 +31,7 @@ pub(crate) fn http(input: &[u8]) {
             Auth::start(open, node.persistent.clone(), clock.clone(), &node.tasks).expect("the settings are valid");
         let parts = Parts {
             naming: naming.clone(),
-            configs: muster_config::testing::store(&node),
+            configs: muster_config::testing::store(naming.rights(), &node.persistent, clock, &node.tasks),
             auth: auth.clone(),
             transport: Network::new().join(MemberId(1)),
             link: Arc::default(),

@@ -90,7 +90,7 @@ pub(super) async fn start(given: Given) -> anyhow::Result<Parts> {
         peer_tasks: tasks.clone(),
     };
     let core = Core::start_at_level(&settings, world, level).await?;
-    listeners.join(core.configs.clone(), clock, &tasks);
+    listeners.join(core.naming.clone(), core.configs.clone(), clock, &tasks);
     let opening = core.clone();
     let leader_wait = Duration::from_millis(settings.leader_wait_ms);
     tasks.spawn("opening", TaskKind::Critical, async move {

@@ -13,5 +13,5 @@ mod source;
 mod state;
 
 pub(crate) use registry::{FuzzyWatches, WatchError};
-pub(crate) use source::Source;
+pub(crate) use source::{ConfigSource, Source};
 pub(crate) use state::MATCHES_MAX;

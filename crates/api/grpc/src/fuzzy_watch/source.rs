@@ -73,17 +73,24 @@ impl Source for Naming {
     }
 }
 
-impl Source for Store {
+/// The names of configurations.
+#[derive(Clone)]
+pub(crate) struct ConfigSource {
+    pub(crate) store: Store,
+    pub(crate) naming: Naming,
+}
+
+impl Source for ConfigSource {
     type Key = ConfigKey;
     type Events = KeyEvents;
     type Error = muster_config::Error;
 
     fn naming(&self) -> &Naming {
-        Store::naming(self)
+        &self.naming
     }
 
     fn events(&self) -> KeyEvents {
-        self.watch_keys()
+        self.store.watch_keys()
     }
 
     async fn next(events: &mut KeyEvents) -> Option<Event<ConfigKey>> {
@@ -91,15 +98,15 @@ impl Source for Store {
     }
 
     fn shows(&self, context: &Context, key: &ConfigKey) -> bool {
-        Store::shows(self, context, key)
+        self.store.shows(context, key)
     }
 
     fn barrier(&self) -> Option<Barrier> {
-        Some(Store::barrier(self))
+        Some(self.store.barrier())
     }
 
     fn matching(&self, context: &Context, pattern: &FuzzyPattern) -> Result<Vec<ConfigKey>, Self::Error> {
-        let keys = long_work(|| self.keys(context, pattern.namespace()))?;
+        let keys = long_work(|| self.store.keys(context, pattern.namespace()))?;
         Ok(keys.into_iter().filter(|key| pattern.matches(key)).collect())
     }
 }

@@ -74,6 +74,7 @@ pub(super) async fn listen(call: &Call<'_>) -> HandlerResult {
         .config_listeners
         .listen(
             call.configs,
+            call.naming,
             call.connection,
             &call.context,
             client(call, None),
@@ -86,7 +87,7 @@ pub(super) async fn listen(call: &Call<'_>) -> HandlerResult {
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         match error {
-            Error::Denied(error) => Failure::Naming(error),
+            Error::Denied(error) => Failure::Naming(error.into()),
             Error::Consensus(error) => Failure::Naming(error.into()),
             Error::Internal(text) => Failure::Naming(muster_naming::Error::Internal(text)),
             Error::Changed => Failure::Typed(CONFLICT, error.to_string()),

@@ -2,7 +2,7 @@
 
 use super::failure::{Failure, HandlerResult, require_naming};
 use crate::call::Call;
-use crate::fuzzy_watch::{MATCHES_MAX, Source, WatchError};
+use crate::fuzzy_watch::{ConfigSource, MATCHES_MAX, Source, WatchError};
 use muster_wire::grpc::{FuzzyAct, FuzzyKey, FuzzyWatchRequest, fuzzy_watch_response};
 
 /// `FUZZY_WATCH_PATTERN_OVER_LIMIT`: Java clients stop requesting this pattern.
@@ -15,7 +15,11 @@ pub(super) async fn services(call: &Call<'_>) -> HandlerResult {
 }
 
 pub(super) async fn configs(call: &Call<'_>) -> HandlerResult {
-    watch(call, call.configs, |_| Ok(())).await
+    let source = ConfigSource {
+        store: call.configs.clone(),
+        naming: call.naming.clone(),
+    };
+    watch(call, &source, |_| Ok(())).await
 }
 
 /// Begins, renews or ends a watch. The keys follow on the stream, which `require_stream` checks.

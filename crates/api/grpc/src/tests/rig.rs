@@ -83,7 +83,8 @@ impl Rig {
 
     pub(super) fn begin_with(&self, mode: Mode) -> Auth {
         let push = self.bed.naming.push().clone();
-        let configs = muster_config::testing::store(&self.bed);
+        let bed = &self.bed;
+        let configs = muster_config::testing::store(bed.naming.rights(), &bed.persistent, &bed.clock, &bed.tasks);
         let config = muster_auth::Config {
             mode,
             ..muster_auth::Config::default()

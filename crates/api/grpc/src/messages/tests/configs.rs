@@ -80,9 +80,14 @@ async fn after_a_new_login_a_listener_is_told_what_changes() {
     let (logins, rig, context) = Logins::rig();
     let (one, mut asked) = rig.connect(1);
     let request = ConfigListenRequest::decode(listen(true, "").as_bytes()).unwrap();
-    let differing = rig
-        .config_listeners
-        .listen(&rig.configs, &one, &context, one.config_client(), &request.configs);
+    let differing = rig.config_listeners.listen(
+        &rig.configs,
+        &rig.bed.naming,
+        &one,
+        &context,
+        one.config_client(),
+        &request.configs,
+    );
     assert_eq!(differing.await.unwrap().len(), 0);
     logins.0.send_replace(2);
     rig.config_listeners.renew_login(one.id, &Logins::at(2));

@@ -50,7 +50,7 @@ impl Rig {
 
     fn over(bed: Testbed) -> Self {
         Self {
-            configs: muster_config::testing::store(&bed),
+            configs: muster_config::testing::store(bed.naming.rights(), &bed.persistent, &bed.clock, &bed.tasks),
             fuzzy_watches: FuzzyWatches::new(bed.tasks.clone(), &SourceShare::default()),
             config_listeners: ConfigListeners::new(bed.tasks.clone()),
             turns: Turns::new(&SourceShare::default()),

@@ -1,24 +1,9 @@
-//! The context of a request: who sent it, from where, and how long they wait.
+//! Where permissions come from, and where the audit records go.
 
-use muster_model::{Access, Action, Caller, Permissions, Principal, Resource};
-use std::net::{IpAddr, Ipv4Addr};
+use crate::Context;
+use muster_model::{Access, Permissions, Principal, Resource};
 use std::sync::Arc;
-use std::time::Instant;
 use tokio::sync::watch;
-
-/// Passed with each request.
-#[derive(Clone, Debug)]
-pub struct Context {
-    /// Who sent the request, with its permissions. They are checked on each service that the request acts on.
-    pub caller: Arc<Caller>,
-    /// The permission that the endpoint of the request states.
-    pub access: Access,
-    /// The address that the request came from.
-    pub source: IpAddr,
-    pub received: Instant,
-    /// When the caller stops waiting.
-    pub deadline: Instant,
-}
 
 /// Access control: looks up the permissions of a principal, and records changes and requests without permission.
 pub trait Rights: Send + Sync {
@@ -60,7 +45,7 @@ impl Rights for Unrestricted {
 pub struct RightsChanges(watch::Receiver<u64>);
 
 impl RightsChanges {
-    pub(crate) fn of(rights: &dyn Rights) -> Self {
+    pub fn of(rights: &dyn Rights) -> Self {
         Self(rights.changes())
     }
 
@@ -69,28 +54,6 @@ impl RightsChanges {
         if self.0.changed().await.is_err() {
             // Rights do not change any more.
             std::future::pending::<()>().await;
-        }
-    }
-}
-
-impl Context {
-    /// A request of the node itself, which may do everything.
-    pub fn unrestricted(received: Instant, deadline: Instant) -> Self {
-        Self {
-            caller: Arc::new(Caller::unrestricted()),
-            access: Access::Admin(Action::Write),
-            source: Ipv4Addr::LOCALHOST.into(),
-            received,
-            deadline,
-        }
-    }
-
-    /// The permission for an `action` in the course of this request. It is never less than the endpoint states.
-    pub(crate) fn access_for(&self, action: Action) -> Access {
-        match self.access {
-            Access::Admin(stated) => Access::Admin(stated.max(action)),
-            Access::Naming(stated) => Access::Naming(stated.max(action)),
-            Access::Public | Access::Authenticated => Access::Naming(action),
         }
     }
 }

@@ -1,0 +1,27 @@
+//! The error of a check of permissions.
+
+use muster_model::{Access, Action, Principal};
+
+/// The caller has no permission. The text says how to get it.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}", denial(principal, *access, resource))]
+pub struct Denied {
+    pub principal: Principal,
+    pub access: Access,
+    pub resource: String,
+}
+
+fn denial(principal: &Principal, access: Access, resource: &str) -> String {
+    match (principal, access) {
+        (Principal::Anonymous, Access::Authenticated) => "log in first".to_owned(),
+        (Principal::Anonymous, _) => format!("log in first, as a user with the permission {access} for {resource}"),
+        _ => {
+            let writes = matches!(access, Access::Naming(Action::Write) | Access::Admin(Action::Write));
+            let (action, quoted) = (if writes { "w" } else { "r" }, resource.replace('\'', r"'\''"));
+            format!(
+                "{principal} has no permission {access} for {resource}; an administrator gives it to a role with: muster permission add \
+                 ROLE '{quoted}' {action}"
+            )
+        }
+    }
+}

@@ -1,0 +1,16 @@
+//! The context of a request, and the checks of its permissions. `muster_naming` and `muster_config` share them.
+//!
+//! Each function of those crates that reads or changes something checks the key that it acts on. So the same rules apply to the
+//! requests of all protocols. The tests of the checks are in those crates, too.
+//!
+//! This crate knows no accounts: the server implements [`Rights`] with those of `muster_auth`.
+
+mod checks;
+mod context;
+mod denied;
+mod rights;
+
+pub use checks::{AuditedChange, Visible};
+pub use context::Context;
+pub use denied::Denied;
+pub use rights::{Rights, RightsChanges, Unrestricted};
