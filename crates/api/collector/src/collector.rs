@@ -10,7 +10,7 @@ use crate::worker::{Busy, Queue, Worker};
 use bytes::Bytes;
 use muster_net::turns::Turns;
 use muster_runtime::SourceShare;
-use muster_transport::{HandlerError, Route, Transport};
+use muster_transport::{HandlerError, Route, Rpc, Transport};
 use prost::Message;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -18,6 +18,13 @@ use std::time::Instant;
 
 /// The most that a member gets in one answer. The outlines of all spans in the default memory fit.
 const ANSWER_BYTES_MAX: usize = 12 << 20;
+
+/// The response is an encoded [`Answer`]. It can be long, so the worker encodes and decodes it.
+pub(crate) const RPC: Rpc<Question, Bytes> = Rpc {
+    // A request that cannot be decoded counts as one of an unknown kind.
+    decode_request: |body| Ok(Question::decode(body).unwrap_or_default()),
+    ..Rpc::with_response_format(Route::Traces, |body| Ok(Bytes::clone(body)), |body, _| Ok(body))
+};
 
 #[derive(Clone, Debug)]
 pub struct Config {
@@ -73,9 +80,10 @@ impl Collector {
         self.worker.run(Queue::Spans, storing).await
     }
 
-    async fn respond(&self, body: Bytes) -> Result<Bytes, HandlerError> {
-        let about = Question::decode(body).ok().and_then(|question| question.about);
-        let about = about.ok_or_else(|| HandlerError::Failed("the question is not known".to_owned()))?;
+    async fn respond(&self, request: Question) -> Result<Bytes, HandlerError> {
+        let about = request
+            .about
+            .ok_or_else(|| HandlerError::Failed("the question is not known".to_owned()))?;
         let answering = move |kept: &mut Kept| answer(&kept.store, &about, ANSWER_BYTES_MAX).encode_to_vec().into();
         let answered = self.worker.run(Queue::Questions, answering).await;
         answered.map_err(|busy| HandlerError::Failed(busy.to_string()))
@@ -87,16 +95,16 @@ impl Collector {
 pub fn join(collector: Option<&Arc<Collector>>, transport: &Arc<dyn Transport>) {
     // Weak, so that the collector ends with its last user, and not with the transport.
     let weak = collector.map(Arc::downgrade);
-    let respond = move |_, body: Bytes| {
+    let respond = move |_, request| {
         let collector = weak.as_ref().map(|weak| weak.upgrade().ok_or(HandlerError::NotReady));
         async move {
             match collector {
-                Some(collector) => collector?.respond(body).await,
+                Some(collector) => collector?.respond(request).await,
                 None => Ok(Bytes::from(Answer::default().encode_to_vec())),
             }
         }
     };
-    transport.serve(Route::Traces, Arc::new(respond));
+    RPC.serve(&**transport, respond);
 }
 
 impl Kept {

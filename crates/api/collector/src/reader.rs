@@ -1,7 +1,7 @@
 //! Asks all members about their spans, and joins their answers.
 
 use crate::answers::answer;
-use crate::collector::{Collector, Kept};
+use crate::collector::{Collector, Kept, RPC};
 use crate::dependencies::{Link, dependencies};
 use crate::formats::zipkin_proto;
 use crate::proto::question::About;
@@ -10,7 +10,6 @@ use crate::search::{Search, Window};
 use crate::statistics::{Statistics, statistics};
 use crate::trace::{Trace, grouped, is_same, started_us};
 use crate::worker::{Busy, Queue};
-use bytes::Bytes;
 use futures_util::future::join_all;
 use muster_http::stage::ServerState;
 use muster_model::MemberId;
@@ -19,7 +18,7 @@ use muster_net::turns::Turn;
 use muster_operations::ask_members::answering;
 use muster_telemetry::TraceId;
 use muster_telemetry::zipkin::Span;
-use muster_transport::{Error, Route, Transport};
+use muster_transport::{Error, RpcError, Transport};
 use prost::Message;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -169,13 +168,13 @@ impl<'c> Reader<'c> {
         about: About,
         join: impl FnOnce(Vec<Answer>) -> T + Send + 'static,
     ) -> Result<T, Busy> {
-        let question = Question {
+        let request = &Question {
             about: Some(about.clone()),
         };
-        let question = Bytes::from(question.encode_to_vec());
-        let calls = self.members.iter().map(|&id| {
-            let call = self.transport.call(id, Route::Traces, question.clone(), MEMBER_WAIT);
-            async move { (id, call.await.map_err(|error| reason(&error))) }
+        let transport = self.transport;
+        let calls = self.members.iter().copied().map(|id| async move {
+            let response = RPC.call(transport, id, request, MEMBER_WAIT).await;
+            (id, response.map_err(|error| reason(&error)))
         });
         let told = join_all(calls.collect::<Vec<_>>()).await;
         let joining = move |kept: &mut Kept| {
@@ -199,10 +198,10 @@ impl<'c> Reader<'c> {
     }
 }
 
-fn reason(error: &Error) -> Missing {
+fn reason(error: &RpcError) -> Missing {
     match error {
         // The transport says this of a route, and the collector of a question.
-        Error::Failed { text, .. } if text.ends_with("is not known") => Missing::OlderRelease,
+        RpcError::Transport(Error::Failed { text, .. }) if text.ends_with("is not known") => Missing::OlderRelease,
         _ => Missing::NoAnswer,
     }
 }

@@ -1,7 +1,7 @@
 //! Calls between the members of a cluster.
 //!
-//! A call sends one message to one [`Route`] of one member and returns one message. This crate does not look into the
-//! messages: the crates above encode them, and register a [`Handler`] for each route that they serve.
+//! A call sends one message to one [`Route`] of one member and returns one message. The crates above declare each
+//! call as an [`Rpc`] with the types of its messages. Raft and the ephemeral store pass bytes, and register a [`Handler`].
 //!
 //! [`Transport`] has two implementations. [`grpc`] connects processes. [`memory`] connects the members of one test, and
 //! can cut and delay the links between them.
@@ -12,8 +12,10 @@
 pub mod grpc;
 pub mod memory;
 mod route;
+mod rpc;
 
 pub use route::{Lane, Route};
+pub use rpc::{Rpc, RpcError};
 
 use bytes::Bytes;
 use muster_model::MemberId;

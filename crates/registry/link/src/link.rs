@@ -12,10 +12,9 @@ use muster_admin_model::migration::{
     MOVED_MAX, MigrationPlan, MigrationStatus, MissingKind, MovedClients, NacosLink, NacosSource, Side,
 };
 use muster_auth::Request;
-use muster_model::MemberId;
 use muster_persistent::{Transaction, Write};
 use muster_runtime::{TaskKind, Tasks};
-use muster_transport::{HandlerError, Route};
+use muster_transport::HandlerError;
 use serde::Serialize;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -50,11 +49,9 @@ impl Link {
         // Weak, because the transport owns its handlers.
         let weak = Arc::downgrade(&roles);
         let answering = tasks.clone();
-        let handler = move |_: MemberId, body: Bytes| {
+        let handler = move |_, question| {
             let (roles, tasks) = (weak.upgrade(), answering.clone());
             async move {
-                let question =
-                    serde_json::from_slice(&body).map_err(|error| HandlerError::Failed(error.to_string()))?;
                 let roles = roles.ok_or(HandlerError::NotReady)?;
                 // The answers can take long, and must not delay the threads for other members.
                 tasks
@@ -62,7 +59,7 @@ impl Link {
                     .await
             }
         };
-        roles.node.parts.transport.serve(Route::Link, Arc::new(handler));
+        peers::RPC.serve(&*roles.node.parts.transport, handler);
         let running = roles.clone();
         tasks.spawn_until_shutdown("link", TaskKind::Critical, async move { Box::pin(running.run()).await });
         let mut is_loaded = roles.node.is_loaded.subscribe();

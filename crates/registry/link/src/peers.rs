@@ -1,14 +1,15 @@
-//! Questions between the members, and the answers about the clients of one node.
+//! Requests between the members, and the responses about the clients of one node.
 
 use crate::Error;
 use crate::copies::{Cursor, Sent};
 use crate::nacos::clients::app_name;
 use crate::node::Node;
+use bytes::Bytes;
 use futures_util::future::join_all;
 use muster_admin_model::migration::{MigrationClient, Side};
 use muster_model::MemberId;
 use muster_net::connections::ConnectionInfo;
-use muster_transport::Route;
+use muster_transport::{Route, Rpc};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -18,7 +19,16 @@ use tokio::time::{sleep, timeout};
 const REDIRECT_WAIT: Duration = Duration::from_secs(10);
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// A question to another member, in JSON. The answer is a `Result` with an [`Error`].
+/// Both messages are JSON. The response is a `Result` with an [`Error`]. It stays encoded here, because its type depends on the request.
+pub(crate) const RPC: Rpc<Question, Bytes> = Rpc {
+    route: Route::Link,
+    encode_request: |request| serde_json::to_vec(request).expect("a request contains no map").into(),
+    decode_request: |body| serde_json::from_slice(&body).map_err(|error| error.to_string()),
+    encode_response: |json| Ok(json.clone()),
+    decode_response: |json, _| Ok(json),
+};
+
+/// A request to another member.
 #[derive(Clone, Deserialize, Serialize)]
 pub(crate) enum Question {
     /// Waits a moment if nothing has changed.
@@ -45,11 +55,8 @@ impl Question {
 }
 
 pub(crate) async fn ask<T: DeserializeOwned>(node: &Node, member: MemberId, question: &Question) -> Result<T, Error> {
-    let body = serde_json::to_vec(question).map_err(Error::failed)?;
-    let answer = node
-        .parts
-        .transport
-        .call(member, Route::Link, body.into(), question.timeout())
+    let answer = RPC
+        .call(&*node.parts.transport, member, question, question.timeout())
         .await;
     let answer = answer.map_err(|error| Error::Failed(format!("member {} does not answer: {error}", member.0)))?;
     serde_json::from_slice(&answer).map_err(Error::failed)?

@@ -1,12 +1,11 @@
 //! Asks the other members for what only they know.
 
 use crate::operations::Operations;
-use bytes::Bytes;
 use futures_util::future::join_all;
 use muster_admin_model::answers::AskedMember;
 use muster_model::MemberId;
 use muster_naming::Naming;
-use muster_transport::Route;
+use muster_transport::{Rpc, RpcError};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -35,21 +34,43 @@ pub fn asked<T>(told: &BTreeMap<MemberId, Result<T, String>>) -> Vec<AskedMember
     told.iter().map(member).collect()
 }
 
-/// Asks all other members at the same time. `question` is called for each. Returns what `decode` makes of the answers, or why there
-/// is none.
-pub async fn ask_members<T>(
+/// Sends the same request to all other members at the same time. Returns the response of each, or why there is none.
+pub(crate) async fn ask_members<Request: Clone + 'static, Response: 'static>(
     operations: &Operations,
     naming: &Naming,
-    route: Route,
-    question: impl Fn(MemberId) -> Bytes,
-    decode: impl Fn(Bytes) -> Option<T>,
-) -> BTreeMap<MemberId, Result<T, String>> {
+    rpc: &Rpc<Request, Response>,
+    request: &Request,
+) -> BTreeMap<MemberId, Result<Response, String>> {
+    let responses = ask_each(operations, naming, rpc, |_| request.clone()).await;
+    let simplified = |(id, response)| match response {
+        Ok(response) => (id, Ok(response)),
+        Err(NoResponse::Unreachable(reason)) => (id, Err(reason)),
+        Err(NoResponse::Invalid(_)) => (id, Err("its answer is not valid".to_owned())),
+    };
+    responses.into_iter().map(simplified).collect()
+}
+
+/// Why there is no response of a member.
+pub(crate) enum NoResponse {
+    Unreachable(String),
+    Invalid(String),
+}
+
+/// As [`ask_members`], with a request for each member.
+pub(crate) async fn ask_each<Request: 'static, Response: 'static>(
+    operations: &Operations,
+    naming: &Naming,
+    rpc: &Rpc<Request, Response>,
+    request: impl Fn(MemberId) -> Request,
+) -> BTreeMap<MemberId, Result<Response, NoResponse>> {
     let ask = async |id: MemberId, answers: Result<(), String>| {
-        answers?;
+        answers.map_err(NoResponse::Unreachable)?;
         let transport = &operations.parts.transport;
-        let answer = transport.call(id, route, question(id), PEER_WAIT).await;
-        let answer = answer.map_err(|error| error.to_string())?;
-        decode(answer).ok_or_else(|| "its answer is not valid".to_owned())
+        let response = rpc.call(&**transport, id, &request(id), PEER_WAIT).await;
+        response.map_err(|error| match error {
+            RpcError::Transport(error) => NoResponse::Unreachable(error.to_string()),
+            RpcError::InvalidResponse(reason) => NoResponse::Invalid(reason),
+        })
     };
     let asked = answering(naming).into_iter().map(|(id, answers)| {
         let answer = ask(id, answers);

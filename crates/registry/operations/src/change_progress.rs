@@ -9,16 +9,28 @@ pub use crate::proto::Progress;
 use crate::proto::{Asked, ProgressQuery as Query, ProgressResponse};
 use crate::recent_changes::Change;
 use crate::selection::address;
-use bytes::Bytes;
 use muster_model::{ChangeId, InstanceKey, ServiceKey};
 use muster_naming::{Context, Error, Naming};
-use muster_transport::Route;
+use muster_transport::{Route, Rpc};
 use prost::Message;
 use std::collections::{HashMap, HashSet};
 use std::time::Instant;
 
 /// Enough for 1,000 services with the longest names.
 const MESSAGE_BYTES_MAX: usize = 2 << 20;
+
+pub(crate) const RPC: Rpc<Query, ProgressResponse> = Rpc {
+    decode_request: |body| match body.len() {
+        0..=MESSAGE_BYTES_MAX => Query::decode(body).map_err(|error| error.to_string()),
+        _ => Err("the query is too long".to_owned()),
+    },
+    decode_response: |body, query| {
+        let response = ProgressResponse::decode(body).ok();
+        let response = response.filter(|response| response.progress.len() == query.asked.len());
+        response.ok_or_else(|| "it does not fit the query".to_owned())
+    },
+    ..Rpc::new(Route::ChangeProgress)
+};
 
 impl Progress {
     pub fn slowest_ms(&self) -> Option<u64> {
@@ -87,16 +99,12 @@ pub async fn of_newest(
     let query = Query {
         asked: newest.iter().map(Asked::new).collect(),
     };
-    let question = Bytes::from(query.encode_to_vec());
-    let ask = |_| question.clone();
-    let read = |answer: Bytes| {
-        let answer = ProgressResponse::decode(&*answer).ok()?;
-        (answer.progress.len() == newest.len()).then_some(answer.progress)
-    };
-    let told = ask_members(operations, naming, Route::ChangeProgress, ask, read).await;
+    let told = ask_members(operations, naming, &RPC, &query).await;
     let mut all = local(naming, &newest, operations.parts.clock.now())?;
     for of_member in told.into_values().flatten() {
-        all.iter_mut().zip(&of_member).for_each(|(sum, more)| sum.add(more));
+        all.iter_mut()
+            .zip(&of_member.progress)
+            .for_each(|(sum, more)| sum.add(more));
     }
     Ok(newest.iter().map(|newest| newest.id).zip(all).collect())
 }
@@ -126,13 +134,9 @@ fn local(naming: &Naming, newest: &[Newest], now: Instant) -> Result<Vec<Progres
 }
 
 /// Answers another member that asks about the subscribers of this node.
-pub(crate) fn respond(operations: &Operations, naming: &Naming, body: Bytes) -> Result<Bytes, String> {
-    if body.len() > MESSAGE_BYTES_MAX {
-        return Err("the query is too long".to_owned());
-    }
-    let query = Query::decode(body).map_err(|error| error.to_string())?;
+pub(crate) fn respond(operations: &Operations, naming: &Naming, query: &Query) -> Result<ProgressResponse, String> {
     let newest: Option<Vec<Newest>> = query.asked.iter().map(Asked::read).collect();
     let newest = newest.ok_or("the query names no service or no instance")?;
     let progress = local(naming, &newest, operations.parts.clock.now()).map_err(|error| error.to_string())?;
-    Ok(ProgressResponse { progress }.encode_to_vec().into())
+    Ok(ProgressResponse { progress })
 }

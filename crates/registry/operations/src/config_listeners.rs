@@ -3,14 +3,14 @@
 use crate::ask_members::ask_members;
 use crate::operations::Operations;
 use crate::proto::{ConfigListener, ConfigListenersAnswer, ConfigListenersQuery};
-use bytes::Bytes;
 use muster_config::{Client, Error, Store};
 use muster_model::{ConfigKey, MemberId};
 use muster_naming::{Context, Naming};
 use muster_runtime::long_work;
-use muster_transport::Route;
-use prost::Message;
+use muster_transport::{Route, Rpc};
 use std::collections::BTreeMap;
+
+pub(crate) const RPC: Rpc<ConfigListenersQuery, ConfigListenersAnswer> = Rpc::new(Route::ConfigListeners);
 
 /// Most listeners that a member reports. With more, the answer would not fit into a message.
 const LISTENERS_MAX: usize = 60_000;
@@ -95,9 +95,7 @@ async fn collect(
     context: &Context,
     query: &ConfigListenersQuery,
 ) -> Delivery {
-    let question = Bytes::from(query.encode_to_vec());
-    let read = |answer: Bytes| ConfigListenersAnswer::decode(answer).ok();
-    let mut told = ask_members(operations, naming, Route::ConfigListeners, |_| question.clone(), read).await;
+    let mut told = ask_members(operations, naming, &RPC, query).await;
     long_work(|| {
         told.insert(naming.membership().view().local, local(configs, query));
         compare(configs, context, told)
@@ -170,9 +168,10 @@ fn local(configs: &Store, query: &ConfigListenersQuery) -> Result<ConfigListener
 }
 
 /// Answers another member that asks what this node knows.
-pub(crate) fn respond(operations: &Operations, _: &Naming, body: Bytes) -> Result<Bytes, String> {
-    let query = ConfigListenersQuery::decode(body).map_err(|error| error.to_string())?;
-    Ok(long_work(|| local(&operations.parts.configs, &query))?
-        .encode_to_vec()
-        .into())
+pub(crate) fn respond(
+    operations: &Operations,
+    _: &Naming,
+    query: &ConfigListenersQuery,
+) -> Result<ConfigListenersAnswer, String> {
+    long_work(|| local(&operations.parts.configs, query))
 }

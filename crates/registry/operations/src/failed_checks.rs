@@ -5,13 +5,13 @@ use crate::operations::Operations;
 pub use crate::proto::FailedCheck;
 use crate::proto::FailedCheckQuery as Query;
 use crate::selection::address;
-use bytes::Bytes;
 use muster_model::{HealthChecker, Instance, InstanceKey, Kind, MemberId, ServiceKey, ServiceSnapshot};
 use muster_naming::{Context, Error, Naming};
-use muster_transport::Route;
-use prost::Message;
+use muster_transport::{Route, Rpc};
 use std::collections::BTreeMap;
 use std::time::Instant;
+
+pub(crate) const RPC: Rpc<Query, FailedCheck> = Rpc::new(Route::FailedCheck);
 
 /// What each member knows, or why it does not answer.
 pub type Checks = BTreeMap<MemberId, Result<FailedCheck, String>>;
@@ -43,10 +43,8 @@ pub async fn of_instance(
     if instance.healthy || instance.kind != Kind::Persistent || !is_checked {
         return Ok(Checks::new());
     }
-    let question = Bytes::from(Query::of(&snapshot.key, &instance.key).encode_to_vec());
-    let ask = |_| question.clone();
-    let read = |answer: Bytes| FailedCheck::decode(answer).ok();
-    let mut told = ask_members(operations, naming, Route::FailedCheck, ask, read).await;
+    let query = Query::of(&snapshot.key, &instance.key);
+    let mut told = ask_members(operations, naming, &RPC, &query).await;
     let own = local(naming, &snapshot.key, &instance.key, operations.parts.clock.now()).await?;
     told.insert(naming.membership().view().local, Ok(own));
     Ok(told)
@@ -76,11 +74,10 @@ async fn local(
 }
 
 /// Answers another member that asks what this node knows.
-pub(crate) async fn respond(operations: &Operations, naming: &Naming, body: Bytes) -> Result<Bytes, String> {
-    let query = Query::decode(body).map_err(|error| error.to_string())?;
+pub(crate) async fn respond(operations: &Operations, naming: &Naming, query: &Query) -> Result<FailedCheck, String> {
     let (service, instance) = query.read().ok_or("the query names no service or no instance")?;
     let known = local(naming, &service, &instance, operations.parts.clock.now()).await;
-    Ok(known.map_err(|error| error.to_string())?.encode_to_vec().into())
+    known.map_err(|error| error.to_string())
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! What operators ask about a cluster and do to it. The admin API, Nacos's API and the console share it. It knows no HTTP request.
 //!
 //! - [`subscribers`], [`subscriber_counts`], [`recent_changes`], [`change_progress`] and [`failed_checks`] collect what each member
-//!   alone knows. [`ask_members`] sends their questions, and [`peers`] answers them.
+//!   alone knows. [`ask_members`] sends their requests, and [`peers`] answers them.
 //! - [`why`] says whether clients use an instance. [`selection`] finds the instances that an operator names.
 //! - [`drains`] says when disabled instances can be stopped, and [`latest_edits`] takes an edit back.
 //! - [`members`] changes the members of the cluster, and [`member_status`] shows them.

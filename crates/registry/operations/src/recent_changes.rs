@@ -15,7 +15,7 @@ use muster_model::{
 };
 use muster_naming::{ChangeRequest, Context, Naming};
 use muster_net::turns::{NoTurn, Turns};
-use muster_transport::Route;
+use muster_transport::{Route, Rpc};
 use prost::Message;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
@@ -30,6 +30,12 @@ const ANSWER_BYTES_MAX: usize = 8 << 20;
 /// The most changed values that are reported for one change, and the most characters of each.
 const VALUES_MAX: usize = 8;
 const VALUE_CHARS_MAX: usize = 60;
+
+pub(crate) const RPC: Rpc<Query, OfMember> = Rpc::with_response_format(
+    Route::RecentChanges,
+    |changes| Ok(encode(changes)),
+    |body, query| decode(body, query).ok_or_else(|| "the changes are not valid".to_owned()),
+);
 
 impl From<ChangeId> for IdRecord {
     fn from(id: ChangeId) -> Self {
@@ -90,7 +96,7 @@ pub struct Change {
 
 /// The changes that a member knows, newest first.
 #[derive(Clone, PartialEq, Debug)]
-struct OfMember {
+pub(crate) struct OfMember {
     /// The time since which none is missing.
     complete_since_ms: u64,
     changes: Vec<Change>,
@@ -190,10 +196,7 @@ pub async fn latest(
     query.limit = if is_filtered { SEARCHED_MAX } else { count } as u64;
     let search = || local(naming, &query);
     let own = turns.run(context.source, search).await?;
-    let question = Bytes::from(query.encode_to_vec());
-    let ask = |_| question.clone();
-    let read = |answer| decode(answer, &query);
-    let mut told = ask_members(operations, naming, Route::RecentChanges, ask, read).await;
+    let mut told = ask_members(operations, naming, &RPC, &query).await;
     told.insert(naming.membership().view().local, Ok(own));
     let members = told
         .iter()
@@ -298,9 +301,8 @@ fn decode(mut answer: Bytes, query: &Query) -> Option<OfMember> {
 }
 
 /// Answers another member that asks for the changes that this node remembers.
-pub(crate) fn respond(_: &Operations, naming: &Naming, body: Bytes) -> Result<Bytes, String> {
-    let query = Query::decode(body).map_err(|error| error.to_string())?;
-    Ok(encode(&local(naming, &query)))
+pub(crate) fn respond(_: &Operations, naming: &Naming, query: &Query) -> Result<OfMember, String> {
+    Ok(local(naming, query))
 }
 
 #[cfg(test)]

@@ -10,12 +10,17 @@ use crate::proto::{CountRecord as Record, CountsQuery as Query};
 use bytes::{Bytes, BytesMut};
 use muster_model::{GroupName, MemberId, NamespaceId, ServiceKey, ServiceName};
 use muster_naming::{Naming, SubscriptionCounts};
-use muster_transport::Route;
+use muster_transport::{Route, Rpc};
 use prost::Message;
 use std::sync::Arc;
 
 /// Enough for 100,000 services.
 const ANSWER_BYTES_MAX: usize = 8 << 20;
+
+pub(crate) const RPC: Rpc<Query, SubscriptionCounts> =
+    Rpc::with_response_format(Route::SubscriberCounts, encode, |body, query| {
+        decode(body, query).ok_or_else(|| "the counts are not valid".to_owned())
+    });
 
 /// Returns the number of subscribers of each service in a namespace, and the members whose subscribers are missing in it.
 pub async fn of_all_members(
@@ -56,9 +61,7 @@ async fn ask_peers(operations: &Operations, naming: &Naming, namespace: &Namespa
     let query = Query {
         namespace: namespace.to_string(),
     };
-    let question = Bytes::from(query.encode_to_vec());
-    let (ask, read) = (|_| question.clone(), |answer| decode(answer, namespace));
-    let told = ask_members(operations, naming, Route::SubscriberCounts, ask, read).await;
+    let told = ask_members(operations, naming, &RPC, &query).await;
     let view = naming.membership().view();
     let (mut counts, mut silent) = (SubscriptionCounts::new(), Vec::new());
     for (member, told) in told {
@@ -77,7 +80,7 @@ async fn ask_peers(operations: &Operations, naming: &Naming, namespace: &Namespa
     }
 }
 
-fn encode(counts: &SubscriptionCounts) -> Bytes {
+fn encode(counts: &SubscriptionCounts) -> Result<Bytes, String> {
     let mut answer = BytesMut::new();
     for (service, subscribers) in counts {
         let record = Record {
@@ -88,14 +91,18 @@ fn encode(counts: &SubscriptionCounts) -> Bytes {
         let record = record.encode_length_delimited_to_vec();
         answer.extend_from_slice(&record);
     }
-    answer.freeze()
+    if answer.len() > ANSWER_BYTES_MAX {
+        return Err("too many services have subscribers".to_owned());
+    }
+    Ok(answer.freeze())
 }
 
 /// Returns `None` if the answer is not valid.
-fn decode(mut answer: Bytes, namespace: &NamespaceId) -> Option<SubscriptionCounts> {
+fn decode(mut answer: Bytes, query: &Query) -> Option<SubscriptionCounts> {
     if answer.len() > ANSWER_BYTES_MAX {
         return None;
     }
+    let namespace = NamespaceId::parse(&query.namespace).ok()?;
     let mut counts = SubscriptionCounts::new();
     while !answer.is_empty() {
         let record = Record::decode_length_delimited(&mut answer).ok()?;
@@ -112,14 +119,9 @@ fn decode(mut answer: Bytes, namespace: &NamespaceId) -> Option<SubscriptionCoun
 }
 
 /// Answers another member that asks for the numbers of this node.
-pub(crate) fn respond(_: &Operations, naming: &Naming, body: Bytes) -> Result<Bytes, String> {
-    let query = Query::decode(body).map_err(|error| error.to_string())?;
+pub(crate) fn respond(_: &Operations, naming: &Naming, query: &Query) -> Result<SubscriptionCounts, String> {
     let namespace = NamespaceId::parse(&query.namespace).map_err(|error| error.to_string())?;
-    let answer = encode(&with_local(naming, &namespace, SubscriptionCounts::new()));
-    if answer.len() > ANSWER_BYTES_MAX {
-        return Err("too many services have subscribers".to_owned());
-    }
-    Ok(answer)
+    Ok(with_local(naming, &namespace, SubscriptionCounts::new()))
 }
 
 #[cfg(test)]
@@ -130,8 +132,10 @@ mod tests {
     #[test]
     fn encoded_counts_decode_to_the_same_counts_and_invalid_answers_are_refused() {
         let counts = SubscriptionCounts::from([(service("a"), 3), (service_in("public", "g", "a"), 1)]);
-        let public = NamespaceId::public();
-        assert_eq!(decode(encode(&counts), &public), Some(counts));
+        let public = Query {
+            namespace: "public".to_owned(),
+        };
+        assert_eq!(decode(encode(&counts).unwrap(), &public), Some(counts));
         assert_eq!(decode(Bytes::from_static(&[0xff; 9]), &public), None);
         // A record without a name.
         assert_eq!(decode(Bytes::from_static(&[0]), &public), None);

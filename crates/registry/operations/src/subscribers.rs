@@ -3,7 +3,7 @@
 //! A member answers [`Route::Subscribers`] with a [`Head`] and one [`Record`] for each subscriber. Each message has its length in
 //! front, so that the reader can stop after too many.
 
-use crate::ask_members::ask_members;
+use crate::ask_members::{NoResponse, ask_each};
 use crate::metrics::SUBSCRIBERS_MISSED;
 use crate::operations::{Operations, Parts};
 use crate::proto::{PushRecord, SubscriberRecord as Record};
@@ -12,7 +12,7 @@ use bytes::{Bytes, BytesMut};
 use muster_model::{GroupName, Instance, MemberId, NamespaceId, ServiceKey, ServiceName};
 use muster_naming::{Context, Error, Naming};
 use muster_push::{LastPush, Push, SubscriptionStatus, Target};
-use muster_transport::Route;
+use muster_transport::{Route, Rpc};
 use prost::Message;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -24,6 +24,15 @@ const RECORDS_MAX: usize = 10_000;
 const RESPONSE_BYTES_MAX: usize = 4 << 20;
 /// Enough for 3,000 addresses of instances. Namespace, group and service name have at most 1,000 bytes together.
 const QUERY_BYTES_MAX: usize = 64 * 1_024;
+
+pub(crate) const RPC: Rpc<Query, OfMember> = Rpc {
+    decode_request: Query::read,
+    ..Rpc::with_response_format(
+        Route::Subscribers,
+        |subscribers| Ok(encode(subscribers)),
+        |body, query| decode(body, query).map_err(|error| error.to_string()),
+    )
+};
 
 /// Identifies a subscriber. Lists are sorted by it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -274,28 +283,26 @@ pub async fn ask(
     query: &Query,
     since_ms: Option<&BTreeMap<MemberId, u64>>,
 ) -> BTreeMap<MemberId, Result<OfMember, String>> {
-    let question = |member| Bytes::from(query.for_member(member, since_ms).encode_to_vec());
-    let read = |answer| Some(decode(answer, query));
-    let told = ask_members(operations, naming, Route::Subscribers, question, read).await;
+    let told = ask_each(operations, naming, &RPC, |member| query.for_member(member, since_ms)).await;
     let told = told.into_iter();
     told.map(|(member, told)| (member, counted(member, told))).collect()
 }
 
 /// Counts the answer of a member in a metric if it is missing or not complete.
-fn counted(member: MemberId, told: Result<Result<OfMember, DecodeError>, String>) -> Result<OfMember, String> {
+fn counted(member: MemberId, told: Result<OfMember, NoResponse>) -> Result<OfMember, String> {
     let missed = |reason: &str| SUBSCRIBERS_MISSED.with_label_values(&[reason]).inc();
     match told {
-        Err(error) => {
+        Err(NoResponse::Unreachable(error)) => {
             missed("unreachable");
             tracing::debug!(peer = member.0, %error, "a member does not list its subscribers");
             Err(error)
         }
-        Ok(Err(error)) => {
+        Err(NoResponse::Invalid(error)) => {
             missed("refused");
             tracing::warn!(peer = member.0, %error, "a member lists its subscribers in an invalid form");
-            Err(error.to_string())
+            Err(error)
         }
-        Ok(Ok(told)) => {
+        Ok(told) => {
             if told.head.cut {
                 missed("cut");
             }
@@ -388,10 +395,8 @@ impl Record {
 }
 
 /// Answers another member that asks for the subscribers of this node.
-pub(crate) fn respond(operations: &Operations, naming: &Naming, body: Bytes) -> Result<Bytes, String> {
-    let query = Query::read(body)?;
-    let told = local_state(operations, naming, &query);
-    Ok(encode(&told.map_err(|error| error.to_string())?))
+pub(crate) fn respond(operations: &Operations, naming: &Naming, query: &Query) -> Result<OfMember, String> {
+    local_state(operations, naming, query).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]

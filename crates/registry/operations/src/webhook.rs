@@ -20,7 +20,7 @@ use muster_model::{InstanceChange, MemberId};
 use muster_naming::{NamePattern, Naming, RequestedChange};
 use muster_outbound::{Client, FileError, Options};
 use muster_runtime::{Clock, TaskKind, Tasks};
-use muster_transport::{HandlerError, Route, Transport};
+use muster_transport::{HandlerError, Route, Rpc, Transport};
 use ring::hmac;
 use serde_json::{Value, json};
 use std::iter::once;
@@ -50,6 +50,21 @@ const SIGNATURE: &str = "x-muster-signature";
 
 /// The status that the server has answered with, or why it has not answered. It may have got the changes nevertheless.
 type Answer = Result<StatusCode, String>;
+
+/// Lets another member post a body. The response is the status or the reason, as text. The call fails if that member cannot connect to
+/// the server.
+const RPC: Rpc<Bytes, Answer> = Rpc {
+    route: Route::Webhook,
+    encode_request: Bytes::clone,
+    decode_request: Ok,
+    encode_response: |answer| {
+        let text = answer.as_ref().map_or_else(String::as_str, StatusCode::as_str);
+        Ok(Bytes::copy_from_slice(text.as_bytes()))
+    },
+    decode_response: |body, _| {
+        Ok(StatusCode::from_bytes(&body).map_err(|_| String::from_utf8_lossy(&body).into_owned()))
+    },
+};
 
 /// The server that gets the changes.
 struct Server {
@@ -121,8 +136,10 @@ impl Webhook {
     pub fn start(self, operations: &Operations, naming: Naming, tasks: &Tasks) {
         let (clock, peers) = (operations.parts.clock.clone(), operations.parts.transport.clone());
         let server = self.server.clone();
-        let handler = move |_: MemberId, body: Bytes| respond(server.clone(), body);
-        peers.serve(Route::Webhook, Arc::new(handler));
+        RPC.serve(&*peers, move |_, body| {
+            let server = server.clone();
+            async move { server.post(body).await.map_err(HandlerError::Failed) }
+        });
         let posting = async move { self.run(&naming, &clock, Some(&*peers)).await };
         tasks.spawn_until_shutdown("webhook", TaskKind::Contained, posting);
     }
@@ -225,7 +242,10 @@ impl Webhook {
         let mut own_reason = String::new();
         for id in members {
             let answer = match peers {
-                Some(peers) if id != view.local => post_by(peers, id, body.clone()).await,
+                Some(peers) if id != view.local => {
+                    let answer = RPC.call(peers, id, body, MEMBER_WITHIN).await;
+                    answer.map_err(|error| error.to_string())
+                }
                 _ => self.server.post(body.clone()).await,
             };
             match answer {
@@ -243,21 +263,6 @@ impl Webhook {
             }
         }
         Err(own_reason)
-    }
-}
-
-/// Lets another member post changes. Fails if that member does not answer, or cannot connect to the server.
-async fn post_by(peers: &dyn Transport, member: MemberId, body: Bytes) -> Result<Answer, String> {
-    let told = peers.call(member, Route::Webhook, body, MEMBER_WITHIN).await;
-    let told = told.map_err(|error| error.to_string())?;
-    Ok(StatusCode::from_bytes(&told).map_err(|_| String::from_utf8_lossy(&told).into_owned()))
-}
-
-/// Posts the changes of another member. Responds with the status of the server, or with the reason why it has not answered.
-async fn respond(server: Arc<Server>, body: Bytes) -> Result<Bytes, HandlerError> {
-    match server.post(body).await.map_err(HandlerError::Failed)? {
-        Ok(status) => Ok(Bytes::copy_from_slice(status.as_str().as_bytes())),
-        Err(reason) => Ok(Bytes::from(reason)),
     }
 }
 

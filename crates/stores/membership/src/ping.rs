@@ -3,6 +3,7 @@
 pub(crate) use crate::proto::Ping;
 use bytes::Bytes;
 use muster_model::{MemberId, Stamp};
+use muster_transport::{Route, Rpc};
 use prost::Message;
 
 /// The year 2286. A ping with a later time is refused: observing it could bring the hybrid clock to its last value.
@@ -11,6 +12,12 @@ const STAMP_MS_MAX: u64 = 10_000_000_000_000;
 const MEMBERS_MAX: usize = 1_024;
 /// The list of all members needs 10 KiB, and a report some hundred bytes.
 const PING_BYTES_MAX: usize = 32 << 10;
+
+pub(crate) const PING: Rpc<Ping, Ping> = Rpc {
+    decode_request: Ping::parse,
+    decode_response: |body, _| Ping::parse(body),
+    ..Rpc::new(Route::MembershipPing)
+};
 
 impl Ping {
     pub(crate) fn parse(body: Bytes) -> Result<Self, String> {

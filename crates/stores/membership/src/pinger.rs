@@ -3,15 +3,15 @@
 use crate::config::Config;
 use crate::failure_detector::FailureDetector;
 use crate::metrics;
-use crate::ping::Ping;
+use crate::ping::{PING, Ping};
 use crate::report::Reporter;
 use crate::view::{MemberView, View};
-use bytes::Bytes;
 use muster_model::{Member, MemberId};
 use muster_runtime::{CLOCK_ERROR_MS_MAX, HybridClock, TaskKind, Tasks};
-use muster_transport::{HandlerError, Route, Transport};
+use muster_transport::{HandlerError, Transport};
 use parking_lot::Mutex;
 use std::collections::HashMap;
+use std::future::ready;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, watch};
@@ -35,13 +35,7 @@ pub(crate) struct Pinger {
 impl Pinger {
     pub(crate) fn start(self: &Arc<Self>, tasks: &Tasks) {
         let serving = self.clone();
-        self.transport.serve(
-            Route::MembershipPing,
-            Arc::new(move |from, body| {
-                let response = serving.answer(from, body);
-                async move { response }
-            }),
-        );
+        PING.serve(&*self.transport, move |from, ping| ready(serving.answer(from, &ping)));
         let (pinger, all) = (self.clone(), tasks.clone());
         tasks.spawn_until_shutdown("membership-ping", TaskKind::Critical, pinger.run(all));
     }
@@ -67,15 +61,8 @@ impl Pinger {
 
     async fn ping(&self, peer: MemberId) {
         let sent = self.hybrid.clock().now();
-        let body = self.own_ping().bytes();
-        let call = self
-            .transport
-            .call(peer, Route::MembershipPing, body, self.config.ping_timeout());
-        let parsed = match call.await {
-            Ok(body) => Ping::parse(body),
-            Err(error) => Err(error.to_string()),
-        };
-        match parsed {
+        let (own, within) = (self.own_ping(), self.config.ping_timeout());
+        match PING.call(&*self.transport, peer, &own, within).await {
             Ok(ping) => {
                 let now = self.hybrid.clock().now();
                 let skew_ms = self.observe_clock(peer, &ping, now - sent).unwrap_or(0);
@@ -83,6 +70,7 @@ impl Pinger {
                 self.publish_view();
             }
             Err(error) => {
+                let error = error.to_string();
                 metrics::PINGS_FAILED.inc();
                 tracing::debug!(member = %peer, error, "ping failed");
                 self.detector.lock().record_failure(peer, error);
@@ -90,8 +78,7 @@ impl Pinger {
         }
     }
 
-    fn answer(&self, from: MemberId, body: Bytes) -> Result<Bytes, HandlerError> {
-        let ping = Ping::parse(body).map_err(HandlerError::Failed)?;
+    fn answer(&self, from: MemberId, ping: &Ping) -> Result<Ping, HandlerError> {
         // Checked before the clock observes the ping: only members may move the clock.
         if !self.detector.lock().peers().any(|member| member.id == from) {
             return Err(HandlerError::Failed(format!("{from} is not a member here")));
@@ -99,10 +86,10 @@ impl Pinger {
         // This ping can be late by any time, even if its sender has stopped waiting. So it does not show how far the clock of the
         // sender is behind. Its answers show that, because their delay is known.
         let delay_max = Duration::from_millis(CLOCK_ERROR_MS_MAX);
-        let skew_ms = self.observe_clock(from, &ping, delay_max);
+        let skew_ms = self.observe_clock(from, ping, delay_max);
         let now = self.hybrid.clock().now();
         let was_alive = self.is_alive(from);
-        self.detector.lock().record_call(from, &ping, skew_ms, now);
+        self.detector.lock().record_call(from, ping, skew_ms, now);
         self.publish_view();
         // Perhaps the member counts as dead only because it has not answered a ping of this node yet. A member with a
         // wrong clock stays dead, and both would ping each other without a pause.
@@ -110,7 +97,7 @@ impl Pinger {
         if !was_alive && !self.is_alive(from) && has_same_time {
             self.ping_now.notify_one();
         }
-        Ok(self.own_ping().bytes())
+        Ok(self.own_ping())
     }
 
     fn is_alive(&self, id: MemberId) -> bool {
