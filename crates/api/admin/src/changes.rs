@@ -82,7 +82,7 @@ async fn list(
     Params(Count { count }): Params<Count>,
 ) -> Result<Json<Changes>, Failure> {
     let query = query(&admin.naming, &caller, &form, &scope, &filter)?;
-    let (turns, count) = (&admin.server.listings.turns, count.min(CHANGES_MAX));
+    let (turns, count) = (&admin.server.listings.fair_queue, count.min(CHANGES_MAX));
     let found = latest(&admin.operations, &admin.naming, &caller, turns, query, count);
     let found = found.await.map_err(listings::refused)?;
     let progress = change_progress::of_newest(&admin.operations, &admin.naming, &found.changes).await?;

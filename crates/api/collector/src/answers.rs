@@ -1,8 +1,8 @@
 //! What one node says about its own spans.
 
 use crate::formats::zipkin_proto;
-use crate::proto::question::About;
-use crate::proto::{Answer, Period};
+use crate::proto::traces_request::About;
+use crate::proto::{Period, TracesResponse};
 use crate::store::Store;
 use crate::trace::{Trace, has_failed, local_name, remote_name, started_us};
 use muster_telemetry::zipkin::{Endpoint, Kind, Span};
@@ -14,9 +14,9 @@ const MARGIN_US: u64 = 10 * 60 * 1_000_000;
 const ITEM_BYTES: usize = 40;
 
 /// Answers a question in about `bytes_max`, with the newest traces.
-pub(crate) fn answer(store: &Store, about: &About, bytes_max: usize) -> Answer {
+pub(crate) fn answer(store: &Store, about: &About, bytes_max: usize) -> TracesResponse {
     let mut filling = Filling {
-        answer: Answer::default(),
+        answer: TracesResponse::default(),
         bytes: 0,
         bytes_max,
     };
@@ -63,7 +63,7 @@ pub(crate) fn answer(store: &Store, about: &About, bytes_max: usize) -> Answer {
 }
 
 struct Filling {
-    answer: Answer,
+    answer: TracesResponse,
     bytes: usize,
     bytes_max: usize,
 }

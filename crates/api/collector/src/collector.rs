@@ -4,11 +4,11 @@ use crate::answers::answer;
 use crate::formats::{Error, Sent, zipkin_proto};
 use crate::journal::{Journal, JournalConfig, Records};
 use crate::metrics::{self, BYTES, SPANS};
-use crate::proto::{Answer, Question};
+use crate::proto::{TracesRequest, TracesResponse};
 use crate::store::{Outcome, Store};
 use crate::worker::{Busy, Queue, Worker};
 use bytes::Bytes;
-use muster_net::turns::Turns;
+use muster_net::fair_queue::FairQueue;
 use muster_runtime::SourceShare;
 use muster_transport::{HandlerError, Route, Rpc, Transport};
 use prost::Message;
@@ -19,10 +19,10 @@ use std::time::Instant;
 /// The most that a member gets in one answer. The outlines of all spans in the default memory fit.
 const ANSWER_BYTES_MAX: usize = 12 << 20;
 
-/// The response is an encoded [`Answer`]. It can be long, so the worker encodes and decodes it.
-pub(crate) const RPC: Rpc<Question, Bytes> = Rpc {
+/// The response is an encoded [`TracesResponse`]. It can be long, so the worker encodes and decodes it.
+pub(crate) const RPC: Rpc<TracesRequest, Bytes> = Rpc {
     // A request that cannot be decoded counts as one of an unknown kind.
-    decode_request: |body| Ok(Question::decode(body).unwrap_or_default()),
+    decode_request: |body| Ok(TracesRequest::decode(body).unwrap_or_default()),
     ..Rpc::with_response_format(Route::Traces, |body| Ok(Bytes::clone(body)), |body, _| Ok(body))
 };
 
@@ -54,7 +54,7 @@ pub struct Collector {
     pub(crate) tag_keys: Vec<String>,
     pub(crate) worker: Worker<Kept>,
     /// One reader at a time, because the answers of all members can be long.
-    pub(crate) readers: Turns,
+    pub(crate) readers: FairQueue,
 }
 
 /// What the worker owns.
@@ -69,7 +69,7 @@ impl Collector {
         metrics::register();
         Self {
             tag_keys: config.tag_keys.clone(),
-            readers: Turns::new(&config.source_share),
+            readers: FairQueue::new(&config.source_share),
             worker: Worker::start(move || Kept::load(config)),
         }
     }
@@ -80,7 +80,7 @@ impl Collector {
         self.worker.run(Queue::Spans, storing).await
     }
 
-    async fn respond(&self, request: Question) -> Result<Bytes, HandlerError> {
+    async fn respond(&self, request: TracesRequest) -> Result<Bytes, HandlerError> {
         let about = request
             .about
             .ok_or_else(|| HandlerError::Failed("the question is not known".to_owned()))?;
@@ -100,7 +100,7 @@ pub fn join(collector: Option<&Arc<Collector>>, transport: &Arc<dyn Transport>) 
         async move {
             match collector {
                 Some(collector) => collector?.respond(request).await,
-                None => Ok(Bytes::from(Answer::default().encode_to_vec())),
+                None => Ok(Bytes::from(TracesResponse::default().encode_to_vec())),
             }
         }
     };

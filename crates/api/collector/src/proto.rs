@@ -1,14 +1,14 @@
-// Generated from proto/peer/collector.proto by `cargo xtask proto`. Hash: 365ed019b5483c75
+// Generated from proto/peer/collector.proto by `cargo xtask proto`. Hash: 56392a7cc18bbc6c
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct Question {
-    #[prost(oneof = "question::About", tags = "1, 2, 3, 4, 5, 6, 7, 8")]
-    pub about: ::core::option::Option<question::About>,
+pub(crate) struct TracesRequest {
+    #[prost(oneof = "traces_request::About", tags = "1, 2, 3, 4, 5, 6, 7, 8")]
+    pub about: ::core::option::Option<traces_request::About>,
 }
-/// Nested message and enum types in `Question`.
-pub mod question {
+/// Nested message and enum types in `TracesRequest`.
+pub mod traces_request {
     #[derive(Clone, PartialEq, ::prost::Oneof)]
     pub(crate) enum About {
         /// Answered with `names`. The text is not used.
@@ -24,7 +24,7 @@ pub mod question {
         TagValues(::prost::alloc::string::String),
         /// Answered with `matches`.
         #[prost(message, tag = "5")]
-        Search(super::SearchQuestion),
+        Search(super::SearchRequest),
         /// Answered with `spans`.
         #[prost(message, tag = "6")]
         Traces(super::IdList),
@@ -45,7 +45,7 @@ pub(crate) struct Period {
     pub last_us: u64,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct SearchQuestion {
+pub(crate) struct SearchRequest {
     #[prost(string, optional, tag = "1")]
     pub service: ::core::option::Option<::prost::alloc::string::String>,
     #[prost(string, optional, tag = "2")]
@@ -83,7 +83,7 @@ pub(crate) struct Id {
 }
 /// A node whose collector is off sends an empty one.
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub(crate) struct Answer {
+pub(crate) struct TracesResponse {
     #[prost(string, repeated, tag = "1")]
     pub names: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     #[prost(message, repeated, tag = "2")]

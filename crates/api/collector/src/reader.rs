@@ -4,8 +4,8 @@ use crate::answers::answer;
 use crate::collector::{Collector, Kept, RPC};
 use crate::dependencies::{Link, dependencies};
 use crate::formats::zipkin_proto;
-use crate::proto::question::About;
-use crate::proto::{Answer, Id, IdList, Question};
+use crate::proto::traces_request::About;
+use crate::proto::{Id, IdList, TracesRequest, TracesResponse};
 use crate::search::{Search, Window};
 use crate::statistics::{Statistics, statistics};
 use crate::trace::{Trace, grouped, is_same, started_us};
@@ -14,7 +14,7 @@ use futures_util::future::join_all;
 use muster_http::stage::ServerState;
 use muster_model::MemberId;
 use muster_naming::Naming;
-use muster_net::turns::Turn;
+use muster_net::fair_queue::QueuePermit;
 use muster_operations::ask_members::answering;
 use muster_telemetry::TraceId;
 use muster_telemetry::zipkin::Span;
@@ -67,7 +67,7 @@ pub struct Reader<'c> {
     /// The other members that have answered so far.
     members: Vec<MemberId>,
     missing: BTreeMap<MemberId, Missing>,
-    _turn: Turn<'c>,
+    _turn: QueuePermit<'c>,
 }
 
 impl<'c> Reader<'c> {
@@ -116,7 +116,8 @@ impl<'c> Reader<'c> {
     /// The newest traces that fit, the newest first.
     pub async fn search(&mut self, search: Search) -> Result<Vec<Trace>, Busy> {
         let about = About::Search(search.question());
-        let choose = move |answers: Vec<Answer>| search.choose(answers.into_iter().flat_map(|it| it.matches).collect());
+        let choose =
+            move |answers: Vec<TracesResponse>| search.choose(answers.into_iter().flat_map(|it| it.matches).collect());
         let ids = self.ask(about, choose).await?;
         let mut traces = self.traces(&ids).await?;
         traces.sort_by_cached_key(|trace| Reverse(started_us(trace)));
@@ -155,7 +156,7 @@ impl<'c> Reader<'c> {
     }
 
     async fn names(&mut self, about: About) -> Result<Vec<String>, Busy> {
-        let join = |answers: Vec<Answer>| {
+        let join = |answers: Vec<TracesResponse>| {
             let names: BTreeSet<_> = answers.into_iter().flat_map(|answer| answer.names).collect();
             names.into_iter().collect()
         };
@@ -166,9 +167,9 @@ impl<'c> Reader<'c> {
     async fn ask<T: Send + 'static>(
         &mut self,
         about: About,
-        join: impl FnOnce(Vec<Answer>) -> T + Send + 'static,
+        join: impl FnOnce(Vec<TracesResponse>) -> T + Send + 'static,
     ) -> Result<T, Busy> {
-        let request = &Question {
+        let request = &TracesRequest {
             about: Some(about.clone()),
         };
         let transport = self.transport;
@@ -180,7 +181,7 @@ impl<'c> Reader<'c> {
         let joining = move |kept: &mut Kept| {
             let (mut answers, mut missing) = (vec![answer(&kept.store, &about, usize::MAX)], BTreeMap::new());
             for (id, body) in told {
-                match body.and_then(|body| Answer::decode(body).map_err(|_| Missing::NoAnswer)) {
+                match body.and_then(|body| TracesResponse::decode(body).map_err(|_| Missing::NoAnswer)) {
                     Ok(answer) => {
                         missing.extend(answer.is_cut.then_some((id, Missing::TooMany)));
                         answers.push(answer);
@@ -211,8 +212,8 @@ fn about(ids: &[TraceId]) -> About {
     About::Traces(IdList { ids })
 }
 
-fn spans(answers: Vec<Answer>) -> Vec<Span> {
-    let read = |answer: Answer| {
+fn spans(answers: Vec<TracesResponse>) -> Vec<Span> {
+    let read = |answer: TracesResponse| {
         let spans = zipkin_proto::decode(&answer.spans);
         spans.inspect_err(|error| tracing::warn!(%error, "a member has sent spans that are not valid"))
     };

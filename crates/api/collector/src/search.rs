@@ -3,7 +3,7 @@
 //! Different spans can meet the requirements, and they can be on different nodes. So each node says which requirements its part of a
 //! trace meets, and the node that asks chooses the traces that meet all.
 
-use crate::proto::{Id, Match, Period, SearchQuestion, TagCondition};
+use crate::proto::{Id, Match, Period, SearchRequest, TagCondition};
 use crate::trace::{by_trace, local_name, remote_name, started_us};
 use muster_telemetry::TraceId;
 use muster_telemetry::zipkin::Span;
@@ -100,7 +100,7 @@ impl TagCondition {
     }
 }
 
-impl SearchQuestion {
+impl SearchRequest {
     /// Says what a part of a trace contributes. `None` if that is nothing.
     pub(crate) fn check(&self, part: &[Arc<Span>]) -> Option<Match> {
         let service = self.service.as_deref();
@@ -135,8 +135,8 @@ impl SearchQuestion {
 }
 
 impl Search {
-    pub(crate) fn question(&self) -> SearchQuestion {
-        SearchQuestion {
+    pub(crate) fn question(&self) -> SearchRequest {
+        SearchRequest {
             service: self.service.clone(),
             remote_service: self.remote_service.clone(),
             span_name: self.span_name.clone(),

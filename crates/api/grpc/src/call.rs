@@ -6,7 +6,7 @@ use crate::fuzzy_watch::FuzzyWatches;
 use bytes::Bytes;
 use muster_model::ServiceKey;
 use muster_naming::{Context, Naming};
-use muster_net::turns::Turns;
+use muster_net::fair_queue::FairQueue;
 use std::collections::HashMap;
 use std::sync::Arc;
 use tracing::Span;
@@ -19,7 +19,7 @@ pub(crate) struct Call<'a> {
     pub(crate) connection: &'a Arc<Connection>,
     pub(crate) fuzzy_watches: &'a FuzzyWatches,
     pub(crate) config_listeners: &'a ConfigListeners,
-    pub(crate) turns: &'a Turns,
+    pub(crate) fair_queue: &'a FairQueue,
     /// `metadata.headers`: the application, the access token.
     pub(crate) headers: &'a HashMap<String, String>,
     /// The JSON of the request.

@@ -127,7 +127,7 @@ impl GrpcService {
             connection: self.connection(),
             fuzzy_watches: &self.registry.fuzzy_watches,
             config_listeners: &self.registry.config_listeners,
-            turns: &self.registry.turns,
+            fair_queue: &self.registry.fair_queue,
             headers,
             json,
             context: Context {

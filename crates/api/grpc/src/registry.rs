@@ -15,10 +15,10 @@ use crate::unread_responses::UnreadResponses;
 use muster_auth::Auth;
 use muster_model::ConnectionId;
 use muster_naming::{Ending, Naming};
+use muster_net::fair_queue::FairQueue;
 use muster_net::readiness::CachedReadiness;
 use muster_net::request_rate::RequestRate;
 use muster_net::silence;
-use muster_net::turns::Turns;
 use muster_push::Push;
 use muster_runtime::{Clock, Full, Permit, Quota, Tasks};
 use parking_lot::{Mutex, RwLock};
@@ -68,7 +68,7 @@ pub(crate) struct ConnectionRegistry {
     queued_bytes: Arc<Quota>,
     pub(crate) request_rate: RequestRate,
     /// Runs the requests that read many services.
-    pub(crate) turns: Turns,
+    pub(crate) fair_queue: FairQueue,
     backend: OnceLock<Backend>,
     pub(crate) fuzzy_watches: FuzzyWatches,
     pub(crate) config_listeners: ConfigListeners,
@@ -97,7 +97,7 @@ impl ConnectionRegistry {
             unread_responses: UnreadResponses::total(&config.source_share),
             queued_bytes: queued_bytes(&config.source_share),
             request_rate: RequestRate::new(&config.source_share, clock.clone()),
-            turns: Turns::new(&config.source_share),
+            fair_queue: FairQueue::new(&config.source_share),
             fuzzy_watches: FuzzyWatches::new(tasks.clone(), &config.source_share),
             config,
             backend: OnceLock::new(),

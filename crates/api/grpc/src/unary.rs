@@ -244,7 +244,7 @@ async fn call_handler(
         connection,
         fuzzy_watches: &registry.fuzzy_watches,
         config_listeners: &registry.config_listeners,
-        turns: &registry.turns,
+        fair_queue: &registry.fair_queue,
         headers,
         json,
         context: Context {

@@ -8,7 +8,7 @@ use crate::metrics::HTTP_REFUSED;
 use crate::reply::Reply;
 use bytes::Bytes;
 use hyper::StatusCode;
-use muster_net::turns::{NoTurn, Turn, Turns};
+use muster_net::fair_queue::{FairQueue, QueueError, QueuePermit};
 use muster_runtime::{Full, Permit, Quota, SourceShare};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -21,9 +21,9 @@ pub const UNREAD_CACHED_BYTES_MAX: usize = 1 << 30;
 const COUNTED_BYTES_MIN: usize = 64 * 1_024;
 
 pub struct Listings {
-    pub turns: Turns,
+    pub fair_queue: FairQueue,
     /// The requests for which all members collect long lists.
-    asking: Turns,
+    asking: FairQueue,
     unread_bytes: Arc<Quota>,
     unread_cached_bytes: Arc<Quota>,
 }
@@ -31,8 +31,8 @@ pub struct Listings {
 impl Listings {
     pub(crate) fn new(share: &SourceShare) -> Self {
         Self {
-            turns: Turns::new(share),
-            asking: Turns::new(share),
+            fair_queue: FairQueue::new(share),
+            asking: FairQueue::new(share),
             unread_bytes: Quota::new(UNREAD_BYTES_MAX, share),
             unread_cached_bytes: Quota::new(UNREAD_CACHED_BYTES_MAX, share),
         }
@@ -45,11 +45,11 @@ impl Listings {
 
     /// Does `work` when it is the turn of this request.
     pub async fn in_turn<T>(&self, source: IpAddr, work: impl FnOnce() -> T) -> Result<T, Failure> {
-        self.turns.run(source, work).await.map_err(refused)
+        self.fair_queue.run(source, work).await.map_err(refused)
     }
 
     /// Waits until this request may ask all members for long lists. The next request may ask when the returned value is dropped.
-    pub async fn turn_to_ask(&self, source: IpAddr) -> Result<Turn<'_>, Failure> {
+    pub async fn turn_to_ask(&self, source: IpAddr) -> Result<QueuePermit<'_>, Failure> {
         self.asking.take(source).await.map_err(refused)
     }
 
@@ -61,7 +61,7 @@ impl Listings {
             return Ok(body);
         }
         let permit = self.unread_bytes.take(source, body.len());
-        let permit = permit.map_err(|_| refused(NoTurn))?;
+        let permit = permit.map_err(|_| refused(QueueError))?;
         Ok(Bytes::from_owner(Counted { body, _permit: permit }))
     }
 
@@ -76,7 +76,7 @@ impl Listings {
         }
         let mut permit = self.unread_cached_bytes.permit(source);
         if permit.reached() == Some(Full::Source) {
-            return Err(refused(NoTurn));
+            return Err(refused(QueueError));
         }
         permit.grow_anyway(body.len());
         Ok(Bytes::from_owner(Counted { body, _permit: permit }))
@@ -84,7 +84,7 @@ impl Listings {
 }
 
 /// The failure of a request that has got no turn.
-pub fn refused(error: NoTurn) -> Failure {
+pub fn refused(error: QueueError) -> Failure {
     HTTP_REFUSED.with_label_values(&["listings"]).inc();
     Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, error.to_string())
 }

@@ -1,6 +1,6 @@
 use super::*;
 use muster_model::{Host, Instance, InstanceKey, Kind, Principal, ServiceKey, ServiceSnapshot};
-use muster_push::{Snapshots, Subscribed, SubscriptionInfo, SubscriptionKey, Target};
+use muster_push::{Snapshots, SubscribeOutcome, SubscriptionInfo, SubscriptionKey, Target};
 use muster_runtime::{Clock, Shutdown};
 use parking_lot::Mutex;
 
@@ -179,7 +179,7 @@ async fn a_change_is_pushed_over_real_sockets_and_acks_in_every_format_end_the_d
         takes_deltas: false,
         source: std::net::Ipv4Addr::LOCALHOST.into(),
     };
-    assert_eq!(push.subscribe(key, info, &snapshot(1, 1)), Subscribed::Pushed);
+    assert_eq!(push.subscribe(key, info, &snapshot(1, 1)), SubscribeOutcome::Pushed);
 
     let mut buffer = vec![0; 65_536];
     let java = |token: u64| format!(r#"{{"type": "push-ack", "lastRefTime":"{token}", "data":""}}"#);

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tokio_rustls::rustls::ClientConfig;
 use tokio_rustls::rustls::crypto::ring;
 
-/// Returns the settings of a client that trusts the certificates in the file `authority`, or else the authorities of this machine.
+/// Returns the settings of a client that trusts the certificates in the file `authority`, or else those of this machine.
 /// `identity` names the files with the client's own certificate and its key.
 ///
 /// # Errors

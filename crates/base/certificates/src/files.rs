@@ -46,7 +46,7 @@ pub fn certificates(path: &Path, content: &[u8]) -> Result<Vec<CertificateDer<'s
     }
 }
 
-/// Returns certificates as the authorities that are trusted. `path` is only for errors.
+/// Returns certificates as the certificate authorities that are trusted. `path` is only for errors.
 ///
 /// # Errors
 /// None of them can be used. Lists of public authorities can contain some that rustls does not know.

@@ -45,7 +45,7 @@ pub(crate) struct Trusted {
 
 #[derive(Debug)]
 pub(crate) struct Verifier {
-    /// `None`: the authorities of this machine.
+    /// `None`: the certificate authorities of this machine.
     pub(crate) trusted: Option<Trusted>,
     pub(crate) algorithms: WebPkiSupportedAlgorithms,
 }
@@ -71,7 +71,7 @@ impl ServerCertVerifier for Verifier {
                 return Ok(ServerCertVerified::assertion());
             }
         } else if fields.is_ca() && fields.subject().as_raw() == fields.issuer().as_raw() {
-            // rustls would only say that it is an authority.
+            // rustls would only say that it is a certificate authority.
             return Err(CertificateError::UnknownIssuer.into());
         } else {
             verify_server_cert_signed_by_trust_anchor(

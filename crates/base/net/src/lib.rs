@@ -7,7 +7,7 @@
 //! - [`request_bytes`]: a limit on the memory of requests that arrive slowly.
 //! - [`request_rate`]: a limit on the requests of one address in a second.
 //! - [`catch_panic`] and [`timeout`]: limits on one request.
-//! - [`turns`]: a queue for requests that read many services.
+//! - [`fair_queue`]: a queue for requests that read many services.
 //! - [`readiness`]: whether the node serves, cheap enough to ask at every request.
 //! - [`silence`]: whether the machine at the other end of a connection is gone.
 //! - [`connections`]: the clients' long-lived connections, as other listeners see them.
@@ -15,6 +15,7 @@
 pub mod catch_panic;
 pub mod client_stream;
 pub mod connections;
+pub mod fair_queue;
 pub mod limiter;
 pub mod link;
 pub mod listener;
@@ -29,4 +30,3 @@ pub mod testing;
 pub mod timeout;
 pub mod timer;
 pub mod tls;
-pub mod turns;

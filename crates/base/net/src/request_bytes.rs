@@ -14,11 +14,11 @@ pub struct RequestBytes {
     quota: Arc<Quota>,
     source: IpAddr,
     received: AtomicUsize,
-    counted: Mutex<Counted>,
+    counted: Mutex<Reservation>,
 }
 
 #[derive(Default)]
-struct Counted {
+struct Reservation {
     permit: Option<Permit>,
     refused: Option<Full>,
 }
@@ -41,7 +41,7 @@ impl RequestBytes {
     /// Records that the client has its response. Its next request begins.
     pub fn responded(&self) {
         if self.received.swap(0, Ordering::Relaxed) > UNCOUNTED_BYTES_MAX {
-            *self.counted.lock() = Counted::default();
+            *self.counted.lock() = Reservation::default();
         }
     }
 

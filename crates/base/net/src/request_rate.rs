@@ -20,11 +20,11 @@ pub struct RequestRate {
     /// The most requests of a source in one period. 0: no limit.
     max: u32,
     exempt: Networks,
-    counted: Mutex<Counted>,
+    counted: Mutex<Window>,
 }
 
 #[derive(Default)]
-struct Counted {
+struct Window {
     since: Option<Instant>,
     by_source: HashMap<Source, u32>,
 }

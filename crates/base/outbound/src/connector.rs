@@ -26,7 +26,7 @@ type Opening = Pin<Box<dyn Future<Output = Result<Stream, BoxError>> + Send>>;
 
 /// How to connect.
 pub struct Options<'a> {
-    /// The file with the certificates that are trusted. `None`: the authorities of this machine.
+    /// The file with the certificates that are trusted. `None`: the certificate authorities of this machine.
     pub authority: Option<&'a Path>,
     /// The files with the client's certificate and its key, for servers that require one.
     pub identity: Option<(&'a Path, &'a Path)>,

@@ -25,12 +25,12 @@ const SECONDS_TO_LOSE_ONE: u64 = 1_000;
 #[derive(Clone, Debug)]
 pub struct HybridClock {
     clock: Clock,
-    observed: Arc<Observed>,
+    observed: Arc<PeerTime>,
 }
 
 /// The time of other nodes as far as this node has seen it. Both values only grow while they are plausible.
 #[derive(Debug, Default)]
-struct Observed {
+struct PeerTime {
     /// The latest stamp issued or observed.
     last: AtomicU64,
     /// Milliseconds that the fastest observed clock is ahead of [`slowed`] wall time.

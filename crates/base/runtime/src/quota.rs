@@ -91,17 +91,17 @@ pub struct Quota {
     max: usize,
     source_max: usize,
     exempt: Networks,
-    used: Mutex<Used>,
+    used: Mutex<Usage>,
 }
 
 #[derive(Debug, Default)]
-struct Used {
+struct Usage {
     total: usize,
     /// Only sources that use something.
     by_source: HashMap<Source, usize>,
 }
 
-impl Used {
+impl Usage {
     fn add(&mut self, source: IpAddr, amount: usize) {
         self.total += amount;
         *self.by_source.entry(source.into()).or_default() += amount;

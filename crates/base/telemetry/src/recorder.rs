@@ -169,13 +169,13 @@ struct Inner {
 }
 
 /// How a span begins.
-struct Beginning {
+struct SpanStart {
     trace: TraceId,
     parent: Option<SpanId>,
     debug: bool,
 }
 
-impl Beginning {
+impl SpanStart {
     /// Returns how a span begins that has no parent in this process.
     fn after(sender: Option<&TraceContext>) -> Self {
         let ids = sender.and_then(|sender| sender.ids);
@@ -193,7 +193,7 @@ pub(crate) fn sampling(sender: Option<&TraceContext>) -> Sampling {
 }
 
 /// A request that is recorded only if it fails. Then the fields tell it.
-struct Unrecorded {
+struct DeferredRequest {
     fields: Fields,
     at_us: u64,
 }
@@ -249,7 +249,7 @@ impl Inner {
     }
 
     /// Decides about a span without a parent in this process. The sender of a request decides, if it has and does not ask too often.
-    fn begin(&self, name: &str, fields: &Fields, sender: Option<&TraceContext>) -> Option<Beginning> {
+    fn begin(&self, name: &str, fields: &Fields, sender: Option<&TraceContext>) -> Option<SpanStart> {
         let per_second = match name {
             REQUEST | CALL | ATTEMPT => self.traces_per_second,
             // The work of the server itself repeats all the time.
@@ -264,7 +264,7 @@ impl Inner {
                 .lock()
                 .admits(fields.kind(name), "", per_second, self.now()),
         };
-        is_recorded.then(|| Beginning::after(sender))
+        is_recorded.then(|| SpanStart::after(sender))
     }
 
     /// Whether a sampler admits one more request that is recorded beyond the usual limit.
@@ -275,17 +275,17 @@ impl Inner {
     }
 
     /// Returns the span of a request that has failed, if there are not too many. Its parts are not known any more.
-    fn failed(&self, request: &Unrecorded) -> Option<Span> {
-        let Unrecorded { fields, at_us } = request;
+    fn failed(&self, request: &DeferredRequest) -> Option<Span> {
+        let DeferredRequest { fields, at_us } = request;
         let sender = fields.get("b3").parse().ok();
         let is_recorded = !fields.get("error").is_empty() && self.admits_more(&self.failed, fields);
         is_recorded.then(|| Span {
             timestamp_us: Some(*at_us),
-            ..self.span(Beginning::after(sender.as_ref()), REQUEST, fields)
+            ..self.span(SpanStart::after(sender.as_ref()), REQUEST, fields)
         })
     }
 
-    fn span(&self, beginning: Beginning, name: &str, fields: &Fields) -> Span {
+    fn span(&self, beginning: SpanStart, name: &str, fields: &Fields) -> Span {
         let mut span = Span {
             trace_id: beginning.trace,
             parent_id: beginning.parent,
@@ -380,7 +380,7 @@ where
             scope.extensions_mut().insert(received);
         }
         let beginning = match parent.flatten() {
-            Some(parent) => Some(Beginning {
+            Some(parent) => Some(SpanStart {
                 trace: parent.trace,
                 parent: Some(parent.span),
                 debug: parent.debug,
@@ -392,7 +392,7 @@ where
             scope.extensions_mut().insert(span);
         } else if name == REQUEST && self.0.traces_per_second > 0 && sampling(sender.as_ref()) != Sampling::Denied {
             let at_us = self.0.now();
-            scope.extensions_mut().insert(Unrecorded { fields, at_us });
+            scope.extensions_mut().insert(DeferredRequest { fields, at_us });
         }
     }
 
@@ -403,7 +403,7 @@ where
             add_tags(span, &Fields::of(|fields| values.record(fields)));
         } else if let Some(fields) = extensions.get_mut::<Fields>() {
             values.record(fields);
-        } else if let Some(request) = extensions.get_mut::<Unrecorded>() {
+        } else if let Some(request) = extensions.get_mut::<DeferredRequest>() {
             values.record(&mut request.fields);
         }
     }
@@ -432,7 +432,7 @@ where
         let Some(scope) = context.span(&id) else { return };
         let mut extensions = scope.extensions_mut();
         let (span, push) = (extensions.remove::<Span>(), extensions.remove::<Fields>());
-        let unrecorded = extensions.remove::<Unrecorded>();
+        let unrecorded = extensions.remove::<DeferredRequest>();
         drop(extensions);
         if let Some(fields) = push.filter(|fields| fields.get("outcome") != "sent") {
             let mut pushes = self.0.pushes.lock();

@@ -9,12 +9,12 @@ const KINDS_MAX: usize = 1_000;
 /// room for the others.
 #[derive(Debug, Default)]
 pub(crate) struct Sampler {
-    kinds: HashMap<String, Admitted>,
+    kinds: HashMap<String, Window>,
 }
 
 /// The new traces of one kind in the last second that had any.
 #[derive(Debug, Default)]
-struct Admitted {
+struct Window {
     second: u64,
     count: u32,
     /// The traces of each source. There are never more sources than traces.
@@ -33,15 +33,15 @@ impl Sampler {
             if self.kinds.len() >= KINDS_MAX {
                 return false;
             }
-            self.kinds.insert(kind.to_owned(), Admitted::default());
+            self.kinds.insert(kind.to_owned(), Window::default());
         }
         let Some(admitted) = self.kinds.get_mut(kind) else {
             return false;
         };
         if admitted.second != second {
-            *admitted = Admitted {
+            *admitted = Window {
                 second,
-                ..Admitted::default()
+                ..Window::default()
             };
         }
         let of_source = admitted.by_source.get(source).copied().unwrap_or(0);

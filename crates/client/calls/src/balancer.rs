@@ -4,9 +4,9 @@ use crate::clock::{Clock, after};
 use crate::endpoint::{Endpoint, Endpoints, FirstList};
 use crate::error::CallError;
 use crate::instance::Instance;
-use crate::latency::{Latency, Usual};
+use crate::latency::{AverageLatency, Latency};
 use crate::outliers::{Outcome, Outliers};
-use crate::plan::{Listed, Lost, Plan};
+use crate::plan::{ListedInstance, LostInstance, Plan};
 use crate::settings::{Rule, Settings};
 use crate::snapshot::InstanceSnapshot;
 use arc_swap::ArcSwap;
@@ -38,10 +38,10 @@ pub(crate) struct Balancer {
 /// What the plan is made from.
 #[derive(Debug)]
 struct Roster {
-    listed: Vec<Listed>,
-    lost: Lost,
+    listed: Vec<ListedInstance>,
+    lost: LostInstance,
     outliers: Outliers,
-    usual: Usual,
+    usual: AverageLatency,
 }
 
 #[derive(Debug)]
@@ -70,10 +70,10 @@ impl Balancer {
         let is_final = endpoints.is_final();
         let list = endpoints.take();
         let now = clock.now();
-        let usual = Usual::default();
+        let usual = AverageLatency::default();
         let listed = update(service, &[], &list, &usual, now);
         let current = Current {
-            plan: Plan::new(&listed, Lost::default(), &settings, now),
+            plan: Plan::new(&listed, LostInstance::default(), &settings, now),
             endpoints,
             is_final,
             listed_at: now,
@@ -85,7 +85,7 @@ impl Balancer {
             current: ArcSwap::from_pointee(current),
             roster: Mutex::new(Roster {
                 listed,
-                lost: Lost::default(),
+                lost: LostInstance::default(),
                 outliers: Outliers::default(),
                 usual,
             }),
@@ -282,7 +282,7 @@ impl Balancer {
             .shares()
             .map(|(one, share)| (Arc::as_ptr(one), share))
             .collect();
-        let snapshot = |one: &Listed| {
+        let snapshot = |one: &ListedInstance| {
             let instance = &one.instance;
             InstanceSnapshot {
                 address: instance.address.to_string(),
@@ -300,7 +300,13 @@ impl Balancer {
 
 /// Returns the instances of `list`. One that was in `old` keeps what was learnt about it, also with another weight, health or
 /// metadata.
-fn update(service: &str, old: &[Listed], list: &[Endpoint], usual: &Usual, now: Duration) -> Vec<Listed> {
+fn update(
+    service: &str,
+    old: &[ListedInstance],
+    list: &[Endpoint],
+    usual: &AverageLatency,
+    now: Duration,
+) -> Vec<ListedInstance> {
     fn key(endpoint: &Endpoint) -> (&str, u16, &str) {
         (&endpoint.host, endpoint.port, &endpoint.cluster)
     }
@@ -315,7 +321,7 @@ fn update(service: &str, old: &[Listed], list: &[Endpoint], usual: &Usual, now: 
                 (Arc::new(instance), (!old.is_empty()).then_some(now))
             }
         };
-        Some(Listed {
+        Some(ListedInstance {
             endpoint: endpoint.clone(),
             instance,
             new_since,

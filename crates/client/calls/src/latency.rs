@@ -19,9 +19,9 @@ const NEVER: u64 = u64::MAX;
 
 /// A moving average of the response times of all instances of a service. Clones share it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Usual(Arc<AtomicU32>);
+pub(crate) struct AverageLatency(Arc<AtomicU32>);
 
-impl Usual {
+impl AverageLatency {
     /// 0 if nothing is known.
     fn ms(&self) -> f32 {
         f32::from_bits(self.0.load(Ordering::Relaxed))
@@ -47,12 +47,12 @@ pub(crate) struct Latency {
     average: AtomicU64,
     /// When the first one of the latest late answers in a row came, in milliseconds.
     late_since: AtomicU64,
-    usual: Usual,
+    usual: AverageLatency,
 }
 
 impl Latency {
     /// Begins with the usual time. 0 would draw all calls to a new instance, and a long time would keep them away.
-    pub(crate) fn new(usual: &Usual, now: Duration) -> Self {
+    pub(crate) fn new(usual: &AverageLatency, now: Duration) -> Self {
         Self {
             average: AtomicU64::new(pack(usual.ms(), now)),
             late_since: AtomicU64::new(NEVER),
@@ -134,7 +134,7 @@ mod tests {
 
     #[test]
     fn one_late_answer_changes_little_and_many_change_the_average() {
-        let latency = Latency::new(&Usual::default(), at(0));
+        let latency = Latency::new(&AverageLatency::default(), at(0));
         latency.record(at(0), Duration::from_millis(10));
         assert_eq!(latency.get(at(0)), 10.0);
         latency.record(at(0), Duration::from_millis(110));
@@ -148,7 +148,7 @@ mod tests {
     #[test]
     fn an_average_falls_to_the_usual_time_the_more_slowly_the_longer_the_answers_were_late() {
         for (late_for, is_forgotten) in [(0, true), (10, false)] {
-            let usual = Usual::default();
+            let usual = AverageLatency::default();
             let [slow, quick] = [(); 2].map(|()| Latency::new(&usual, at(0)));
             for second in 0..=late_for {
                 slow.record(at(second), Duration::from_millis(200));

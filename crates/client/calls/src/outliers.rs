@@ -5,7 +5,7 @@
 
 use crate::health::Period;
 use crate::instance::Instance;
-use crate::plan::Listed;
+use crate::plan::ListedInstance;
 use crate::settings::Settings;
 use crate::window::Tally;
 use std::sync::Arc;
@@ -34,38 +34,38 @@ impl Outliers {
     /// Judges an instance whose call has just failed.
     pub(crate) fn judge(
         &mut self,
-        listed: &[Listed],
+        listed: &[ListedInstance],
         instance: &Arc<Instance>,
         settings: &Settings,
         now: Duration,
     ) -> Outcome {
         let rules = &settings.ejection;
         let usable = || listed.iter().filter(|one| one.weight() > 0.0);
-        let is_own = |one: &Listed| Arc::ptr_eq(&one.instance, instance);
+        let is_own = |one: &ListedInstance| Arc::ptr_eq(&one.instance, instance);
         let Some(own) = usable().find(|one| is_own(one)) else {
             return Outcome::Unchanged;
         };
         // The last calls of an ejected instance may still fail. That makes no other instance better.
-        let is_called = |one: &Listed| {
+        let is_called = |one: &ListedInstance| {
             !one.instance.is_ejected(now) && (one.endpoint.healthy || one.instance.health.lock().usual(now).calls > 0)
         };
-        let others: Vec<&Listed> = usable().filter(|one| !is_own(one) && is_called(one)).collect();
+        let others: Vec<&ListedInstance> = usable().filter(|one| !is_own(one) && is_called(one)).collect();
 
         let mut is_zone_down = false;
         let streak = instance.health.lock().streak(Duration::ZERO, rules);
         if let Some(streak) = streak {
             let since = streak.since.saturating_sub(TOGETHER);
-            let fails = |one: &&Listed| one.instance.health.lock().keeps_failing(since, rules);
+            let fails = |one: &&ListedInstance| one.instance.health.lock().keeps_failing(since, rules);
             if others.iter().all(fails) {
                 self.judged_from = now + TOGETHER;
                 return take_back(listed, since, now);
             }
             // The other zones get hardly any calls, so they cannot show that they are better.
-            let is_home = |one: &Listed| settings.zone.as_deref() == Some(one.zone());
+            let is_home = |one: &ListedInstance| settings.zone.as_deref() == Some(one.zone());
             is_zone_down = is_home(own) && others.iter().filter(|one| is_home(one)).all(fails);
         }
 
-        let is_out = |one: &&Listed| one.endpoint.healthy && one.instance.is_ejected(now);
+        let is_out = |one: &&ListedInstance| one.endpoint.healthy && one.instance.is_ejected(now);
         let ejected = usable().filter(is_out).count();
         let has_room = (ejected + 1) as f64 <= rules.share_max * usable().count() as f64;
         if !has_room && own.endpoint.healthy {
@@ -84,7 +84,7 @@ impl Outliers {
 }
 
 /// Returns the share of failures of `instances` since a time, or their usual one if that is higher. A short time has too few calls.
-fn failed_share(instances: &[&Listed], since: Duration, now: Duration) -> f64 {
+fn failed_share(instances: &[&ListedInstance], since: Duration, now: Duration) -> f64 {
     let (mut meanwhile, mut usual) = (Tally::default(), Tally::default());
     for one in instances {
         let health = one.instance.health.lock();
@@ -95,7 +95,7 @@ fn failed_share(instances: &[&Listed], since: Duration, now: Duration) -> f64 {
 }
 
 /// Ends the ejections that have begun since a time.
-fn take_back(listed: &[Listed], since: Duration, now: Duration) -> Outcome {
+fn take_back(listed: &[ListedInstance], since: Duration, now: Duration) -> Outcome {
     let mut outcome = Outcome::Unchanged;
     for one in listed.iter().filter(|one| one.instance.is_ejected(now)) {
         if one.instance.health.lock().take_back(since) {

@@ -30,14 +30,14 @@ const LOST_FOR: Duration = Duration::from_secs(300);
 
 /// An instance as the newest list describes it.
 #[derive(Debug)]
-pub(crate) struct Listed {
+pub(crate) struct ListedInstance {
     pub(crate) endpoint: Endpoint,
     pub(crate) instance: Arc<Instance>,
     /// When the instance joined the others. `None` if it was in the first list.
     pub(crate) new_since: Option<Duration>,
 }
 
-impl Listed {
+impl ListedInstance {
     pub(crate) fn weight(&self) -> f64 {
         // The comparison is false for NaN, too.
         if self.endpoint.weight > 0.0 {
@@ -74,19 +74,25 @@ impl Listed {
 /// A registry removes such an instance at once or after some seconds. The instances that are left cannot do its work, so it
 /// stays a part of the zone's capacity until new instances replace it, or for [`LOST_FOR`].
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Lost {
+pub(crate) struct LostInstance {
     weight: f64,
     until: Duration,
 }
 
-impl Lost {
+impl LostInstance {
     /// Returns what is lost after the list has changed from `old` to `new`.
-    pub(crate) fn after(self, old: &[Listed], new: &[Listed], zone: Option<&str>, now: Duration) -> Self {
+    pub(crate) fn after(
+        self,
+        old: &[ListedInstance],
+        new: &[ListedInstance],
+        zone: Option<&str>,
+        now: Duration,
+    ) -> Self {
         let Some(zone) = zone else { return self };
-        let only_in = |these: &[Listed], others: &[Listed]| -> f64 {
+        let only_in = |these: &[ListedInstance], others: &[ListedInstance]| -> f64 {
             let others: HashSet<_> = others.iter().map(|one| Arc::as_ptr(&one.instance)).collect();
-            let missing = |one: &&Listed| one.zone() == zone && !others.contains(&Arc::as_ptr(&one.instance));
-            these.iter().filter(missing).map(Listed::weight).sum()
+            let missing = |one: &&ListedInstance| one.zone() == zone && !others.contains(&Arc::as_ptr(&one.instance));
+            these.iter().filter(missing).map(ListedInstance::weight).sum()
         };
         let gone = only_in(old, new);
         Self {
@@ -133,29 +139,29 @@ enum Method {
 }
 
 impl Plan {
-    pub(crate) fn new(listed: &[Listed], lost: Lost, settings: &Settings, now: Duration) -> Self {
-        let usable: Vec<&Listed> = listed.iter().filter(|one| one.weight() > 0.0).collect();
+    pub(crate) fn new(listed: &[ListedInstance], lost: LostInstance, settings: &Settings, now: Duration) -> Self {
+        let usable: Vec<&ListedInstance> = listed.iter().filter(|one| one.weight() > 0.0).collect();
         let accepted = only(&usable, |one| !one.instance.is_ejected(now));
         let good = only(&accepted, |one| one.endpoint.healthy);
         let healthy = usable.iter().filter(|one| one.endpoint.healthy).count();
         let is_panic = (healthy as f64) < settings.panic_share * usable.len() as f64;
         let called = if is_panic { &accepted } else { &good };
 
-        let is_home = |one: &Listed| settings.zone.as_ref().is_none_or(|zone| one.zone() == zone);
-        let sum = |of: &[&Listed], home: bool, weight: &dyn Fn(&Listed) -> f64| -> f64 {
+        let is_home = |one: &ListedInstance| settings.zone.as_ref().is_none_or(|zone| one.zone() == zone);
+        let sum = |of: &[&ListedInstance], home: bool, weight: &dyn Fn(&ListedInstance) -> f64| -> f64 {
             of.iter()
                 .filter(|one| is_home(one) == home)
                 .map(|one| weight(one))
                 .sum()
         };
         // The calls that the lost part of the own zone would have got go to the other zones.
-        let home = if sum(&good, false, &Listed::weight) == 0.0 {
+        let home = if sum(&good, false, &ListedInstance::weight) == 0.0 {
             1.0
         } else {
-            let whole = sum(&usable, true, &Listed::weight) + lost.at(now);
-            sum(&good, true, &Listed::weight) / whole.max(f64::MIN_POSITIVE)
+            let whole = sum(&usable, true, &ListedInstance::weight) + lost.at(now);
+            sum(&good, true, &ListedInstance::weight) / whole.max(f64::MIN_POSITIVE)
         };
-        let grown = |one: &Listed| one.weight() * one.grown(settings.slow_start, now);
+        let grown = |one: &ListedInstance| one.weight() * one.grown(settings.slow_start, now);
         let (at_home, away) = (sum(called, true, &grown), sum(called, false, &grown));
 
         let mut plan = Self {
@@ -342,12 +348,12 @@ fn relative_load(own: u32, share: f64, in_flight: u32) -> f64 {
 }
 
 /// Returns the instances that pass `test`, or all if none does: a bad instance is better than none.
-fn only<'a>(listed: &[&'a Listed], test: impl Fn(&Listed) -> bool) -> Vec<&'a Listed> {
-    let passed: Vec<&Listed> = listed.iter().copied().filter(|one| test(one)).collect();
+fn only<'a>(listed: &[&'a ListedInstance], test: impl Fn(&ListedInstance) -> bool) -> Vec<&'a ListedInstance> {
+    let passed: Vec<&ListedInstance> = listed.iter().copied().filter(|one| test(one)).collect();
     if passed.is_empty() { listed.to_vec() } else { passed }
 }
 
-fn review_at(usable: &[&Listed], lost: Lost, settings: &Settings, now: Duration) -> Duration {
+fn review_at(usable: &[&ListedInstance], lost: LostInstance, settings: &Settings, now: Duration) -> Duration {
     let changes = usable.iter().map(|one| {
         if one.instance.is_ejected(now) {
             one.instance.ejected_until()

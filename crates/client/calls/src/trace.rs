@@ -12,7 +12,7 @@ static PROPAGATE: OnceLock<fn(&mut HeaderMap)> = OnceLock::new();
 
 /// The called service. Its attempts have the request, but not its name.
 #[derive(Clone)]
-struct Called(Arc<str>);
+struct ServiceName(Arc<str>);
 
 /// Sets a function that adds the context of the current span to the headers of a request, for all calls of this process.
 /// Only the first call of this function counts. Without it, requests have the trace headers of the
@@ -32,7 +32,7 @@ pub(crate) fn call(service: &str, request: &mut Request<Body>) -> Span {
         error = Empty,
     );
     if !span.is_disabled() {
-        request.extensions_mut().insert(Called(service.into()));
+        request.extensions_mut().insert(ServiceName(service.into()));
     }
     span
 }
@@ -42,7 +42,7 @@ pub(crate) fn attempt(request: &mut Request<Body>) -> Span {
     let span = tracing::debug_span!(
         "attempt",
         otel.kind = "client",
-        peer.service = request.extensions().get::<Called>().map(|called| &*called.0),
+        peer.service = request.extensions().get::<ServiceName>().map(|called| &*called.0),
         instance = request.uri().authority().map(display),
         otel.status_code = Empty,
         http.response.status_code = Empty,

@@ -18,7 +18,7 @@ const LATE_MS: u64 = 10_000;
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// What the command asks for.
-pub(crate) struct Asked<'a> {
+pub(crate) struct ChangesQuery<'a> {
     client: &'a Client,
     namespace: &'a NamespaceId,
     group: Option<&'a GroupName>,
@@ -26,7 +26,7 @@ pub(crate) struct Asked<'a> {
     count: u32,
 }
 
-impl<'a> Asked<'a> {
+impl<'a> ChangesQuery<'a> {
     pub(crate) fn new(
         service: Option<&str>,
         count: u32,
@@ -50,31 +50,31 @@ impl<'a> Asked<'a> {
     }
 }
 
-pub(crate) async fn list(asked: &Asked<'_>, output: &mut Output) -> anyhow::Result<()> {
-    let found = asked.latest().await?;
-    output.show(&found, |found, output| print(found, asked.count, output))
+pub(crate) async fn list(query: &ChangesQuery<'_>, output: &mut Output) -> anyhow::Result<()> {
+    let found = query.latest().await?;
+    output.show(&found, |found, output| print(found, query.count, output))
 }
 
 /// Prints the latest changes, and then each new one.
-pub(crate) async fn follow(asked: &Asked<'_>, output: &mut Output) -> anyhow::Result<()> {
+pub(crate) async fn follow(query: &ChangesQuery<'_>, output: &mut Output) -> anyhow::Result<()> {
     output.ends_with_reader = true;
     tokio::select! {
-        ended = follow_forever(asked, output) => ended,
+        ended = follow_forever(query, output) => ended,
         () = stop_requested() => Ok(()),
     }
 }
 
-async fn follow_forever(asked: &Asked<'_>, output: &mut Output) -> anyhow::Result<()> {
-    let mut seen = Seen::default();
-    for change in asked.latest().await?.changes.iter().rev() {
+async fn follow_forever(query: &ChangesQuery<'_>, output: &mut Output) -> anyhow::Result<()> {
+    let mut seen = PrintedChanges::default();
+    for change in query.latest().await?.changes.iter().rev() {
         seen.add(change);
         print_one(change, output)?;
     }
     loop {
-        let service = asked.service.as_ref();
-        let opened = asked
+        let service = query.service.as_ref();
+        let opened = query
             .client
-            .follow_changes(asked.namespace, asked.group, service, seen.since_ms());
+            .follow_changes(query.namespace, query.group, service, seen.since_ms());
         let error = match opened.await {
             Err(error) => error,
             Ok(mut events) => loop {
@@ -108,9 +108,9 @@ fn print_one(change: &Change, output: &mut Output) -> anyhow::Result<()> {
 
 /// The changes of the last seconds that were printed already.
 #[derive(Default)]
-struct Seen(BTreeSet<(u64, String)>);
+struct PrintedChanges(BTreeSet<(u64, String)>);
 
-impl Seen {
+impl PrintedChanges {
     /// The time from which on there may be changes that were not printed yet. If there was none, all that the server remembers are
     /// new.
     fn since_ms(&self) -> u64 {
@@ -204,7 +204,7 @@ mod tests {
 
     #[test]
     fn a_followed_change_is_printed_once() {
-        let mut seen = Seen::default();
+        let mut seen = PrintedChanges::default();
         assert_eq!(seen.since_ms(), 1);
         for (time_ms, id, is_new) in [
             (50_000, "a", true),

@@ -129,7 +129,7 @@ fn show(status: &ClusterStatus, output: &mut Output) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Says whether the nodes can still go back to an older program.
+/// Says whether the nodes can still go back to an older binary.
 pub fn explain_level(FeatureLevel { cluster, known, .. }: &FeatureLevel) -> String {
     let oldest = match cluster {
         1 => "0.1.0 (46b4f80)",

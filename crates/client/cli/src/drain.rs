@@ -6,7 +6,7 @@ use crate::connection::Connection;
 use crate::edit::{set_enabled, unfinished};
 use crate::output::{Output, note};
 use crate::rows::key_of;
-use crate::targets::{Selected, select};
+use crate::targets::{ServiceSelection, select};
 use anyhow::{Context, bail};
 use muster_model::{InstanceKey, ServiceKey};
 use muster_sdk::answers::MemberSubscribers;
@@ -24,8 +24,8 @@ const LIST_EVERY: Duration = Duration::from_secs(1);
 const LINES_MAX: usize = 20;
 
 /// The instances of one service that are drained.
-struct Drained {
-    selected: Selected,
+struct ServiceDrain {
+    selected: ServiceSelection,
     progress: Confirmations,
 }
 
@@ -40,7 +40,7 @@ pub(crate) async fn run(
     for selected in select(&targets, connection, client).await? {
         let mut progress = Confirmations::default();
         progress.begin(&client.subscribers(&selected.service, &selected.addresses).await?);
-        all.push(Drained { selected, progress });
+        all.push(ServiceDrain { selected, progress });
     }
     let services: Vec<ServiceKey> = all.iter().map(|drained| drained.selected.service.clone()).collect();
     for (place, drained) in all.iter_mut().enumerate() {
@@ -58,7 +58,7 @@ pub(crate) async fn run(
     report(&all, &missing, output)
 }
 
-fn report(all: &[Drained], missing: &[String], output: &mut Output) -> anyhow::Result<()> {
+fn report(all: &[ServiceDrain], missing: &[String], output: &mut Output) -> anyhow::Result<()> {
     let addresses = all.iter().flat_map(|drained| &drained.selected.addresses);
     let addresses: BTreeSet<String> = addresses.map(InstanceKey::to_string).collect();
     let addresses = addresses.into_iter().collect::<Vec<_>>().join(", ");
@@ -89,11 +89,11 @@ fn report(all: &[Drained], missing: &[String], output: &mut Output) -> anyhow::R
     }
 }
 
-impl Drained {
+impl ServiceDrain {
     /// Disables the instances. With several services, this can be long after the first look at the subscribers, and long before the
     /// next one. So it looks before and after the change: a subscriber that leaves in the meantime may have an old list.
     async fn disable(&mut self, client: &Client, output: &mut Output) -> anyhow::Result<()> {
-        let Selected { service, addresses } = &mut self.selected;
+        let ServiceSelection { service, addresses } = &mut self.selected;
         self.progress.begin(&client.subscribers(service, addresses).await?);
         let edited = client
             .edit_instances(service, addresses, &set_enabled(false), false)
@@ -117,7 +117,7 @@ impl Drained {
 
     /// Waits until all subscribers have confirmed a list without the instances. Returns what is missing at `give_up`.
     async fn wait(&mut self, client: &Client, give_up: Instant) -> anyhow::Result<Vec<String>> {
-        let Selected { service, addresses } = &self.selected;
+        let ServiceSelection { service, addresses } = &self.selected;
         loop {
             let members = client.subscribers(service, addresses).await?;
             let now = Instant::now();
@@ -131,7 +131,7 @@ impl Drained {
 
     /// Asks only how many subscribers are missing, until there are none any more, or until `end`.
     async fn count_until(&self, client: &Client, end: Instant) -> anyhow::Result<()> {
-        let Selected { service, addresses } = &self.selected;
+        let ServiceSelection { service, addresses } = &self.selected;
         let mut were_missing = self.progress.are_missing;
         loop {
             tokio::time::sleep(COUNT_EVERY).await;

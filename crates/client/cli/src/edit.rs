@@ -5,7 +5,7 @@ use crate::command::{EditCommand, Targets, metadata};
 use crate::connection::Connection;
 use crate::output::Output;
 use crate::rows::print_rows;
-use crate::targets::{Selected, select};
+use crate::targets::{ServiceSelection, select};
 use anyhow::Context;
 use muster_model::ServiceKey;
 use muster_sdk::{Client, InstanceChange};
@@ -27,7 +27,7 @@ pub(crate) async fn run(
 }
 
 async fn edit(
-    Selected { service, addresses }: &Selected,
+    ServiceSelection { service, addresses }: &ServiceSelection,
     change: &InstanceChange,
     targets: &Targets,
     client: &Client,

@@ -68,11 +68,11 @@ async fn execute(command: Command, connection: &Connection, output: &mut Output)
         Command::Changes {
             service, count, follow, ..
         } => {
-            let asked = changes::Asked::new(service.as_deref(), count, connection, &client)?;
+            let query = changes::ChangesQuery::new(service.as_deref(), count, connection, &client)?;
             if follow {
-                changes::follow(&asked, output).await
+                changes::follow(&query, output).await
             } else {
-                changes::list(&asked, output).await
+                changes::list(&query, output).await
             }
         }
         Command::Config { command, .. } => config::run(*command, connection, &client, output).await,

@@ -10,7 +10,7 @@ use muster_sdk::Client;
 use std::collections::BTreeMap;
 
 /// Instances of one service: those at `addresses`, or all if there are none.
-pub(crate) struct Selected {
+pub(crate) struct ServiceSelection {
     pub(crate) service: ServiceKey,
     pub(crate) addresses: Vec<InstanceKey>,
 }
@@ -20,10 +20,10 @@ pub(crate) async fn select(
     targets: &Targets,
     connection: &Connection,
     client: &Client,
-) -> anyhow::Result<Vec<Selected>> {
+) -> anyhow::Result<Vec<ServiceSelection>> {
     let Some(host) = &targets.host else {
         let service = targets.service.as_deref().context("name a service or a --host")?;
-        return Ok(vec![Selected {
+        return Ok(vec![ServiceSelection {
             service: connection.service(service)?,
             addresses: targets.addresses.clone(),
         }]);
@@ -44,6 +44,6 @@ pub(crate) async fn select(
     }
     let selected = services.into_iter();
     Ok(selected
-        .map(|(service, addresses)| Selected { service, addresses })
+        .map(|(service, addresses)| ServiceSelection { service, addresses })
         .collect())
 }

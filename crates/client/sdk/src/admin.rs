@@ -215,10 +215,10 @@ impl Client {
     }
 
     /// Raises the feature level of the cluster to that of the called node, and returns it. Afterwards no member can go back to an
-    /// older program.
+    /// older binary.
     ///
     /// # Errors
-    /// [`Error`], for example if a member runs an older program or does not answer.
+    /// [`Error`], for example if a member runs an older binary or does not answer.
     pub async fn finish_upgrade(&self) -> Result<u32, Error> {
         let answer = self.call(Method::POST, FINISH_UPGRADE, &[], Repeat::IfNotDone).await?;
         Ok(answer.json::<NewLevel>()?.level)

@@ -9,7 +9,7 @@ use std::time::Duration;
 pub struct Config {
     /// The servers: `host:port` or `https://host:port`. All must belong to the same cluster.
     pub servers: Vec<String>,
-    /// Certificates for `https` servers. `None`: the authorities of this machine.
+    /// Certificates for `https` servers. `None`: the certificate authorities of this machine.
     pub tls: Option<Tls>,
     /// The token of a login, for clusters with access control. See [`Client::login`](crate::Client::login).
     pub token: Option<String>,

@@ -19,7 +19,7 @@ pub enum Error {
     /// The configuration has no server, or one that is not `host:port`.
     #[error("{}", bad_server(.0))]
     BadServer(String),
-    /// Never returned: without certificates in the configuration, the authorities of this machine are trusted.
+    /// Never returned: without certificates in the configuration, the certificate authorities of this machine are trusted.
     #[error("{0} uses TLS, but there is no certificate authority to verify it")]
     NoAuthority(String),
     /// The address of a collector of traces is wrong.

@@ -10,7 +10,7 @@ pub(crate) enum HostFormat {
     /// With the name of the service without its group.
     HttpBare,
     Grpc,
-    /// Without the members that follow from the metadata.
+    /// Without the fields that follow from the metadata.
     GrpcShort,
     /// Its part of the hash of a list.
     Hash,

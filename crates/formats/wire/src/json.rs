@@ -167,7 +167,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Scalar<'a> {
     }
 }
 
-/// Collects the members of a JSON object while it is parsed, so that unwanted members never take memory.
+/// Collects the fields of a JSON object while it is parsed, so that unwanted fields never take memory.
 pub(crate) trait Members: Default {
     /// `value` is `None` for `null`.
     fn add(&mut self, key: String, value: Option<String>);
@@ -176,7 +176,7 @@ pub(crate) trait Members: Default {
 /// Deserializes a JSON object of scalars. `null` is an empty object.
 ///
 /// # Errors
-/// The value is something else, or a member is an array or an object.
+/// The value is something else, or a field is an array or an object.
 pub(crate) fn deserialize_members<'de, M: Members, D: Deserializer<'de>>(deserializer: D) -> Result<M, D::Error> {
     struct Object<M>(PhantomData<M>);
     impl<'de, M: Members> Visitor<'de> for Object<M> {
@@ -234,7 +234,7 @@ pub(crate) fn deserialize_list<'de, T: Deserialize<'de>, const MAX: usize, D: De
     deserializer.deserialize_any(List::<T, MAX>(PhantomData))
 }
 
-/// The members of a JSON object of scalars, without those that are `null`.
+/// The fields of a JSON object of scalars, without those that are `null`.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(crate) struct TextPairs(pub(crate) Vec<(String, String)>);
 

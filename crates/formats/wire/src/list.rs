@@ -1,8 +1,8 @@
 //! The JSON list of the instances of a service, for HTTP clients: the answer to `GET /v1/ns/instance/list` and the
 //! content of a pushed datagram.
 //!
-//! The list has the members of Nacos 2.4 and those that only 1.4 had (`dom`, `env`, `valid`, …). Clients ignore members
-//! that they do not know. Each member is written straight from the snapshot, without building the list in memory first.
+//! The list has the fields of Nacos 2.4 and those that only 1.4 had (`dom`, `env`, `valid`, …). Clients ignore fields
+//! that they do not know. Each field is written straight from the snapshot, without building the list in memory first.
 
 use crate::hosts::{HostFormat, NO_HOSTS, with_hosts, write_hosts};
 use crate::metadata::Pairs;
@@ -226,7 +226,7 @@ impl Serialize for Host<'_> {
     }
 }
 
-/// Writes the members of an instance that all clients read. `shown` is the name of the service in the form that this
+/// Writes the fields of an instance that all clients read. `shown` is the name of the service in the form that this
 /// client expects.
 ///
 /// All values must be the same on every node, because Java compares them to detect changes.
@@ -258,7 +258,7 @@ pub(crate) fn host_fields<S: Serializer>(
     host.serialize_field("metadata", &Pairs(metadata))
 }
 
-/// Writes the members of an instance that follow from its metadata.
+/// Writes the fields of an instance that follow from its metadata.
 pub(crate) fn derived_fields<S: Serializer>(
     host: &mut S::SerializeStruct,
     instance: &Instance,
@@ -268,7 +268,7 @@ pub(crate) fn derived_fields<S: Serializer>(
     host.serialize_field("instanceHeartBeatInterval", &millis(timings.interval))?;
     host.serialize_field("instanceHeartBeatTimeOut", &millis(timings.timeout))?;
     host.serialize_field("ipDeleteTimeout", &millis(timings.delete))?;
-    // Nacos 2.4 omits this member if there is metadata without the key, so we do the same.
+    // Nacos 2.4 omits this field if there is metadata without the key, so we do the same.
     let generator = metadata.get(ID_GENERATOR);
     if let Some(generator) = generator.or(metadata.is_empty().then_some(ID_GENERATOR_DEFAULT)) {
         host.serialize_field("instanceIdGenerator", generator)?;

@@ -50,13 +50,13 @@ impl dyn Rights {
     }
 
     /// Returns what a list for this caller may show.
-    pub fn visible<'a>(&'a self, context: &'a Context) -> Visible<'a> {
+    pub fn visible<'a>(&'a self, context: &'a Context) -> ReadFilter<'a> {
         let access = context.access_for(Action::Read);
         let is_all = match access {
             Access::Admin(_) => context.caller.allows(access, Resource::Cluster),
             _ => context.caller.permissions.is_admin(),
         };
-        Visible {
+        ReadFilter {
             rights: self,
             context,
             access,
@@ -116,7 +116,7 @@ impl Drop for AuditedChange<'_> {
 }
 
 /// What a caller may read.
-pub struct Visible<'a> {
+pub struct ReadFilter<'a> {
     rights: &'a dyn Rights,
     context: &'a Context,
     access: Access,
@@ -124,7 +124,7 @@ pub struct Visible<'a> {
     is_recorded: Cell<bool>,
 }
 
-impl Visible<'_> {
+impl ReadFilter<'_> {
     /// The filter for a list. `None` if no service is hidden.
     pub fn filter(&self) -> Option<impl Fn(&ServiceKey) -> bool> {
         (!self.is_all).then_some(|service: &ServiceKey| self.contains(service))

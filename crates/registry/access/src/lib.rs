@@ -10,7 +10,7 @@ mod context;
 mod denied;
 mod rights;
 
-pub use checks::{AuditedChange, Visible};
+pub use checks::{AuditedChange, ReadFilter};
 pub use context::Context;
 pub use denied::Denied;
 pub use rights::{Rights, RightsChanges, Unrestricted};

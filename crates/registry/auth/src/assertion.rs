@@ -81,9 +81,9 @@ impl<'t> Assertion<'t> {
 
 /// The assertions that this node has accepted, each with the time when it expires.
 #[derive(Default)]
-pub(crate) struct Accepted(Mutex<HashMap<String, u64>>);
+pub(crate) struct UsedAssertions(Mutex<HashMap<String, u64>>);
 
-impl Accepted {
+impl UsedAssertions {
     /// Remembers an assertion. Returns whether it is used for the first time.
     pub(crate) fn remember(&self, assertion: &Assertion<'_>, now: u64) -> bool {
         let mut accepted = self.0.lock();

@@ -1,10 +1,10 @@
 //! Authenticates the sender of a request, and returns what the sender may do. [`Auth`] is the handle that other crates use.
 
 use crate::accounts::Accounts;
-use crate::assertion::Accepted;
+use crate::assertion::UsedAssertions;
 use crate::attempts::Attempts;
 use crate::audit::{Audit, List};
-use crate::hashing::Hashing;
+use crate::hashing::HashPool;
 use crate::issuers::{Issuer, IssuerConfig};
 use crate::keyring::Keyring;
 use crate::password::random;
@@ -101,14 +101,14 @@ pub enum Credentials<'a> {
 }
 
 /// A verified token.
-pub(crate) struct Verified {
+pub(crate) struct VerifiedToken {
     caller: Arc<Caller>,
     expires_ms: u64,
     /// The value of `changes` when it was verified. It is verified again after each change.
     at: u64,
 }
 
-impl Verified {
+impl VerifiedToken {
     /// `expires` is in seconds since the epoch.
     fn new(caller: Arc<Caller>, expires: u64, at: u64) -> Arc<Self> {
         Arc::new(Self {
@@ -139,16 +139,16 @@ pub(crate) struct Inner {
     issuers: Vec<Arc<Issuer>>,
     /// The issuers at which people sign in to the console.
     pub(crate) providers: Vec<Provider>,
-    pub(crate) hashing: Hashing,
+    pub(crate) hashing: HashPool,
     pub(crate) attempts: Attempts,
-    pub(crate) assertions: Accepted,
+    pub(crate) assertions: UsedAssertions,
     pub(crate) audit: Audit,
     anonymous: Arc<Caller>,
     unrestricted: Arc<Caller>,
     /// Counts the changes of users, roles and permissions.
     changes: watch::Sender<u64>,
     /// By the hash of the token.
-    tokens: papaya::HashMap<[u8; 32], Arc<Verified>>,
+    tokens: papaya::HashMap<[u8; 32], Arc<VerifiedToken>>,
     /// The first part is the value of `changes` that they are valid for.
     permissions: Mutex<(u64, PermissionsByRoles)>,
     /// Passwords that were right, by an HMAC of user and password, with the time when the password was set.
@@ -185,8 +185,8 @@ impl Auth {
                 .collect(),
             issuers,
             attempts: Attempts::new(config.gateways.clone()),
-            assertions: Accepted::default(),
-            hashing: Hashing::new(clock.clone()),
+            assertions: UsedAssertions::default(),
+            hashing: HashPool::new(clock.clone()),
             config,
             clock,
             tasks: tasks.clone(),
@@ -325,7 +325,7 @@ impl Auth {
     }
 
     /// Returns the caller behind a token that was verified before, unless it has expired or must be verified again.
-    pub(crate) fn still_valid(&self, verified: &Verified) -> Option<Arc<Caller>> {
+    pub(crate) fn still_valid(&self, verified: &VerifiedToken) -> Option<Arc<Caller>> {
         let is_current = verified.at == *self.inner.changes.borrow();
         is_current.then(|| self.unless_expired(verified).ok()).flatten()
     }
@@ -338,7 +338,7 @@ impl Auth {
         Arc::clone(&self.inner.unrestricted)
     }
 
-    pub(crate) fn unless_expired(&self, verified: &Verified) -> Result<Arc<Caller>, LoginError> {
+    pub(crate) fn unless_expired(&self, verified: &VerifiedToken) -> Result<Arc<Caller>, LoginError> {
         if verified.expires_ms < self.inner.clock.trusted_ms() {
             return Err(LoginError::TokenExpired);
         }
@@ -451,11 +451,11 @@ impl Auth {
         permissions
     }
 
-    pub(crate) fn verified(&self, token: &str) -> Result<Arc<Verified>, Unknown> {
+    pub(crate) fn verified(&self, token: &str) -> Result<Arc<VerifiedToken>, Unknown> {
         // A refresh replaces a stored token at any time, so it is looked up for each request.
         if token.starts_with(sealed::ACCESS.start) {
             let (caller, expires) = self.bearer_of(token)?;
-            return Ok(Verified::new(caller, expires, u64::MAX));
+            return Ok(VerifiedToken::new(caller, expires, u64::MAX));
         }
         let hash = digest::digest(&digest::SHA256, token.as_bytes());
         let hash: [u8; 32] = hash.as_ref().try_into().expect("SHA-256 has 32 bytes");
@@ -482,7 +482,7 @@ impl Auth {
                 None => self.bearer_of(token)?,
             },
         };
-        let verified = Verified::new(caller, expires, at);
+        let verified = VerifiedToken::new(caller, expires, at);
         if tokens.len() >= REMEMBERED_MAX {
             tokens.clear();
         }

@@ -5,7 +5,7 @@
 
 use crate::accounts::{Accounts, full};
 use crate::clients::{TOKEN_SECONDS, add_revoked, revoked_key};
-use crate::expiring::Expiring;
+use crate::expiring::ExpiringTable;
 use crate::password::{hex, random, sha256};
 use crate::records::{
     AUTHORIZATIONS, AuthorizationRecord, ClientRecord, RevokedTokenRecord, StoredTokenRecord, USED_CODES,
@@ -29,13 +29,13 @@ const REUSED_PART: u64 = 10;
 /// More tokens than an authorization can get in a millisecond.
 const TOKENS_PER_MS: u64 = 1_000;
 
-const HELD: Expiring<AuthorizationRecord> = Expiring {
+const HELD: ExpiringTable<AuthorizationRecord> = ExpiringTable {
     prefix: AUTHORIZATIONS,
     max: 100_000,
     what: "authorizations",
     expires: AuthorizationRecord::expires,
 };
-const CODES: Expiring<UsedCodeRecord> = Expiring {
+const CODES: ExpiringTable<UsedCodeRecord> = ExpiringTable {
     prefix: USED_CODES,
     max: 10_000,
     what: "used codes",
@@ -59,7 +59,7 @@ pub struct Authorization {
 
 /// The lifetimes of new tokens, in seconds. `None`: there is no such token, or it is not stored.
 #[derive(Clone, Copy)]
-pub(crate) struct Lives {
+pub(crate) struct Lifetimes {
     pub(crate) access: Option<u64>,
     pub(crate) refresh: Option<u64>,
 }
@@ -124,7 +124,7 @@ impl AuthorizationRecord {
     }
 
     /// Replaces the tokens that have expired. The others stay.
-    fn complete(&mut self, lives: Lives, now: u64) {
+    fn complete(&mut self, lives: Lifetimes, now: u64) {
         let is_reused = |token: &StoredTokenRecord| {
             let (left, life) = (token.expires.saturating_sub(now), token.expires - token.issued);
             token.scope == self.scope && left > 0 && left * REUSED_PART >= life
@@ -216,7 +216,7 @@ impl Accounts {
         &self,
         id: &str,
         wanted: &AuthorizationRecord,
-        lives: Lives,
+        lives: Lifetimes,
         code: Option<UsedCode<'_>>,
         deadline: Instant,
     ) -> Result<Option<AuthorizationRecord>, AccountError> {

@@ -3,7 +3,7 @@
 use crate::AccountError;
 use crate::accounts::{Accounts, ROLES_PER_USER_MAX, check_name, check_room, full};
 use crate::assertion::is_key_set;
-use crate::expiring::Expiring;
+use crate::expiring::ExpiringTable;
 use crate::grant_types::{AUTHORIZATION_CODE, CLIENT_CREDENTIALS, GRANT_TYPES, REFRESH_TOKEN};
 use crate::records::{CLIENTS, ClientRecord, REVOKED_TOKENS, RevokedTokenRecord, client_key};
 use crate::redirects;
@@ -27,7 +27,7 @@ const REFRESH_SECONDS: RangeInclusive<u64> = 1..=31_536_000;
 const REDIRECT_URIS_MAX: usize = 10;
 const REVOKED_PER_CLIENT_MAX: usize = 1_000;
 /// Revoked tokens are kept until they would have expired.
-const REVOKED: Expiring<RevokedTokenRecord> = Expiring {
+const REVOKED: ExpiringTable<RevokedTokenRecord> = ExpiringTable {
     prefix: REVOKED_TOKENS,
     max: 100_000,
     what: "revoked tokens",
@@ -115,7 +115,7 @@ impl OAuthClientEdit {
         self.keys.as_ref().is_some_and(|keys| !keys.is_empty())
     }
 
-    /// Whether it stores something that programs below feature level 3 would drop, or would check without a limit.
+    /// Whether it stores something that binaries below feature level 3 would drop, or would check without a limit.
     pub(crate) fn needs_third_level(&self) -> bool {
         let has_authorities = self.authorities.as_ref().is_some_and(|names| !names.is_empty());
         has_authorities || self.any_scope == Some(true) || self.secret.is_some()

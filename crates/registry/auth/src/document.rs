@@ -17,7 +17,7 @@ const DOCUMENT_BYTES_MAX: usize = 1 << 20;
 pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
 
 /// Returns the content of a URL or file. `authority` is a PEM file with the certificates that sign those of the server. `None`: the
-/// public authorities.
+/// public certificate authorities.
 ///
 /// # Errors
 /// The error is a text for operators.
@@ -36,7 +36,7 @@ pub(crate) async fn read(place: &str, authority: Option<&Path>) -> Result<Bytes,
     }
 }
 
-/// Reads the authorities, which takes some time.
+/// Reads the certificate authorities, which takes some time.
 pub(crate) async fn client(authority: Option<&Path>) -> Result<Client, Error> {
     let authority = authority.map(Path::to_owned);
     Ok(blocking(move || Client::new(Options::external(authority.as_deref()))).await??)

@@ -9,7 +9,7 @@ use prost::Message;
 const DELETED_MAX: usize = 1_000;
 
 /// A table of records that expire.
-pub(crate) struct Expiring<R> {
+pub(crate) struct ExpiringTable<R> {
     /// Start of the keys.
     pub(crate) prefix: &'static str,
     pub(crate) max: usize,
@@ -19,7 +19,7 @@ pub(crate) struct Expiring<R> {
     pub(crate) expires: fn(&R) -> u64,
 }
 
-impl<R: Message + Default> Expiring<R> {
+impl<R: Message + Default> ExpiringTable<R> {
     /// Makes room for a record whose key starts with `share`, which itself starts with the prefix. Returns the keys with this
     /// start whose records have not expired, each with the time when it expires.
     ///

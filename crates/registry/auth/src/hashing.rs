@@ -20,7 +20,7 @@ const PERIOD: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Busy;
 
-pub(crate) struct Hashing {
+pub(crate) struct HashPool {
     threads: Arc<Semaphore>,
     places: Semaphore,
     clock: Clock,
@@ -28,7 +28,7 @@ pub(crate) struct Hashing {
     period: Mutex<(Instant, u32)>,
 }
 
-impl Hashing {
+impl HashPool {
     pub(crate) fn new(clock: Clock) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self {
@@ -82,7 +82,7 @@ mod tests {
 
     #[tokio::test]
     async fn only_the_passwords_over_the_limit_of_a_period_are_hashed_with_a_low_priority() {
-        let hashing = Hashing::new(Clock::system());
+        let hashing = HashPool::new(Clock::system());
         let is_low = || std::thread::current().name() == Some("muster-later");
         let later = hashing.clock.now() + Duration::from_secs(3_600);
         // A period that does not end during the test.

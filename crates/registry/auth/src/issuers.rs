@@ -47,7 +47,7 @@ pub struct IssuerConfig {
     pub roles: Vec<RoleRule>,
     /// The URL or file of its public keys. `None`: where its metadata say.
     pub keys: Option<String>,
-    /// A PEM file with the certificates that sign the one of its server. `None`: the public authorities.
+    /// A PEM file with the certificates that sign the one of its server. `None`: the public certificate authorities.
     pub authority: Option<PathBuf>,
     /// Lets people sign in to the console at this issuer.
     pub console: Option<ConsoleClient>,
@@ -167,7 +167,7 @@ struct Keys {
 
 /// The last time when a token with an unknown key made the task read the keys. At first, the task reads them anyway.
 #[derive(Default)]
-struct Asked {
+struct LastRefresh {
     at: Option<Instant>,
     /// How often they had been read before.
     reads: u64,
@@ -179,7 +179,7 @@ pub(crate) struct Issuer {
     keys: Mutex<Keys>,
     /// Counts how often the keys were read, also without success.
     reads: watch::Sender<u64>,
-    asked: Mutex<Asked>,
+    asked: Mutex<LastRefresh>,
     wanted: Notify,
 }
 
@@ -284,7 +284,7 @@ impl Issuer {
         if asked.at.is_some_and(|at| now < at + ASK_EVERY) {
             return false;
         }
-        *asked = Asked { at: Some(now), reads };
+        *asked = LastRefresh { at: Some(now), reads };
         self.wanted.notify_one();
         true
     }

@@ -1,6 +1,6 @@
 //! Remembers the last token of a connection, so that it is not hashed and looked up for each request.
 
-use crate::auth::{Auth, Verified};
+use crate::auth::{Auth, VerifiedToken};
 use crate::{Credentials, Mode};
 use muster_model::Caller;
 use parking_lot::Mutex;
@@ -10,7 +10,7 @@ use std::sync::Arc;
 ///
 /// A client sends the same token with each request. Comparing it with the last one takes a tenth of the time of hashing it.
 #[derive(Default)]
-pub struct LastToken(Mutex<Option<(Box<str>, Arc<Verified>)>>);
+pub struct LastToken(Mutex<Option<(Box<str>, Arc<VerifiedToken>)>>);
 
 impl Auth {
     /// Returns the sender of a request, if that is known without waiting. Otherwise [`Auth::caller`] has to find out.

@@ -2,7 +2,7 @@
 
 use crate::AccountError;
 use crate::accounts::{Accounts, full};
-use crate::expiring::Expiring;
+use crate::expiring::ExpiringTable;
 use crate::password::sha256;
 use crate::records::{ENDED_LOGINS, RevokedTokenRecord};
 use crate::table;
@@ -12,7 +12,7 @@ use std::time::Instant;
 const HASH_DIGITS: usize = 64;
 /// Ended logins are kept until they would have expired. They have a table of their own, so that users cannot fill that of the
 /// revoked tokens of OAuth2 clients.
-const ENDED: Expiring<RevokedTokenRecord> = Expiring {
+const ENDED: ExpiringTable<RevokedTokenRecord> = ExpiringTable {
     prefix: ENDED_LOGINS,
     max: 100_000,
     what: "ended logins",

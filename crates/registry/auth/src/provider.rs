@@ -50,14 +50,14 @@ impl Endpoints {
 }
 
 /// The endpoints or the failure to read them, and until when that counts.
-type Known = (Result<Arc<Endpoints>, ProviderError>, Instant);
+type CachedEndpoints = (Result<Arc<Endpoints>, ProviderError>, Instant);
 
 pub(crate) struct Provider {
     pub(crate) issuer: Arc<Issuer>,
     pub(crate) client: ConsoleClient,
     pub(crate) exchanges: Arc<Quota>,
     /// Locked while they are read, so that all logins wait for one request.
-    endpoints: tokio::sync::Mutex<Option<Known>>,
+    endpoints: tokio::sync::Mutex<Option<CachedEndpoints>>,
 }
 
 impl Provider {

@@ -2,7 +2,7 @@
 //! tokens of the user, and later the refresh token for new ones.
 
 use crate::auth::Auth;
-use crate::authorizations::{Lives, SentRefresh, UsedCode, new_code_id};
+use crate::authorizations::{Lifetimes, SentRefresh, UsedCode, new_code_id};
 use crate::grant_types::{AUTHORIZATION_CODE, PASSWORD, REFRESH_TOKEN};
 use crate::oauth::sorted;
 use crate::records::{AuthorizationRecord, ClientRecord, UserRecord};
@@ -236,7 +236,7 @@ impl Auth {
         deadline: Instant,
     ) -> Result<AccessToken, OAuthError> {
         let record = &client.record;
-        let lives = Lives {
+        let lives = Lifetimes {
             access: record.is_opaque.then_some(record.token_seconds),
             refresh: record.allows(REFRESH_TOKEN).then_some(record.refresh_seconds),
         };

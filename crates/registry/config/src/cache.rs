@@ -16,10 +16,10 @@ const OVERHEAD_BYTES: usize = 1_024;
 
 /// The configurations that have changed last, among those with listeners.
 #[derive(Default)]
-pub(crate) struct Cache(Mutex<Kept>);
+pub(crate) struct Cache(Mutex<Entries>);
 
 #[derive(Default)]
-struct Kept {
+struct Entries {
     /// Each entry is valid only for the table that it was read from, and every write makes a new table. The weak reference keeps the
     /// address of the old table in use, so addresses can be compared.
     by_key: HashMap<ConfigKey, (Weak<KeyValues>, Current)>,
@@ -48,7 +48,7 @@ impl Cache {
             kept.bytes -= bytes_of(&replaced);
         }
         if kept.bytes + bytes_of(&current) > BYTES_MAX {
-            *kept = Kept::default();
+            *kept = Entries::default();
         }
         kept.bytes += bytes_of(&current);
         kept.by_key

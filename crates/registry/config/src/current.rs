@@ -17,16 +17,16 @@ pub struct Current(Arc<Versions>);
 struct Versions {
     name: String,
     /// In the order in which they are tried. The main content is the last one.
-    all: Vec<Served>,
+    all: Vec<ServedVersion>,
 }
 
 /// A version, and the response that contains it.
-pub struct Served {
+pub struct ServedVersion {
     pub entry: Entry,
     response: OnceLock<Bytes>,
 }
 
-impl Served {
+impl ServedVersion {
     /// Returns the response for gRPC clients. `encode` runs once, and later calls share its result.
     pub fn response(&self, encode: impl FnOnce(&Entry) -> Bytes) -> Bytes {
         self.response.get_or_init(|| encode(&self.entry)).clone()
@@ -34,7 +34,7 @@ impl Served {
 }
 
 /// Leaves out the response, because contents have passwords.
-impl fmt::Debug for Served {
+impl fmt::Debug for ServedVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.entry.fmt(f)
     }
@@ -46,7 +46,7 @@ impl Current {
         let entry = |stored| Entry::new(&name, stored);
         let mut grays: Vec<_> = table.gray_configs(&name).into_iter().map(entry).collect();
         grays.sort_by(|a, b| a.gray.as_ref().map(Gray::order).cmp(&b.gray.as_ref().map(Gray::order)));
-        let served = |entry| Served {
+        let served = |entry| ServedVersion {
             entry,
             response: OnceLock::new(),
         };
@@ -67,7 +67,7 @@ impl Current {
     }
 
     /// Returns the version that a client gets. `client` is called only if there are gray versions.
-    pub fn served_to<C: Borrow<Client>>(&self, client: impl FnOnce() -> C) -> Option<&Served> {
+    pub fn served_to<C: Borrow<Client>>(&self, client: impl FnOnce() -> C) -> Option<&ServedVersion> {
         let client = LazyCell::new(client);
         self.0.all.iter().find(|served| {
             let gray = served.entry.gray.as_ref();

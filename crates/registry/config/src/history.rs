@@ -2,7 +2,7 @@
 
 use crate::store::{reading, resource};
 use crate::writes::Change;
-use crate::{Entry, Error, Expect, Published, Store};
+use crate::{Entry, Error, Expect, Publication, Store};
 use muster_access::Context;
 use muster_model::{ConfigKey, NamespaceId, Resource};
 use muster_persistent::{KeyValues, StoredConfig};
@@ -124,7 +124,7 @@ impl Store {
         key: &ConfigKey,
         number: u64,
         expect: Expect,
-    ) -> Result<Published, Error> {
+    ) -> Result<Publication, Error> {
         self.check_write(context, key)?;
         self.persistent().read_barrier(context.deadline).await?;
         let version = self.find_version(key, number)?;

@@ -4,7 +4,7 @@
 //! this node has seen the client with it before the change. The request waits for a read barrier. If none succeeds in time, the copy is
 //! reported only if the history has it. Otherwise the listener is held until a later barrier succeeds, or the node has that content.
 
-use crate::listeners::{Listening, Mailbox, Named, State};
+use crate::listeners::{ClientCopy, ListenerInfo, Mailbox, State};
 use crate::store::resource;
 use crate::{Barrier, Client, Error, Store};
 use muster_access::Context;
@@ -43,7 +43,7 @@ impl Store {
 
     /// Returns the clients of this node that listen to `key`, or to any configuration, and that have `address`, or any. It checks no
     /// permission, because other members ask for it.
-    pub fn listening(&self, key: Option<&ConfigKey>, address: Option<&str>) -> Vec<Listening> {
+    pub fn listening(&self, key: Option<&ConfigKey>, address: Option<&str>) -> Vec<ListenerInfo> {
         let wanted = |client: &Client| address.is_none_or(|address| client.address == address);
         self.listeners().list(key, wanted, self.clock().now())
     }
@@ -66,7 +66,7 @@ impl Listener {
         parts: impl Fn(&C) -> (&ConfigKey, &str),
     ) -> Result<Vec<&'c C>, Error> {
         let (mut differing, mut denied, mut listens) = (Vec::new(), None, false);
-        let mut doubts = Doubts {
+        let mut doubts = PendingBarrier {
             listener: self,
             barrier: None,
         };
@@ -77,7 +77,7 @@ impl Listener {
                 continue;
             }
             listens = true;
-            match self.add(Named { key, client, md5 }, &mut doubts.barrier)? {
+            match self.add(ClientCopy { key, client, md5 }, &mut doubts.barrier)? {
                 State::Equal => {}
                 state => differing.push((config, state)),
             }
@@ -99,7 +99,7 @@ impl Listener {
     }
 
     /// Requests `barrier` if the copy is the first one of its request that is in doubt.
-    fn add(&self, named: Named<'_>, barrier: &mut Option<Barrier>) -> Result<State, Error> {
+    fn add(&self, named: ClientCopy<'_>, barrier: &mut Option<Barrier>) -> Result<State, Error> {
         let (store, key) = (&self.store, named.key);
         let mut keys = self.keys.lock();
         if keys.len() >= PER_LISTENER_MAX && !keys.contains(key) {
@@ -198,12 +198,12 @@ impl Listener {
 }
 
 /// The barrier that a request needs. If the request ends before it has succeeded, in any way, the listener goes on waiting for it.
-struct Doubts<'a> {
+struct PendingBarrier<'a> {
     listener: &'a Listener,
     barrier: Option<Barrier>,
 }
 
-impl Drop for Doubts<'_> {
+impl Drop for PendingBarrier<'_> {
     fn drop(&mut self) {
         if let Some(barrier) = self.barrier.take() {
             let mut awaited = self.listener.awaited.lock();

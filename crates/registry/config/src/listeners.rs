@@ -16,7 +16,7 @@ const RETURNS_WITHIN: Duration = Duration::from_secs(5);
 
 /// A client that listens to a configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Listening {
+pub struct ListenerInfo {
     pub key: ConfigKey,
     pub client: Arc<Client>,
     /// MD5 of its copy, as it has last named or read it. Empty if it has none.
@@ -29,7 +29,7 @@ pub(crate) struct Listeners(Mutex<Registry>);
 
 #[derive(Default)]
 struct Registry {
-    by_key: HashMap<ConfigKey, HashMap<u64, Listened>>,
+    by_key: HashMap<ConfigKey, HashMap<u64, Subscription>>,
     /// Number of pairs of a listener and a configuration.
     listened: usize,
     last_id: u64,
@@ -45,7 +45,7 @@ struct Registry {
 type Copies = Vec<(Box<str>, Instant)>;
 
 /// A configuration that one listener listens to.
-struct Listened {
+struct Subscription {
     client: Arc<Client>,
     /// MD5 of the client's copy, empty if it has none.
     md5: Box<str>,
@@ -65,7 +65,7 @@ pub(crate) enum State {
 }
 
 /// The copy that a client names in a request.
-pub(crate) struct Named<'a> {
+pub(crate) struct ClientCopy<'a> {
     pub(crate) key: &'a ConfigKey,
     pub(crate) client: &'a Arc<Client>,
     pub(crate) md5: &'a str,
@@ -97,7 +97,7 @@ impl Mailbox {
     }
 }
 
-impl Listened {
+impl Subscription {
     fn has(&self, current: &Current) -> bool {
         *self.md5 == *current.md5_of(&self.client)
     }
@@ -130,7 +130,7 @@ impl Listeners {
     pub(crate) fn add(
         &self,
         id: u64,
-        Named { key, client, md5 }: Named<'_>,
+        ClientCopy { key, client, md5 }: ClientCopy<'_>,
         mailbox: &Arc<Mailbox>,
         listened_max: usize,
         current: impl FnOnce() -> Current,
@@ -159,7 +159,7 @@ impl Listeners {
             _ if md5.is_empty() => State::Told,
             Some(State::Held(_)) | None => State::Held(barrier()),
         };
-        let listened = Listened {
+        let listened = Subscription {
             client: Arc::clone(client),
             md5: md5.into(),
             state,
@@ -218,7 +218,7 @@ impl Listeners {
             });
             (registry.swept, registry.left) = (Some(now), 0);
         }
-        if let Some(Listened { client, md5, .. }) = registry.remove(&key, id)
+        if let Some(Subscription { client, md5, .. }) = registry.remove(&key, id)
             && registry.left < listened_max
         {
             registry.left += 1;
@@ -248,7 +248,7 @@ impl Listeners {
         key: Option<&ConfigKey>,
         wanted: impl Fn(&Client) -> bool,
         now: Instant,
-    ) -> Vec<Listening> {
+    ) -> Vec<ListenerInfo> {
         let registry = self.0.lock();
         let of_keys: Vec<_> = match key {
             Some(key) => registry.by_key.get_key_value(key).into_iter().collect(),
@@ -266,7 +266,7 @@ impl Listeners {
             expected.map(move |(md5, _)| (key, client, md5))
         });
         let found = present.chain(away).filter(|(_, client, _)| wanted(client));
-        let listening = found.map(|(key, client, md5)| Listening {
+        let listening = found.map(|(key, client, md5)| ListenerInfo {
             key: key.clone(),
             client: Arc::clone(client),
             md5: md5.to_string(),
@@ -276,11 +276,11 @@ impl Listeners {
 }
 
 impl Registry {
-    fn get_mut(&mut self, key: &ConfigKey, id: u64) -> Option<&mut Listened> {
+    fn get_mut(&mut self, key: &ConfigKey, id: u64) -> Option<&mut Subscription> {
         self.by_key.get_mut(key)?.get_mut(&id)
     }
 
-    fn remove(&mut self, key: &ConfigKey, id: u64) -> Option<Listened> {
+    fn remove(&mut self, key: &ConfigKey, id: u64) -> Option<Subscription> {
         let Entry::Occupied(mut of_key) = self.by_key.entry(key.clone()) else {
             return None;
         };

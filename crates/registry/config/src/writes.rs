@@ -30,7 +30,7 @@ pub enum Expect {
 
 /// The result of a publication.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Published {
+pub struct Publication {
     /// False if content and details were stored already.
     pub changed: bool,
     pub md5: String,
@@ -91,7 +91,7 @@ impl Store {
         key: &ConfigKey,
         draft: &ConfigDraft,
         expect: Expect,
-    ) -> Result<Published, Error> {
+    ) -> Result<Publication, Error> {
         self.check_draft(context, key, draft)?;
         let change = Change::new("publish configuration", key, Some(draft), expect);
         self.write_published(context, draft, vec![change]).await
@@ -138,7 +138,7 @@ impl Store {
         gray: &Gray,
         draft: &ConfigDraft,
         expect: Expect,
-    ) -> Result<Published, Error> {
+    ) -> Result<Publication, Error> {
         self.check_draft(context, key, draft)?;
         let held = self.read_current(key).grays();
         if held.len() >= GRAYS_MAX && !held.iter().any(|entry| entry.is_gray(&gray.name)) {
@@ -179,7 +179,7 @@ impl Store {
     ///
     /// # Errors
     /// [`Error`], including [`Error::NotFound`].
-    pub async fn promote(&self, context: &Context, key: &ConfigKey, name: &str) -> Result<Published, Error> {
+    pub async fn promote(&self, context: &Context, key: &ConfigKey, name: &str) -> Result<Publication, Error> {
         let entry = self.gray_to_change(context, key, name).await?;
         self.promote_over(context, key, &entry, Expect::Any).await
     }
@@ -194,7 +194,7 @@ impl Store {
         key: &ConfigKey,
         entry: &Entry,
         main: Expect,
-    ) -> Result<Published, Error> {
+    ) -> Result<Publication, Error> {
         let (draft, end) = (entry.draft(), self.end_of(context, key, entry)?);
         let publish = Change::new("promote gray configuration", key, Some(&draft), main);
         self.write_published(context, &draft, vec![end, publish]).await
@@ -266,11 +266,11 @@ impl Store {
         context: &Context,
         draft: &ConfigDraft,
         changes: Vec<Change<'_>>,
-    ) -> Result<Published, Error> {
+    ) -> Result<Publication, Error> {
         let put = changes.last().and_then(|change| change.stored.put.as_ref());
         let md5 = put.map(|put| put.md5.clone()).unwrap_or_default();
         let changed = self.write(context, draft.author.as_deref(), changes).await?;
-        Ok(Published { changed, md5 })
+        Ok(Publication { changed, md5 })
     }
 
     /// Writes changes in as many commands as they need. After an error, some of them may be written.

@@ -4,10 +4,10 @@
 //! only while its client is heard in muster. After that the link leaves it alone: either the client keeps it alive, or it expires.
 
 use crate::Error;
-use crate::nacos::instances::Listed;
+use crate::nacos::instances::NacosInstance;
 use crate::node::exported;
 use crate::queue::each;
-use crate::reader::{Connected, Written};
+use crate::reader::{Connection, HttpCopy};
 use hyper::Method;
 use muster_model::{Instance, InstanceKey, Kind, ServiceKey};
 use muster_naming::CopyOf;
@@ -18,7 +18,7 @@ use std::time::Duration;
 const SHOWN_WITHIN: Duration = Duration::from_secs(3);
 
 /// Returns the instances of which Nacos should list a copy, sorted by key.
-pub(crate) fn wanted(link: Connected<'_>, service: &ServiceKey) -> Vec<Arc<Instance>> {
+pub(crate) fn wanted(link: Connection<'_>, service: &ServiceKey) -> Vec<Arc<Instance>> {
     let naming = &link.node.parts.naming;
     let snapshot = naming.snapshot(&link.node.context(), service);
     let mut wanted = snapshot.map_or_else(|_| Vec::new(), |snapshot| exported(&snapshot));
@@ -29,7 +29,7 @@ pub(crate) fn wanted(link: Connected<'_>, service: &ServiceKey) -> Vec<Arc<Insta
 }
 
 /// Returns the time since the last beat of an instance. `None` if it needs none.
-fn idle(link: Connected<'_>, service: &ServiceKey, instance: &Instance) -> Option<Duration> {
+fn idle(link: Connection<'_>, service: &ServiceKey, instance: &Instance) -> Option<Duration> {
     let lease = link.node.parts.naming.ephemeral().lease(service, &instance.key)?;
     lease
         .connected_to
@@ -37,19 +37,19 @@ fn idle(link: Connected<'_>, service: &ServiceKey, instance: &Instance) -> Optio
         .then(|| Duration::from_millis(lease.idle_ms))
 }
 
-fn is_silent(link: Connected<'_>, service: &ServiceKey, instance: &Instance) -> bool {
+fn is_silent(link: Connection<'_>, service: &ServiceKey, instance: &Instance) -> bool {
     idle(link, service, instance).is_some_and(|idle| idle > instance.timings().timeout / 2)
 }
 
 /// Registers the copies of a service that have changed, and deregisters those whose instances have left.
-pub(crate) async fn write(link: Connected<'_>, service: &ServiceKey) -> Result<(), Error> {
-    let Connected {
+pub(crate) async fn write(link: Connection<'_>, service: &ServiceKey) -> Result<(), Error> {
+    let Connection {
         reader, node, nacos, ..
     } = link;
     let (wanted, id) = (wanted(link, service), reader.source.record().id);
     let before = reader.with_service(service, |state| state.written.clone());
     let remember = |instance: &Arc<Instance>, is_removed| {
-        let written = Written {
+        let written = HttpCopy {
             instance: instance.clone(),
             renewed_at: node.now(),
             is_removed,
@@ -66,7 +66,7 @@ pub(crate) async fn write(link: Connected<'_>, service: &ServiceKey) -> Result<(
             reader.with_service(service, |state| state.written.remove(key));
         } else if !old.is_removed {
             nacos
-                .write_instance(Method::DELETE, service, &Listed::of(&old.instance))
+                .write_instance(Method::DELETE, service, &NacosInstance::of(&old.instance))
                 .await?;
             remember(&old.instance, true);
         }
@@ -78,7 +78,7 @@ pub(crate) async fn write(link: Connected<'_>, service: &ServiceKey) -> Result<(
             .is_none_or(|old| old.is_removed || old.instance != *instance)
         {
             let written = nacos
-                .write_instance(Method::POST, service, &Listed::copy(instance, &id))
+                .write_instance(Method::POST, service, &NacosInstance::copy(instance, &id))
                 .await;
             outcome = outcome.and(written.map(|()| remember(instance, false)));
         }
@@ -87,8 +87,8 @@ pub(crate) async fn write(link: Connected<'_>, service: &ServiceKey) -> Result<(
 }
 
 /// Has a copy registered again that Nacos has lost. The next beat would tell that, too, but a client can send them rarely.
-pub(crate) fn missing(link: Connected<'_>, service: &ServiceKey, key: &InstanceKey) {
-    let is_old = |written: &Written| link.node.now() >= written.renewed_at + SHOWN_WITHIN;
+pub(crate) fn missing(link: Connection<'_>, service: &ServiceKey, key: &InstanceKey) {
+    let is_old = |written: &HttpCopy| link.node.now() >= written.renewed_at + SHOWN_WITHIN;
     link.reader.with_service(service, |state| {
         if state.written.get(key).is_some_and(is_old) {
             state.written.remove(key);
@@ -97,7 +97,7 @@ pub(crate) fn missing(link: Connected<'_>, service: &ServiceKey, key: &InstanceK
 }
 
 /// Sends the beats that are due, and notices clients that fall silent or are heard again.
-pub(crate) async fn renew(link: Connected<'_>) {
+pub(crate) async fn renew(link: Connection<'_>) {
     let now = link.node.now();
     let mut due = Vec::new();
     for (service, state) in link.reader.services.lock().iter_mut() {
@@ -120,8 +120,8 @@ pub(crate) async fn renew(link: Connected<'_>) {
     each(due).await;
 }
 
-async fn beat(link: Connected<'_>, service: ServiceKey, instance: Arc<Instance>) {
-    let copy = Listed::copy(&instance, &link.reader.source.record().id);
+async fn beat(link: Connection<'_>, service: ServiceKey, instance: Arc<Instance>) {
+    let copy = NacosInstance::copy(&instance, &link.reader.source.record().id);
     // A beat would make an unhealthy copy healthy. After a failure, the next beat follows in time.
     if !instance.healthy || link.nacos.beat(&service, &copy).await == Ok(false) {
         let _ = link.nacos.write_instance(Method::POST, &service, &copy).await;

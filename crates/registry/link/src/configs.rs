@@ -1,9 +1,9 @@
 //! Compares one configuration of both sides, and makes them equal. Its details travel with the content. A beta release is copied from
 //! Nacos whenever it changes there.
 
-use crate::common::{Common, Step, VANISHED};
+use crate::merge::{MergeBase, Step, VANISHED};
 use crate::nacos::configs::md5;
-use crate::reader::Connected;
+use crate::reader::Connection;
 use crate::{Error, metrics};
 use muster_admin_model::migration::Side;
 use muster_config::{BETA, Expect, Gray};
@@ -14,7 +14,7 @@ pub(crate) const START: &str = "config/";
 /// In this group, Dubbo lists the applications that offer an interface. Each adds itself.
 const DUBBO_MAPPINGS: &str = "mapping";
 
-pub(crate) async fn compare(link: Connected<'_>, key: ConfigKey) {
+pub(crate) async fn compare(link: Connection<'_>, key: ConfigKey) {
     let compared = try_to_compare(link, &key).await;
     let difference = compared.as_ref().err().map(Error::to_string);
     link.reader.with_config(&key, |state| {
@@ -31,8 +31,8 @@ pub(crate) async fn compare(link: Connected<'_>, key: ConfigKey) {
 }
 
 /// Returns whether there is anything to show of the configuration. The error says what still differs.
-async fn try_to_compare(link: Connected<'_>, key: &ConfigKey) -> Result<bool, Error> {
-    let Connected {
+async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, Error> {
+    let Connection {
         reader,
         node,
         nacos,
@@ -50,7 +50,7 @@ async fn try_to_compare(link: Connected<'_>, key: &ConfigKey) -> Result<bool, Er
     let draft = nacos.config(key, grpc).await?;
     let (store, persistent, context) = (&node.parts.configs, &node.parts.persistent, node.context());
     let name = format!("{START}{key}");
-    let common = Common::read(persistent, &name);
+    let base = MergeBase::read(persistent, &name);
     let entry = store.query(&context, key).map_err(Error::failed)?;
     let (own, other) = (
         entry.as_ref().map(|it| it.md5.as_str()),
@@ -59,11 +59,11 @@ async fn try_to_compare(link: Connected<'_>, key: &ConfigKey) -> Result<bool, Er
     let other = other.as_deref();
     let step = reader.with_config(key, |state| {
         state.md5 = other.map(str::to_owned);
-        state.memory.step(common.digest.as_deref(), own, other)
+        state.pending.step(base.digest.as_deref(), own, other)
     });
-    let mut next = Common::of(other);
+    let mut next = MergeBase::of(other);
     match step {
-        Step::Equal if common.digest.as_deref() == other => next = common.clone(),
+        Step::Equal if base.digest.as_deref() == other => next = base.clone(),
         Step::Equal => {}
         Step::Vanished => return Err(Error::failed(VANISHED)),
         Step::ToNacos => {
@@ -71,7 +71,7 @@ async fn try_to_compare(link: Connected<'_>, key: &ConfigKey) -> Result<bool, Er
                 Some(entry) => nacos.publish_config(key, entry, other, grpc).await,
                 None => nacos.remove_config(key).await,
             };
-            reader.with_config(key, |state| state.memory.sent(own, &sent));
+            reader.with_config(key, |state| state.pending.sent(own, &sent));
             return Err(Error::behind(sent));
         }
         Step::ToMuster | Step::Conflict => {
@@ -99,8 +99,8 @@ async fn try_to_compare(link: Connected<'_>, key: &ConfigKey) -> Result<bool, Er
             }
         }
     }
-    let is_shown = next != Common::default();
-    if next != common {
+    let is_shown = next != MergeBase::default();
+    if next != base {
         next.write(persistent, &name, node.deadline()).await?;
     }
     follow_beta(link, key).await?;
@@ -119,13 +119,13 @@ fn merged(mut draft: ConfigDraft, other: &str) -> ConfigDraft {
     draft
 }
 
-async fn follow_beta(link: Connected<'_>, key: &ConfigKey) -> Result<(), Error> {
+async fn follow_beta(link: Connection<'_>, key: &ConfigKey) -> Result<(), Error> {
     let beta = link.nacos.beta(key).await?;
     let (parts, context, name) = (&link.node.parts, link.node.context(), format!("beta/{key}"));
     let digest = beta
         .as_ref()
         .map(|(draft, addresses)| md5(&format!("{addresses} {}", draft.content)));
-    if Common::read(&parts.persistent, &name).digest == digest {
+    if MergeBase::read(&parts.persistent, &name).digest == digest {
         return Ok(());
     }
     let written = match &beta {
@@ -141,7 +141,7 @@ async fn follow_beta(link: Connected<'_>, key: &ConfigKey) -> Result<(), Error> 
     };
     written.map_err(Error::failed)?;
     metrics::written(Side::Muster);
-    Common::of(digest.as_deref())
+    MergeBase::of(digest.as_deref())
         .write(&parts.persistent, &name, context.deadline)
         .await
 }

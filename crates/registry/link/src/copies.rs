@@ -1,7 +1,7 @@
 //! The copies that this node lists, in a form in which another node can fetch what has changed.
 
 use crate::metrics;
-use crate::nacos::instances::Listed;
+use crate::nacos::instances::NacosInstance;
 use muster_model::{Instance, ServiceKey};
 use muster_naming::{CopyOf, Naming};
 use parking_lot::Mutex;
@@ -28,15 +28,20 @@ pub(crate) struct Cursor {
 
 /// The copies of a service between nodes.
 #[derive(Deserialize, Serialize)]
-pub(crate) struct Sent {
+pub(crate) struct ServiceCopies {
     service: [String; 3],
     /// Each says whether its client moves.
-    instances: Vec<(Listed, bool)>,
+    instances: Vec<(NacosInstance, bool)>,
 }
 
-impl Sent {
+impl ServiceCopies {
     pub(crate) fn new(service: &ServiceKey, instances: &[Arc<Instance>]) -> Self {
-        let sent = |it: &Arc<Instance>| (Listed::of(it), CopyOf::instance(it) == Some(CopyOf::MovingClient));
+        let sent = |it: &Arc<Instance>| {
+            (
+                NacosInstance::of(it),
+                CopyOf::instance(it) == Some(CopyOf::MovingClient),
+            )
+        };
         Self {
             service: [
                 service.namespace().as_str(),
@@ -50,7 +55,7 @@ impl Sent {
 
     pub(crate) fn parse(&self) -> Option<(ServiceKey, Vec<Arc<Instance>>)> {
         let [namespace, group, name] = &self.service;
-        let copy = |(listed, moves): &(Listed, bool)| {
+        let copy = |(listed, moves): &(NacosInstance, bool)| {
             let of = if *moves {
                 CopyOf::MovingClient
             } else {
@@ -65,7 +70,7 @@ impl Sent {
 
 #[derive(Deserialize, Serialize)]
 pub(crate) struct Page {
-    pub(crate) services: Vec<Sent>,
+    pub(crate) services: Vec<ServiceCopies>,
     pub(crate) next: Cursor,
     pub(crate) is_last: bool,
 }
@@ -179,7 +184,7 @@ impl Copies {
         let (mut services, mut next, mut bytes) = (Vec::new(), state.latest, 0);
         for (change, service) in state.changes.range(after.saturating_add(1)..) {
             let copies = &state.services[service].1;
-            services.push(Sent::new(service, copies));
+            services.push(ServiceCopies::new(service, copies));
             bytes += INSTANCE_BYTES
                 + copies
                     .iter()
@@ -211,7 +216,7 @@ impl Mirror {
         if page.next.epoch != self.cursor.epoch {
             self.unconfirmed = copies.all().into_iter().map(|(service, _)| service).collect();
         }
-        for (service, instances) in page.services.iter().filter_map(Sent::parse) {
+        for (service, instances) in page.services.iter().filter_map(ServiceCopies::parse) {
             self.unconfirmed.remove(&service);
             copies.set(&service, instances);
         }

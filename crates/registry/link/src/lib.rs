@@ -12,28 +12,28 @@
 //!   nothing goes in circles.
 //! - While a client changes sides, both sides list its instances (`holds`, `moves`).
 //! - Configurations and persistent instances are on both sides. The side that has changed since they were last equal wins, and
-//!   Nacos if both have (`common`).
+//!   Nacos if both have (`merge`).
 //! - The `record` of the link is in the replicated state. Without one, a node only waits for it.
 
 mod accounts;
 mod beats;
-mod common;
 mod configs;
 mod copies;
 mod edits;
 mod error;
 mod holds;
 mod link;
+mod merge;
 mod metrics;
 mod moves;
 mod nacos;
 mod node;
-mod pass;
 mod peers;
 mod plan;
 mod publisher;
 mod queue;
 mod reader;
+mod reconcile;
 mod record;
 mod roles;
 mod services;

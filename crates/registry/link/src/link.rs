@@ -2,11 +2,11 @@
 
 use crate::nacos::Source;
 use crate::node::{Node, Parts};
-use crate::peers::{self, Question};
+use crate::peers::{self, PeerRequest};
 use crate::reader::Reader;
 use crate::record::{self, Record};
 use crate::roles::Roles;
-use crate::{Error, accounts, common, metrics, moves, plan, status};
+use crate::{Error, accounts, merge, metrics, moves, plan, status};
 use bytes::Bytes;
 use muster_admin_model::migration::{
     MOVED_MAX, MigrationPlan, MigrationStatus, MissingKind, MovedClients, NacosLink, NacosSource, Side,
@@ -49,13 +49,13 @@ impl Link {
         // Weak, because the transport owns its handlers.
         let weak = Arc::downgrade(&roles);
         let answering = tasks.clone();
-        let handler = move |_, question| {
+        let handler = move |_, request| {
             let (roles, tasks) = (weak.upgrade(), answering.clone());
             async move {
                 let roles = roles.ok_or(HandlerError::NotReady)?;
                 // The answers can take long, and must not delay the threads for other members.
                 tasks
-                    .within(async move { Box::pin(answer(&roles, question)).await })
+                    .within(async move { Box::pin(answer(&roles, request)).await })
                     .await
             }
         };
@@ -118,7 +118,7 @@ impl Link {
         persistent.read_barrier(node.deadline()).await.map_err(Error::failed)?;
         match Record::stored(persistent) {
             Some((known, _)) => record.id = known.id,
-            None => forget_common(node).await?,
+            None => forget_merge_bases(node).await?,
         }
         let revision = persistent.value(record::KEY).map(|stored| stored.revision);
         let write = Transaction::put_if(record::KEY.to_owned(), revision, record.encode().into());
@@ -142,7 +142,7 @@ impl Link {
         let is_idle = parts.persistent.value(record::KEY).is_none() && (parts.eureka)().is_empty();
         match node.reader() {
             member if member == node.id() || is_idle => Box::pin(own_status(roles)).await,
-            member => peers::ask(node, member, &Question::Status).await,
+            member => peers::ask(node, member, &PeerRequest::Status).await,
         }
     }
 
@@ -157,7 +157,7 @@ impl Link {
         let roles = self.0.get().ok_or(Error::NoLink)?;
         match roles.node.reader() {
             member if member == roles.node.id() => Box::pin(own_move(roles, to, &ids)).await,
-            member => peers::ask(&roles.node, member, &Question::Move(to, ids)).await,
+            member => peers::ask(&roles.node, member, &PeerRequest::Move(to, ids)).await,
         }
     }
 
@@ -178,7 +178,7 @@ impl Link {
             .transact(removal, node.deadline())
             .await
             .map_err(Error::failed)?;
-        forget_common(node).await
+        forget_merge_bases(node).await
     }
 }
 
@@ -194,10 +194,10 @@ fn check_unneeded(link: &NacosLink) -> Result<(), Error> {
     }
 }
 
-async fn forget_common(node: &Node) -> Result<(), Error> {
+async fn forget_merge_bases(node: &Node) -> Result<(), Error> {
     let persistent = &node.parts.persistent;
     let keys: Vec<_> = persistent
-        .values(common::PREFIX)
+        .values(merge::PREFIX)
         .into_iter()
         .map(|(key, _)| key.to_string())
         .collect();
@@ -249,30 +249,30 @@ async fn own_move(roles: &Roles, to: Side, ids: &[String]) -> Result<MovedClient
     }
 }
 
-async fn answer(roles: &Roles, question: Question) -> Result<Bytes, HandlerError> {
+async fn answer(roles: &Roles, request: PeerRequest) -> Result<Bytes, HandlerError> {
     fn json(answer: Result<impl Serialize, Error>) -> Result<Bytes, HandlerError> {
         let json = serde_json::to_vec(&answer);
         json.map(Bytes::from)
             .map_err(|error| HandlerError::Failed(error.to_string()))
     }
     let node = &roles.node;
-    match question {
+    match request {
         // The caller would drop the copies that this node does not know yet.
-        Question::Copies(_) if !*node.is_loaded.borrow() => Err(HandlerError::NotReady),
-        Question::Copies(cursor) => {
+        PeerRequest::Copies(_) if !*node.is_loaded.borrow() => Err(HandlerError::NotReady),
+        PeerRequest::Copies(cursor) => {
             let _ = timeout(COPIES_WAIT, node.copies.changed(cursor)).await;
             json(Ok(node.copies.page(cursor)))
         }
-        Question::Fetched(cursor) => {
+        PeerRequest::Fetched(cursor) => {
             let fetched = timeout(FETCHED_WITHIN, node.copies.fetched(cursor)).await;
             let late = |_| Error::failed("no client was asked to move, because a node lacks the copies; try again");
             json(fetched.map(|()| Vec::<()>::new()).map_err(late))
         }
-        Question::Status => json(own_status(roles).await),
-        Question::Move(to, ids) => json(own_move(roles, to, &ids).await),
-        Question::Clients => json(Ok(peers::clients(node))),
-        Question::Published(ids) => json(Ok(peers::published(node, &ids))),
-        Question::Dismiss(ids) => json(Ok(peers::dismiss(node, &ids).await)),
+        PeerRequest::Status => json(own_status(roles).await),
+        PeerRequest::Move(to, ids) => json(own_move(roles, to, &ids).await),
+        PeerRequest::Clients => json(Ok(peers::clients(node))),
+        PeerRequest::Published(ids) => json(Ok(peers::published(node, &ids))),
+        PeerRequest::Dismiss(ids) => json(Ok(peers::dismiss(node, &ids).await)),
     }
 }
 

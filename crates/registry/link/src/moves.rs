@@ -1,11 +1,11 @@
 //! Makes gRPC clients change sides. A client loses its instances with its connection, and registers them again up to 3 s later. So
 //! both sides get copies of them first.
 
-use crate::copies::Sent;
+use crate::copies::ServiceCopies;
 use crate::holds::{HOLD, Reason};
 use crate::nacos::Nacos;
-use crate::nacos::clients::Published;
-use crate::peers::{self, Question};
+use crate::nacos::clients::Publication;
+use crate::peers::{self, PeerRequest};
 use crate::queue::each;
 use crate::reader::Reader;
 use crate::{Error, stored};
@@ -52,7 +52,7 @@ async fn connections(reader: &Reader) -> Result<Vec<(Nacos, MigrationClient)>, E
 }
 
 /// Holds the instances that are registered at Nacos. Returns their addresses, also those that the link has not read yet.
-fn hold_listed(reader: &Reader, published: &[Published]) -> Vec<Address> {
+fn hold_listed(reader: &Reader, published: &[Publication]) -> Vec<Address> {
     let mut addresses = Vec::new();
     for (service, key) in published {
         reader.with_service(service, |state| {
@@ -73,7 +73,7 @@ fn hold_listed(reader: &Reader, published: &[Published]) -> Vec<Address> {
 }
 
 /// Returns what a client has registered. If Nacos does not tell, that may be every instance of its host.
-async fn published_by(reader: &Reader, nacos: &Nacos, client: &MigrationClient) -> Result<Vec<Published>, Error> {
+async fn published_by(reader: &Reader, nacos: &Nacos, client: &MigrationClient) -> Result<Vec<Publication>, Error> {
     if nacos.lists_clients() {
         return nacos.published_by(&client.id).await;
     }
@@ -147,10 +147,10 @@ pub(crate) async fn to_nacos(reader: &Reader, ids: &[String]) -> Result<MovedCli
         return Err(Error::failed("Nacos 1 has no gRPC, so these clients cannot use it"));
     }
     let before = peers::all_clients(node).await?;
-    let mut published: Vec<Sent> = peers::ask_others(node, Question::Published(ids.to_vec())).await?;
+    let mut published: Vec<ServiceCopies> = peers::ask_others(node, PeerRequest::Published(ids.to_vec())).await?;
     published.extend(peers::published(node, ids));
     let mut addresses = Vec::new();
-    for (service, instances) in published.iter().filter_map(Sent::parse) {
+    for (service, instances) in published.iter().filter_map(ServiceCopies::parse) {
         reader.with_service(&service, |state| {
             for instance in instances {
                 addresses.push((service.clone(), instance.key.clone()));
@@ -160,8 +160,8 @@ pub(crate) async fn to_nacos(reader: &Reader, ids: &[String]) -> Result<MovedCli
         });
     }
     // Otherwise a member would see the registrations leave before it has their copies.
-    peers::ask_others::<()>(node, Question::Fetched(node.copies.latest())).await?;
-    let others = peers::ask_others::<String>(node, Question::Dismiss(ids.to_vec()));
+    peers::ask_others::<()>(node, PeerRequest::Fetched(node.copies.latest())).await?;
+    let others = peers::ask_others::<String>(node, PeerRequest::Dismiss(ids.to_vec()));
     tokio::join!(others, peers::dismiss(node, ids)).0?;
     let has_arrived = |(service, key): &Address| !reader.with_service(service, |state| state.holds.holds(key));
     sleep(SPREAD).await;

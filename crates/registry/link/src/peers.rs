@@ -1,7 +1,7 @@
 //! Requests between the members, and the responses about the clients of one node.
 
 use crate::Error;
-use crate::copies::{Cursor, Sent};
+use crate::copies::{Cursor, ServiceCopies};
 use crate::nacos::clients::app_name;
 use crate::node::Node;
 use bytes::Bytes;
@@ -20,7 +20,7 @@ const REDIRECT_WAIT: Duration = Duration::from_secs(10);
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// Both messages are JSON. The response is a `Result` with an [`Error`]. It stays encoded here, because its type depends on the request.
-pub(crate) const RPC: Rpc<Question, Bytes> = Rpc {
+pub(crate) const RPC: Rpc<PeerRequest, Bytes> = Rpc {
     route: Route::Link,
     encode_request: |request| serde_json::to_vec(request).expect("a request contains no map").into(),
     decode_request: |body| serde_json::from_slice(&body).map_err(|error| error.to_string()),
@@ -30,7 +30,7 @@ pub(crate) const RPC: Rpc<Question, Bytes> = Rpc {
 
 /// A request to another member.
 #[derive(Clone, Deserialize, Serialize)]
-pub(crate) enum Question {
+pub(crate) enum PeerRequest {
     /// Waits a moment if nothing has changed.
     Copies(Cursor),
     /// Answered when the member lists the copies that the reader had then.
@@ -44,26 +44,26 @@ pub(crate) enum Question {
     Dismiss(Vec<String>),
 }
 
-impl Question {
+impl PeerRequest {
     fn timeout(&self) -> Duration {
         Duration::from_secs(match self {
-            Question::Move(..) => 90,
-            Question::Status | Question::Fetched(_) | Question::Dismiss(_) => 20,
-            Question::Copies(_) | Question::Clients | Question::Published(_) => 5,
+            PeerRequest::Move(..) => 90,
+            PeerRequest::Status | PeerRequest::Fetched(_) | PeerRequest::Dismiss(_) => 20,
+            PeerRequest::Copies(_) | PeerRequest::Clients | PeerRequest::Published(_) => 5,
         })
     }
 }
 
-pub(crate) async fn ask<T: DeserializeOwned>(node: &Node, member: MemberId, question: &Question) -> Result<T, Error> {
+pub(crate) async fn ask<T: DeserializeOwned>(node: &Node, member: MemberId, request: &PeerRequest) -> Result<T, Error> {
     let answer = RPC
-        .call(&*node.parts.transport, member, question, question.timeout())
+        .call(&*node.parts.transport, member, request, request.timeout())
         .await;
     let answer = answer.map_err(|error| Error::Failed(format!("member {} does not answer: {error}", member.0)))?;
     serde_json::from_slice(&answer).map_err(Error::failed)?
 }
 
 /// Asks the other members that have clients, and joins their lists. A member that is behind keeps those that cannot move.
-pub(crate) async fn ask_others<T: DeserializeOwned>(node: &Node, question: Question) -> Result<Vec<T>, Error> {
+pub(crate) async fn ask_others<T: DeserializeOwned>(node: &Node, request: PeerRequest) -> Result<Vec<T>, Error> {
     let view = node.parts.naming.membership().view();
     let with_clients = view
         .members
@@ -72,7 +72,7 @@ pub(crate) async fn ask_others<T: DeserializeOwned>(node: &Node, question: Quest
     let others = with_clients
         .map(|seen| seen.member.id)
         .filter(|member| *member != view.local);
-    let asking: Vec<_> = others.map(|member| ask::<Vec<T>>(node, member, &question)).collect();
+    let asking: Vec<_> = others.map(|member| ask::<Vec<T>>(node, member, &request)).collect();
     let lists: Result<Vec<_>, _> = join_all(asking).await.into_iter().collect();
     Ok(lists?.into_iter().flatten().collect())
 }
@@ -100,13 +100,13 @@ pub(crate) fn clients(node: &Node) -> Vec<MigrationClient> {
 
 /// Returns the gRPC connections of all members.
 pub(crate) async fn all_clients(node: &Node) -> Result<Vec<MigrationClient>, Error> {
-    let mut all = ask_others(node, Question::Clients).await?;
+    let mut all = ask_others(node, PeerRequest::Clients).await?;
     all.extend(clients(node));
     Ok(all)
 }
 
 /// Returns the instances of some clients of this node, with the edits of operators.
-pub(crate) fn published(node: &Node, ids: &[String]) -> Vec<Sent> {
+pub(crate) fn published(node: &Node, ids: &[String]) -> Vec<ServiceCopies> {
     let ephemeral = node.parts.naming.ephemeral();
     let lists = chosen(node, ids)
         .into_iter()
@@ -116,7 +116,7 @@ pub(crate) fn published(node: &Node, ids: &[String]) -> Vec<Sent> {
             .iter()
             .filter_map(|it| ephemeral.instance(&service, &it.key))
             .collect();
-        Sent::new(&service, &listed)
+        ServiceCopies::new(&service, &listed)
     });
     sent.collect()
 }

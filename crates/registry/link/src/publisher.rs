@@ -2,7 +2,7 @@
 //! Nacos lists equal instances once.
 
 use crate::Error;
-use crate::nacos::instances::{Listed, is_oversized};
+use crate::nacos::instances::{NacosInstance, is_oversized};
 use crate::nacos::{Caller, Session, Source};
 use crate::node::{Node, exported};
 use crate::queue::Queue;
@@ -115,8 +115,9 @@ impl Shard {
 
     async fn publish(&self, node: &Node, caller: &Caller, link: &str, service: ServiceKey) {
         let mut instances = self.wanted.lock().get(&service).cloned().unwrap_or_default();
-        let batch =
-            |instances: &[Arc<Instance>]| -> Vec<_> { instances.iter().map(|it| Listed::copy(it, link)).collect() };
+        let batch = |instances: &[Arc<Instance>]| -> Vec<_> {
+            instances.iter().map(|it| NacosInstance::copy(it, link)).collect()
+        };
         let mut outcome = caller.publish(&service, &batch(&instances)).await;
         let mut refusal = outcome.clone().err();
         // One such instance fails its whole batch.

@@ -16,11 +16,11 @@ pub(crate) async fn each<F: Future>(futures: Vec<F>) -> Vec<F::Output> {
 }
 
 /// The keys in their order, and as a set.
-type Waiting<K> = (VecDeque<(K, Instant)>, HashSet<K>);
+type DueKeys<K> = (VecDeque<(K, Instant)>, HashSet<K>);
 
 /// Keys that wait, each at most once, with the time at which they were added.
 pub(crate) struct Queue<K> {
-    waiting: Mutex<Waiting<K>>,
+    waiting: Mutex<DueKeys<K>>,
     added: Notify,
 }
 

@@ -1,9 +1,9 @@
 //! What the node that reads Nacos knows. It outlasts the connections to Nacos.
 
 use crate::Error;
-use crate::common::Memory;
 use crate::edits::Edits;
 use crate::holds::{HOLD, Holds, Reason};
+use crate::merge::PendingWrites;
 use crate::nacos::{Caller, Nacos, Source};
 use crate::node::Node;
 use crate::queue::Queue;
@@ -54,7 +54,7 @@ impl Outcome {
 
 /// A copy that was registered over HTTP.
 #[derive(Clone)]
-pub(crate) struct Written {
+pub(crate) struct HttpCopy {
     pub(crate) instance: Arc<Instance>,
     pub(crate) renewed_at: Instant,
     /// It was deregistered at `renewed_at`, and Nacos may still list it.
@@ -74,9 +74,9 @@ pub(crate) struct Service {
     /// Whether muster lacks something that Nacos has.
     pub(crate) lacks: bool,
     pub(crate) edits: HashMap<InstanceKey, Edits>,
-    pub(crate) written: BTreeMap<InstanceKey, Written>,
+    pub(crate) written: BTreeMap<InstanceKey, HttpCopy>,
     /// Of the persistent instances, by address.
-    pub(crate) memories: HashMap<String, Memory>,
+    pub(crate) pending_writes: HashMap<String, PendingWrites>,
     pub(crate) is_subscribed: bool,
     pub(crate) fingerprint: Option<u64>,
 }
@@ -86,7 +86,7 @@ pub(crate) struct Config {
     pub(crate) outcome: Outcome,
     /// Whether muster lacks what Nacos has.
     pub(crate) lacks: bool,
-    pub(crate) memory: Memory,
+    pub(crate) pending: PendingWrites,
     /// At Nacos.
     pub(crate) md5: Option<String>,
     pub(crate) is_listened: bool,
@@ -123,7 +123,7 @@ pub(crate) const CONFIGS: usize = 1;
 
 /// The reader while it is connected to one server.
 #[derive(Clone, Copy)]
-pub(crate) struct Connected<'a> {
+pub(crate) struct Connection<'a> {
     pub(crate) reader: &'a Reader,
     pub(crate) node: &'a Node,
     pub(crate) nacos: &'a Nacos,

@@ -4,10 +4,10 @@
 use crate::copies::{Mirror, Page};
 use crate::nacos::Source;
 use crate::node::Node;
-use crate::peers::{self, Question};
+use crate::peers::{self, PeerRequest};
 use crate::reader::Reader;
 use crate::record::{self, Record};
-use crate::{metrics, pass, publisher};
+use crate::{metrics, publisher, reconcile};
 use muster_model::MemberId;
 use muster_persistent::KeysChanged;
 use parking_lot::Mutex;
@@ -97,7 +97,7 @@ impl Roles {
                 *self.reader.lock() = Some(reader.clone());
                 tokio::select! {
                     () = replaced => self.stop_reading(),
-                    () = Box::pin(pass::run(&reader)) => {}
+                    () = Box::pin(reconcile::run(&reader)) => {}
                 }
             } else {
                 tokio::select! {
@@ -139,7 +139,7 @@ impl Roles {
 async fn mirror(node: &Node, reader: MemberId) {
     let mut mirror = Mirror::default();
     loop {
-        match peers::ask::<Page>(node, reader, &Question::Copies(mirror.cursor)).await {
+        match peers::ask::<Page>(node, reader, &PeerRequest::Copies(mirror.cursor)).await {
             Ok(page) => {
                 mirror.apply(&page, &node.copies);
                 if page.is_last {

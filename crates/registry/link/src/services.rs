@@ -2,8 +2,8 @@
 
 use crate::copies::COPIES_MAX;
 use crate::edits::{Step, edit_of};
-use crate::nacos::instances::Listed;
-use crate::reader::Connected;
+use crate::nacos::instances::NacosInstance;
+use crate::reader::Connection;
 use crate::{Error, beats, metrics, stored};
 use hyper::Method;
 use muster_admin_model::migration::Side;
@@ -18,7 +18,7 @@ const QUIET_AFTER: Duration = Duration::from_secs(3);
 
 /// The instances that Nacos lists for a service.
 #[derive(Default)]
-struct Sorted {
+struct NacosInstances {
     originals: Vec<Instance>,
     copies: BTreeMap<InstanceKey, Vec<Instance>>,
     persistent: Vec<Instance>,
@@ -26,7 +26,7 @@ struct Sorted {
     refusal: Option<String>,
 }
 
-pub(crate) async fn compare(link: Connected<'_>, service: ServiceKey) {
+pub(crate) async fn compare(link: Connection<'_>, service: ServiceKey) {
     let compared = try_to_compare(link, &service).await;
     let now = link.node.now();
     let is_unused = link.reader.with_service(&service, |state| {
@@ -48,8 +48,8 @@ pub(crate) async fn compare(link: Connected<'_>, service: ServiceKey) {
 }
 
 /// Returns whether Nacos has the service, and what differs.
-async fn try_to_compare(link: Connected<'_>, service: &ServiceKey) -> Result<(bool, Option<String>), Error> {
-    let Connected {
+async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(bool, Option<String>), Error> {
+    let Connection {
         reader, node, nacos, ..
     } = link;
     if let Some(grpc) = link.grpc
@@ -64,7 +64,7 @@ async fn try_to_compare(link: Connected<'_>, service: &ServiceKey) -> Result<(bo
     }
     let read = nacos.service(service).await?;
     let sorted = sort(link, service, read.as_ref().map_or(&[][..], |read| &read.instances));
-    let Sorted {
+    let NacosInstances {
         mut originals,
         copies,
         persistent,
@@ -95,10 +95,10 @@ async fn try_to_compare(link: Connected<'_>, service: &ServiceKey) -> Result<(bo
     Ok((read.is_some(), unequal.or(unwritten).or(of_copies)))
 }
 
-fn sort(link: Connected<'_>, service: &ServiceKey, listed: &[Listed]) -> Sorted {
+fn sort(link: Connection<'_>, service: &ServiceKey, listed: &[NacosInstance]) -> NacosInstances {
     let (id, naming) = (link.reader.source.record().id, &link.node.parts.naming);
     let written = link.reader.with_service(service, |state| state.written.clone());
-    let mut sorted = Sorted::default();
+    let mut sorted = NacosInstances::default();
     for listed in listed {
         let checked = listed.parse().and_then(|instance| {
             let checked = naming.check_registration(service, &CopyOf::Registration.copy(&instance));
@@ -121,11 +121,11 @@ fn sort(link: Connected<'_>, service: &ServiceKey, listed: &[Listed]) -> Sorted 
 
 /// Exchanges the edits of muster's instances. Returns how their copies differ.
 async fn compare_copies(
-    link: Connected<'_>,
+    link: Connection<'_>,
     service: &ServiceKey,
     copies: &BTreeMap<InstanceKey, Vec<Instance>>,
 ) -> Result<Option<String>, Error> {
-    let Connected {
+    let Connection {
         reader, node, nacos, ..
     } = link;
     let wanted = beats::wanted(link, service);
@@ -163,8 +163,8 @@ async fn compare_copies(
             Step::Wait => continue,
             Step::EditAtNacos => {
                 let edit = match nacos.has_grpc() {
-                    true => Listed::of(&edit_of(original)),
-                    false => Listed::copy(original, &reader.source.record().id),
+                    true => NacosInstance::of(&edit_of(original)),
+                    false => NacosInstance::copy(original, &reader.source.record().id),
                 };
                 nacos.write_instance(Method::PUT, service, &edit).await?;
                 (**original).clone()

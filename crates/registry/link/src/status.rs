@@ -1,6 +1,6 @@
 //! Reports how far the migration is.
 
-use crate::common::Common;
+use crate::merge::MergeBase;
 use crate::nacos::Source;
 use crate::reader::{CONFIGS, Clients, Reader, SERVICES};
 use crate::{Error, configs, peers, stored};
@@ -141,7 +141,7 @@ fn configs(reader: &Reader) -> Vec<LinkedConfig> {
         name: key.to_string(),
         state: config.outcome.state,
         note: config.outcome.note.clone(),
-        lost_version: Common::read(persistent, &format!("{}{key}", configs::START)).lost_version,
+        lost_version: MergeBase::read(persistent, &format!("{}{key}", configs::START)).lost_version,
     }));
     rows.sort_by(|a, b| {
         (a.state, a.lost_version.is_none(), &a.name).cmp(&(b.state, b.lost_version.is_none(), &b.name))

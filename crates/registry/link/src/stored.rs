@@ -1,10 +1,10 @@
 //! What both sides store of a service. Persistent instances are copied in both directions, and each side checks their health itself.
 //! Settings are copied from Nacos whenever they change there.
 
-use crate::common::{Common, Step, VANISHED};
+use crate::merge::{MergeBase, Step, VANISHED};
 use crate::nacos::configs::md5;
-use crate::nacos::instances::Listed;
-use crate::reader::Connected;
+use crate::nacos::instances::NacosInstance;
+use crate::reader::Connection;
 use crate::{Error, metrics};
 use hyper::Method;
 use muster_admin_model::migration::Side;
@@ -18,7 +18,7 @@ pub(crate) fn name_of(service: &ServiceKey) -> String {
 }
 
 pub(crate) async fn settings(
-    link: Connected<'_>,
+    link: Connection<'_>,
     service: &ServiceKey,
     at_nacos: Option<&Result<ServiceSettings, String>>,
 ) -> Result<(), Error> {
@@ -28,7 +28,7 @@ pub(crate) async fn settings(
     let name = format!("settings/{}", name_of(service));
     // If a later release writes them differently, they are copied once more.
     let digest = (*settings != ServiceSettings::default()).then(|| md5(&format!("{settings:?}")));
-    if Common::read(&parts.persistent, &name).digest == digest {
+    if MergeBase::read(&parts.persistent, &name).digest == digest {
         return Ok(());
     }
     let naming = &parts.naming;
@@ -50,7 +50,7 @@ pub(crate) async fn settings(
             .map_err(Error::failed)?;
     }
     metrics::written(Side::Muster);
-    Common::of(digest.as_deref())
+    MergeBase::of(digest.as_deref())
         .write(&parts.persistent, &name, context.deadline)
         .await
 }
@@ -67,10 +67,14 @@ fn digest(instance: &Instance) -> String {
 }
 
 /// Compares the persistent instances of a service. The error says what still differs.
-pub(crate) async fn instances(link: Connected<'_>, service: &ServiceKey, at_nacos: Vec<Instance>) -> Result<(), Error> {
+pub(crate) async fn instances(
+    link: Connection<'_>,
+    service: &ServiceKey,
+    at_nacos: Vec<Instance>,
+) -> Result<(), Error> {
     let persistent = &link.node.parts.persistent;
     let start = format!("instance/{} ", name_of(service));
-    let names = Common::names(persistent, &start).into_iter();
+    let names = MergeBase::names(persistent, &start).into_iter();
     let mut sides: BTreeMap<String, [Option<Instance>; 2]> = names.map(|address| (address, [None, None])).collect();
     if let Some(stored) = persistent.service(service) {
         for instance in stored.instances.values() {
@@ -82,7 +86,7 @@ pub(crate) async fn instances(link: Connected<'_>, service: &ServiceKey, at_naco
         sides.entry(address).or_default()[1] = Some(instance);
     }
     link.reader.with_service(service, |state| {
-        state.memories.retain(|address, _| sides.contains_key(address))
+        state.pending_writes.retain(|address, _| sides.contains_key(address))
     });
     let mut outcome = Ok(());
     for (address, sides) in sides {
@@ -97,28 +101,28 @@ pub(crate) async fn instances(link: Connected<'_>, service: &ServiceKey, at_naco
 }
 
 async fn instance(
-    link: Connected<'_>,
+    link: Connection<'_>,
     service: &ServiceKey,
     name: &str,
     address: &str,
     [muster, nacos]: [Option<Instance>; 2],
 ) -> Result<(), Error> {
     let persistent = &link.node.parts.persistent;
-    let common = Common::read(persistent, name).digest;
+    let base = MergeBase::read(persistent, name).digest;
     let (own, other) = (muster.as_ref().map(digest), nacos.as_ref().map(digest));
     let step = link.reader.with_service(service, |state| {
-        let memory = state.memories.entry(address.to_owned()).or_default();
-        memory.step(common.as_deref(), own.as_deref(), other.as_deref())
+        let pending = state.pending_writes.entry(address.to_owned()).or_default();
+        pending.step(base.as_deref(), own.as_deref(), other.as_deref())
     });
     match step {
-        Step::Equal if common == other => return Ok(()),
+        Step::Equal if base == other => return Ok(()),
         Step::Equal => {}
         Step::Vanished => return Err(Error::failed(VANISHED)),
         Step::ToNacos => {
             let sent = to_nacos(link, service, muster, nacos).await;
             link.reader.with_service(service, |state| {
                 state
-                    .memories
+                    .pending_writes
                     .entry(address.to_owned())
                     .or_default()
                     .sent(own.as_deref(), &sent);
@@ -134,13 +138,13 @@ async fn instance(
             }
         }
     }
-    Common::of(other.as_deref())
+    MergeBase::of(other.as_deref())
         .write(persistent, name, link.node.deadline())
         .await
 }
 
 async fn to_nacos(
-    link: Connected<'_>,
+    link: Connection<'_>,
     service: &ServiceKey,
     new: Option<Instance>,
     old: Option<Instance>,
@@ -150,9 +154,11 @@ async fn to_nacos(
         .as_ref()
         .filter(|old| new.as_ref().is_none_or(|new| new.cluster != old.cluster))
     {
-        nacos.write_instance(Method::DELETE, service, &Listed::of(old)).await?;
+        nacos
+            .write_instance(Method::DELETE, service, &NacosInstance::of(old))
+            .await?;
     }
-    if let Some(new) = new.as_ref().map(Listed::of) {
+    if let Some(new) = new.as_ref().map(NacosInstance::of) {
         nacos.write_instance(Method::POST, service, &new).await?;
         if old.is_some() {
             // An earlier edit would override the registration.
@@ -163,7 +169,7 @@ async fn to_nacos(
 }
 
 async fn to_muster(
-    link: Connected<'_>,
+    link: Connection<'_>,
     service: &ServiceKey,
     old: Option<Instance>,
     new: Option<Instance>,

@@ -2,7 +2,7 @@
 
 use crate::revocation::current_rights;
 use crate::{Error, Naming};
-use muster_access::{AuditedChange, Context, RightsChanges, Visible};
+use muster_access::{AuditedChange, Context, ReadFilter, RightsChanges};
 use muster_model::{Access, Action, Caller, ConnectionId, Resource};
 use std::fmt::Display;
 
@@ -73,7 +73,7 @@ impl Naming {
     }
 
     /// Returns which services a list for this caller may show.
-    pub fn visible<'a>(&'a self, context: &'a Context) -> Visible<'a> {
+    pub fn visible<'a>(&'a self, context: &'a Context) -> ReadFilter<'a> {
         self.rights().visible(context)
     }
 

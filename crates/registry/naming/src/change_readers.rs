@@ -10,30 +10,30 @@ const CHANGED_MAX: usize = 100_000;
 
 /// The services that have changed since their reader took them.
 #[derive(Debug)]
-pub(crate) enum Changed {
+pub(crate) enum DirtyServices {
     /// Any service may have changed.
     All,
     Some(HashSet<ServiceKey>),
 }
 
-impl Changed {
+impl DirtyServices {
     pub(crate) fn is_empty(&self) -> bool {
-        matches!(self, Changed::Some(services) if services.is_empty())
+        matches!(self, DirtyServices::Some(services) if services.is_empty())
     }
 
     fn note(&mut self, service: &ServiceKey) {
-        let Changed::Some(services) = self else { return };
+        let DirtyServices::Some(services) = self else { return };
         if services.len() < CHANGED_MAX {
             services.insert(service.clone());
         } else if !services.contains(service) {
-            *self = Changed::All;
+            *self = DirtyServices::All;
         }
     }
 }
 
 /// All readers. Without one, a change costs one look at an empty list.
 #[derive(Default)]
-pub(crate) struct ChangeReaders(RwLock<Vec<Weak<Mutex<Changed>>>>);
+pub(crate) struct ChangeReaders(RwLock<Vec<Weak<Mutex<DirtyServices>>>>);
 
 impl ChangeReaders {
     /// Records a change. Call it after the slot of the service is marked, or a reader could get the old list.
@@ -43,7 +43,7 @@ impl ChangeReaders {
         }
     }
 
-    pub(crate) fn add(&self, changed: &Arc<Mutex<Changed>>) {
+    pub(crate) fn add(&self, changed: &Arc<Mutex<DirtyServices>>) {
         let mut readers = self.0.write();
         readers.retain(|reader| reader.strong_count() > 0);
         readers.push(Arc::downgrade(changed));
@@ -57,13 +57,13 @@ mod tests {
 
     #[test]
     fn a_reader_that_does_not_read_costs_a_limited_amount_of_memory() {
-        let mut changed = Changed::Some(HashSet::new());
+        let mut changed = DirtyServices::Some(HashSet::new());
         for number in 0..CHANGED_MAX {
             changed.note(&service(&number.to_string()));
         }
         changed.note(&service("0"));
-        assert!(matches!(&changed, Changed::Some(services) if services.len() == CHANGED_MAX));
+        assert!(matches!(&changed, DirtyServices::Some(services) if services.len() == CHANGED_MAX));
         changed.note(&service("another"));
-        assert!(matches!(changed, Changed::All));
+        assert!(matches!(changed, DirtyServices::All));
     }
 }

@@ -1,7 +1,7 @@
 //! Readers that keep a view of many services, and learn which of them have changed.
 
 use crate::Naming;
-use crate::change_readers::Changed;
+use crate::change_readers::DirtyServices;
 use crate::read_model::ReadModel;
 use muster_model::{ServiceKey, ServiceSnapshot};
 use parking_lot::Mutex;
@@ -10,7 +10,7 @@ use std::sync::{Arc, Weak};
 
 /// Returns the lists of changed services, for a reader that keeps a view of many of them.
 pub struct ChangedServices {
-    changed: Arc<Mutex<Changed>>,
+    changed: Arc<Mutex<DirtyServices>>,
     model: Weak<ReadModel>,
 }
 
@@ -25,13 +25,13 @@ impl ChangedServices {
     ///
     /// Checks no permission, because the view is for many callers. Show each caller only what [`Naming::visible`] contains.
     pub fn take(&self, known: impl FnOnce() -> HashSet<ServiceKey>) -> Vec<Arc<ServiceSnapshot>> {
-        let changed = std::mem::replace(&mut *self.changed.lock(), Changed::Some(HashSet::new()));
+        let changed = std::mem::replace(&mut *self.changed.lock(), DirtyServices::Some(HashSet::new()));
         let Some(model) = self.model.upgrade() else {
             return Vec::new();
         };
         let services = match changed {
-            Changed::Some(services) => services,
-            Changed::All => {
+            DirtyServices::Some(services) => services,
+            DirtyServices::All => {
                 let mut services = known();
                 services.extend(model.services_kept());
                 services
@@ -44,7 +44,7 @@ impl ChangedServices {
 impl Naming {
     /// Starts to collect the services that change.
     pub fn changed_services(&self) -> ChangedServices {
-        let changed = Arc::new(Mutex::new(Changed::All));
+        let changed = Arc::new(Mutex::new(DirtyServices::All));
         self.model().change_readers.add(&changed);
         ChangedServices {
             changed,

@@ -12,7 +12,7 @@ pub struct Config {
     /// Maximum number of services in the read model, including unknown services with subscribers.
     ///
     /// When it is reached, registering or creating another service fails with [`Error::Full`](crate::Error::Full), and
-    /// subscribing to one returns `Subscribed::Refused`. Services that arrive from other members or through the Raft log
+    /// subscribing to one returns `SubscribeOutcome::Refused`. Services that arrive from other members or through the Raft log
     /// are always kept; the stores limit those.
     pub services_max: usize,
     /// Maximum number of namespaces with a name. Creating more fails with [`Error::Full`](crate::Error::Full).

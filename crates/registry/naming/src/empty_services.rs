@@ -10,18 +10,18 @@ use std::time::{Duration, Instant};
 const KEPT: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
-pub(crate) struct EmptyServices(Mutex<HashMap<ServiceKey, Empty>>);
+pub(crate) struct EmptyServices(Mutex<HashMap<ServiceKey, Vacancy>>);
 
 #[derive(Clone, Copy)]
-enum Empty {
+enum Vacancy {
     Since(Instant),
     /// An operator has deleted the service.
     Deleted,
 }
 
-impl Empty {
+impl Vacancy {
     fn is_kept(self, now: Instant) -> bool {
-        matches!(self, Empty::Since(since) if now.saturating_duration_since(since) < KEPT)
+        matches!(self, Vacancy::Since(since) if now.saturating_duration_since(since) < KEPT)
     }
 }
 
@@ -45,7 +45,7 @@ impl EmptyServices {
                 false
             }
             None if was_used => {
-                services.insert(service.clone(), Empty::Since(now));
+                services.insert(service.clone(), Vacancy::Since(now));
                 true
             }
             None => false,
@@ -54,7 +54,7 @@ impl EmptyServices {
 
     /// Ends the time that the service stays listed.
     pub(crate) fn delete(&self, service: &ServiceKey) {
-        self.0.lock().insert(service.clone(), Empty::Deleted);
+        self.0.lock().insert(service.clone(), Vacancy::Deleted);
     }
 
     /// Returns the services whose time is over.

@@ -12,7 +12,7 @@ use muster_consensus::Status;
 use muster_ephemeral::{Ephemeral, Loading};
 use muster_membership::Membership;
 use muster_model::{InstanceKey, NamespaceId, Resource, ServiceKey, ServiceSnapshot};
-use muster_push::{Push, Subscribed, SubscriptionInfo, SubscriptionKey};
+use muster_push::{Push, SubscribeOutcome, SubscriptionInfo, SubscriptionKey};
 use muster_runtime::{Shutdown, Tasks};
 use std::sync::Arc;
 use std::time::Duration;
@@ -108,18 +108,18 @@ impl Naming {
         context: &Context,
         key: SubscriptionKey,
         info: SubscriptionInfo,
-    ) -> Result<(Arc<ServiceSnapshot>, Subscribed), Error> {
+    ) -> Result<(Arc<ServiceSnapshot>, SubscribeOutcome), Error> {
         let checked = self.check_read(context, Resource::Service(&key.service));
         let answer = checked.map(|()| self.add_subscriber(key, info));
         REQUESTS.subscribe.count(answer)
     }
 
-    fn add_subscriber(&self, key: SubscriptionKey, info: SubscriptionInfo) -> (Arc<ServiceSnapshot>, Subscribed) {
+    fn add_subscriber(&self, key: SubscriptionKey, info: SubscriptionInfo) -> (Arc<ServiceSnapshot>, SubscribeOutcome) {
         let Some(seen) = self.0.model.snapshot_kept(&key.service) else {
-            return (self.0.model.snapshot(&key.service), Subscribed::Refused);
+            return (self.0.model.snapshot(&key.service), SubscribeOutcome::Refused);
         };
         let subscribed = self.subscribe_since(&seen, key, info);
-        if subscribed == Subscribed::Refused && !self.push().has_subscribers(&seen.key) {
+        if subscribed == SubscribeOutcome::Refused && !self.push().has_subscribers(&seen.key) {
             // Otherwise refused subscriptions to unknown services would fill the model.
             self.0.model.drop_if_vacant(&seen.key);
         }
@@ -133,7 +133,7 @@ impl Naming {
         seen: &ServiceSnapshot,
         key: SubscriptionKey,
         info: SubscriptionInfo,
-    ) -> Subscribed {
+    ) -> SubscribeOutcome {
         let subscribed = self.push().subscribe(key, info, seen);
         if self.0.model.snapshot(&seen.key).revision != seen.revision {
             self.push().changed(&seen.key);

@@ -103,14 +103,14 @@ impl Naming {
             found.extend(existing.map(|(ByName(key), summary)| {
                 // Sets the count to 0. So only services that do not exist still have a count afterwards.
                 let count = subscribers.get_mut(key).map_or(0, std::mem::take);
-                Found::new(key, summary, count)
+                SearchHit::new(key, summary, count)
             }));
             let is_missing = |key: &ServiceKey, count: usize| count > 0 && *key.namespace() == query.namespace;
             let missing = subscribers
                 .iter()
                 .filter(|(key, count)| is_missing(key, **count) && is_wanted(key));
             let mut missing: Vec<_> = missing
-                .map(|(key, count)| Found::new(key, &Summary::of(&newest(key)), *count))
+                .map(|(key, count)| SearchHit::new(key, &Summary::of(&newest(key)), *count))
                 .collect();
             missing.sort_unstable_by(|a, b| by_name(a.service, b.service));
             found.splice(0..0, missing);
@@ -148,7 +148,7 @@ impl Naming {
 }
 
 /// A service that a search finds.
-struct Found<'s> {
+struct SearchHit<'s> {
     service: &'s ServiceKey,
     state: ServiceState,
     instances: usize,
@@ -156,7 +156,7 @@ struct Found<'s> {
     changed_ms: Option<u64>,
 }
 
-impl<'s> Found<'s> {
+impl<'s> SearchHit<'s> {
     fn new(service: &'s ServiceKey, summary: &Summary, subscribers: usize) -> Self {
         Self {
             service,
@@ -171,7 +171,7 @@ impl<'s> Found<'s> {
 /// Counts the services that a search finds, and returns the part that the query asks for. `found` is sorted by name, after the services that
 /// only have subscribers.
 fn page(
-    mut found: Vec<Found<'_>>,
+    mut found: Vec<SearchHit<'_>>,
     query: &OverviewQuery,
     newest: impl Fn(&ServiceKey) -> Arc<ServiceSnapshot>,
 ) -> Overview {
@@ -183,13 +183,13 @@ fn page(
     sort(&mut found, query.order);
     overview.total = found.len();
     let shown = found.iter().skip(query.offset).take(query.limit);
-    let read = |found: &Found<'_>| ServiceOverview::new(newest(found.service), found.subscribers);
+    let read = |found: &SearchHit<'_>| ServiceOverview::new(newest(found.service), found.subscribers);
     overview.services = shown.map(read).collect();
     overview
 }
 
 /// Sorts services that are sorted by name.
-fn sort(services: &mut [Found<'_>], order: ServiceOrder) {
+fn sort(services: &mut [SearchHit<'_>], order: ServiceOrder) {
     match order {
         ServiceOrder::State => services.sort_by_key(|service| service.state),
         ServiceOrder::Name => services.sort_by(|a, b| by_name(a.service, b.service)),

@@ -11,7 +11,7 @@ use crate::fold::{self, Content};
 use crate::listing::Listing;
 use crate::metrics;
 use crate::persistent_changes::PersistentChanges;
-use crate::slot::{Folding, Marked, Slot};
+use crate::slot::{FoldGuard, MarkOutcome, Slot};
 use crate::summaries::Summaries;
 use crate::{Components, Config, Error};
 use muster_model::{ChangeId, ChangeSink, InstanceChange, Renders, ServiceKey, ServiceSnapshot, Stamp, Trace};
@@ -221,14 +221,14 @@ impl ReadModel {
         loop {
             let slot = self.slot(service);
             match slot.mark(trace) {
-                Marked::Noted => break,
-                Marked::Enqueue => {
+                MarkOutcome::Noted => break,
+                MarkOutcome::Enqueue => {
                     self.unfolded.lock().push(slot);
                     self.events.service_changed();
                     break;
                 }
                 // Another thread is about to remove the slot. Remove it here instead of waiting for that thread.
-                Marked::Retired => self.remove(&slot),
+                MarkOutcome::Retired => self.remove(&slot),
             }
         }
         self.change_readers.note(service);
@@ -441,7 +441,7 @@ impl ReadModel {
     }
 
     /// Makes the next snapshot of a slot and updates the listing and the totals.
-    fn next(&self, slot: &Slot, last: &ServiceSnapshot, content: Content, folding: &Folding<'_>) -> ServiceSnapshot {
+    fn next(&self, slot: &Slot, last: &ServiceSnapshot, content: Content, folding: &FoldGuard<'_>) -> ServiceSnapshot {
         let now_ms = self.hybrid.now_ms();
         let (revision, stamp_ms) = if last.revision == 0 {
             let floor = &self.floor;

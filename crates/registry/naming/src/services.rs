@@ -77,7 +77,7 @@ impl Naming {
         REQUESTS.set_switch.count(answer)
     }
 
-    /// Raises the feature level of the cluster to that of this program, and returns it. Afterwards no member can go back.
+    /// Raises the feature level of the cluster to that of this binary, and returns it. Afterwards no member can go back.
     ///
     /// # Errors
     /// [`Error::Denied`], [`Error::Consensus`].

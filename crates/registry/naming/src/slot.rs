@@ -37,7 +37,7 @@ struct Marks {
 
 /// The result of [`Slot::mark`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Marked {
+pub(crate) enum MarkOutcome {
     Noted,
     /// The caller must add the slot to the list of slots to fold.
     Enqueue,
@@ -46,7 +46,7 @@ pub(crate) enum Marked {
 }
 
 /// The exclusive right to fold a slot, with the changes that were reported before.
-pub(crate) struct Folding<'a> {
+pub(crate) struct FoldGuard<'a> {
     slot: &'a Slot,
     marked: u64,
     pub(crate) trace: Option<Trace>,
@@ -78,10 +78,10 @@ impl Slot {
     }
 
     /// Records that a store has changed the service.
-    pub(crate) fn mark(&self, trace: Option<Trace>) -> Marked {
+    pub(crate) fn mark(&self, trace: Option<Trace>) -> MarkOutcome {
         let mut marks = self.marks.lock();
         if marks.retired {
-            return Marked::Retired;
+            return MarkOutcome::Retired;
         }
         if let Some(trace) = trace {
             marks.newest = marks.newest.max(trace.stamp);
@@ -91,9 +91,9 @@ impl Slot {
         }
         self.marked.fetch_add(1, Ordering::AcqRel);
         if std::mem::replace(&mut marks.queued, true) {
-            Marked::Noted
+            MarkOutcome::Noted
         } else {
-            Marked::Enqueue
+            MarkOutcome::Enqueue
         }
     }
 
@@ -113,14 +113,14 @@ impl Slot {
     }
 
     /// Starts a fold. Returns `None` if another thread has just folded the slot and `published` is up to date.
-    pub(crate) fn begin_fold(&self) -> Option<Folding<'_>> {
+    pub(crate) fn begin_fold(&self) -> Option<FoldGuard<'_>> {
         let guard = self.folding.lock();
         let mut marks = self.marks.lock();
         let marked = self.marked.load(Ordering::Acquire);
         if self.folded.load(Ordering::Acquire) >= marked {
             return None;
         }
-        Some(Folding {
+        Some(FoldGuard {
             slot: self,
             marked,
             trace: marks.trace.take(),
@@ -139,7 +139,7 @@ impl Slot {
     }
 }
 
-impl Folding<'_> {
+impl FoldGuard<'_> {
     /// Ends the fold. `next` is `None` if the published snapshot has the same content.
     pub(crate) fn finish(self, next: Option<ServiceSnapshot>) -> Arc<ServiceSnapshot> {
         if let Some(next) = next {
@@ -196,10 +196,10 @@ mod tests {
     #[test]
     fn a_slot_is_queued_once_until_it_is_taken_out() {
         let slot = Slot::new(service("s"));
-        assert_eq!(slot.mark(None), Marked::Enqueue);
-        assert_eq!(slot.mark(None), Marked::Noted);
+        assert_eq!(slot.mark(None), MarkOutcome::Enqueue);
+        assert_eq!(slot.mark(None), MarkOutcome::Noted);
         slot.dequeued();
-        assert_eq!(slot.mark(None), Marked::Enqueue);
+        assert_eq!(slot.mark(None), MarkOutcome::Enqueue);
     }
 
     #[test]
@@ -209,6 +209,6 @@ mod tests {
         fold(&slot);
         assert!(!slot.retire(|_| false));
         assert!(slot.retire(|_| true));
-        assert_eq!(slot.mark(None), Marked::Retired);
+        assert_eq!(slot.mark(None), MarkOutcome::Retired);
     }
 }

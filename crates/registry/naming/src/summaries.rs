@@ -3,7 +3,7 @@
 //! It is kept while somebody looks at a namespace, so that an overview reads only the services that have changed since the one before.
 //! An open page of the console asks for an overview about every second.
 
-use crate::change_readers::{ChangeReaders, Changed};
+use crate::change_readers::{ChangeReaders, DirtyServices};
 use crate::listing::ByName;
 use muster_model::{InstanceCounts, NamespaceId, ServiceKey, ServiceSettings, ServiceSnapshot, ServiceState};
 use muster_runtime::long_work;
@@ -37,12 +37,12 @@ pub(crate) type Services = BTreeMap<ByName, Summary>;
 
 /// The services of the namespaces at which somebody looks.
 #[derive(Default)]
-pub(crate) struct Summaries(Mutex<Kept>);
+pub(crate) struct Summaries(Mutex<SummaryCache>);
 
 #[derive(Default)]
-struct Kept {
+struct SummaryCache {
     /// The services that have changed since they were read. `None` while nobody looks, so that a change costs nothing more then.
-    changed: Option<Arc<Mutex<Changed>>>,
+    changed: Option<Arc<Mutex<DirtyServices>>>,
     /// Each with whether somebody has looked at it since the last [`Summaries::drop_unused`].
     namespaces: HashMap<NamespaceId, (Services, bool)>,
 }
@@ -102,19 +102,19 @@ impl Summaries {
     }
 }
 
-impl Kept {
+impl SummaryCache {
     /// Returns the services that have changed since the last call. After very many changes, all namespaces are read again instead.
     fn take_changed(&mut self, readers: &ChangeReaders) -> HashSet<ServiceKey> {
         let follow = || {
-            let changed = Arc::new(Mutex::new(Changed::All));
+            let changed = Arc::new(Mutex::new(DirtyServices::All));
             readers.add(&changed);
             changed
         };
         let changed = self.changed.get_or_insert_with(follow);
-        let changed = std::mem::replace(&mut *changed.lock(), Changed::Some(HashSet::new()));
+        let changed = std::mem::replace(&mut *changed.lock(), DirtyServices::Some(HashSet::new()));
         match changed {
-            Changed::Some(services) => services,
-            Changed::All => {
+            DirtyServices::Some(services) => services,
+            DirtyServices::All => {
                 self.namespaces.clear();
                 HashSet::new()
             }

@@ -26,12 +26,12 @@ pub fn answering(naming: &Naming) -> BTreeMap<MemberId, Result<(), String>> {
 }
 
 /// Writes which members were asked, and why some of them have not answered.
-pub fn asked<T>(told: &BTreeMap<MemberId, Result<T, String>>) -> Vec<AskedMember> {
-    let member = |(id, told): (&MemberId, &Result<T, String>)| AskedMember {
+pub fn asked<T>(responses: &BTreeMap<MemberId, Result<T, String>>) -> Vec<AskedMember> {
+    let member = |(id, response): (&MemberId, &Result<T, String>)| AskedMember {
         id: id.0,
-        error: told.as_ref().err().cloned(),
+        error: response.as_ref().err().cloned(),
     };
-    told.iter().map(member).collect()
+    responses.iter().map(member).collect()
 }
 
 /// Sends the same request to all other members at the same time. Returns the response of each, or why there is none.

@@ -6,7 +6,7 @@
 use crate::ask_members::ask_members;
 use crate::operations::Operations;
 pub use crate::proto::Progress;
-use crate::proto::{Asked, ProgressQuery as Query, ProgressResponse};
+use crate::proto::{ChangeRef, ProgressQuery as Query, ProgressResponse};
 use crate::recent_changes::Change;
 use crate::selection::address;
 use muster_model::{ChangeId, InstanceKey, ServiceKey};
@@ -26,7 +26,7 @@ pub(crate) const RPC: Rpc<Query, ProgressResponse> = Rpc {
     },
     decode_response: |body, query| {
         let response = ProgressResponse::decode(body).ok();
-        let response = response.filter(|response| response.progress.len() == query.asked.len());
+        let response = response.filter(|response| response.progress.len() == query.changes.len());
         response.ok_or_else(|| "it does not fit the query".to_owned())
     },
     ..Rpc::new(Route::ChangeProgress)
@@ -45,13 +45,13 @@ impl Progress {
 }
 
 /// The newest change of a service.
-struct Newest {
+struct NewestChange {
     service: ServiceKey,
     instance: InstanceKey,
     id: ChangeId,
 }
 
-impl Newest {
+impl NewestChange {
     /// Returns `None` if the address is not valid. Other members may have told it.
     fn of(change: &Change) -> Option<Self> {
         Some(Self {
@@ -62,9 +62,9 @@ impl Newest {
     }
 }
 
-impl Asked {
-    fn new(newest: &Newest) -> Self {
-        let Newest { service, instance, id } = newest;
+impl ChangeRef {
+    fn new(newest: &NewestChange) -> Self {
+        let NewestChange { service, instance, id } = newest;
         Self {
             namespace: service.namespace().to_string(),
             group: service.group().to_string(),
@@ -74,9 +74,9 @@ impl Asked {
         }
     }
 
-    fn read(&self) -> Option<Newest> {
+    fn read(&self) -> Option<NewestChange> {
         let service = ServiceKey::parse(&self.namespace, &self.group, &self.name).ok()?;
-        Some(Newest {
+        Some(NewestChange {
             service,
             instance: address(&self.address)?,
             id: self.id.unwrap_or_default().into(),
@@ -92,16 +92,16 @@ pub async fn of_newest(
 ) -> Result<HashMap<ChangeId, Progress>, Error> {
     let mut seen = HashSet::new();
     let newest = changes.iter().filter(|change| seen.insert(&change.service));
-    let newest: Vec<Newest> = newest.filter_map(Newest::of).collect();
+    let newest: Vec<NewestChange> = newest.filter_map(NewestChange::of).collect();
     if newest.is_empty() {
         return Ok(HashMap::new());
     }
     let query = Query {
-        asked: newest.iter().map(Asked::new).collect(),
+        changes: newest.iter().map(ChangeRef::new).collect(),
     };
-    let told = ask_members(operations, naming, &RPC, &query).await;
+    let responses = ask_members(operations, naming, &RPC, &query).await;
     let mut all = local(naming, &newest, operations.parts.clock.now())?;
-    for of_member in told.into_values().flatten() {
+    for of_member in responses.into_values().flatten() {
         all.iter_mut()
             .zip(&of_member.progress)
             .for_each(|(sum, more)| sum.add(more));
@@ -110,9 +110,9 @@ pub async fn of_newest(
 }
 
 /// How far the changes have got on this node.
-fn local(naming: &Naming, newest: &[Newest], now: Instant) -> Result<Vec<Progress>, Error> {
+fn local(naming: &Naming, newest: &[NewestChange], now: Instant) -> Result<Vec<Progress>, Error> {
     let context = Context::unrestricted(now, now);
-    let progress = |Newest { service, instance, id }: &Newest| -> Result<Progress, Error> {
+    let progress = |NewestChange { service, instance, id }: &NewestChange| -> Result<Progress, Error> {
         // The list first: what a subscriber has confirmed can then only look older than it is.
         let list = naming.snapshot(&context, service)?;
         let is_known = naming.contains_change(&list, instance, *id);
@@ -135,7 +135,7 @@ fn local(naming: &Naming, newest: &[Newest], now: Instant) -> Result<Vec<Progres
 
 /// Answers another member that asks about the subscribers of this node.
 pub(crate) fn respond(operations: &Operations, naming: &Naming, query: &Query) -> Result<ProgressResponse, String> {
-    let newest: Option<Vec<Newest>> = query.asked.iter().map(Asked::read).collect();
+    let newest: Option<Vec<NewestChange>> = query.changes.iter().map(ChangeRef::read).collect();
     let newest = newest.ok_or("the query names no service or no instance")?;
     let progress = local(naming, &newest, operations.parts.clock.now()).map_err(|error| error.to_string())?;
     Ok(ProgressResponse { progress })

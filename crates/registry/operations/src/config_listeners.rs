@@ -2,7 +2,7 @@
 
 use crate::ask_members::ask_members;
 use crate::operations::Operations;
-use crate::proto::{ConfigListener, ConfigListenersAnswer, ConfigListenersQuery};
+use crate::proto::{ConfigListener, ConfigListenersQuery, ConfigListenersResponse};
 use muster_config::{Client, Error, Store};
 use muster_model::{ConfigKey, MemberId};
 use muster_naming::{Context, Naming};
@@ -10,14 +10,14 @@ use muster_runtime::long_work;
 use muster_transport::{Route, Rpc};
 use std::collections::BTreeMap;
 
-pub(crate) const RPC: Rpc<ConfigListenersQuery, ConfigListenersAnswer> = Rpc::new(Route::ConfigListeners);
+pub(crate) const RPC: Rpc<ConfigListenersQuery, ConfigListenersResponse> = Rpc::new(Route::ConfigListeners);
 
 /// Most listeners that a member reports. With more, the answer would not fit into a message.
 const LISTENERS_MAX: usize = 60_000;
 
 /// A client that listens to a configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Listening {
+pub struct ListenerStatus {
     pub member: MemberId,
     pub key: ConfigKey,
     pub client: Client,
@@ -33,7 +33,7 @@ pub struct Listening {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Delivery {
     /// Those that are not current come first.
-    pub clients: Vec<Listening>,
+    pub clients: Vec<ListenerStatus>,
     /// The members whose listeners are missing, with the reason.
     pub unreachable: BTreeMap<MemberId, String>,
 }
@@ -95,23 +95,23 @@ async fn collect(
     context: &Context,
     query: &ConfigListenersQuery,
 ) -> Delivery {
-    let mut told = ask_members(operations, naming, &RPC, query).await;
+    let mut responses = ask_members(operations, naming, &RPC, query).await;
     long_work(|| {
-        told.insert(naming.membership().view().local, local(configs, query));
-        compare(configs, context, told)
+        responses.insert(naming.membership().view().local, local(configs, query));
+        compare(configs, context, responses)
     })
 }
 
 fn compare(
     configs: &Store,
     context: &Context,
-    told: BTreeMap<MemberId, Result<ConfigListenersAnswer, String>>,
+    responses: BTreeMap<MemberId, Result<ConfigListenersResponse, String>>,
 ) -> Delivery {
     let (mut delivery, mut versions) = (Delivery::default(), BTreeMap::new());
-    for (member, answer) in told {
+    for (member, answer) in responses {
         let answer = answer.unwrap_or_else(|error| {
             delivery.unreachable.insert(member, error);
-            ConfigListenersAnswer::default()
+            ConfigListenersResponse::default()
         });
         for listener in answer.listeners {
             let readable = |name: &String| {
@@ -128,7 +128,7 @@ fn compare(
                 tag: listener.tag,
                 labels: listener.labels.into_iter().collect(),
             };
-            delivery.clients.push(Listening {
+            delivery.clients.push(ListenerStatus {
                 member,
                 key: key.clone(),
                 is_current: current.md5_of(&client) == listener.md5,
@@ -140,13 +140,13 @@ fn compare(
             });
         }
     }
-    let order = |one: &Listening| (one.is_current, one.client.app.clone(), one.client.address.clone());
+    let order = |one: &ListenerStatus| (one.is_current, one.client.app.clone(), one.client.address.clone());
     delivery.clients.sort_by_cached_key(order);
     delivery
 }
 
 /// What this node knows.
-fn local(configs: &Store, query: &ConfigListenersQuery) -> Result<ConfigListenersAnswer, String> {
+fn local(configs: &Store, query: &ConfigListenersQuery) -> Result<ConfigListenersResponse, String> {
     let found = configs.listening(ConfigKey::from_name(&query.key).as_ref(), query.address.as_deref());
     if found.len() > LISTENERS_MAX {
         return Err(format!("it has more than {LISTENERS_MAX} of these listeners"));
@@ -164,7 +164,7 @@ fn local(configs: &Store, query: &ConfigListenersQuery) -> Result<ConfigListener
         }
     });
     let listeners = listeners.collect();
-    Ok(ConfigListenersAnswer { listeners })
+    Ok(ConfigListenersResponse { listeners })
 }
 
 /// Answers another member that asks what this node knows.
@@ -172,6 +172,6 @@ pub(crate) fn respond(
     operations: &Operations,
     _: &Naming,
     query: &ConfigListenersQuery,
-) -> Result<ConfigListenersAnswer, String> {
+) -> Result<ConfigListenersResponse, String> {
     long_work(|| local(&operations.parts.configs, query))
 }

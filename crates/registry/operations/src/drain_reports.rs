@@ -1,18 +1,18 @@
 //! What the members report about their subscribers during a drain.
 
-use crate::subscribers::{OfMember, whole_ms};
+use crate::subscribers::{MemberSubscriptions, whole_ms};
 use muster_admin_model::answers::{LastPush, MemberSubscribers, Subscriber};
 use muster_model::MemberId;
 use std::collections::BTreeMap;
 
 /// The subscribers of a service on each member, or why a member does not tell them.
-pub type Members = BTreeMap<MemberId, Result<OfMember, String>>;
+pub type Members = BTreeMap<MemberId, Result<MemberSubscriptions, String>>;
 
 /// Converts the subscribers to the form of the admin API, which [`Confirmations`](crate::drains::Confirmations) reads.
 pub fn told(members: &Members) -> Vec<MemberSubscribers> {
-    let silent = OfMember::default();
-    let member = |(id, told): (&MemberId, &Result<OfMember, String>)| {
-        let OfMember { subscribers, head } = told.as_ref().unwrap_or(&silent);
+    let silent = MemberSubscriptions::default();
+    let member = |(id, told): (&MemberId, &Result<MemberSubscriptions, String>)| {
+        let MemberSubscriptions { subscribers, head } = told.as_ref().unwrap_or(&silent);
         let subscribers = subscribers.iter().map(|(key, info)| Subscriber {
             address: key.target.to_string(),
             app: info.app.to_string(),

@@ -20,7 +20,7 @@ const DRAINS_MAX: usize = 64;
 /// Disabled instances of a service, each with the time when an operator last changed it. If somebody enables an instance and
 /// disables it again, the time differs, and this is a new drain.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Disabled {
+pub struct DisabledInstances {
     pub service: ServiceKey,
     pub instances: Vec<(InstanceKey, Option<u64>)>,
 }
@@ -33,7 +33,7 @@ pub struct Drain {
     settled_ms: u64,
 }
 
-type Drains = VecDeque<(Disabled, Arc<Mutex<Drain>>)>;
+type Drains = VecDeque<(DisabledInstances, Arc<Mutex<Drain>>)>;
 
 /// The latest drains, the newest one first.
 #[derive(Default)]
@@ -41,12 +41,12 @@ pub struct LatestDrains(Mutex<Drains>);
 
 impl LatestDrains {
     /// Remembers a drain. `progress` has seen the subscribers before and after the change.
-    pub fn begin(&self, disabled: Disabled, progress: Confirmations) {
+    pub fn begin(&self, disabled: DisabledInstances, progress: Confirmations) {
         self.add(disabled, progress, 0);
     }
 
     /// Returns what is known about a drain.
-    pub fn find(&self, disabled: Disabled) -> Arc<Mutex<Drain>> {
+    pub fn find(&self, disabled: DisabledInstances) -> Arc<Mutex<Drain>> {
         let known = {
             let drains = self.0.lock();
             let same = drains.iter().find(|(known, _)| *known == disabled);
@@ -60,7 +60,7 @@ impl LatestDrains {
         })
     }
 
-    fn add(&self, disabled: Disabled, progress: Confirmations, settled_ms: u64) -> Arc<Mutex<Drain>> {
+    fn add(&self, disabled: DisabledInstances, progress: Confirmations, settled_ms: u64) -> Arc<Mutex<Drain>> {
         let drain = Arc::new(Mutex::new(Drain { progress, settled_ms }));
         let mut drains = self.0.lock();
         drains.retain(|(known, _)| *known != disabled);
@@ -84,8 +84,8 @@ mod tests {
     use muster_naming::testing::service;
     use std::time::Duration;
 
-    fn disabled(name: &str, at_ms: Option<u64>) -> Disabled {
-        Disabled {
+    fn disabled(name: &str, at_ms: Option<u64>) -> DisabledInstances {
+        DisabledInstances {
             service: service(name),
             instances: vec![(crate::selection::address("10.0.0.1:80").unwrap(), at_ms)],
         }

@@ -44,15 +44,17 @@ pub async fn of_instance(
         return Ok(Checks::new());
     }
     let query = Query::of(&snapshot.key, &instance.key);
-    let mut told = ask_members(operations, naming, &RPC, &query).await;
+    let mut responses = ask_members(operations, naming, &RPC, &query).await;
     let own = local(naming, &snapshot.key, &instance.key, operations.parts.clock.now()).await?;
-    told.insert(naming.membership().view().local, Ok(own));
-    Ok(told)
+    responses.insert(naming.membership().view().local, Ok(own));
+    Ok(responses)
 }
 
 /// Returns the newest failure, and the member that has seen it.
 pub fn newest(checks: &Checks) -> Option<(MemberId, &FailedCheck)> {
-    let known = checks.iter().filter_map(|(id, told)| Some((*id, told.as_ref().ok()?)));
+    let known = checks
+        .iter()
+        .filter_map(|(id, response)| Some((*id, response.as_ref().ok()?)));
     known
         .filter(|(_, check)| !check.error.is_empty())
         .min_by_key(|(_, check)| check.ago_ms)

@@ -3,7 +3,7 @@
 use crate::operations::Operations;
 use muster_admin_model::answers;
 use muster_consensus::{RaftMember, Role, Status};
-use muster_membership::{Known, MemberView, Report, View};
+use muster_membership::{MemberInfo, MemberView, Report, View};
 use muster_model::{Member, MemberId};
 use muster_naming::Naming;
 use std::collections::BTreeMap;
@@ -99,7 +99,7 @@ pub fn of_cluster(
     members(status, view, &known, operations.parts.clock.now())
 }
 
-fn members(status: &Status, view: &View, known: &BTreeMap<MemberId, Known>, now: Instant) -> Vec<MemberStatus> {
+fn members(status: &Status, view: &View, known: &BTreeMap<MemberId, MemberInfo>, now: Instant) -> Vec<MemberStatus> {
     let raft = |id| status.members.iter().find(|raft| raft.member.id == id);
     let status_of = |member: &Member, seen: Option<&MemberView>| {
         let (id, raft) = (member.id, raft(member.id));
@@ -202,7 +202,7 @@ mod tests {
             epoch: 4,
             since: now,
         };
-        let report = |reason: &str| Known {
+        let report = |reason: &str| MemberInfo {
             report: Some(Report {
                 version: "9".to_owned(),
                 reasons: vec![reason.to_owned()],

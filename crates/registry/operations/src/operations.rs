@@ -33,7 +33,7 @@ pub trait Dns: Send + Sync {
 /// The other parts of the node that operations use.
 pub struct Parts {
     pub clock: Clock,
-    /// The version of the program.
+    /// The version of the binary.
     pub version: String,
     pub transport: Arc<dyn Transport>,
     pub configs: Store,

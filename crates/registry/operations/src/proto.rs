@@ -1,4 +1,4 @@
-// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: 6779596f3c7f1000
+// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: 64f86613b37a1c28
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -167,11 +167,11 @@ pub struct ChangedValue {
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ProgressQuery {
     #[prost(message, repeated, tag = "1")]
-    pub asked: ::prost::alloc::vec::Vec<Asked>,
+    pub changes: ::prost::alloc::vec::Vec<ChangeRef>,
 }
 /// The newest change of a service.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct Asked {
+pub struct ChangeRef {
     #[prost(string, tag = "1")]
     pub namespace: ::prost::alloc::string::String,
     #[prost(string, tag = "2")]
@@ -234,7 +234,7 @@ pub struct ConfigListenersQuery {
     pub address: ::core::option::Option<::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
-pub struct ConfigListenersAnswer {
+pub struct ConfigListenersResponse {
     #[prost(message, repeated, tag = "1")]
     pub listeners: ::prost::alloc::vec::Vec<ConfigListener>,
 }

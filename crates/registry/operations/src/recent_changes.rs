@@ -14,7 +14,7 @@ use muster_model::{
     ChangeId, GroupName, InstanceChange, MemberId, NamespaceId, Replaced, ServiceKey, ServiceName, Stamp,
 };
 use muster_naming::{ChangeRequest, Context, Naming};
-use muster_net::turns::{NoTurn, Turns};
+use muster_net::fair_queue::{FairQueue, QueueError};
 use muster_transport::{Route, Rpc};
 use prost::Message;
 use serde_json::{Value, json};
@@ -31,7 +31,7 @@ const ANSWER_BYTES_MAX: usize = 8 << 20;
 const VALUES_MAX: usize = 8;
 const VALUE_CHARS_MAX: usize = 60;
 
-pub(crate) const RPC: Rpc<Query, OfMember> = Rpc::with_response_format(
+pub(crate) const RPC: Rpc<Query, MemberChanges> = Rpc::with_response_format(
     Route::RecentChanges,
     |changes| Ok(encode(changes)),
     |body, query| decode(body, query).ok_or_else(|| "the changes are not valid".to_owned()),
@@ -96,21 +96,21 @@ pub struct Change {
 
 /// The changes that a member knows, newest first.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct OfMember {
+pub(crate) struct MemberChanges {
     /// The time since which none is missing.
     complete_since_ms: u64,
     changes: Vec<Change>,
 }
 
 /// The latest changes that a caller may read.
-pub struct Latest {
+pub struct LatestChanges {
     /// Since when each member remembers all changes, or why it does not answer.
     pub members: BTreeMap<MemberId, Result<u64, String>>,
     /// The newest one comes first.
     pub changes: Vec<Change>,
 }
 
-impl Latest {
+impl LatestChanges {
     /// The time since which no change is missing. One member that remembers a change is enough.
     pub fn known_since_ms(&self) -> Option<u64> {
         self.members.values().flatten().min().copied()
@@ -166,11 +166,11 @@ impl Change {
 }
 
 /// The changes that this node knows.
-fn local(naming: &Naming, query: &Query) -> OfMember {
+fn local(naming: &Naming, query: &Query) -> MemberChanges {
     let limit = usize::try_from(query.limit).unwrap_or(usize::MAX).min(SEARCHED_MAX);
     let found = naming.recent_changes(limit, |change| query.selects(change));
     let oldest = found.changes.last().filter(|_| found.changes.len() == limit);
-    OfMember {
+    MemberChanges {
         complete_since_ms: oldest.map_or(found.complete_since_ms, |(oldest, _)| oldest.stamp.millis()),
         changes: found
             .changes
@@ -188,30 +188,33 @@ pub async fn latest(
     operations: &Operations,
     naming: &Naming,
     context: &Context,
-    turns: &Turns,
+    fair_queue: &FairQueue,
     mut query: Query,
     count: usize,
-) -> Result<Latest, NoTurn> {
+) -> Result<LatestChanges, QueueError> {
     let is_filtered = query.name.is_empty() && !naming.visible(context).is_everything();
     query.limit = if is_filtered { SEARCHED_MAX } else { count } as u64;
     let search = || local(naming, &query);
-    let own = turns.run(context.source, search).await?;
-    let mut told = ask_members(operations, naming, &RPC, &query).await;
-    told.insert(naming.membership().view().local, Ok(own));
-    let members = told
+    let own = fair_queue.run(context.source, search).await?;
+    let mut responses = ask_members(operations, naming, &RPC, &query).await;
+    responses.insert(naming.membership().view().local, Ok(own));
+    let members = responses
         .iter()
-        .map(|(id, told)| {
+        .map(|(id, response)| {
             (
                 *id,
-                told.as_ref().map(|told| told.complete_since_ms).map_err(Clone::clone),
+                response
+                    .as_ref()
+                    .map(|response| response.complete_since_ms)
+                    .map_err(Clone::clone),
             )
         })
         .collect();
-    let mut changes = merged(told);
+    let mut changes = merged(responses);
     let visible = naming.visible(context);
     changes.retain(|change| visible.contains(&change.service));
     changes.truncate(count);
-    Ok(Latest { members, changes })
+    Ok(LatestChanges { members, changes })
 }
 
 /// A change as the admin API and the webhook send it.
@@ -242,10 +245,10 @@ pub fn event(change: &Change) -> Value {
 }
 
 /// Joins what the members know of each change. The newest one comes first.
-fn merged(told: BTreeMap<MemberId, Result<OfMember, String>>) -> Vec<Change> {
+fn merged(responses: BTreeMap<MemberId, Result<MemberChanges, String>>) -> Vec<Change> {
     let mut changes: HashMap<ChangeId, Change> = HashMap::new();
-    for (member, told) in told {
-        for change in told.into_iter().flat_map(|told| told.changes) {
+    for (member, response) in responses {
+        for change in response.into_iter().flat_map(|response| response.changes) {
             let known = changes.entry(change.id()).or_insert_with(|| change.clone());
             // The member that has made a change has seen exactly that one. Others may have learned of several at once.
             let is_own = known.record.source.is_none() && change.record.id.is_some_and(|id| id.origin == member.0);
@@ -259,10 +262,10 @@ fn merged(told: BTreeMap<MemberId, Result<OfMember, String>>) -> Vec<Change> {
     changes
 }
 
-fn encode(told: &OfMember) -> Bytes {
-    let mut complete_since_ms = told.complete_since_ms;
+fn encode(response: &MemberChanges) -> Bytes {
+    let mut complete_since_ms = response.complete_since_ms;
     let mut records = BytesMut::new();
-    for Change { record, .. } in &told.changes {
+    for Change { record, .. } in &response.changes {
         let encoded = record.encode_length_delimited_to_vec();
         // The head needs some bytes, too.
         if records.len() + encoded.len() > ANSWER_BYTES_MAX - 32 {
@@ -277,7 +280,7 @@ fn encode(told: &OfMember) -> Bytes {
 }
 
 /// Returns `None` if the answer is not valid.
-fn decode(mut answer: Bytes, query: &Query) -> Option<OfMember> {
+fn decode(mut answer: Bytes, query: &Query) -> Option<MemberChanges> {
     if answer.len() > ANSWER_BYTES_MAX {
         return None;
     }
@@ -294,14 +297,14 @@ fn decode(mut answer: Bytes, query: &Query) -> Option<OfMember> {
         let service = ServiceKey::new(namespace.clone(), group, name);
         changes.push(Change { service, record });
     }
-    Some(OfMember {
+    Some(MemberChanges {
         complete_since_ms: head.complete_since_ms,
         changes,
     })
 }
 
 /// Answers another member that asks for the changes that this node remembers.
-pub(crate) fn respond(_: &Operations, naming: &Naming, query: &Query) -> Result<OfMember, String> {
+pub(crate) fn respond(_: &Operations, naming: &Naming, query: &Query) -> Result<MemberChanges, String> {
     Ok(local(naming, query))
 }
 
@@ -326,8 +329,8 @@ mod tests {
         }
     }
 
-    fn of_member(changes: Vec<Change>) -> OfMember {
-        OfMember {
+    fn of_member(changes: Vec<Change>) -> MemberChanges {
+        MemberChanges {
             complete_since_ms: 7,
             changes,
         }

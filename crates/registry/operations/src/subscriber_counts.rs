@@ -28,15 +28,18 @@ pub async fn of_all_members(
     naming: &Naming,
     namespace: &NamespaceId,
 ) -> (SubscriptionCounts, Vec<MemberId>) {
-    let told = told_by_peers(operations, naming, namespace).await;
-    (with_local(naming, namespace, (*told.counts).clone()), told.silent)
+    let response = cached_peer_counts(operations, naming, namespace).await;
+    (
+        with_local(naming, namespace, (*response.counts).clone()),
+        response.silent,
+    )
 }
 
 /// Returns the number of subscribers of one service, and the members whose subscribers are missing in it.
 pub async fn of_service(operations: &Operations, naming: &Naming, service: &ServiceKey) -> (usize, Vec<MemberId>) {
-    let told = told_by_peers(operations, naming, service.namespace()).await;
-    let elsewhere = told.counts.get(service).copied().unwrap_or(0);
-    (naming.push().reach(service, 0).subscribers + elsewhere, told.silent)
+    let response = cached_peer_counts(operations, naming, service.namespace()).await;
+    let elsewhere = response.counts.get(service).copied().unwrap_or(0);
+    (naming.push().reach(service, 0).subscribers + elsewhere, response.silent)
 }
 
 /// Adds the subscribers of this node to those of others.
@@ -46,27 +49,27 @@ fn with_local(naming: &Naming, namespace: &NamespaceId, mut counts: Subscription
     counts
 }
 
-async fn told_by_peers(operations: &Operations, naming: &Naming, namespace: &NamespaceId) -> PeerCounts {
+async fn cached_peer_counts(operations: &Operations, naming: &Naming, namespace: &NamespaceId) -> PeerCounts {
     let answers = operations.peer_counts.about(namespace, operations.parts.clock.now());
     // The members are asked once for all who wait.
     let ask = || async {
-        let told = ask_peers(operations, naming, namespace).await;
-        (operations.parts.clock.now(), told)
+        let response = ask_peers(operations, naming, namespace).await;
+        (operations.parts.clock.now(), response)
     };
-    let (_, told) = answers.get_or_init(ask).await;
-    told.clone()
+    let (_, response) = answers.get_or_init(ask).await;
+    response.clone()
 }
 
 async fn ask_peers(operations: &Operations, naming: &Naming, namespace: &NamespaceId) -> PeerCounts {
     let query = Query {
         namespace: namespace.to_string(),
     };
-    let told = ask_members(operations, naming, &RPC, &query).await;
+    let responses = ask_members(operations, naming, &RPC, &query).await;
     let view = naming.membership().view();
     let (mut counts, mut silent) = (SubscriptionCounts::new(), Vec::new());
-    for (member, told) in told {
-        match told {
-            Ok(told) => told.into_iter().for_each(|(service, subscribers)| {
+    for (member, response) in responses {
+        match response {
+            Ok(response) => response.into_iter().for_each(|(service, subscribers)| {
                 *counts.entry(service).or_default() += subscribers;
             }),
             // The clients of a dead member have gone to others.

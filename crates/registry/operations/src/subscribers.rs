@@ -25,7 +25,7 @@ const RESPONSE_BYTES_MAX: usize = 4 << 20;
 /// Enough for 3,000 addresses of instances. Namespace, group and service name have at most 1,000 bytes together.
 const QUERY_BYTES_MAX: usize = 64 * 1_024;
 
-pub(crate) const RPC: Rpc<Query, OfMember> = Rpc {
+pub(crate) const RPC: Rpc<Query, MemberSubscriptions> = Rpc {
     decode_request: Query::read,
     ..Rpc::with_response_format(
         Route::Subscribers,
@@ -63,7 +63,7 @@ pub type Subscribers = BTreeMap<SubscriberKey, SubscriberInfo>;
 
 /// The subscribers of one service on one member.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct OfMember {
+pub struct MemberSubscriptions {
     pub subscribers: Subscribers,
     pub head: Head,
 }
@@ -214,7 +214,7 @@ pub fn local(push: &Push, query: &Query) -> Subscribers {
 }
 
 /// The subscribers on this node, and for an exact query what its newest list shows.
-fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Result<OfMember, Error> {
+fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Result<MemberSubscriptions, Error> {
     let (mut head, now) = (Head::default(), operations.parts.clock.now());
     let service = query.service();
     if let Some(service) = &service {
@@ -234,11 +234,11 @@ fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Resul
     }
     let Some((service, since_ms)) = service.zip(query.since_ms) else {
         let subscribers = local(naming.push(), query);
-        return Ok(OfMember { subscribers, head });
+        return Ok(MemberSubscriptions { subscribers, head });
     };
     let reach = naming.push().reach(&service, since_ms);
     head.waiting = (reach.subscribers - reach.confirmed) as u64;
-    Ok(OfMember {
+    Ok(MemberSubscriptions {
         subscribers: Subscribers::new(),
         head,
     })
@@ -251,7 +251,7 @@ pub async fn by_member(
     naming: &Naming,
     query: &Query,
     since_ms: Option<&BTreeMap<MemberId, u64>>,
-) -> Result<BTreeMap<MemberId, Result<OfMember, String>>, Error> {
+) -> Result<BTreeMap<MemberId, Result<MemberSubscriptions, String>>, Error> {
     let here = naming.membership().view().local;
     let query_here = query.for_member(here, since_ms);
     let local = local_state(operations, naming, &query_here)?;
@@ -263,13 +263,13 @@ pub async fn by_member(
 /// The subscribers on other members, and whether these are all: a member can fail to respond, or have too many.
 pub async fn of_peers(operations: &Operations, naming: &Naming, query: &Query) -> (Subscribers, bool) {
     let (mut all, mut is_complete) = (Subscribers::new(), true);
-    for told in ask(operations, naming, query, None).await.into_values() {
-        let Ok(told) = told else {
+    for response in ask(operations, naming, query, None).await.into_values() {
+        let Ok(response) = response else {
             is_complete = false;
             continue;
         };
-        is_complete &= !told.head.cut;
-        for (key, info) in told.subscribers {
+        is_complete &= !response.head.cut;
+        for (key, info) in response.subscribers {
             all.entry(key).or_insert(info);
         }
     }
@@ -282,16 +282,18 @@ pub async fn ask(
     naming: &Naming,
     query: &Query,
     since_ms: Option<&BTreeMap<MemberId, u64>>,
-) -> BTreeMap<MemberId, Result<OfMember, String>> {
-    let told = ask_each(operations, naming, &RPC, |member| query.for_member(member, since_ms)).await;
-    let told = told.into_iter();
-    told.map(|(member, told)| (member, counted(member, told))).collect()
+) -> BTreeMap<MemberId, Result<MemberSubscriptions, String>> {
+    let responses = ask_each(operations, naming, &RPC, |member| query.for_member(member, since_ms)).await;
+    let responses = responses.into_iter();
+    responses
+        .map(|(member, response)| (member, counted(member, response)))
+        .collect()
 }
 
 /// Counts the answer of a member in a metric if it is missing or not complete.
-fn counted(member: MemberId, told: Result<OfMember, NoResponse>) -> Result<OfMember, String> {
+fn counted(member: MemberId, response: Result<MemberSubscriptions, NoResponse>) -> Result<MemberSubscriptions, String> {
     let missed = |reason: &str| SUBSCRIBERS_MISSED.with_label_values(&[reason]).inc();
-    match told {
+    match response {
         Err(NoResponse::Unreachable(error)) => {
             missed("unreachable");
             tracing::debug!(peer = member.0, %error, "a member does not list its subscribers");
@@ -302,18 +304,18 @@ fn counted(member: MemberId, told: Result<OfMember, NoResponse>) -> Result<OfMem
             tracing::warn!(peer = member.0, %error, "a member lists its subscribers in an invalid form");
             Err(error)
         }
-        Ok(told) => {
-            if told.head.cut {
+        Ok(response) => {
+            if response.head.cut {
                 missed("cut");
             }
-            Ok(told)
+            Ok(response)
         }
     }
 }
 
-fn encode(OfMember { subscribers, head }: &OfMember) -> Bytes {
+fn encode(MemberSubscriptions { subscribers, head }: &MemberSubscriptions) -> Bytes {
     let mut records = BytesMut::new();
-    let mut told = 0;
+    let mut count = 0;
     for (key, info) in subscribers.iter().take(RECORDS_MAX) {
         let record = Record {
             group: key.service.group().to_string(),
@@ -334,10 +336,10 @@ fn encode(OfMember { subscribers, head }: &OfMember) -> Bytes {
             break;
         }
         records.extend_from_slice(&record);
-        told += 1;
+        count += 1;
     }
     let head = Head {
-        cut: told < subscribers.len(),
+        cut: count < subscribers.len(),
         ..*head
     };
     let mut answer = BytesMut::from(&*head.encode_length_delimited_to_vec());
@@ -345,7 +347,7 @@ fn encode(OfMember { subscribers, head }: &OfMember) -> Bytes {
     answer.freeze()
 }
 
-fn decode(mut answer: Bytes, query: &Query) -> Result<OfMember, DecodeError> {
+fn decode(mut answer: Bytes, query: &Query) -> Result<MemberSubscriptions, DecodeError> {
     if answer.len() > RESPONSE_BYTES_MAX {
         return Err(DecodeError::TooLong);
     }
@@ -353,10 +355,10 @@ fn decode(mut answer: Bytes, query: &Query) -> Result<OfMember, DecodeError> {
     let namespace = NamespaceId::parse(&query.namespace).map_err(|_| DecodeError::Unusable("namespace"))?;
     let head = Head::decode_length_delimited(&mut answer).map_err(undecodable)?;
     let mut subscribers = Subscribers::new();
-    let mut told = 0;
+    let mut count = 0;
     while !answer.is_empty() {
-        told += 1;
-        if told > RECORDS_MAX {
+        count += 1;
+        if count > RECORDS_MAX {
             return Err(DecodeError::TooMany);
         }
         let record = Record::decode_length_delimited(&mut answer).map_err(undecodable)?;
@@ -369,7 +371,7 @@ fn decode(mut answer: Bytes, query: &Query) -> Result<OfMember, DecodeError> {
             subscribers.insert(key, info);
         }
     }
-    Ok(OfMember { subscribers, head })
+    Ok(MemberSubscriptions { subscribers, head })
 }
 
 impl Record {
@@ -395,7 +397,7 @@ impl Record {
 }
 
 /// Answers another member that asks for the subscribers of this node.
-pub(crate) fn respond(operations: &Operations, naming: &Naming, query: &Query) -> Result<OfMember, String> {
+pub(crate) fn respond(operations: &Operations, naming: &Naming, query: &Query) -> Result<MemberSubscriptions, String> {
     local_state(operations, naming, query).map_err(|error| error.to_string())
 }
 
@@ -447,7 +449,7 @@ mod tests {
         (0..count).map(entry).collect()
     }
 
-    fn of_member(subscribers: Subscribers) -> OfMember {
+    fn of_member(subscribers: Subscribers) -> MemberSubscriptions {
         let head = Head {
             cut: false,
             newest_ms: 7,
@@ -455,7 +457,7 @@ mod tests {
             waiting: 0,
             polled: true,
         };
-        OfMember { subscribers, head }
+        MemberSubscriptions { subscribers, head }
     }
 
     fn record(change: impl FnOnce(&mut Record)) -> Bytes {

@@ -5,8 +5,8 @@ use crate::shard::{Shard, Shared};
 use crate::target::Recipient;
 use crate::token::{SHARDS, SecretTokens, TokenIssuer, Topics};
 use crate::{
-    Config, Counts, Reach, Right, Sink, Snapshots, Subscribed, SubscriptionInfo, SubscriptionKey, SubscriptionStatus,
-    Target, metrics,
+    Config, Counts, Reach, Right, Sink, Snapshots, SubscribeOutcome, SubscriptionInfo, SubscriptionKey,
+    SubscriptionStatus, Target, metrics,
 };
 use muster_model::{ConnectionId, Principal, ServiceKey, ServiceSnapshot};
 use muster_runtime::{Clock, Full, Quota, TaskKind, Tasks};
@@ -105,7 +105,7 @@ impl Push {
     /// A subscriber with an address is not pushed that list again, unless a datagram was sent since its last poll: Java
     /// clients ignore the answer then. On a connection a new subscription, or one with other clusters than before, is pushed
     /// once soon afterwards, because listeners of the Rust SDK see only pushes. A renewal pushes nothing.
-    pub fn subscribe(&self, key: SubscriptionKey, info: SubscriptionInfo, seen: &ServiceSnapshot) -> Subscribed {
+    pub fn subscribe(&self, key: SubscriptionKey, info: SubscriptionInfo, seen: &ServiceSnapshot) -> SubscribeOutcome {
         let inner = &*self.0;
         let key = SubscriptionKey {
             target: key.target.canonical(),
@@ -135,7 +135,7 @@ impl Push {
             }
             Err(limit) => {
                 metrics::REFUSED.with_label_values(&[via, limit]).inc();
-                Subscribed::Refused
+                SubscribeOutcome::Refused
             }
         }
     }

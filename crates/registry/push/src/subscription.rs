@@ -50,7 +50,7 @@ pub enum Right {
 
 /// Answer to a request to subscribe. HTTP clients learn it from `cacheMillis`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Subscribed {
+pub enum SubscribeOutcome {
     /// Changes are pushed.
     Pushed,
     /// The subscription is kept, but pushes do not arrive or do not fit into a datagram: the client must poll more often.

@@ -57,18 +57,18 @@ impl AppliedIndex {
             progress.waiting.insert(key, caller);
             (arrived, key)
         };
-        let _removed_on_drop = Waiting { index: self, key };
+        let _removed_on_drop = Waiter { index: self, key };
         // The sender is dropped only when the member ends.
         let _ = arrived.await;
     }
 }
 
-struct Waiting<'a> {
+struct Waiter<'a> {
     index: &'a AppliedIndex,
     key: (u64, u64),
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for Waiter<'_> {
     fn drop(&mut self) {
         self.index.progress.lock().waiting.remove(&self.key);
     }

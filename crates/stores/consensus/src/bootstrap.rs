@@ -56,7 +56,7 @@ enum Next {
 }
 
 /// What a member with an empty folder knows.
-struct Known {
+struct PeerAnswers {
     is_founder: bool,
     joins: bool,
     founders_hash: u64,
@@ -67,7 +67,7 @@ struct Known {
 }
 
 /// Decides by the last answers of the founders.
-fn decide(known: &Known, answers: &[(u64, HelloResponse)]) -> Next {
+fn decide(known: &PeerAnswers, answers: &[(u64, HelloResponse)]) -> Next {
     let group_exists = answers.iter().any(|(_, answer)| answer.has_history);
     let other_list = answers
         .iter()
@@ -130,7 +130,7 @@ async fn join(node: &Node, identity: &mut Identity, server: RaftServer) -> bool 
     let mut logged_at = node.clock.now();
     loop {
         let answers = say_hello(node, &others, founders_hash).await;
-        let known = Known {
+        let known = PeerAnswers {
             is_founder,
             joins: node.config.joins,
             founders_hash,
@@ -374,8 +374,8 @@ mod tests {
     }
 
     /// Returns what founder 1 knows. `uninitialized` are the members that have reported that they know of no group.
-    fn known(founders: usize, uninitialized: &[u64]) -> Known {
-        Known {
+    fn known(founders: usize, uninitialized: &[u64]) -> PeerAnswers {
+        PeerAnswers {
             is_founder: true,
             joins: false,
             founders_hash: 9,
@@ -403,7 +403,7 @@ mod tests {
         // Member 2 is new. Member 3 and this one, before it lost its disk, were the group.
         assert_eq!(decide(&known(3, &[2]), &answers), Next::AskLeader);
         assert_eq!(decide(&known(5, &[2]), &answers), Next::AskLeader);
-        let newcomer = Known {
+        let newcomer = PeerAnswers {
             is_founder: false,
             ..known(3, &[2, 3])
         };
@@ -424,7 +424,7 @@ mod tests {
     /// member does not reach the first three.
     #[test]
     fn a_member_that_joins_does_not_bootstrap_with_a_majority_of_new_members() {
-        let joining = |uninitialized: &[u64]| Known {
+        let joining = |uninitialized: &[u64]| PeerAnswers {
             joins: true,
             ..known(9, uninitialized)
         };
@@ -436,7 +436,7 @@ mod tests {
 
     #[test]
     fn a_member_that_is_not_a_founder_never_bootstraps() {
-        let newcomer = Known {
+        let newcomer = PeerAnswers {
             is_founder: false,
             ..known(3, &[1, 2, 3])
         };

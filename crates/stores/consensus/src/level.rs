@@ -1,4 +1,4 @@
-//! Feature levels: which commands a program understands, and which ones a cluster uses (docs/adr/019-feature-level.md).
+//! Feature levels: which commands a binary understands, and which ones a cluster uses (docs/adr/019-feature-level.md).
 
 use muster_model::MemberId;
 use std::fmt;
@@ -14,7 +14,7 @@ impl Level {
     pub const SECOND: Self = Self(2);
     /// From this level on, a member reports its level, and stops at an entry that it does not understand.
     pub const THIRD: Self = Self(3);
-    /// The level of this program.
+    /// The level of this binary.
     pub const NEWEST: Self = Self::THIRD;
 
     /// Reads a field of a message. It is 0 if the sender does not report its level.
@@ -40,13 +40,13 @@ pub struct MemberLevel {
 /// The levels as this member knows them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LevelStatus {
-    /// The level of the cluster. Every program that knows it can run a member.
+    /// The level of the cluster. Every binary that knows it can run a member.
     pub cluster: Level,
     /// The highest level that this member knows.
     pub known: Level,
     /// The members that get no entries, because they do not know the level of the cluster. Only the leader knows them.
     pub outdated: Vec<MemberId>,
-    /// Whether this member has stopped at something that only a newer program understands. A restart does not help.
+    /// Whether this member has stopped at something that only a newer binary understands. A restart does not help.
     pub needs_upgrade: bool,
 }
 

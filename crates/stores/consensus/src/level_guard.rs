@@ -1,8 +1,8 @@
-//! Keeps programs away from data of a [`Level`] that they do not know.
+//! Keeps binaries away from data of a [`Level`] that they do not know.
 //!
-//! - The leader sends no entries and no snapshot to such a program ([`LevelGuard::admit`]).
-//! - Such a program does not start with the data folder ([`LevelGuard::protect_folder`]).
-//! - This member stops if it is such a program itself ([`LevelGuard::halt`]).
+//! - The leader sends no entries and no snapshot to such a binary ([`LevelGuard::admit`]).
+//! - Such a binary does not start with the data folder ([`LevelGuard::protect_folder`]).
+//! - This member stops if it is such a binary itself ([`LevelGuard::halt`]).
 
 use crate::config::{Config, StartError};
 use crate::fatal::FatalError;
@@ -136,7 +136,7 @@ impl LevelGuard {
         }
     }
 
-    /// Forgets the level of a member after a failed call: it may come back with an older program.
+    /// Forgets the level of a member after a failed call: it may come back with an older binary.
     pub(crate) fn distrust(&self, member: MemberId) {
         if self.outdated(member).is_none() {
             self.forget(member);
@@ -149,7 +149,7 @@ impl LevelGuard {
 
     /// Asks a member for its level. Returns `None` if it does not answer.
     ///
-    /// The question is a request to move member 0, which never exists, so that the programs that do not report their level
+    /// The question is a request to move member 0, which never exists, so that the binaries that do not report their level
     /// differ, too: the first release does not know the operation, and the second one declines it.
     pub(crate) async fn ask(&self, member: MemberId) -> Option<Level> {
         if member == self.transport.local() {
@@ -186,7 +186,7 @@ impl LevelGuard {
         }
     }
 
-    /// Makes programs that do not know the level of the state refuse the data folder. `index` is not before the entry that
+    /// Makes binaries that do not know the level of the state refuse the data folder. `index` is not before the entry that
     /// has raised the level.
     pub(crate) async fn protect_folder(&self, index: u64) -> io::Result<()> {
         let level = self.cluster();
@@ -208,7 +208,7 @@ impl LevelGuard {
         self.snapshot_from.load(Ordering::Acquire)
     }
 
-    /// Stops this member for good, because only a newer program understands what the cluster has sent.
+    /// Stops this member for good, because only a newer binary understands what the cluster has sent.
     pub(crate) fn halt(&self, reason: &dyn std::fmt::Display) {
         if !self.is_halted.swap(true, Ordering::AcqRel) {
             tracing::error!(%reason, "this member stops applying the log; start it with a newer program");

@@ -36,10 +36,10 @@
 //!
 //! A member that may have lost the end of its log keeps the rest, and restricts its votes until it has caught up (`doubt.rs`).
 //!
-//! # Members with different programs
+//! # Members with different binaries
 //!
 //! The state machine has a [`Level`], and each member reports the highest one that it knows. The crate above raises the
-//! level after [`Consensus::member_levels`]. This crate keeps older programs away from then on (`level_guard.rs`).
+//! level after [`Consensus::member_levels`]. This crate keeps older binaries away from then on (`level_guard.rs`).
 //!
 //! # How a cluster starts
 //!

@@ -111,7 +111,7 @@ impl Node {
         };
         if hash != theirs.hash {
             // The caller may reload. If it applied the same entries again, it could arrive at the same wrong state: for
-            // example if an old program has skipped one of them here. So it must get a snapshot.
+            // example if an old binary has skipped one of them here. So it must get a snapshot.
             self.purge_through.fetch_max(theirs.index, Ordering::AcqRel);
         }
         Outcome::StateHash(hash)

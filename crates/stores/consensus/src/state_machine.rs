@@ -28,7 +28,7 @@ pub struct Entry {
 ///
 /// Applying must be deterministic: the same entries lead to the same state and the same responses, on every member and
 /// after every restart. An `Err` means that the state machine cannot continue, and stops the node. The kind
-/// [`io::ErrorKind::Unsupported`] says that only a newer program understands the entry or the snapshot.
+/// [`io::ErrorKind::Unsupported`] says that only a newer binary understands the entry or the snapshot.
 pub trait StateMachine: Send + Sync + 'static {
     /// Returns the last applied entry; `None` for the empty state. After a start this is what the disk holds.
     fn applied(&self) -> Option<Applied>;
@@ -44,7 +44,7 @@ pub trait StateMachine: Send + Sync + 'static {
     /// hashes, on every member and in every version. See [`HashHistory`](crate::HashHistory).
     fn hash_at(&self, index: u64) -> Option<u64>;
 
-    /// Returns the level that a program must know to use this state. Must be fast.
+    /// Returns the level that a binary must know to use this state. Must be fast.
     fn level(&self) -> Level;
 
     /// Returns the highest level that this state machine knows.

@@ -51,7 +51,7 @@ impl Journal {
         Self::default()
     }
 
-    /// Creates the journal of a program that knows `level` and no higher one.
+    /// Creates the journal of a binary that knows `level` and no higher one.
     pub fn knowing(level: Level) -> Self {
         let journal = Self::new();
         journal.0.lock().known_level = Some(level);
@@ -67,7 +67,7 @@ impl Journal {
         self.0.lock().restored
     }
 
-    /// Makes `apply` skip all commands, as a program that does not know them might.
+    /// Makes `apply` skip all commands, as a binary that does not know them might.
     pub fn skip(&self, skips: bool) {
         self.0.lock().skips = skips;
     }

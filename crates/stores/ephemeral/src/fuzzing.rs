@@ -246,7 +246,8 @@ impl Member {
     /// # Errors
     /// The reason why the file is ignored.
     pub fn read_snapshot_file(&self, path: &Path) -> Result<(), String> {
-        snapshot_file::read_file(&self.node, path, snapshot_file::Wanted::Everything).map_err(|error| error.to_string())
+        snapshot_file::read_file(&self.node, path, snapshot_file::RestoreScope::Everything)
+            .map_err(|error| error.to_string())
     }
 
     /// Writes the snapshot file and returns its path.

@@ -341,9 +341,9 @@ async fn flush_peer(node: &Node, peer: &Peer) {
     }
     while node.is_alive(peer.id) {
         match sender::send_next(node, peer).await {
-            sender::Sent::Nothing => return,
-            sender::Sent::Batch => {}
-            sender::Sent::Failed => tokio::time::sleep(RETRY).await,
+            sender::SendOutcome::Nothing => return,
+            sender::SendOutcome::Batch => {}
+            sender::SendOutcome::Failed => tokio::time::sleep(RETRY).await,
         }
     }
 }

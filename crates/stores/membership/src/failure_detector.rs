@@ -1,7 +1,7 @@
 //! The rules that decide which members are alive. Pure: the time is an argument.
 
 use crate::ping::Ping;
-use crate::report::Known;
+use crate::report::MemberInfo;
 use crate::view::{MemberView, View};
 use muster_model::{Member, MemberId};
 use muster_runtime::CLOCK_ERROR_MS_MAX;
@@ -23,7 +23,7 @@ struct PeerHealth {
     says_behind: bool,
     is_behind: bool,
     skew_ms: i64,
-    known: Known,
+    known: MemberInfo,
 }
 
 impl PeerHealth {
@@ -146,7 +146,7 @@ impl FailureDetector {
     }
 
     /// What this node knows about each other member, for operators.
-    pub(crate) fn known(&self) -> BTreeMap<MemberId, Known> {
+    pub(crate) fn known(&self) -> BTreeMap<MemberId, MemberInfo> {
         self.peers.iter().map(|(id, peer)| (*id, peer.known.clone())).collect()
     }
 

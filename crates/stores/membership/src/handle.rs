@@ -4,7 +4,7 @@ use crate::config::Config;
 use crate::failure_detector::FailureDetector;
 use crate::metrics::PINGS_FAILED;
 use crate::pinger::Pinger;
-use crate::report::{Known, Reporter};
+use crate::report::{MemberInfo, Reporter};
 use crate::view::View;
 use muster_model::{Member, MemberId};
 use muster_runtime::{HybridClock, Tasks};
@@ -92,7 +92,7 @@ impl Membership {
     }
 
     /// Returns what this node knows about each other member, for operators.
-    pub fn known(&self) -> BTreeMap<MemberId, Known> {
+    pub fn known(&self) -> BTreeMap<MemberId, MemberInfo> {
         match &self.source {
             Source::Pings(pinger) => pinger.detector.lock().known(),
             Source::Fixed(_) => BTreeMap::new(),

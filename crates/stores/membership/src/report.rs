@@ -8,7 +8,7 @@ pub type Reporter = Arc<dyn Fn() -> Report + Send + Sync>;
 
 /// What this node knows about a member.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Known {
+pub struct MemberInfo {
     /// The last report; `None` if the member has sent none.
     pub report: Option<Report>,
     /// Why the last ping to the member failed; `None` if it was answered.

@@ -127,7 +127,7 @@ impl Checkpointer {
     }
 }
 
-type Loaded = (Box<dyn StateTable>, ReplicatedState, Option<Applied>);
+type LoadedCheckpoint = (Box<dyn StateTable>, ReplicatedState, Option<Applied>);
 
 /// Returns the position of the checkpoint, after reading all of it.
 pub(crate) fn position(tables: &dyn Tables, config: &TableConfig) -> Result<Option<Position>, TableError> {
@@ -135,7 +135,7 @@ pub(crate) fn position(tables: &dyn Tables, config: &TableConfig) -> Result<Opti
     Ok(applied.map(|applied| applied.position))
 }
 
-fn load(tables: &dyn Tables, config: &TableConfig) -> Result<Loaded, TableError> {
+fn load(tables: &dyn Tables, config: &TableConfig) -> Result<LoadedCheckpoint, TableError> {
     let mut table = tables.open(config)?;
     let mut loading = Loading::default();
     let seal = table.load(&mut |key, value| loading.add(key, value).map_err(|error| error.0))?;

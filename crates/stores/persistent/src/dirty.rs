@@ -1,6 +1,6 @@
 //! The keys that the next checkpoint has to write.
 
-use crate::rules::Touched;
+use crate::rules::BatchChanges;
 use crate::state::ReplicatedState;
 use muster_model::{InstanceKey, ServiceKey};
 use std::collections::HashSet;
@@ -36,7 +36,7 @@ impl DirtySet {
     }
 
     /// Adds what a batch of commands has changed. Empties the lists of `touched`.
-    pub(crate) fn add(&mut self, touched: &mut Touched, state: &ReplicatedState) {
+    pub(crate) fn add(&mut self, touched: &mut BatchChanges, state: &ReplicatedState) {
         if self.everything {
             return;
         }

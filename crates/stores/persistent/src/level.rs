@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 pub(crate) const KEY: &str = "cluster/level";
 
 impl Action {
-    /// Returns the lowest level at which all programs apply this action in the same way. An older program ignores a field
+    /// Returns the lowest level at which all binaries apply this action in the same way. An older binary ignores a field
     /// that it does not know, so a new field needs a level just as a new action does.
     pub(crate) fn level(&self) -> Level {
         let second_if = |is_used| if is_used { Level::SECOND } else { Level::FIRST };
@@ -52,7 +52,7 @@ pub(crate) fn recorded(values: &KeyValues) -> Level {
 }
 
 impl ReplicatedState {
-    /// Returns the level that a program must know to use this state. The second release does not record its level, but what
+    /// Returns the level that a binary must know to use this state. The second release does not record its level, but what
     /// only it can write proves it. May look at every instance.
     pub(crate) fn level(&self) -> Level {
         let is_second = self.key_values.len() > 0
@@ -95,7 +95,7 @@ impl Levels {
         self.known.fetch_min(known.0, Ordering::AcqRel);
     }
 
-    /// Checks that this program may use something of `level`.
+    /// Checks that this binary may use something of `level`.
     pub(crate) fn check(&self, level: Level) -> Result<(), String> {
         match self.known() {
             known if level > known => Err(format!("feature level {level}, this node knows {known}")),

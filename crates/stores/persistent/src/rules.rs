@@ -5,7 +5,7 @@ use crate::key_values::NotWritten;
 use crate::level;
 use crate::outcome::Outcome;
 use crate::state::ReplicatedState;
-use crate::window::Remembered;
+use crate::window::RecordedResponse;
 use muster_consensus::Level;
 use muster_model::{
     ChangeCause, ChangeId, ClusterName, ClusterSettings, Instance, InstanceChange, InstanceEdit, InstanceEvent,
@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// What a batch of commands has changed.
 #[derive(Debug, Default)]
-pub(crate) struct Touched {
+pub(crate) struct BatchChanges {
     /// Each service with the last command that changed it.
     pub(crate) services: BTreeMap<ServiceKey, Touch>,
     /// The services that recorded requests have changed, with the contexts of their traces.
@@ -45,7 +45,7 @@ pub(crate) struct Touch {
 /// differ by some seconds.
 const TRACED_MS: u64 = 30_000;
 
-impl Touched {
+impl BatchChanges {
     /// Returns the entries of `traced` whose requests are recent. After a start, this member also applies old commands of the log
     /// again. The pushes that follow do not belong to their requests.
     pub(crate) fn traced_recently(&self, now_ms: u64) -> impl Iterator<Item = &(ServiceKey, String)> {
@@ -69,7 +69,7 @@ impl Touched {
         });
     }
 
-    /// Adds what the change of an instance has replaced. Call it after [`Touched::instance`].
+    /// Adds what the change of an instance has replaced. Call it after [`BatchChanges::instance`].
     fn replaced(&mut self, replaced: Option<Arc<Replaced>>) {
         if let Some(change) = self.changes.last_mut() {
             change.replaced = replaced;
@@ -83,7 +83,7 @@ impl Touched {
 
 impl ReplicatedState {
     /// Applies a command. A retry gets the answer of its first copy and changes nothing.
-    pub(crate) fn apply(&mut self, index: u64, command: Command, touched: &mut Touched) -> (u64, Outcome) {
+    pub(crate) fn apply(&mut self, index: u64, command: Command, touched: &mut BatchChanges) -> (u64, Outcome) {
         if let Some(earlier) = self.window.find(command.id) {
             return earlier;
         }
@@ -94,7 +94,7 @@ impl ReplicatedState {
         };
         let outcome = self.apply_action(index, command.action, touched);
         self.stamp = self.stamp.max(command.stamp);
-        Arc::make_mut(&mut self.window).remember(Remembered {
+        Arc::make_mut(&mut self.window).remember(RecordedResponse {
             id: command.id,
             index,
             outcome,
@@ -112,7 +112,7 @@ impl ReplicatedState {
         (index, outcome)
     }
 
-    fn apply_action(&mut self, index: u64, action: Action, touched: &mut Touched) -> Outcome {
+    fn apply_action(&mut self, index: u64, action: Action, touched: &mut BatchChanges) -> Outcome {
         match action {
             Action::Register(service, instance) => self.register(&service, instance, touched),
             Action::Deregister(service, key) => self.deregister(&service, &key, touched),
@@ -135,7 +135,7 @@ impl ReplicatedState {
         }
     }
 
-    fn register(&mut self, service: &ServiceKey, mut instance: Instance, touched: &mut Touched) -> Outcome {
+    fn register(&mut self, service: &ServiceKey, mut instance: Instance, touched: &mut BatchChanges) -> Outcome {
         instance.kind = Kind::Persistent;
         let known = self.service(service);
         if known.is_none() {
@@ -156,7 +156,7 @@ impl ReplicatedState {
         Outcome::Changed
     }
 
-    fn deregister(&mut self, service: &ServiceKey, key: &InstanceKey, touched: &mut Touched) -> Outcome {
+    fn deregister(&mut self, service: &ServiceKey, key: &InstanceKey, touched: &mut BatchChanges) -> Outcome {
         if self.service(service).is_none_or(|it| !it.instances.contains_key(key)) {
             return Outcome::Unchanged;
         }
@@ -168,7 +168,13 @@ impl ReplicatedState {
         Outcome::Changed
     }
 
-    fn edit(&mut self, service: &ServiceKey, key: &InstanceKey, edit: &InstanceEdit, touched: &mut Touched) -> Outcome {
+    fn edit(
+        &mut self,
+        service: &ServiceKey,
+        key: &InstanceKey,
+        edit: &InstanceEdit,
+        touched: &mut BatchChanges,
+    ) -> Outcome {
         let Some(held) = self.service(service).and_then(|it| it.instances.get(key)) else {
             return Outcome::InstanceNotFound;
         };
@@ -190,7 +196,12 @@ impl ReplicatedState {
         Outcome::Changed
     }
 
-    fn create_service(&mut self, service: &ServiceKey, settings: ServiceSettings, touched: &mut Touched) -> Outcome {
+    fn create_service(
+        &mut self,
+        service: &ServiceKey,
+        settings: ServiceSettings,
+        touched: &mut BatchChanges,
+    ) -> Outcome {
         if self.service(service).is_some_and(|it| it.created) {
             return Outcome::ServiceExists;
         }
@@ -209,7 +220,7 @@ impl ReplicatedState {
         service: &ServiceKey,
         settings: ServiceSettings,
         or_create: bool,
-        touched: &mut Touched,
+        touched: &mut BatchChanges,
     ) -> Outcome {
         let held = self.service(service).map(|it| &*it.settings);
         if held.is_none() && !or_create {
@@ -226,7 +237,7 @@ impl ReplicatedState {
         Outcome::Changed
     }
 
-    fn delete_service(&mut self, service: &ServiceKey, touched: &mut Touched) -> Outcome {
+    fn delete_service(&mut self, service: &ServiceKey, touched: &mut BatchChanges) -> Outcome {
         let known = self.service(service);
         if known.is_some_and(|it| !it.instances.is_empty()) {
             return Outcome::ServiceNotEmpty;
@@ -245,7 +256,7 @@ impl ReplicatedState {
         service: &ServiceKey,
         cluster: ClusterName,
         settings: ClusterSettings,
-        touched: &mut Touched,
+        touched: &mut BatchChanges,
     ) -> Outcome {
         let held = self.service(service).and_then(|it| it.settings.clusters.get(&cluster));
         if held == Some(&settings) {
@@ -258,7 +269,7 @@ impl ReplicatedState {
         Outcome::Changed
     }
 
-    fn set_switch(&mut self, entry: String, value: Option<String>, touched: &mut Touched) -> Outcome {
+    fn set_switch(&mut self, entry: String, value: Option<String>, touched: &mut BatchChanges) -> Outcome {
         if self.switches.get(&entry) == value.as_ref() {
             return Outcome::Unchanged;
         }
@@ -273,7 +284,7 @@ impl ReplicatedState {
 }
 
 /// The outcome of a write to the key-value table.
-fn written(keys: Result<Vec<Arc<str>>, NotWritten>, touched: &mut Touched) -> Outcome {
+fn written(keys: Result<Vec<Arc<str>>, NotWritten>, touched: &mut BatchChanges) -> Outcome {
     match keys {
         Ok(keys) if keys.is_empty() => Outcome::Unchanged,
         Ok(keys) => {

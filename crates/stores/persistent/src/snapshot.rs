@@ -260,7 +260,7 @@ impl From<DecodeError> for io::Error {
     }
 }
 
-/// The error for something that only a newer program understands.
+/// The error for something that only a newer binary understands.
 pub(crate) fn unsupported(why: String) -> io::Error {
     io::Error::new(io::ErrorKind::Unsupported, why)
 }

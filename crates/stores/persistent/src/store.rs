@@ -9,7 +9,7 @@ use crate::level::Levels;
 use crate::metrics;
 use crate::outcome::Response;
 use crate::record::DecodeError;
-use crate::rules::{Touch, Touched};
+use crate::rules::{BatchChanges, Touch};
 use crate::snapshot;
 use crate::state::ReplicatedState;
 use arc_swap::ArcSwap;
@@ -200,7 +200,7 @@ impl Store {
     /// Decodes an entry. The inner error is the reason why every member rejects it.
     ///
     /// # Errors
-    /// This program does not understand the entry. Another one may, so it must not be skipped.
+    /// This binary does not understand the entry. Another one may, so it must not be skipped.
     fn understand(&self, entry: &Entry) -> io::Result<Result<Command, DecodeError>> {
         let reason = match Command::decode(&entry.command) {
             Ok(command) => match self.levels.check(command.action.level()) {
@@ -222,14 +222,14 @@ impl Store {
         state: &mut ReplicatedState,
         entry: &Entry,
         command: Result<Command, DecodeError>,
-        touched: &mut Touched,
+        touched: &mut BatchChanges,
     ) -> Bytes {
         let response = match command {
             Ok(command) => {
                 let level = command.action.level();
                 self.hybrid.observe(command.stamp);
                 let (index, outcome) = state.apply(entry.index, command, touched);
-                // Also after a rejection: the log contains the command, and an older program would treat it differently.
+                // Also after a rejection: the log contains the command, and an older binary would treat it differently.
                 self.levels.raise(level);
                 if index != entry.index {
                     metrics::RETRIES_ANSWERED.inc();
@@ -267,7 +267,7 @@ impl StateMachine for Store {
         // Nothing changes unless the whole batch is understood.
         let commands = entries.iter().map(|entry| self.understand(entry));
         let commands = commands.collect::<io::Result<Vec<_>>>()?;
-        let mut touched = Touched::default();
+        let mut touched = BatchChanges::default();
         let responses = {
             let mut writer = self.writer.lock();
             let Writer {

@@ -13,13 +13,13 @@ const SETTLE_EVERY: Duration = Duration::from_millis(500);
 const SETTLE_WITHIN: Duration = Duration::from_secs(5);
 
 impl Persistent {
-    /// Lets this member behave like a program that knows `level` and no higher one. For simulations. Call it before Raft starts.
+    /// Lets this member behave like a binary that knows `level` and no higher one. For simulations. Call it before Raft starts.
     pub fn limit_level(&self, level: Level) {
         self.store().levels.limit(level);
     }
 
-    /// Raises the level of the cluster to the highest one that this program knows, and returns it. Afterwards no member can go
-    /// back to an older program.
+    /// Raises the level of the cluster to the highest one that this binary knows, and returns it. Afterwards no member can go
+    /// back to an older binary.
     ///
     /// # Errors
     /// [`ProposeError::UpgradeNeeded`], and the other errors of a write.
@@ -87,8 +87,8 @@ impl Persistent {
     }
 
     /// Returns when the state records at least `needed`. The record comes before the first command of that level, so that the
-    /// leader keeps that command from an old program that has come back meanwhile. Call it before you store a value
-    /// that programs of a lower level would misread.
+    /// leader keeps that command from an old binary that has come back meanwhile. Call it before you store a value
+    /// that binaries of a lower level would misread.
     ///
     /// # Errors
     /// [`ProposeError::UpgradeNeeded`], and the other errors of a write.

@@ -18,14 +18,14 @@ pub(crate) const BLOCK: u64 = 512;
 /// The last [`CAPACITY`] answers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Window {
-    kept: VecDeque<Remembered>,
+    kept: VecDeque<RecordedResponse>,
     by_id: HashMap<RequestId, (u64, Outcome)>,
     /// Number of answers ever remembered, which is the ordinal of the next one.
     next: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Remembered {
+pub(crate) struct RecordedResponse {
     pub(crate) id: RequestId,
     pub(crate) index: u64,
     pub(crate) outcome: Outcome,
@@ -36,7 +36,7 @@ impl Window {
         self.by_id.get(&id).copied()
     }
 
-    pub(crate) fn remember(&mut self, answer: Remembered) {
+    pub(crate) fn remember(&mut self, answer: RecordedResponse) {
         if self.kept.len() as u64 == CAPACITY
             && let Some(oldest) = self.kept.pop_front()
         {
@@ -103,7 +103,7 @@ impl Window {
                     answer.ordinal, window.next
                 )));
             }
-            window.remember(Remembered {
+            window.remember(RecordedResponse {
                 id: RequestId {
                     origin: answer.origin,
                     sequence: answer.sequence,
@@ -129,8 +129,8 @@ impl PartialEq for Window {
 mod tests {
     use super::*;
 
-    fn answer(n: u64) -> Remembered {
-        Remembered {
+    fn answer(n: u64) -> RecordedResponse {
+        RecordedResponse {
             id: RequestId { origin: 7, sequence: n },
             index: n + 100,
             outcome: Outcome::Changed,

@@ -75,7 +75,7 @@ impl Identity {
         Ok(Self::read(disk, folder)?.map(|(identity, _)| identity))
     }
 
-    /// Returns the feature level that a program must know to use `folder`.
+    /// Returns the feature level that a binary must know to use `folder`.
     ///
     /// # Errors
     /// As [`Identity::load`].
@@ -83,7 +83,7 @@ impl Identity {
         Ok(Self::read(disk, folder)?.map_or(VERSION, |(_, version)| version).into())
     }
 
-    /// Makes programs that do not know feature `level` refuse `folder`.
+    /// Makes binaries that do not know feature `level` refuse `folder`.
     ///
     /// # Errors
     /// The folder has no valid identity, or the disk fails.

@@ -2,11 +2,11 @@
 
 use super::view::{Delivery, DeliveryRow};
 use muster_model::MemberId;
-use muster_operations::subscribers::{OfMember, SubscriberInfo, SubscriberKey, whole_ms};
+use muster_operations::subscribers::{MemberSubscriptions, SubscriberInfo, SubscriberKey, whole_ms};
 use std::collections::BTreeMap;
 
 /// Whether a subscriber has the newest list.
-fn state(told: &OfMember, info: &SubscriberInfo) -> Delivery {
+fn state(told: &MemberSubscriptions, info: &SubscriberInfo) -> Delivery {
     match info.acked_ms {
         Some(acked_ms) if acked_ms >= told.head.newest_ms => Delivery::Confirmed,
         _ if info.is_too_large => Delivery::TooLarge,
@@ -18,7 +18,7 @@ fn state(told: &OfMember, info: &SubscriberInfo) -> Delivery {
 /// Which list a subscriber has.
 pub(crate) fn delivery(
     member: MemberId,
-    told: &OfMember,
+    told: &MemberSubscriptions,
     (key, info): (&SubscriberKey, &SubscriberInfo),
 ) -> DeliveryRow {
     let push = info.last_push.filter(|push| push.list_ms == told.head.newest_ms);
@@ -39,13 +39,15 @@ pub(crate) fn delivery(
 #[derive(Clone, Copy)]
 pub(crate) struct Known<'a> {
     pub(crate) member: MemberId,
-    pub(crate) told: &'a OfMember,
+    pub(crate) told: &'a MemberSubscriptions,
     pub(crate) info: &'a SubscriberInfo,
 }
 
 /// Returns the subscribers on all members that have answered. A subscriber of several members is returned once. It has the newest
 /// list if one of these members knows that.
-pub(crate) fn each_once(members: &BTreeMap<MemberId, Result<OfMember, String>>) -> BTreeMap<&SubscriberKey, Known<'_>> {
+pub(crate) fn each_once(
+    members: &BTreeMap<MemberId, Result<MemberSubscriptions, String>>,
+) -> BTreeMap<&SubscriberKey, Known<'_>> {
     let mut found = BTreeMap::new();
     for (id, told) in members {
         let Ok(told) = told else { continue };

@@ -6,7 +6,7 @@ use crate::html::format::or_dash;
 use crate::html::icons::icon;
 use crate::html::number::grouped;
 use maud::{Markup, html};
-use muster_operations::config_listeners::{Delivery, Listening};
+use muster_operations::config_listeners::{Delivery, ListenerStatus};
 
 /// The outdated clients that the summary names.
 const NAMED_MAX: usize = 5;
@@ -38,7 +38,7 @@ pub(super) fn summary(texts: Texts, delivery: &Delivery) -> Markup {
     }
 }
 
-pub(super) fn table(texts: Texts, clients: &[Listening]) -> Markup {
+pub(super) fn table(texts: Texts, clients: &[ListenerStatus]) -> Markup {
     if clients.is_empty() {
         return nothing(texts.no_listeners());
     }

@@ -16,9 +16,9 @@ use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, InstanceEdit, InstanceKey, Resource, ServiceKey, ServiceSnapshot};
 use muster_operations::drain_reports::{Members, told};
-use muster_operations::drains::{Confirmations, Disabled};
+use muster_operations::drains::{Confirmations, DisabledInstances};
 use muster_operations::selection::{select, serving};
-use muster_operations::subscribers::{OfMember, Query, by_member};
+use muster_operations::subscribers::{MemberSubscriptions, Query, by_member};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::time::Instant;
@@ -29,13 +29,13 @@ async fn members(call: &Visit, chosen: &Chosen) -> Result<Members, Failure> {
     Ok(by_member(&call.operations, &call.naming, &query, None).await?)
 }
 
-fn disabled(snapshot: &ServiceSnapshot, chosen: &Chosen) -> Disabled {
+fn disabled(snapshot: &ServiceSnapshot, chosen: &Chosen) -> DisabledInstances {
     let changed_ms = |key: &InstanceKey| {
         let instance = snapshot.instances.iter().find(|instance| instance.key == *key)?;
         Some(instance.edited.as_ref()?.by.at_ms)
     };
     let instances = chosen.addresses.iter().map(|key| (key.clone(), changed_ms(key)));
-    Disabled {
+    DisabledInstances {
         service: chosen.service.clone(),
         instances: instances.collect(),
     }
@@ -122,7 +122,7 @@ impl Progress {
 }
 
 /// The members of which this is true.
-fn members_that(all: &[Progress], is: impl Fn(&Result<OfMember, String>) -> bool) -> Vec<u64> {
+fn members_that(all: &[Progress], is: impl Fn(&Result<MemberSubscriptions, String>) -> bool) -> Vec<u64> {
     let members = all.iter().flat_map(|progress| &progress.members);
     let found: BTreeSet<u64> = members.filter(|(_, told)| is(told)).map(|(id, _)| id.0).collect();
     found.into_iter().collect()

@@ -9,7 +9,7 @@ use muster_http::endpoint::READ;
 use muster_http::failure::Failure;
 use muster_model::{InstanceKey, ServiceKey};
 use muster_naming::Context;
-use muster_net::turns::Turn;
+use muster_net::fair_queue::QueuePermit;
 use muster_operations::selection::{FOUND_MAX, at_host, parse_address};
 use muster_wire::Refusal;
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,7 +51,7 @@ pub(super) async fn read(call: &Visit) -> Result<(Target, Vec<Chosen>), Failure>
 
 /// Waits until all members may be asked who subscribes. A host can have many services, and they are asked about each, so they work for
 /// one such request after the other.
-pub(super) async fn turn<'c>(call: &'c Visit, target: &Target) -> Result<Option<Turn<'c>>, Failure> {
+pub(super) async fn turn<'c>(call: &'c Visit, target: &Target) -> Result<Option<QueuePermit<'c>>, Failure> {
     match target {
         Target::AtHost(_) => Ok(Some(call.server.listings.turn_to_ask(call.context.source).await?)),
         Target::OfService(..) => Ok(None),

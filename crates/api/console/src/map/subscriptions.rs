@@ -3,7 +3,7 @@
 use crate::request::visit::Visit;
 use futures_util::future::join_all;
 use muster_http::failure::Failure;
-use muster_net::turns::Turn;
+use muster_net::fair_queue::QueuePermit;
 use muster_operations::subscribers::{self, Query, Subscribers};
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ pub(crate) struct Subscriptions<'c> {
     pub(crate) silent: BTreeSet<u64>,
     /// Whether the other members have named all of their subscribers.
     pub(crate) is_complete: bool,
-    _turn: Turn<'c>,
+    _turn: QueuePermit<'c>,
 }
 
 impl<'c> Subscriptions<'c> {

@@ -20,7 +20,7 @@ use muster_http::reply::Reply;
 use muster_http::sender::{cookie, session_token};
 use muster_model::{Access, Caller, NamespaceId, Principal, Resource};
 use muster_naming::Context;
-use muster_operations::recent_changes::{Latest, Query, latest};
+use muster_operations::recent_changes::{LatestChanges, Query, latest};
 use muster_operations::subscribers::whole_ms;
 use std::hash::{DefaultHasher, Hasher};
 use std::ops::Deref;
@@ -72,8 +72,8 @@ impl Visit {
     }
 
     /// Returns the latest changes that the visitor may read, `count` at most. It waits for its turn among the long lists.
-    pub(crate) async fn latest_changes(&self, query: Query, count: usize) -> Result<Latest, Failure> {
-        let turns = &self.server.listings.turns;
+    pub(crate) async fn latest_changes(&self, query: Query, count: usize) -> Result<LatestChanges, Failure> {
+        let turns = &self.server.listings.fair_queue;
         let found = latest(&self.operations, &self.naming, &self.context, turns, query, count);
         found.await.map_err(listings::refused)
     }

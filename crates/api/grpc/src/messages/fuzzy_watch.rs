@@ -37,7 +37,7 @@ async fn watch<S: Source<Error: Into<Failure>>>(
                 let found = source.matching(&call.context, &pattern).map_err(Into::<Failure>::into);
                 found.map(|keys| keys.len() > MATCHES_MAX)
             };
-            let has_too_many = call.turns.run(call.context.source, exceeds).await;
+            let has_too_many = call.fair_queue.run(call.context.source, exceeds).await;
             let has_too_many = has_too_many.map_err(|error| Failure::full(&error.to_string()))??;
             // Checked after the wait, because the stream may have ended in the meantime.
             require_stream(call)?;

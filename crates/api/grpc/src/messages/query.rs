@@ -3,7 +3,7 @@
 use super::failure::{Failure, HandlerResult, require_naming};
 use crate::call::Call;
 use muster_naming::ServiceFilter;
-use muster_push::{Subscribed, SubscriptionInfo, SubscriptionKey, Target};
+use muster_push::{SubscribeOutcome, SubscriptionInfo, SubscriptionKey, Target};
 use muster_wire::grpc::{
     InfoFilter, ServiceListRequest, ServiceQueryRequest, SubscribeServiceRequest, answer_time_ms,
     query_service_response, service_list_response, subscribe_service_response, subscription_time_ms,
@@ -36,7 +36,7 @@ pub(super) async fn services(call: &Call<'_>) -> HandlerResult {
         let naming = call.naming;
         naming.services(&call.context, &filter, request.offset, request.limit)
     };
-    let page = call.turns.run(call.context.source, read).await;
+    let page = call.fair_queue.run(call.context.source, read).await;
     let page = page.map_err(|error| Failure::full(&error.to_string()))??;
     let names: Vec<&str> = page.services.iter().map(|service| service.name().as_str()).collect();
     Ok(service_list_response(page.total, &names))
@@ -58,7 +58,7 @@ pub(super) fn subscribe(call: &Call<'_>) -> HandlerResult {
             },
         };
         let (snapshot, subscribed) = call.naming.subscribe(&call.context, key, info(call))?;
-        if subscribed == Subscribed::Refused {
+        if subscribed == SubscribeOutcome::Refused {
             return Err(Failure::full("this node has reached its limit of subscriptions"));
         }
         snapshot

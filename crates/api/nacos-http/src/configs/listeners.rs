@@ -8,7 +8,7 @@ use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ConfigKey, Host, NamespaceId, Resource};
-use muster_operations::config_listeners::{self, Delivery, Listening};
+use muster_operations::config_listeners::{self, Delivery, ListenerStatus};
 use muster_wire::{Parameter, Refusal, changed_configs, listening_configs};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -89,16 +89,16 @@ pub(super) async fn of_address(call: &Call<'_>, version: Version) -> Result<Repl
     let _turn = call.server.listings.turn_to_ask(call.peer.ip()).await?;
     let mut found =
         config_listeners::of_address(&call.api.operations, call.naming, store, &call.context, address).await;
-    let is_wanted = |one: &Listening| namespace.as_ref().is_none_or(|wanted| *wanted == one.key.namespace);
+    let is_wanted = |one: &ListenerStatus| namespace.as_ref().is_none_or(|wanted| *wanted == one.key.namespace);
     found.clients.retain(is_wanted);
-    let name = |Listening { key, .. }: &Listening| match version {
+    let name = |ListenerStatus { key, .. }: &ListenerStatus| match version {
         Version::V1 if key.namespace == NamespaceId::public() => format!("{}+{}", key.id, key.group),
         _ => format!("{}+{}+{}", key.id, key.group, key.namespace),
     };
     Ok(answer(version, "ip", &found, name))
 }
 
-fn answer(version: Version, query: &str, found: &Delivery, name: impl Fn(&Listening) -> String) -> Reply {
+fn answer(version: Version, query: &str, found: &Delivery, name: impl Fn(&ListenerStatus) -> String) -> Reply {
     // In reverse, so that an outdated copy wins if several clients have the same name.
     let copies: BTreeMap<_, _> = found.clients.iter().rev().map(|one| (name(one), &one.md5)).collect();
     let reply = version.answer(&match version {

@@ -6,7 +6,7 @@ use muster_http::failure::Failure;
 use muster_http::reply::{Reply, start_of};
 use muster_model::{RenderKey, ServiceKey, ServiceSnapshot};
 use muster_naming::Switches;
-use muster_push::{Subscribed, SubscriptionInfo, SubscriptionKey, Target};
+use muster_push::{SubscribeOutcome, SubscriptionInfo, SubscriptionKey, Target};
 use muster_wire::{
     Agent, ListFilter, ProtectionRule, Refusal, check_cluster_filter, service_hosts, service_list_by, v1,
 };
@@ -111,7 +111,7 @@ fn subscribe(
         source: call.peer.ip(),
     };
     let (snapshot, subscribed) = call.naming.subscribe(&call.context, key, info)?;
-    let pushed = subscribed == Subscribed::Pushed && switches.push;
+    let pushed = subscribed == SubscribeOutcome::Pushed && switches.push;
     let cache_ms = if pushed {
         switches.push_cache_ms
     } else {

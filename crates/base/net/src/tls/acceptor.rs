@@ -2,7 +2,7 @@
 
 use super::config::{Config, Protocol};
 use super::files::LoadError;
-use super::renewed::Renewed;
+use super::renewed::Reloadable;
 use crate::metrics::TLS_REFUSED;
 use muster_runtime::Tasks;
 use std::io::{self, ErrorKind};
@@ -37,7 +37,7 @@ pub fn socket(stream: &Stream) -> &TcpStream {
 pub struct Tls {
     protocol: Protocol,
     plaintext_too: bool,
-    acceptor: Renewed<TlsAcceptor>,
+    acceptor: Reloadable<TlsAcceptor>,
 }
 
 impl Tls {
@@ -48,7 +48,7 @@ impl Tls {
     pub fn load(config: &Config, protocol: Protocol) -> Result<Self, LoadError> {
         let (files, plaintext_too) = (config.files(), config.plaintext_too);
         let config = config.clone();
-        let acceptor = Renewed::load(files, move |files| {
+        let acceptor = Reloadable::load(files, move |files| {
             Ok(TlsAcceptor::from(Arc::new(config.rustls(files, protocol)?)))
         })?;
         Ok(Self {

@@ -1,6 +1,6 @@
 //! The shared key of a cluster, and the certificates that members derive from it.
 //!
-//! Each key gives the key pair of an authority, so all members that know the key have the same authority. A member makes
+//! Each key gives the key pair of a certificate authority, so all members that know the key have the same one. A member makes
 //! a new key pair for itself at each start, and certificates for it. The key itself is never sent.
 //!
 //! While the key changes, the file holds two keys. A member then trusts both authorities, and its certificate is valid

@@ -12,11 +12,11 @@ use tokio_rustls::rustls::{RootCertStore, ServerConfig};
 /// The files of a listener's certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// PEM: the certificate of the server, then those of the authorities that issued it.
+    /// PEM: the certificate of the server, then those of the certificate authorities that issued it.
     pub certificate: PathBuf,
     /// PEM: the private key of the certificate.
     pub key: PathBuf,
-    /// PEM: the authorities that issue certificates to clients. If set, a client without a certificate is refused.
+    /// PEM: the certificate authorities that issue certificates to clients. If set, a client without a certificate is refused.
     pub client_authority: Option<PathBuf>,
     /// Also accepts plaintext on the same port, while clients are being moved to TLS.
     pub plaintext_too: bool,

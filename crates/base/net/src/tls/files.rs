@@ -110,7 +110,7 @@ impl Files {
         }
     }
 
-    /// The certificates of the authorities that are trusted. One is enough, so the last end counts: a new authority is added long
+    /// The certificate authorities that are trusted. One is enough, so the last end counts: a new authority is added long
     /// before the old one is removed.
     pub(super) fn authorities(&self, path: &Path) -> Result<RootCertStore, LoadError> {
         let found = certificates(path, self.contents(path))?;

@@ -12,7 +12,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 /// The DNS name in the certificates that members derive from the shared key.
 pub(super) const MEMBER_NAME: &str = "member.muster";
 
-/// The certificates and the key of a member, and the authorities that it trusts.
+/// The certificates and the key of a member, and the certificate authorities that it trusts.
 pub(super) struct Identity {
     pub(super) chain: Vec<CertificateDer<'static>>,
     pub(super) key: PrivateKeyDer<'static>,
@@ -21,13 +21,13 @@ pub(super) struct Identity {
 
 /// Both ends of the connections of a member.
 #[derive(Clone)]
-pub(super) struct Ends {
+pub(super) struct Endpoints {
     pub(super) acceptor: TlsAcceptor,
     pub(super) connector: TlsConnector,
 }
 
 impl Identity {
-    pub(super) fn ends(self) -> Result<Ends, rustls::Error> {
+    pub(super) fn ends(self) -> Result<Endpoints, rustls::Error> {
         let (chain, key) = (self.chain.clone(), self.key.clone_key());
         let mut server = server_config(chain, key, Some(self.authorities.clone()), Protocol::Grpc)?;
         server.session_storage = Arc::new(NoServerSessionStorage {});
@@ -37,7 +37,7 @@ impl Identity {
             .with_client_auth_cert(self.chain, self.key)?;
         client.resumption = Resumption::disabled();
         client.alpn_protocols = server.alpn_protocols.clone();
-        Ok(Ends {
+        Ok(Endpoints {
             acceptor: Arc::new(server).into(),
             connector: Arc::new(client).into(),
         })

@@ -1,6 +1,6 @@
 //! TLS between the members of a cluster.
 //!
-//! Both ends show a certificate of an authority that only members can have, and one common DNS name. So a node sends
+//! Both ends show a certificate of a CA that only members can have, and one common DNS name. So a node sends
 //! nothing to a stranger at the address of a member, and reads nothing from one. Sessions are not resumed: each
 //! connection proves the membership with the current files.
 
@@ -8,9 +8,9 @@ use super::acceptor::{Stream, accept_with};
 use super::cluster_key;
 use super::config::Protocol;
 use super::files::{Files, LoadError};
-use super::identity::{Ends, Identity, MEMBER_NAME};
+use super::identity::{Endpoints, Identity, MEMBER_NAME};
 use super::refusals::Refusals;
-use super::renewed::Renewed;
+use super::renewed::Reloadable;
 use muster_runtime::Tasks;
 use muster_transport::Boxed;
 use muster_transport::grpc::{Connection, Handshake, connect_tcp};
@@ -36,7 +36,7 @@ const REFUSED_PAUSE: Duration = Duration::from_millis(250);
 pub enum Proof {
     /// All members have the same file, with one key in each line.
     ClusterKey(PathBuf),
-    /// Each member has a certificate of the same authority. PEM files, as in [`Config`](super::Config).
+    /// Each member has a certificate of the same certificate authority. PEM files, as in [`Config`](super::Config).
     Certificate {
         certificate: PathBuf,
         key: PathBuf,
@@ -61,7 +61,7 @@ pub struct Members(Arc<Inner>);
 struct Inner {
     name: ServerName<'static>,
     plaintext_too: bool,
-    ends: Renewed<Ends>,
+    ends: Reloadable<Endpoints>,
     refusals: Mutex<Refusals>,
 }
 
@@ -86,7 +86,7 @@ impl Proof {
         ServerName::try_from(name.to_owned()).map_err(|_| LoadError::Name(name.to_owned()))
     }
 
-    fn ends(&self, files: &Files) -> Result<Ends, LoadError> {
+    fn ends(&self, files: &Files) -> Result<Endpoints, LoadError> {
         let identity = match self {
             Proof::ClusterKey(path) => cluster_key::identity(files, path)?,
             Proof::Certificate {
@@ -123,7 +123,7 @@ impl Members {
         Ok(Self(Arc::new(Inner {
             name: proof.name()?,
             plaintext_too,
-            ends: Renewed::load(proof.files(), move |files| proof.ends(files))?,
+            ends: Reloadable::load(proof.files(), move |files| proof.ends(files))?,
             refusals: Mutex::new(Refusals::new(Instant::now())),
         })))
     }
@@ -162,7 +162,7 @@ impl Inner {
         }
     }
 
-    /// Refuses a caller whose certificate is of the right authority, but not a member's.
+    /// Refuses a caller whose certificate is of the right certificate authority, but not a member's.
     fn check_name(&self, stream: Stream) -> io::Result<Stream> {
         if let Stream::Right(tls) = &stream {
             let certificate = tls.get_ref().1.peer_certificates().and_then(<[_]>::first);

@@ -13,7 +13,7 @@ use std::time::Duration;
 const RELOAD_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A value that is made from the newest usable contents of some files. Cheap to clone.
-pub(super) struct Renewed<T>(Arc<Inner<T>>);
+pub(super) struct Reloadable<T>(Arc<Inner<T>>);
 
 /// Makes the value from the contents of the files.
 type Make<T> = dyn Fn(&Files) -> Result<T, LoadError> + Send + Sync;
@@ -26,13 +26,13 @@ struct Inner<T> {
     fingerprint: Mutex<u64>,
 }
 
-impl<T> Clone for Renewed<T> {
+impl<T> Clone for Reloadable<T> {
     fn clone(&self) -> Self {
         Self(Arc::clone(&self.0))
     }
 }
 
-impl<T: Clone + Send + 'static> Renewed<T> {
+impl<T: Clone + Send + 'static> Reloadable<T> {
     /// Reads the files.
     pub(super) fn load(
         paths: Vec<PathBuf>,

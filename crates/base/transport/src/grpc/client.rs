@@ -35,14 +35,14 @@ pub(super) struct Peer {
 #[derive(Default)]
 struct Connections {
     /// Opened by the first call of a lane. A channel reconnects by itself when its connection breaks.
-    channels: BTreeMap<Lane, Opened>,
+    channels: BTreeMap<Lane, OpenChannel>,
     /// When the channels were last dropped because they led to the wrong node, and what that node said.
     dropped: Option<(Instant, String)>,
     warned_at: Option<Instant>,
 }
 
 #[derive(Clone)]
-struct Opened {
+struct OpenChannel {
     channel: Channel,
     at: Instant,
 }
@@ -82,7 +82,7 @@ impl Peer {
     }
 
     /// Returns the channel of a lane, and replaces an old one. The running calls of the old one finish there.
-    fn channel(&self, lane: Lane) -> Result<Opened, Error> {
+    fn channel(&self, lane: Lane) -> Result<OpenChannel, Error> {
         let (mut connections, now) = (self.connections.lock(), Instant::now());
         if let Some(opened) = connections.channels.get(&lane)
             && now < opened.at + RENEW_AFTER
@@ -94,7 +94,7 @@ impl Peer {
         {
             return Err(Error::WrongPeer(text.clone()));
         }
-        let opened = Opened {
+        let opened = OpenChannel {
             channel: self.open()?,
             at: now,
         };

@@ -1,19 +1,19 @@
 use super::*;
 use crate::instance::TRIAL_MAX;
-use crate::latency::{Latency, Usual};
+use crate::latency::{AverageLatency, Latency};
 use std::collections::BTreeMap;
 
 const NOW: Duration = Duration::from_secs(1_000);
 
-fn listed(weight: f64, zone: &str) -> Listed {
-    listed_with(weight, zone, &Usual::default())
+fn listed(weight: f64, zone: &str) -> ListedInstance {
+    listed_with(weight, zone, &AverageLatency::default())
 }
 
-fn listed_with(weight: f64, zone: &str, usual: &Usual) -> Listed {
+fn listed_with(weight: f64, zone: &str, usual: &AverageLatency) -> ListedInstance {
     let mut endpoint = Endpoint::new("10.0.0.1", 80);
     endpoint.weight = weight;
     endpoint.metadata = Arc::new(BTreeMap::from([("zone".to_owned(), zone.to_owned())]));
-    Listed {
+    ListedInstance {
         instance: Arc::new(Instance::new(&endpoint, Latency::new(usual, NOW)).unwrap()),
         endpoint,
         new_since: None,
@@ -28,9 +28,9 @@ fn at_home_in(zone: &str) -> Settings {
 }
 
 /// Returns the share of each instance in percent.
-fn shares(listed: &[Listed], settings: &Settings, now: Duration) -> Vec<u32> {
-    let plan = Plan::new(listed, Lost::default(), settings, now);
-    let share_of = |one: &Listed| {
+fn shares(listed: &[ListedInstance], settings: &Settings, now: Duration) -> Vec<u32> {
+    let plan = Plan::new(listed, LostInstance::default(), settings, now);
+    let share_of = |one: &ListedInstance| {
         let found = plan.shares().find(|(instance, _)| Arc::ptr_eq(instance, &one.instance));
         found.map_or(0.0, |(_, share)| share)
     };
@@ -48,7 +48,7 @@ fn each_instance_is_drawn_as_often_as_its_share_says() {
     };
     let weights = [1.0, 50.0, 0.5, 3.0, 0.1, 45.4];
     let list = weights.map(|weight| listed(weight, "a"));
-    let plan = Plan::new(&list, Lost::default(), &settings, NOW);
+    let plan = Plan::new(&list, LostInstance::default(), &settings, NOW);
     let mut drawn = [0; 6];
     for step in 0..10_000 {
         let chosen = plan.choose(|| NOW, [f64::from(step) / 10_000.0, 0.0], 0, 0).unwrap();
@@ -86,7 +86,7 @@ fn calls_stay_in_the_zone_and_overflow_by_the_part_of_it_that_is_lost() {
 fn the_work_of_an_instance_that_vanished_goes_to_other_zones_until_it_is_replaced() {
     let settings = at_home_in("a");
     let zone = settings.zone.as_deref();
-    let home = |list: &[Listed], lost: Lost, now: Duration| {
+    let home = |list: &[ListedInstance], lost: LostInstance, now: Duration| {
         let plan = Plan::new(list, lost, &settings, now);
         let away = &list[0].instance;
         let share = plan.shares().find(|(instance, _)| Arc::ptr_eq(instance, away));
@@ -95,7 +95,7 @@ fn the_work_of_an_instance_that_vanished_goes_to_other_zones_until_it_is_replace
     let mut list = vec![listed(1.0, "b"), listed(1.0, "a"), listed(1.0, "a")];
     let gone = list.pop().unwrap();
     let old = [again(&list[0]), again(&list[1]), gone];
-    let lost = Lost::default().after(&old, &list, zone, NOW);
+    let lost = LostInstance::default().after(&old, &list, zone, NOW);
     assert_eq!(home(&list, lost, NOW), 50);
     assert_eq!(home(&list, lost, NOW + LOST_FOR), 100);
     // A new instance replaces the one that vanished.
@@ -106,12 +106,15 @@ fn the_work_of_an_instance_that_vanished_goes_to_other_zones_until_it_is_replace
     let mut drained = listed(1.0, "a");
     drained.endpoint.weight = 0.0;
     let old = [again(&list[0]), again(&list[1]), again(&list[2]), drained];
-    assert_eq!(home(&list, Lost::default().after(&old, &list, zone, NOW), NOW), 100);
+    assert_eq!(
+        home(&list, LostInstance::default().after(&old, &list, zone, NOW), NOW),
+        100
+    );
 }
 
 /// Returns the same instance for another list.
-fn again(one: &Listed) -> Listed {
-    Listed {
+fn again(one: &ListedInstance) -> ListedInstance {
+    ListedInstance {
         endpoint: one.endpoint.clone(),
         instance: one.instance.clone(),
         new_since: one.new_since,
@@ -136,7 +139,7 @@ fn a_new_instance_gets_more_calls_from_second_to_second() {
     two[1].new_since = Some(NOW);
     let at = |seconds| shares(&two, &Settings::default(), NOW + Duration::from_secs(seconds));
     assert_eq!([at(0), at(15), at(30)], [[91, 9], [67, 33], [50, 50]]);
-    let plan = Plan::new(&two, Lost::default(), &Settings::default(), NOW);
+    let plan = Plan::new(&two, LostInstance::default(), &Settings::default(), NOW);
     assert_eq!(plan.review_at, NOW + GROWTH_STEP);
 }
 
@@ -147,7 +150,7 @@ fn an_ejected_instance_returns_with_a_small_share() {
     two[0].instance.eject_until(back);
     assert_eq!(shares(&two, &Settings::default(), NOW), [0, 100]);
     assert_eq!(
-        Plan::new(&two, Lost::default(), &Settings::default(), NOW).review_at,
+        Plan::new(&two, LostInstance::default(), &Settings::default(), NOW).review_at,
         back
     );
     assert_eq!(shares(&two, &Settings::default(), back), [9, 91]);
@@ -160,7 +163,7 @@ fn ribbons_rule_gives_quick_instances_more_calls() {
         ..Settings::default()
     };
     let three = [listed(1.0, "a"), listed(1.0, "a"), listed(1.0, "a")];
-    assert!(Plan::new(&three, Lost::default(), &settings, NOW).rotates());
+    assert!(Plan::new(&three, LostInstance::default(), &settings, NOW).rotates());
     for (one, ms) in three.iter().zip([10, 30, 60]) {
         one.instance.counters.took(Duration::from_millis(ms));
     }
@@ -172,7 +175,7 @@ fn ribbons_rule_gives_quick_instances_more_calls() {
 fn of_two_instances_the_much_quicker_one_gets_the_call() {
     let two = [listed(1.0, "a"), listed(1.0, "a")];
     two[0].instance.latency.record(NOW, Duration::from_millis(200));
-    let plan = Plan::new(&two, Lost::default(), &Settings::default(), NOW);
+    let plan = Plan::new(&two, LostInstance::default(), &Settings::default(), NOW);
     for first in [0.1, 0.9] {
         let chosen = plan.choose(|| NOW, [first, 0.5], 0, 0).unwrap();
         assert!(Arc::ptr_eq(chosen, &two[1].instance));
@@ -181,11 +184,11 @@ fn of_two_instances_the_much_quicker_one_gets_the_call() {
 
 #[test]
 fn one_call_at_a_time_finds_out_whether_a_slow_instance_has_become_quicker() {
-    let usual = Usual::default();
+    let usual = AverageLatency::default();
     let two = [listed_with(1.0, "a", &usual), listed_with(1.0, "a", &usual)];
     two[0].instance.latency.record(NOW, Duration::from_millis(200));
     (0..100).for_each(|_| two[1].instance.latency.record(NOW, Duration::from_millis(2)));
-    let plan = Plan::new(&two, Lost::default(), &Settings::default(), NOW);
+    let plan = Plan::new(&two, LostInstance::default(), &Settings::default(), NOW);
     let later = NOW + Duration::from_secs(40);
     let gets_the_call = |now| Arc::ptr_eq(plan.choose(|| now, [0.1, 0.5], 0, 0).unwrap(), &two[0].instance);
     assert!(gets_the_call(later));
@@ -199,7 +202,7 @@ fn one_call_at_a_time_finds_out_whether_a_slow_instance_has_become_quicker() {
 fn an_instance_that_does_not_answer_gets_no_more_calls_than_it_can_have_in_flight() {
     let two = [listed(1.0, "a"), listed(1.0, "a")];
     two[0].instance.in_flight.store(20, Ordering::Relaxed);
-    let plan = Plan::new(&two, Lost::default(), &Settings::default(), NOW);
+    let plan = Plan::new(&two, LostInstance::default(), &Settings::default(), NOW);
     let chosen = plan.choose(|| NOW, [0.1, 0.5], 0, 20).unwrap();
     assert!(Arc::ptr_eq(chosen, &two[1].instance));
 }
@@ -208,7 +211,7 @@ fn an_instance_that_does_not_answer_gets_no_more_calls_than_it_can_have_in_fligh
 fn an_idle_instance_with_a_large_share_gets_the_call_of_a_busy_one_with_a_small_share() {
     let two = [listed(1.0, "a"), listed(9.0, "a")];
     two[0].instance.in_flight.store(1, Ordering::Relaxed);
-    let plan = Plan::new(&two, Lost::default(), &Settings::default(), NOW);
+    let plan = Plan::new(&two, LostInstance::default(), &Settings::default(), NOW);
     // Ten calls are in flight. The share of the second instance explains nine of them, but it has none.
     let chosen = plan.choose(|| NOW, [0.05, 0.5], 0, 10).unwrap();
     assert!(Arc::ptr_eq(chosen, &two[1].instance));
@@ -217,7 +220,7 @@ fn an_idle_instance_with_a_large_share_gets_the_call_of_a_busy_one_with_a_small_
 #[test]
 fn a_repeated_request_goes_to_an_instance_that_has_not_seen_it() {
     let three = [listed(1.0, "a"), listed(1.0, "a"), listed(1.0, "b")];
-    let plan = Plan::new(&three, Lost::default(), &at_home_in("a"), NOW);
+    let plan = Plan::new(&three, LostInstance::default(), &at_home_in("a"), NOW);
     let mut tried = vec![three[1].instance.clone()];
     for expected in [0, 2] {
         let next = plan.choose_other(&tried, 0.99).unwrap();

@@ -29,7 +29,7 @@ pub enum ConfigCommand {
         #[arg(long, value_name = "TEXT", conflicts_with = "file", allow_hyphen_values = true)]
         content: Option<String>,
         #[command(flatten)]
-        options: Publishing,
+        options: PublishArgs,
     },
     /// Change a content in $VISUAL or $EDITOR. Fails if somebody else changes it in the meantime
     Edit {
@@ -39,7 +39,7 @@ pub enum ConfigCommand {
         #[arg(long, short)]
         yes: bool,
         #[command(flatten)]
-        options: Publishing,
+        options: PublishArgs,
     },
     /// Show the last change, or compare the content with a version, a file or another namespace
     Diff {
@@ -48,7 +48,7 @@ pub enum ConfigCommand {
         #[command(flatten)]
         sides: Sides,
         #[command(flatten)]
-        masking: Masking,
+        masking: MaskArgs,
     },
     /// List the versions of a configuration, also of a deleted one
     History {
@@ -62,16 +62,16 @@ pub enum ConfigCommand {
         /// The number of the version [default: the one before the last change]
         version: Option<u64>,
         #[command(flatten)]
-        masking: Masking,
+        masking: MaskArgs,
         #[command(flatten)]
-        waiting: Waiting,
+        waiting: WaitArgs,
     },
     /// Print each change of a content, until you press Ctrl-C
     Watch {
         #[command(flatten)]
         name: Name,
         #[command(flatten)]
-        masking: Masking,
+        masking: MaskArgs,
     },
     /// Show the gray versions of a configuration, and which clients have their version
     Status {
@@ -86,7 +86,7 @@ pub enum ConfigCommand {
         #[arg(value_parser = clap::value_parser!(u8).range(0..=100))]
         percent: u8,
         #[command(flatten)]
-        waiting: Waiting,
+        waiting: WaitArgs,
     },
     /// Give a rollout or another gray version to all clients
     Promote(GrayVersion),
@@ -105,7 +105,7 @@ pub enum ConfigCommand {
         #[arg(long)]
         no_check: bool,
         #[command(flatten)]
-        options: Importing,
+        options: ImportArgs,
     },
     /// Write configurations to a folder, or to a zip that Nacos also imports
     Export {
@@ -128,7 +128,7 @@ pub enum ConfigCommand {
         #[arg(long, value_name = "GROUP")]
         to_group: Option<String>,
         #[command(flatten)]
-        options: Importing,
+        options: ImportArgs,
     },
 }
 
@@ -154,7 +154,7 @@ pub struct Selection {
 }
 
 #[derive(Clone, Debug, Args)]
-pub struct Publishing {
+pub struct PublishArgs {
     /// The format [default: the present one, or that of the extension]
     #[arg(long = "type", value_name = "TYPE", value_parser = ["text", "yaml", "properties", "json", "xml", "toml", "html"])]
     pub(super) format: Option<String>,
@@ -177,9 +177,9 @@ pub struct Publishing {
     #[arg(long)]
     pub(super) dry_run: bool,
     #[command(flatten)]
-    pub(super) masking: Masking,
+    pub(super) masking: MaskArgs,
     #[command(flatten)]
-    pub(super) waiting: Waiting,
+    pub(super) waiting: WaitArgs,
     /// The name of the version for --labels
     #[arg(long, value_name = "NAME", requires = "labels", help_heading = GRAY)]
     pub(super) gray_name: Option<String>,
@@ -223,14 +223,14 @@ pub struct Sides {
 }
 
 #[derive(Clone, Copy, Debug, Args)]
-pub struct Masking {
+pub struct MaskArgs {
     /// Do not mask passwords and other secrets in differences
     #[arg(long)]
     pub(super) show_secrets: bool,
 }
 
 #[derive(Clone, Copy, Debug, Args)]
-pub struct Waiting {
+pub struct WaitArgs {
     /// Return when all clients have their version, or name those that do not
     #[arg(long)]
     pub(super) wait: bool,
@@ -246,11 +246,11 @@ pub struct GrayVersion {
     /// The name of the gray version, if there are several
     pub(super) gray: Option<String>,
     #[command(flatten)]
-    pub(super) waiting: Waiting,
+    pub(super) waiting: WaitArgs,
 }
 
 #[derive(Clone, Copy, Debug, Args)]
-pub struct Importing {
+pub struct ImportArgs {
     /// What to do with configurations that exist and differ
     #[arg(long, value_enum, default_value_t, ignore_case = true)]
     pub(super) policy: Policy,
@@ -258,7 +258,7 @@ pub struct Importing {
     #[arg(long)]
     pub(super) dry_run: bool,
     #[command(flatten)]
-    pub(super) masking: Masking,
+    pub(super) masking: MaskArgs,
 }
 
 #[derive(Clone, Copy, Debug, Default, ValueEnum)]

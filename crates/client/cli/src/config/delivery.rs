@@ -1,6 +1,6 @@
 //! Which clients have their version of a configuration.
 
-use super::command::Waiting;
+use super::command::WaitArgs;
 use super::target::Target;
 use crate::Format;
 use crate::output::{Output, Table, note, or_dash, yes_or_no};
@@ -41,7 +41,7 @@ impl Outcome {
 pub(super) async fn finish(
     target: &Target<'_>,
     mut outcome: Outcome,
-    waiting: Waiting,
+    waiting: WaitArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
     if output.format == Format::Table {

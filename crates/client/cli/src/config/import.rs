@@ -1,6 +1,6 @@
 //! `muster config import` and `clone`: the servers check all configurations, and only then the first one is written.
 
-use super::command::{Importing, Policy};
+use super::command::{ImportArgs, Policy};
 use super::target::{content_of, show_diff};
 use crate::Format;
 use crate::output::{Output, note};
@@ -46,7 +46,7 @@ pub(super) fn read(source: &Path, no_check: bool) -> anyhow::Result<Bundle> {
 pub(super) async fn run(
     bundle: Bundle,
     namespace: &NamespaceId,
-    options: Importing,
+    options: ImportArgs,
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
@@ -151,7 +151,7 @@ async fn send(
 async fn print_steps(
     items: &[ConfigItem],
     steps: &[ImportStep],
-    options: Importing,
+    options: ImportArgs,
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {

@@ -1,6 +1,6 @@
 //! The commands that change one configuration.
 
-use super::command::{Publishing, Waiting};
+use super::command::{PublishArgs, WaitArgs};
 use super::delivery::{Outcome, finish};
 use super::target::{Target, content_of, read_content, show_diff};
 use crate::output::{Output, note};
@@ -14,7 +14,7 @@ use std::path::Path;
 /// A write that is being prepared. It fails if somebody else writes first.
 struct Change<'a> {
     target: &'a Target<'a>,
-    options: &'a Publishing,
+    options: &'a PublishArgs,
     gray: Option<GrayRelease>,
     /// What the clients get now. A new gray version starts from the main content.
     base: Option<ConfigVersion>,
@@ -24,7 +24,7 @@ struct Change<'a> {
 }
 
 impl<'a> Change<'a> {
-    async fn begin(target: &'a Target<'a>, options: &'a Publishing) -> anyhow::Result<Self> {
+    async fn begin(target: &'a Target<'a>, options: &'a PublishArgs) -> anyhow::Result<Self> {
         let (served, gray) = (target.client.config(&target.key, true).await?, gray_of(options));
         let replaced = match &gray {
             Some(gray) => served.grays.into_iter().find(|it| name_of(it) == gray.name),
@@ -99,7 +99,7 @@ impl<'a> Change<'a> {
 }
 
 /// Returns the gray version that the options ask for, with the name that the servers give it.
-fn gray_of(options: &Publishing) -> Option<GrayRelease> {
+fn gray_of(options: &PublishArgs) -> Option<GrayRelease> {
     let release = |name: &str, rule: &str, expression: &str| GrayRelease {
         name: name.to_owned(),
         rule: rule.to_owned(),
@@ -128,7 +128,7 @@ fn name_of(version: &ConfigVersion) -> &str {
 pub(super) async fn set(
     target: &Target<'_>,
     content: String,
-    options: &Publishing,
+    options: &PublishArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let change = Change::begin(target, options).await?;
@@ -139,7 +139,7 @@ pub(super) async fn set(
 pub(super) async fn edit(
     target: &Target<'_>,
     yes: bool,
-    options: &Publishing,
+    options: &PublishArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let change = Change::begin(target, options).await?;
@@ -192,7 +192,7 @@ fn agrees(question: &str) -> bool {
 pub(super) async fn rollout(
     target: &Target<'_>,
     percent: u8,
-    waiting: Waiting,
+    waiting: WaitArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
     target.client.set_rollout(&target.key, percent).await?;
@@ -203,7 +203,7 @@ pub(super) async fn rollout(
 pub(super) async fn promote(
     target: &Target<'_>,
     name: Option<String>,
-    waiting: Waiting,
+    waiting: WaitArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let name = choose_gray(target, name).await?;
@@ -215,7 +215,7 @@ pub(super) async fn promote(
 pub(super) async fn end(
     target: &Target<'_>,
     name: Option<String>,
-    waiting: Waiting,
+    waiting: WaitArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let name = choose_gray(target, name).await?;

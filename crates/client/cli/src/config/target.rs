@@ -1,6 +1,6 @@
 //! The configuration that a command names, and its contents.
 
-use super::command::Masking;
+use super::command::MaskArgs;
 use crate::Format;
 use crate::connection::Connection;
 use crate::output::Output;
@@ -67,7 +67,7 @@ pub(super) fn content_of(version: Option<&ConfigVersion>) -> &str {
 }
 
 /// Returns the difference in the unified format. Prints it, unless the output is JSON.
-pub(super) fn show_diff(old: &str, new: &str, masking: Masking, output: &mut Output) -> anyhow::Result<String> {
+pub(super) fn show_diff(old: &str, new: &str, masking: MaskArgs, output: &mut Output) -> anyhow::Result<String> {
     let secrets = if masking.show_secrets {
         Secrets::Shown
     } else {

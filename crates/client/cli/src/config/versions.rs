@@ -1,6 +1,6 @@
 //! The commands about the versions of one configuration.
 
-use super::command::{Masking, Sides, Waiting};
+use super::command::{MaskArgs, Sides, WaitArgs};
 use super::delivery::{Outcome, finish};
 use super::target::{Target, content_of, read_content, show_diff};
 use crate::Format;
@@ -60,7 +60,7 @@ fn version_before(history: &ConfigHistory, number: Option<u64>) -> Option<u64> {
 pub(super) async fn diff(
     target: &Target<'_>,
     sides: Sides,
-    masking: Masking,
+    masking: MaskArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let content = async |target: &Target<'_>, number| anyhow::Ok(target.version(number).await?.value.content);
@@ -90,8 +90,8 @@ pub(super) async fn diff(
 pub(super) async fn rollback(
     target: &Target<'_>,
     number: Option<u64>,
-    masking: Masking,
-    waiting: Waiting,
+    masking: MaskArgs,
+    waiting: WaitArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let Target { key, client } = target;
@@ -118,7 +118,7 @@ pub(super) async fn rollback(
 }
 
 /// Asks repeatedly, because a listener would count as a client of the configuration.
-pub(super) async fn watch(target: &Target<'_>, masking: Masking, output: &mut Output) -> anyhow::Result<()> {
+pub(super) async fn watch(target: &Target<'_>, masking: MaskArgs, output: &mut Output) -> anyhow::Result<()> {
     output.ends_with_reader = true;
     let (mut shown, mut is_reachable) = (None, true);
     loop {

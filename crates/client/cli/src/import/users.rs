@@ -29,7 +29,7 @@ pub(super) struct Roles {
 
 /// What happens to a user of the files.
 #[derive(Clone, Copy, PartialEq)]
-enum Fate {
+enum UserAction {
     Created,
     Exists,
     Disabled,
@@ -56,18 +56,18 @@ pub(super) async fn import(import: &mut Import<'_>) -> anyhow::Result<Roles> {
         let has_it = known.get(user).is_some_and(|held| held.iter().any(|held| held == role));
         let (outcome, why) = match fate {
             _ if has_it => (Outcome::Skipped, "exists already"),
-            Some(Fate::Disabled) => {
+            Some(UserAction::Disabled) => {
                 roles.of_disabled.insert(role.to_owned());
                 (Outcome::Skipped, "the user is disabled")
             }
             // The user of the cluster can be another person with the same name.
-            Some(Fate::Exists) => (
+            Some(UserAction::Exists) => (
                 Outcome::Skipped,
                 "the user exists already; import the roles alone, or use `muster role add`",
             ),
-            Some(Fate::Failed) => (Outcome::Failed, "the user is not imported"),
+            Some(UserAction::Failed) => (Outcome::Failed, "the user is not imported"),
             None if !known.contains_key(user) => (Outcome::Failed, "there is no such user; import the users first"),
-            Some(Fate::Created) | None => {
+            Some(UserAction::Created) | None => {
                 let refusal = match fate {
                     // A new user is created together with its roles.
                     Some(_) => None,
@@ -90,7 +90,7 @@ async fn create_users<'a>(
     import: &mut Import<'a>,
     known: &BTreeMap<String, Vec<String>>,
     roles: &RolesOfUsers<'_>,
-) -> anyhow::Result<BTreeMap<&'a str, Fate>> {
+) -> anyhow::Result<BTreeMap<&'a str, UserAction>> {
     let (mut fates, mut new) = (BTreeMap::new(), Vec::new());
     for (user, (place, account)) in accounts(import) {
         let (fate, outcome, why) = match (account, known.contains_key(user)) {
@@ -106,17 +106,17 @@ async fn create_users<'a>(
             (Ok(Some(_)), true) => {
                 import.report.users_existing.push(user);
                 (
-                    Fate::Exists,
+                    UserAction::Exists,
                     Outcome::Skipped,
                     "exists already and stays as it is".to_owned(),
                 )
             }
-            (Ok(None), false) => (Fate::Disabled, Outcome::Skipped, "is disabled".to_owned()),
+            (Ok(None), false) => (UserAction::Disabled, Outcome::Skipped, "is disabled".to_owned()),
             (Ok(None), true) => {
                 let why = "is disabled, but exists in the cluster and can log in until `muster user delete`";
-                (Fate::Disabled, Outcome::Skipped, why.to_owned())
+                (UserAction::Disabled, Outcome::Skipped, why.to_owned())
             }
-            (Err(why), _) => (Fate::Failed, Outcome::Failed, why),
+            (Err(why), _) => (UserAction::Failed, Outcome::Failed, why),
         };
         fates.insert(user, fate);
         import.report.add(place, outcome, format!("user {user}: {why}"));
@@ -130,7 +130,14 @@ async fn create_users<'a>(
                 true => import.send(import.client.import_users(&json!([one]))).await?,
                 false => None,
             };
-            fates.insert(*user, if refusal.is_none() { Fate::Created } else { Fate::Failed });
+            fates.insert(
+                *user,
+                if refusal.is_none() {
+                    UserAction::Created
+                } else {
+                    UserAction::Failed
+                },
+            );
             import.report.users_created += import
                 .report
                 .add_sent(*place, format!("user {user}"), refusal.as_deref());

@@ -169,7 +169,7 @@ impl NamingBuilder {
         self
     }
 
-    /// Sets the PEM file with the certificates that sign those of `https` servers. The default is the authorities of this machine.
+    /// Sets the PEM file with the certificates that sign those of `https` servers. The default is the certificate authorities of this machine.
     pub fn certificate_authority(mut self, file: impl Into<PathBuf>) -> Self {
         self.authority = Some(file.into());
         self

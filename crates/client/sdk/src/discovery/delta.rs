@@ -59,7 +59,7 @@ mod tests {
     use muster_wire::grpc::{delta_payload, notify_payload};
     use serde::de::DeserializeOwned;
 
-    /// Returns a member of the JSON at the end of a push.
+    /// Returns a field of the JSON at the end of a push.
     fn member<T: DeserializeOwned>(push: &[u8], name: &str) -> T {
         let json = (0..push.len()).find_map(|at| serde_json::from_slice::<serde_json::Value>(&push[at..]).ok());
         serde_json::from_value(json.unwrap()[name].take()).unwrap()

@@ -73,7 +73,7 @@ impl Registration {
     }
 
     /// Finds out whether the registry tells what the subscribers of the service have confirmed.
-    async fn watched(&self) -> Result<Watched, String> {
+    async fn watched(&self) -> Result<DrainTarget, String> {
         let connection = self.handle.connection.lock().clone();
         let server = connection.server.ok_or("there is no connection")?;
         let token = self.handle.login.token(&server, None).await;
@@ -95,7 +95,7 @@ impl Registration {
             let (host, port) = instance.address(&connection.local_ip);
             Ok(InstanceKey::new(Host::parse(&host).map_err(wrong)?, port))
         };
-        let mut watched = Watched {
+        let mut watched = DrainTarget {
             client: client.map_err(|error| error.to_string())?,
             service,
             addresses: self.instances.iter().map(address).collect::<Result<_, String>>()?,
@@ -118,14 +118,14 @@ fn pause(waited: Duration) -> Duration {
 }
 
 /// Instances whose subscribers muster tells.
-struct Watched {
+struct DrainTarget {
     client: Client,
     service: ServiceKey,
     addresses: Vec<InstanceKey>,
     confirmations: Confirmations,
 }
 
-impl Watched {
+impl DrainTarget {
     async fn subscribers(&self) -> Result<Vec<MemberSubscribers>, String> {
         let subscribers = self.client.subscribers(&self.service, &self.addresses).await;
         subscribers.map_err(|error| error.to_string())

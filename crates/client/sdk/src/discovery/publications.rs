@@ -32,7 +32,7 @@ pub(super) struct Publish {
 }
 
 #[derive(Debug)]
-struct Waiting {
+struct PendingChange {
     change: u64,
     /// The registration that ends if the server refuses the change, because it never was accepted.
     is_new: Option<u64>,
@@ -48,7 +48,7 @@ struct Publication {
     /// What was sent last.
     sent: Vec<Instance>,
     is_in_flight: bool,
-    waiting: Vec<Waiting>,
+    waiting: Vec<PendingChange>,
 }
 
 impl Publication {
@@ -117,7 +117,7 @@ impl Publications {
         if publication.waiting.len() == publication.waiting.capacity() {
             publication.waiting.retain(|waiting| !waiting.tell.is_closed());
         }
-        publication.waiting.push(Waiting {
+        publication.waiting.push(PendingChange {
             change: self.count,
             is_new: is_new.then_some(id),
             tell,

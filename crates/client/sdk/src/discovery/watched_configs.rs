@@ -41,7 +41,7 @@ pub(super) enum Compared {
 }
 
 #[derive(Default)]
-struct Watched {
+struct WatchedConfig {
     followers: Vec<Box<dyn Follower>>,
     /// The outer `None` means that nothing is known yet.
     content: Option<Option<String>>,
@@ -54,7 +54,7 @@ struct Watched {
     failures: u32,
 }
 
-impl Watched {
+impl WatchedConfig {
     fn set(&mut self, content: Option<String>) {
         if self.content.as_ref() != Some(&content) {
             self.followers.iter().for_each(|it| it.take(content.as_deref()));
@@ -73,7 +73,7 @@ impl Watched {
 
 #[derive(Default)]
 pub(super) struct WatchedConfigs {
-    configs: BTreeMap<Service, Watched>,
+    configs: BTreeMap<Service, WatchedConfig>,
     due: Due,
 }
 

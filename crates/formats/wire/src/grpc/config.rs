@@ -20,7 +20,7 @@ pub const CONFIG_CHANGE_NOTIFY_REQUEST: &str = "ConfigChangeNotifyRequest";
 /// `ConfigQueryResponse.CONFIG_NOT_FOUND`. Every SDK takes it for "there is none", not for a failure.
 pub const CONFIG_NOT_FOUND: i32 = 300;
 
-/// The members that name a configuration.
+/// The fields that name a configuration.
 #[derive(Deserialize, Default)]
 #[serde(rename_all = "camelCase", default, bound(deserialize = "'de: 'a"))]
 struct Named<'a> {
@@ -162,7 +162,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Contexts<'a> {
     }
 }
 
-/// The members of a `ConfigQueryResponse`. Without `tag`, because Go and Python expect a flag there and Rust a string.
+/// The fields of a `ConfigQueryResponse`. Without `tag`, because Go and Python expect a flag there and Rust a string.
 #[derive(Serialize, Default, Debug)]
 #[serde(rename_all = "camelCase")]
 pub struct QueriedConfig<'a> {
@@ -225,7 +225,7 @@ pub fn config_listen_response<'a>(changed: impl Iterator<Item = &'a ListenedConf
     Response::of(Codes::OK, None, changes)
 }
 
-/// The members of a [`CONFIG_CHANGE_NOTIFY_REQUEST`]. `tenant` is the namespace as the client writes it.
+/// The fields of a [`CONFIG_CHANGE_NOTIFY_REQUEST`]. `tenant` is the namespace as the client writes it.
 pub fn config_change_members(key: &ConfigKey, tenant: &str) -> Bytes {
     members(json(&Name::new(key, tenant)))
 }

@@ -22,7 +22,7 @@ pub const CONNECT_RESET_REQUEST: &str = "ConnectResetRequest";
 /// Watches of configuration are accepted and match nothing.
 pub const SETUP_ACK: &str = r#"{"headers":{},"abilityTable":{"supportPersistentInstanceByGrpc":true,"fuzzyWatch":true,"lock":false,"mcp":false,"agent":false},"module":"internal"}"#;
 
-/// The members of a [`CLIENT_DETECTION_REQUEST`] after `headers` and `requestId`, without the braces.
+/// The fields of a [`CLIENT_DETECTION_REQUEST`] after `headers` and `requestId`, without the braces.
 pub const CLIENT_DETECTION_MEMBERS: &str = r#""module":"internal""#;
 
 /// Encodes a [`SERVER_CHECK_RESPONSE`].
@@ -48,7 +48,7 @@ pub fn health_check_response() -> Bytes {
     ENCODED.clone()
 }
 
-/// Encodes the members of a [`CONNECT_RESET_REQUEST`] after `headers` and `requestId`, without the braces. `server` is the
+/// Encodes the fields of a [`CONNECT_RESET_REQUEST`] after `headers` and `requestId`, without the braces. `server` is the
 /// address of the other server with its main (HTTP) port.
 pub fn connect_reset_members(server: Option<SocketAddr>, connection_id: &str) -> Bytes {
     #[derive(Serialize)]

@@ -189,7 +189,7 @@ pub trait FuzzyKey: Clone + Eq + Hash + Send + Sync + 'static {
     fn fuzzy_key(&self) -> String;
     /// Encodes one key of a batch.
     fn context(context: &FuzzyContext) -> impl serde::Serialize;
-    /// Encodes the members of a [`FuzzyKey::CHANGE_REQUEST`], as [`fuzzy_sync_members`] does.
+    /// Encodes the fields of a [`FuzzyKey::CHANGE_REQUEST`], as [`fuzzy_sync_members`] does.
     fn change_members(&self, exists: bool) -> Bytes;
 }
 
@@ -301,7 +301,7 @@ pub enum FuzzySync {
     Finish,
 }
 
-/// Encodes the members of a [`FuzzyKey::SYNC_REQUEST`] after `headers` and `requestId`, without the braces. `batch`
+/// Encodes the fields of a [`FuzzyKey::SYNC_REQUEST`] after `headers` and `requestId`, without the braces. `batch`
 /// is the number of this batch, from 1, and the number of all batches. Both are 0 if `contexts` is empty.
 pub fn fuzzy_sync_members<K: FuzzyKey>(
     pattern: &FuzzyPattern,

@@ -17,8 +17,8 @@ pub const BATCH_INSTANCES_MAX: usize = 20_000;
 /// The address that a deregistration without an address gets. No instance is registered there.
 const NOWHERE: &str = "0.0.0.0";
 
-/// The members of an instance that are read. Clients leave the id and the name of the service empty or write anything
-/// there, and `instanceHeartBeatInterval` and similar members follow from the metadata.
+/// The fields of an instance that are read. Clients leave the id and the name of the service empty or write anything
+/// there, and `instanceHeartBeatInterval` and similar fields follow from the metadata.
 #[derive(Debug, Deserialize, Default)]
 #[serde(rename_all = "camelCase", default, bound(deserialize = "'de: 'a"))]
 pub(super) struct InstanceJson<'a> {
@@ -99,7 +99,7 @@ impl<'de> Deserialize<'de> for Pairs {
     }
 }
 
-/// The instances of a batch. `None` if the member is absent or `null`.
+/// The instances of a batch. `None` if the field is absent or `null`.
 #[derive(Debug, Default)]
 pub(super) struct Batch<'a>(pub(super) Option<Vec<InstanceJson<'a>>>);
 

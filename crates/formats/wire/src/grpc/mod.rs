@@ -2,7 +2,7 @@
 //!
 //! A message is a [`Payload`]. Its `metadata.type` names the type of the message, and its body is JSON.
 //!
-//! Incoming messages are parsed as leniently as Nacos parses them: any member may be absent or `null`, unknown members
+//! Incoming messages are parsed as leniently as Nacos parses them: any field may be absent or `null`, unknown fields
 //! are ignored, and numbers may be strings. Outgoing messages follow these rules. Each rule exists because at least one
 //! SDK fails without it.
 //!
@@ -10,7 +10,7 @@
 //! 2. No value is `null`.
 //! 3. A `requestId` is a string.
 //! 4. A failure has a `resultCode` other than 200, an `errorCode` other than 0 and `success:false`.
-//! 5. Members that some client requires are always present, also in failures.
+//! 5. Fields that some client requires are always present, also in failures.
 //! 6. Whole numbers have no fraction.
 //! 7. `allIPs` is written beside `allIps`.
 //! 8. A response has the expected type, or is an `ErrorResponse`.

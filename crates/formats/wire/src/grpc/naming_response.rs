@@ -58,7 +58,7 @@ pub fn service_list_response(count: usize, names: &[&str]) -> Bytes {
 pub fn failed_response(type_name: &str, code: i32, message: &str) -> Bytes {
     let codes = Codes::failed(code);
     if type_name == SERVICE_LIST_RESPONSE {
-        // Python and Rust require both members.
+        // Python and Rust require both fields.
         let none = Names {
             count: 0,
             service_names: &[],

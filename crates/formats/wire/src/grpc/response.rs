@@ -1,4 +1,4 @@
-//! The members that all responses share, and the `ErrorResponse`.
+//! The fields that all responses share, and the `ErrorResponse`.
 
 use bytes::Bytes;
 use serde::Serialize;
@@ -53,7 +53,7 @@ impl Codes {
     }
 }
 
-/// A response: codes, message, the members of its type, and `success`.
+/// A response: codes, message, the fields of its type, and `success`.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Response<'a, T> {
@@ -66,7 +66,7 @@ pub(super) struct Response<'a, T> {
     success: bool,
 }
 
-/// No members besides the common ones.
+/// No fields besides the common ones.
 #[derive(Serialize)]
 pub(super) struct NoMembers {}
 

@@ -2,7 +2,7 @@
 //! every push.
 //!
 //! The list is rendered once for each snapshot, cluster filter and `healthyOnly`, and kept with the snapshot. A
-//! response copies it between its own members. An encoded push is kept as a whole, and all subscribers share it. The
+//! response copies it between its own fields. An encoded push is kept as a whole, and all subscribers share it. The
 //! list inside that push serves the responses, too.
 //!
 //! Clients use `lastRefTime` to drop old lists. Go and Python accept only a list with a later time than the one they
@@ -107,7 +107,7 @@ pub fn notify_payload(snapshot: &ServiceSnapshot, clusters: &str, token: u64) ->
     })
 }
 
-/// As [`notify_payload`], for clients that ignore the members of an instance that follow from its metadata, such as
+/// As [`notify_payload`], for clients that ignore the fields of an instance that follow from its metadata, such as
 /// `ipDeleteTimeout`. Large lists leave them out, and are a fifth shorter.
 pub fn short_notify_payload(snapshot: &ServiceSnapshot, clusters: &str, token: u64) -> Bytes {
     if snapshot.instances.len() < SHORT_FROM_INSTANCES {
@@ -219,7 +219,7 @@ pub(super) struct Host<'a> {
     pub(super) service: &'a ServiceKey,
     pub(super) instance: &'a Instance,
     pub(super) healthy: bool,
-    /// Leaves out the members that follow from the metadata.
+    /// Leaves out the fields that follow from the metadata.
     pub(super) is_short: bool,
 }
 

@@ -29,7 +29,7 @@ impl ConnectionSetup {
     /// Decodes the JSON of a `ConnectionSetupRequest`.
     ///
     /// # Errors
-    /// [`DecodeError`]: not a JSON object, or a member has the wrong type.
+    /// [`DecodeError`]: not a JSON object, or a field has the wrong type.
     pub fn decode(body: &[u8]) -> Result<Self, DecodeError> {
         #[derive(serde::Deserialize, Default)]
         #[serde(rename_all = "camelCase", default, bound(deserialize = "'de: 'a"))]

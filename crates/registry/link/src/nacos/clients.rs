@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 const HTTP_CLIENT: &str = "#true";
 
 /// A service in which a client has registered, with the address. Nacos does not tell those of a batch.
-pub(crate) type Published = (ServiceKey, Option<InstanceKey>);
+pub(crate) type Publication = (ServiceKey, Option<InstanceKey>);
 
 #[derive(Default)]
 pub(crate) struct Accounts {
@@ -78,7 +78,7 @@ impl Nacos {
         Ok(self.client_ids().await?.iter().filter_map(client).collect())
     }
 
-    pub(crate) async fn published_by(&self, id: &str) -> Result<Vec<Published>, Error> {
+    pub(crate) async fn published_by(&self, id: &str) -> Result<Vec<Publication>, Error> {
         let path = self.path("/v2/ns/client/publish/list", "/v3/admin/ns/client/publish/list");
         let rows: Option<Vec<Value>> = found(self.data(path, &[("clientId", id)]).await)?;
         let published = |row: &Value| {

@@ -20,7 +20,7 @@ const UNKNOWN_INSTANCE: u32 = 20_404;
 /// An instance in Nacos's JSON.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Listed {
+pub(crate) struct NacosInstance {
     pub(crate) instance_id: Option<String>,
     pub(crate) ip: String,
     pub(crate) port: i64,
@@ -47,7 +47,7 @@ fn id_start(link: &str) -> String {
     format!("muster:{link}:")
 }
 
-impl Listed {
+impl NacosInstance {
     pub(crate) fn of(instance: &Instance) -> Self {
         let pairs = instance.metadata.iter();
         Self {
@@ -131,7 +131,7 @@ impl Nacos {
         ]
     }
 
-    fn addressed(&self, service: &ServiceKey, instance: &Listed) -> Vec<(&'static str, String)> {
+    fn addressed(&self, service: &ServiceKey, instance: &NacosInstance) -> Vec<(&'static str, String)> {
         let mut form = self.named(service);
         form.extend([
             ("ip", instance.ip.clone()),
@@ -147,7 +147,7 @@ impl Nacos {
         &self,
         method: Method,
         service: &ServiceKey,
-        instance: &Listed,
+        instance: &NacosInstance,
     ) -> Result<(), Error> {
         let mut form = self.addressed(service, instance);
         if method != Method::DELETE {
@@ -165,7 +165,7 @@ impl Nacos {
     }
 
     /// Sends a beat. Returns whether Nacos knows the instance.
-    pub(crate) async fn beat(&self, service: &ServiceKey, instance: &Listed) -> Result<bool, Error> {
+    pub(crate) async fn beat(&self, service: &ServiceKey, instance: &NacosInstance) -> Result<bool, Error> {
         let form = self.addressed(service, instance);
         let answer = self.call(Method::PUT, "/v1/ns/instance/beat", &borrowed(&form)).await?;
         let answer: Value = serde_json::from_slice(&answer).map_err(Error::failed)?;
@@ -188,7 +188,7 @@ fn request(service: &ServiceKey) -> Value {
 
 impl Caller {
     /// Replaces what this connection registers for a service.
-    pub(crate) async fn publish(&self, service: &ServiceKey, instances: &[Listed]) -> Result<(), Error> {
+    pub(crate) async fn publish(&self, service: &ServiceKey, instances: &[NacosInstance]) -> Result<(), Error> {
         let mut body = request(service);
         (body["type"], body["instances"]) = ("batchRegisterInstance".into(), json!(instances));
         self.call("BatchInstanceRequest", &body).await?;
@@ -211,7 +211,7 @@ mod tests {
     #[test]
     fn a_copy_is_known_by_its_id_and_not_by_a_mark_that_an_application_has_inherited() {
         let original = instance("10.0.0.1:80", Kind::Ephemeral);
-        let mut copy = Listed::copy(&original, "1f");
+        let mut copy = NacosInstance::copy(&original, "1f");
         assert!(copy.is_copy_by("1f") && copy.is_marked() && !copy.is_copy_by("2e"));
         copy.instance_id = Some("10.0.0.1#80#DEFAULT#G@@a".to_owned());
         assert!(!copy.is_copy_by("1f"));
@@ -222,6 +222,6 @@ mod tests {
     fn the_mark_never_makes_metadata_too_long_for_nacos() {
         let mut original = instance("10.0.0.1:80", Kind::Ephemeral);
         original.metadata = [("k".to_owned(), "v".repeat(1_023))].into_iter().collect();
-        assert!(!is_oversized(&original) && !Listed::copy(&original, "1f").is_marked());
+        assert!(!is_oversized(&original) && !NacosInstance::copy(&original, "1f").is_marked());
     }
 }

@@ -1,7 +1,7 @@
 //! Reads namespaces and services from Nacos's catalog. Unlike pushes and queries of clients, it shows disabled instances, and the
 //! true health under a protection threshold.
 
-use super::instances::{Listed, borrowed};
+use super::instances::{NacosInstance, borrowed};
 use super::server::{Nacos, ONE_PAGE, Page, found, text};
 use super::session::Message;
 use crate::Error;
@@ -16,7 +16,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 pub(crate) struct Service {
     /// Or why muster refuses them.
     pub(crate) settings: Result<ServiceSettings, String>,
-    pub(crate) instances: Vec<Listed>,
+    pub(crate) instances: Vec<NacosInstance>,
 }
 
 /// A service in the list of a namespace. Its instances have neither an id nor a kind.
@@ -32,24 +32,24 @@ pub(crate) struct Summary {
 
 #[derive(Deserialize)]
 struct Hosts {
-    hosts: Vec<Listed>,
+    hosts: Vec<NacosInstance>,
 }
 
 #[derive(Deserialize)]
 struct Instances {
-    list: Vec<Listed>,
+    list: Vec<NacosInstance>,
 }
 
 impl Summary {
     /// Each instance with the name of its cluster.
-    pub(crate) fn instances(&self) -> impl Iterator<Item = (&String, &Listed)> {
+    pub(crate) fn instances(&self) -> impl Iterator<Item = (&String, &NacosInstance)> {
         let clusters = self.cluster_map.iter();
         clusters.flat_map(|(name, cluster)| cluster.hosts.iter().map(move |instance| (name, instance)))
     }
 
     /// Changes with the instances, but not with their order.
     pub(crate) fn fingerprint(&self) -> u64 {
-        let hash = |(cluster, it): (&String, &Listed)| {
+        let hash = |(cluster, it): (&String, &NacosInstance)| {
             let mut hasher = DefaultHasher::new();
             (
                 cluster,

@@ -33,7 +33,7 @@ pub(crate) struct Caller {
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Message {
     request_id: Value,
-    pub(super) service_info: Option<Named>,
+    pub(super) service_info: Option<GroupedName>,
     pub(super) data_id: Option<String>,
     pub(super) group: Option<String>,
     pub(super) tenant: Option<String>,
@@ -41,7 +41,7 @@ pub(crate) struct Message {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Named {
+pub(super) struct GroupedName {
     pub(super) name: String,
     pub(super) group_name: String,
 }

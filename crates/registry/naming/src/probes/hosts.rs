@@ -4,7 +4,7 @@
 //! looked up on a few threads. An answer is used until a newer one is there, so that names without an answer, which occupy
 //! these threads, do not affect the other checks.
 
-use super::pace::Found;
+use super::pace::ProbeOutcome;
 use muster_model::Networks;
 use muster_runtime::{Clock, TaskKind, Tasks, blocking};
 use parking_lot::Mutex;
@@ -85,17 +85,17 @@ impl Hosts {
     /// Returns an address of a host, which is an address or a name.
     ///
     /// # Errors
-    /// [`Found::Broken`] if the name has no address, [`Found::Forbidden`] if it has only addresses that must not be probed.
-    pub(crate) async fn find(self: &Arc<Self>, host: &str) -> Result<IpAddr, Found> {
+    /// [`ProbeOutcome::Broken`] if the name has no address, [`ProbeOutcome::Forbidden`] if it has only addresses that must not be probed.
+    pub(crate) async fn find(self: &Arc<Self>, host: &str) -> Result<IpAddr, ProbeOutcome> {
         let addresses = match host.parse() {
             Ok(address) => vec![address],
             Err(_) => self.addresses_of(host).await,
         };
         let admitted = addresses.iter().find(|address| self.targets.admit(**address));
         let why = if addresses.is_empty() {
-            Found::Broken
+            ProbeOutcome::Broken
         } else {
-            Found::Forbidden
+            ProbeOutcome::Forbidden
         };
         admitted.copied().ok_or(why)
     }
@@ -198,7 +198,7 @@ mod tests {
                 .zip(expected)
             {
                 let found = hosts(targets).find(host).await;
-                let address = admitted.then(|| host.parse().unwrap()).ok_or(Found::Forbidden);
+                let address = admitted.then(|| host.parse().unwrap()).ok_or(ProbeOutcome::Forbidden);
                 assert_eq!(found, address, "{host}");
             }
         }

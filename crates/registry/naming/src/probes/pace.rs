@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 /// The result of a probe.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Found {
+pub(crate) enum ProbeOutcome {
     Passed {
         round_trip: Duration,
     },
@@ -58,11 +58,11 @@ impl Pace {
     }
 
     /// Returns the interval after a probe. It becomes shorter while probes pass and longer while they fail.
-    pub(crate) fn next(&self, interval: Duration, found: Found) -> Duration {
+    pub(crate) fn next(&self, interval: Duration, found: ProbeOutcome) -> Duration {
         let sample = match found {
-            Found::Passed { round_trip } => round_trip,
-            Found::Slow => interval * 2,
-            Found::Broken | Found::Refused | Found::Forbidden => self.max,
+            ProbeOutcome::Passed { round_trip } => round_trip,
+            ProbeOutcome::Slow => interval * 2,
+            ProbeOutcome::Broken | ProbeOutcome::Refused | ProbeOutcome::Forbidden => self.max,
         };
         let next = interval.mul_f64(self.factor) + sample.min(self.max * 2).mul_f64(1.0 - self.factor);
         next.clamp(self.min, self.max)
@@ -118,19 +118,19 @@ pub(crate) struct Streak {
 
 impl Streak {
     /// Counts a result. Returns the health of the instance once enough equal results have come.
-    pub(crate) fn count(&mut self, found: Found, times: u32) -> Option<bool> {
+    pub(crate) fn count(&mut self, found: ProbeOutcome, times: u32) -> Option<bool> {
         match found {
-            Found::Passed { .. } => {
+            ProbeOutcome::Passed { .. } => {
                 self.failed = 0;
                 self.passed = self.passed.saturating_add(1);
                 (self.passed >= times).then_some(true)
             }
-            Found::Slow | Found::Broken => {
+            ProbeOutcome::Slow | ProbeOutcome::Broken => {
                 self.passed = 0;
                 self.failed = self.failed.saturating_add(1);
                 (self.failed >= times).then_some(false)
             }
-            Found::Refused | Found::Forbidden => {
+            ProbeOutcome::Refused | ProbeOutcome::Forbidden => {
                 self.passed = 0;
                 self.failed = self.failed.saturating_add(1);
                 Some(false)
@@ -143,7 +143,7 @@ impl Streak {
 mod tests {
     use super::*;
 
-    fn run(pace: Pace, start_ms: u64, found: Found, steps: usize) -> Vec<u128> {
+    fn run(pace: Pace, start_ms: u64, found: ProbeOutcome, steps: usize) -> Vec<u128> {
         let mut interval = Duration::from_millis(start_ms);
         std::iter::repeat_with(|| {
             interval = pace.next(interval, found);
@@ -153,7 +153,7 @@ mod tests {
         .collect()
     }
 
-    const PASSED: Found = Found::Passed {
+    const PASSED: ProbeOutcome = ProbeOutcome::Passed {
         round_trip: Duration::from_millis(1),
     };
 
@@ -162,9 +162,9 @@ mod tests {
         let tcp = Limits::default().tcp;
         assert_eq!(tcp.start().as_millis(), 3_000);
         assert_eq!(run(tcp, 3_000, PASSED, 4), [2_250, 1_687, 1_266, 1_000]);
-        assert_eq!(run(tcp, 1_000, Found::Slow, 4), [1_250, 1_562, 1_953, 2_441]);
+        assert_eq!(run(tcp, 1_000, ProbeOutcome::Slow, 4), [1_250, 1_562, 1_953, 2_441]);
         assert_eq!(run(tcp, 5_000, PASSED, 6), [3_750, 2_812, 2_109, 1_582, 1_187, 1_000]);
-        assert!(run(tcp, 1_000, Found::Refused, 40)[39] > 4_990);
+        assert!(run(tcp, 1_000, ProbeOutcome::Refused, 40)[39] > 4_990);
     }
 
     #[test]
@@ -172,17 +172,17 @@ mod tests {
         let mut streak = Streak::default();
         assert_eq!(streak.count(PASSED, 3), None);
         assert_eq!(streak.count(PASSED, 3), None);
-        assert_eq!(streak.count(Found::Slow, 3), None);
+        assert_eq!(streak.count(ProbeOutcome::Slow, 3), None);
         assert_eq!(streak.count(PASSED, 3), None);
         assert_eq!(streak.count(PASSED, 3), None);
         assert_eq!(streak.count(PASSED, 3), Some(true));
-        assert_eq!(streak.count(Found::Slow, 3), None);
-        assert_eq!(streak.count(Found::Broken, 3), None);
-        assert_eq!(streak.count(Found::Slow, 3), Some(false));
+        assert_eq!(streak.count(ProbeOutcome::Slow, 3), None);
+        assert_eq!(streak.count(ProbeOutcome::Broken, 3), None);
+        assert_eq!(streak.count(ProbeOutcome::Slow, 3), Some(false));
     }
 
     #[test]
     fn a_refused_connection_makes_an_instance_unhealthy_at_once() {
-        assert_eq!(Streak::default().count(Found::Refused, 3), Some(false));
+        assert_eq!(Streak::default().count(ProbeOutcome::Refused, 3), Some(false));
     }
 }

@@ -1,7 +1,7 @@
 //! A single health probe.
 
 use super::hosts::Hosts;
-use super::pace::{Found, ProbeError};
+use super::pace::{ProbeError, ProbeOutcome};
 use bytes::Bytes;
 use http_body_util::Empty;
 use hyper::header::{HOST, HeaderName, HeaderValue, USER_AGENT};
@@ -33,7 +33,7 @@ pub(crate) struct HttpProbe {
 }
 
 /// The result of a failed probe, and why it has failed.
-type Failure = (Found, ProbeError);
+type Failure = (ProbeOutcome, ProbeError);
 
 impl Probe {
     /// Runs the probe for at most `timeout`.
@@ -42,14 +42,14 @@ impl Probe {
         hosts: &Arc<Hosts>,
         clock: &Clock,
         timeout: Duration,
-    ) -> (Found, Option<ProbeError>) {
+    ) -> (ProbeOutcome, Option<ProbeError>) {
         let started = clock.now();
         let checked = tokio::time::timeout(timeout, self.check(hosts)).await;
-        let timed_out = (Found::Slow, ProbeError::Connection(ErrorKind::TimedOut));
+        let timed_out = (ProbeOutcome::Slow, ProbeError::Connection(ErrorKind::TimedOut));
         match checked.unwrap_or(Err(timed_out)) {
             Ok(()) => {
                 let round_trip = clock.now().saturating_duration_since(started);
-                (Found::Passed { round_trip }, None)
+                (ProbeOutcome::Passed { round_trip }, None)
             }
             Err((found, error)) => (found, Some(error)),
         }
@@ -57,7 +57,7 @@ impl Probe {
 
     async fn check(&self, hosts: &Arc<Hosts>) -> Result<(), Failure> {
         let address = hosts.find(&self.host).await.map_err(|found| match found {
-            Found::Forbidden => (found, ProbeError::Forbidden),
+            ProbeOutcome::Forbidden => (found, ProbeError::Forbidden),
             _ => (found, ProbeError::NoAddress),
         })?;
         let connected = TcpStream::connect((address, self.port)).await;
@@ -66,11 +66,11 @@ impl Probe {
             (Some(http), Ok(stream)) => http.get(&self.host, self.port, stream).await,
             (http, Err(error)) => {
                 let found = match error.kind() {
-                    ErrorKind::ConnectionRefused => Found::Refused,
-                    ErrorKind::TimedOut => Found::Slow,
+                    ErrorKind::ConnectionRefused => ProbeOutcome::Refused,
+                    ErrorKind::TimedOut => ProbeOutcome::Slow,
                     // As in Nacos, other connection errors are less severe for a TCP probe than for an HTTP probe.
-                    _ if http.is_none() => Found::Broken,
-                    _ => Found::Refused,
+                    _ if http.is_none() => ProbeOutcome::Broken,
+                    _ => ProbeOutcome::Refused,
                 };
                 Err((found, ProbeError::Connection(error.kind())))
             }
@@ -81,9 +81,9 @@ impl Probe {
 impl HttpProbe {
     async fn get(&self, host: &str, port: u16, stream: TcpStream) -> Result<(), Failure> {
         let request = self.request(host, port);
-        let request = request.ok_or((Found::Refused, ProbeError::InvalidRequest))?;
+        let request = request.ok_or((ProbeOutcome::Refused, ProbeError::InvalidRequest))?;
         let io = TokioIo::new(stream);
-        let unanswered = |_: hyper::Error| (Found::Refused, ProbeError::NoAnswer);
+        let unanswered = |_: hyper::Error| (ProbeOutcome::Refused, ProbeError::NoAnswer);
         let (mut sender, connection) = hyper::client::conn::http1::handshake(io).await.map_err(unanswered)?;
         let answer = async {
             let answer = sender.send_request(request).await;
@@ -102,8 +102,8 @@ impl HttpProbe {
         let found = match status {
             StatusCode::OK => return Ok(()),
             code if code.as_u16() == self.expected_code => return Ok(()),
-            StatusCode::SERVICE_UNAVAILABLE | StatusCode::FOUND => Found::Slow,
-            _ => Found::Refused,
+            StatusCode::SERVICE_UNAVAILABLE | StatusCode::FOUND => ProbeOutcome::Slow,
+            _ => ProbeOutcome::Refused,
         };
         Err((found, ProbeError::Status(status.as_u16())))
     }
@@ -162,13 +162,13 @@ mod tests {
     }
 
     /// Runs a probe. Returns its result, and why it has failed.
-    async fn run(probe: &Probe) -> (Found, String) {
+    async fn run(probe: &Probe) -> (ProbeOutcome, String) {
         let (found, error) = probe.run(&hosts(), &Clock::system(), DEADLINE).await;
         (found, error.map(|error| error.to_string()).unwrap_or_default())
     }
 
     /// Probes a server that answers one connection with `answer`. Also returns the request.
-    async fn against(answer: &str, path: &str, headers: &str) -> ((Found, String), String) {
+    async fn against(answer: &str, path: &str, headers: &str) -> ((ProbeOutcome, String), String) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         let probe = probe(port, Some((path, headers)));
@@ -186,9 +186,9 @@ mod tests {
     async fn a_listening_port_passes_and_a_closed_one_refuses() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
-        assert!(matches!(run(&probe(port, None)).await.0, Found::Passed { .. }));
+        assert!(matches!(run(&probe(port, None)).await.0, ProbeOutcome::Passed { .. }));
         drop(listener);
-        let refused = (Found::Refused, "connection refused".to_owned());
+        let refused = (ProbeOutcome::Refused, "connection refused".to_owned());
         assert_eq!(run(&probe(port, None)).await, refused);
         assert_eq!(run(&probe(port, Some(("/", "")))).await, refused);
     }
@@ -196,7 +196,7 @@ mod tests {
     #[tokio::test]
     async fn an_http_probe_requests_the_path_with_the_headers_and_expects_200() {
         let (found, asked) = against("HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n", "up?x=1", "a:b|C : d").await;
-        assert!(matches!(found.0, Found::Passed { .. }), "{found:?}");
+        assert!(matches!(found.0, ProbeOutcome::Passed { .. }), "{found:?}");
         let asked = asked.to_lowercase();
         assert!(asked.starts_with("get /up?x=1 http/1.1\r\n"), "{asked}");
         for line in ["user-agent: vipserver\r\n", "a: b\r\n", "c: d\r\n", "host: 127.0.0.1:"] {
@@ -207,23 +207,23 @@ mod tests {
     #[tokio::test]
     async fn http_statuses_differ_in_severity() {
         for (line, expected) in [
-            ("503 Service Unavailable", Found::Slow),
-            ("302 Found", Found::Slow),
-            ("404 Not Found", Found::Refused),
-            ("204 No Content", Found::Refused),
+            ("503 Service Unavailable", ProbeOutcome::Slow),
+            ("302 Found", ProbeOutcome::Slow),
+            ("404 Not Found", ProbeOutcome::Refused),
+            ("204 No Content", ProbeOutcome::Refused),
         ] {
             let (found, _) = against(&format!("HTTP/1.1 {line}\r\ncontent-length: 0\r\n\r\n"), "/", "").await;
             assert_eq!(found, (expected, format!("HTTP {}", &line[..3])));
         }
         let (found, _) = against("not http at all\r\n\r\n", "/", "").await;
-        assert_eq!(found, (Found::Refused, "no valid HTTP answer".to_owned()));
+        assert_eq!(found, (ProbeOutcome::Refused, "no valid HTTP answer".to_owned()));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_server_that_never_answers_is_slow() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
-        let slow = (Found::Slow, "timed out".to_owned());
+        let slow = (ProbeOutcome::Slow, "timed out".to_owned());
         assert_eq!(run(&probe(port, Some(("/", "")))).await, slow);
     }
 
@@ -235,7 +235,7 @@ mod tests {
             (listener, port)
         };
         let invalid = "the path or a header of the check is not valid".to_owned();
-        let refused = (Found::Refused, invalid);
+        let refused = (ProbeOutcome::Refused, invalid);
         assert_eq!(run(&probe(port, Some(("/", "no colon")))).await, refused);
         assert_eq!(run(&probe(port, Some(("/a b", "")))).await, refused);
     }

@@ -1,7 +1,7 @@
 //! The task that runs the probes.
 
 use super::hosts::Hosts;
-use super::pace::{FailedProbe, Found, Limits, ProbeError};
+use super::pace::{FailedProbe, Limits, ProbeError, ProbeOutcome};
 use super::probe::{HttpProbe, Probe};
 use super::report::Report;
 use super::schedule::{Schedule, TargetId, Verdict};
@@ -34,10 +34,10 @@ const QUESTIONS_MAX: usize = 64;
 const STEPS_PER_TURN: usize = 32;
 
 /// Asks the running prober.
-pub(crate) struct ProberHandle(mpsc::Sender<Question>);
+pub(crate) struct ProberHandle(mpsc::Sender<FailureQuery>);
 
 /// Asks for the last probe of an instance, if it has failed.
-struct Question {
+struct FailureQuery {
     service: ServiceKey,
     instance: InstanceKey,
     answer: oneshot::Sender<Option<FailedProbe>>,
@@ -47,26 +47,26 @@ impl ProberHandle {
     /// Returns the last probe of an instance if this member has run it and it has failed.
     pub(crate) async fn failed(&self, service: &ServiceKey, instance: &InstanceKey) -> Option<FailedProbe> {
         let (answer, answered) = oneshot::channel();
-        let question = Question {
+        let query = FailureQuery {
             service: service.clone(),
             instance: instance.clone(),
             answer,
         };
         // Both fail only if the node is stopping.
-        self.0.send(question).await.ok()?;
+        self.0.send(query).await.ok()?;
         answered.await.ok()?
     }
 }
 
 /// What a task of the prober has finished.
-enum Done {
-    Probed(TargetId, Found, Option<ProbeError>),
+enum TaskResult {
+    Probed(TargetId, ProbeOutcome, Option<ProbeError>),
     /// A health change was written, or could not be written.
     Flipped(TargetId),
 }
 
 /// The state of the running prober.
-struct Running {
+struct ProberState {
     prober: Prober,
     hosts: Arc<Hosts>,
     tasks: Tasks,
@@ -77,7 +77,7 @@ struct Running {
     services: HashMap<ServiceKey, Arc<PersistentService>>,
     probing: usize,
     flipping: usize,
-    done: mpsc::Sender<Done>,
+    done: mpsc::Sender<TaskResult>,
 }
 
 impl Prober {
@@ -88,7 +88,7 @@ impl Prober {
         let (done, mut messages) = mpsc::channel(probes_max + self.limits.flips_max);
         let mut reads = tokio::time::interval(self.limits.read_every);
         reads.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut running = Running {
+        let mut running = ProberState {
             enabled: false,
             schedule: Schedule::new(self.limits),
             services: HashMap::new(),
@@ -110,7 +110,7 @@ impl Prober {
                 tokio::select! {
                     _ = reads.tick() => running.read_changes().await,
                     Some(done) = messages.recv() => running.finish(done),
-                    Some(question) = questions.recv() => running.answer(question),
+                    Some(query) = questions.recv() => running.answer(query),
                     () = sleep_until(due), if due.is_some() => {
                         running.start_probes(probes_max);
                         tokio::task::yield_now().await;
@@ -128,7 +128,7 @@ async fn sleep_until(due: Option<std::time::Instant>) {
     }
 }
 
-impl Running {
+impl ProberState {
     /// Updates the schedule with the services that have changed. The cost depends on the number of changes and not on the size
     /// of the services.
     async fn read_changes(&mut self) {
@@ -201,18 +201,18 @@ impl Running {
             }
             let (probe, timeout) = (target.probe.clone(), self.prober.limits.deadline);
             let (hosts, clock) = (self.hosts.clone(), clock.clone());
-            let report = Report::new(self.done.clone(), Done::Probed(id, Found::Broken, None));
+            let report = Report::new(self.done.clone(), TaskResult::Probed(id, ProbeOutcome::Broken, None));
             self.probing += 1;
             self.tasks.spawn("naming-probe", TaskKind::Contained, async move {
                 let (found, error) = probe.run(&hosts, &clock, timeout).await;
-                report.send(Done::Probed(id, found, error));
+                report.send(TaskResult::Probed(id, found, error));
             });
         }
     }
 
-    fn finish(&mut self, done: Done) {
+    fn finish(&mut self, done: TaskResult) {
         match done {
-            Done::Probed(id, found, error) => {
+            TaskResult::Probed(id, found, error) => {
                 self.probing -= 1;
                 metrics::PROBES.with_label_values(&[label(found)]).inc();
                 let times = self.prober.switches.current().check_times;
@@ -223,17 +223,17 @@ impl Running {
                     self.set_health(verdict);
                 }
             }
-            Done::Flipped(id) => {
+            TaskResult::Flipped(id) => {
                 self.flipping -= 1;
                 self.schedule.set_flipping(id, false);
             }
         }
     }
 
-    fn answer(&self, question: Question) {
-        let failed = self.schedule.failed(&question.service, &question.instance);
+    fn answer(&self, query: FailureQuery) {
+        let failed = self.schedule.failed(&query.service, &query.instance);
         // The caller may have stopped waiting.
-        let _ = question.answer.send(failed);
+        let _ = query.answer.send(failed);
     }
 
     /// Writes the health of an instance if it has changed. If this fails, the next probe tries again.
@@ -255,7 +255,7 @@ impl Running {
         self.schedule.set_flipping(target, true);
         let deadline = self.prober.model.hybrid.clock().now() + self.prober.limits.flip_deadline;
         let persistent = self.prober.persistent.clone();
-        let report = Report::new(self.done.clone(), Done::Flipped(target));
+        let report = Report::new(self.done.clone(), TaskResult::Flipped(target));
         self.tasks.spawn("naming-flip", TaskKind::Contained, async move {
             let edit = InstanceEdit {
                 healthy: Some(healthy),
@@ -314,13 +314,13 @@ fn probe_for(settings: &ServiceSettings, instance: &Instance) -> Option<Probe> {
     })
 }
 
-fn label(found: Found) -> &'static str {
+fn label(found: ProbeOutcome) -> &'static str {
     match found {
-        Found::Passed { .. } => "passed",
-        Found::Slow => "slow",
-        Found::Broken => "error",
-        Found::Refused => "refused",
-        Found::Forbidden => "forbidden",
+        ProbeOutcome::Passed { .. } => "passed",
+        ProbeOutcome::Slow => "slow",
+        ProbeOutcome::Broken => "error",
+        ProbeOutcome::Refused => "refused",
+        ProbeOutcome::Forbidden => "forbidden",
     }
 }
 

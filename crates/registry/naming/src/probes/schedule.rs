@@ -1,6 +1,6 @@
 //! The schedule of the probes. Pure: time and random numbers are arguments.
 
-use super::pace::{FailedProbe, Found, Limits, Pace, Streak};
+use super::pace::{FailedProbe, Limits, Pace, ProbeOutcome, Streak};
 use super::probe::Probe;
 use muster_model::{InstanceKey, ServiceKey};
 use std::cmp::Reverse;
@@ -187,7 +187,7 @@ impl Schedule {
 
     /// Adds a result. Returns the health that the instance should have, if the results suffice. It is returned again after each
     /// further result of the same kind.
-    pub(crate) fn found(&mut self, id: TargetId, found: Found, times: u32, now: Instant) -> Option<Verdict> {
+    pub(crate) fn found(&mut self, id: TargetId, found: ProbeOutcome, times: u32, now: Instant) -> Option<Verdict> {
         let limits = self.limits;
         let target = self.targets.get_mut(&id)?;
         target.interval = pace_of(&limits, &target.probe).next(target.interval, found);
@@ -250,7 +250,7 @@ mod tests {
         most
     }
 
-    const PASSED: Found = Found::Passed {
+    const PASSED: ProbeOutcome = ProbeOutcome::Passed {
         round_trip: Duration::ZERO,
     };
 
@@ -306,7 +306,7 @@ mod tests {
         assert_eq!(target.instance, key("a:1"));
         assert!(schedule.pop_due(due).is_none());
         schedule.set(&s, &key("a:1"), None, due, &mut none);
-        assert_eq!(schedule.found(id, Found::Refused, 3, due), None);
+        assert_eq!(schedule.found(id, ProbeOutcome::Refused, 3, due), None);
         assert_eq!(schedule.len(), 0);
     }
 
@@ -319,7 +319,7 @@ mod tests {
         let (old, _) = schedule.pop_due(due).unwrap();
         schedule.set(&service("s"), &key("a:1"), Some(tcp(9)), due, &mut none);
         assert_eq!(
-            schedule.found(old, Found::Refused, 3, due),
+            schedule.found(old, ProbeOutcome::Refused, 3, due),
             None,
             "the result is of the old port"
         );
@@ -335,7 +335,7 @@ mod tests {
         let (old, _) = schedule.pop_due(due).unwrap();
         schedule.clear();
         schedule.set(&service("s"), &key("b:2"), Some(tcp(2)), due, &mut none);
-        assert_eq!(schedule.found(old, Found::Refused, 3, due), None);
+        assert_eq!(schedule.found(old, ProbeOutcome::Refused, 3, due), None);
     }
 
     #[test]
@@ -344,11 +344,11 @@ mod tests {
         let mut schedule = Schedule::new(Limits::default());
         schedule.set(&service("s"), &key("a:1"), Some(tcp(1)), now, &mut none);
         let (id, _) = schedule.pop_due(now + Duration::from_secs(2)).unwrap();
-        assert!(!schedule.found(id, Found::Refused, 3, now).unwrap().healthy);
+        assert!(!schedule.found(id, ProbeOutcome::Refused, 3, now).unwrap().healthy);
         schedule.set_flipping(id, true);
-        assert_eq!(schedule.found(id, Found::Refused, 3, now), None);
+        assert_eq!(schedule.found(id, ProbeOutcome::Refused, 3, now), None);
         schedule.set_flipping(id, false);
-        assert!(schedule.found(id, Found::Refused, 3, now).is_some());
+        assert!(schedule.found(id, ProbeOutcome::Refused, 3, now).is_some());
     }
 
     #[test]
@@ -421,7 +421,7 @@ mod tests {
                     break;
                 }
                 under_way.pop();
-                schedule.found(id, if black_hole { Found::Slow } else { PASSED }, 3, now);
+                schedule.found(id, if black_hole { ProbeOutcome::Slow } else { PASSED }, 3, now);
             }
         }
         assert_eq!(seen.len(), 14_000);

@@ -3,7 +3,7 @@
 use super::*;
 use crate::testing::{Parts, instance, service};
 use muster_model::Kind;
-use muster_push::Subscribed;
+use muster_push::SubscribeOutcome;
 use muster_runtime::Clock;
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ async fn after_ten_minutes_of_empty_polls_the_first_instance_is_pushed_within_tw
     let poll = || {
         let (list, subscribed) = bed.naming.subscribe(&bed.context(), subscription(&s), info()).unwrap();
         assert!(!list.exists && list.instances.is_empty());
-        assert_eq!(subscribed, Subscribed::Pushed, "the client expects pushes");
+        assert_eq!(subscribed, SubscribeOutcome::Pushed, "the client expects pushes");
     };
     let mut wait = Duration::from_secs(2);
     poll();

@@ -4,7 +4,7 @@ use crate::testing::{Parts, Testbed, instance, key, service, trace};
 use crate::{Components, Config, Ending, Error, ServiceFilter};
 use muster_model::{ChangeSink, ConnectionId, Kind, NamespaceId, ServiceSettings};
 use muster_persistent::testing::InstantGroup;
-use muster_push::{Push, Snapshots, Subscribed};
+use muster_push::{Push, Snapshots, SubscribeOutcome};
 use muster_runtime::{Clock, HybridClock};
 use proptest::prelude::*;
 use std::collections::HashMap;
@@ -157,7 +157,7 @@ async fn a_change_while_subscribing_is_pushed() {
     let seen = bed.snapshot(&s);
     bed.ephemeral.register(&s, instance("a:1", Kind::Ephemeral)).unwrap();
     let subscribed = bed.naming.subscribe_since(&seen, subscription(&s), info());
-    assert_eq!(subscribed, Subscribed::Pushed);
+    assert_eq!(subscribed, SubscribeOutcome::Pushed);
     tokio::time::sleep(Duration::from_millis(500)).await;
     let pushed = bed.pushes.take();
     assert_eq!(pushed.len(), 1);
@@ -286,11 +286,11 @@ async fn a_full_read_model_refuses_new_names_and_serves_known_ones() {
     bed.register(&context, &a, "h:1", Kind::Ephemeral).await;
     assert_eq!(
         bed.naming.subscribe(&context, subscription(&b), info()).unwrap().1,
-        Subscribed::Pushed
+        SubscribeOutcome::Pushed
     );
     assert_eq!(
         bed.naming.subscribe(&context, subscription(&c), info()).unwrap().1,
-        Subscribed::Refused
+        SubscribeOutcome::Refused
     );
     for kind in [Kind::Ephemeral, Kind::Persistent] {
         let refused = bed.naming.register(&context, &c, instance("h:1", kind)).await;

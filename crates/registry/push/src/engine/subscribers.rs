@@ -1,13 +1,13 @@
 //! Adds, renews, replaces, removes and lists subscriptions.
 
-use super::subscription::{Pushed, Subscription};
+use super::subscription::{CompactPush, Subscription};
 use super::{Engine, Service};
 use crate::config::FIRST_PUSH_DELAY;
 use crate::delivery::SnapshotId;
 use crate::pace::Pace;
 use crate::subscription::SubscriptionId;
 use crate::target::Recipient;
-use crate::{Reach, Right, Subscribed, SubscriptionInfo, SubscriptionKey, SubscriptionStatus, Target};
+use crate::{Reach, Right, SubscribeOutcome, SubscriptionInfo, SubscriptionKey, SubscriptionStatus, Target};
 use muster_model::{ConnectionId, ServiceKey};
 use muster_runtime::Permit;
 use std::collections::{BTreeSet, HashMap};
@@ -26,7 +26,7 @@ impl Engine {
         info: &SubscriptionInfo,
         seen: SnapshotId,
         now: Instant,
-    ) -> Option<Subscribed> {
+    ) -> Option<SubscribeOutcome> {
         let id = self.find(key)?;
         let subscription = self.subscriptions.get_mut(&id).expect("a found id exists");
         subscription.last_seen = now;
@@ -107,7 +107,7 @@ impl Engine {
         permit: Permit,
         seen: SnapshotId,
         now: Instant,
-    ) -> Option<Subscribed> {
+    ) -> Option<SubscribeOutcome> {
         let (id, key) = (SubscriptionId(self.next_id), Arc::new(key));
         let (failing, connected) = match key.target {
             Target::Udp(at) => {
@@ -173,11 +173,11 @@ impl Engine {
         Some(self.as_answer(failing))
     }
 
-    fn as_answer(&self, poll_only: bool) -> Subscribed {
+    fn as_answer(&self, poll_only: bool) -> SubscribeOutcome {
         if poll_only || !self.allowed {
-            Subscribed::PollOnly
+            SubscribeOutcome::PollOnly
         } else {
-            Subscribed::Pushed
+            SubscribeOutcome::Pushed
         }
     }
 
@@ -338,7 +338,7 @@ impl Engine {
             acked_ms: subscription.acked.map(SnapshotId::stamp_ms),
             failures_in_a_row: subscription.unacked_in_a_row.max(of_address),
             is_too_large: subscription.too_large.is_some(),
-            last_push: subscription.last_push.map(Pushed::status),
+            last_push: subscription.last_push.map(CompactPush::status),
         }
     }
 }

@@ -48,14 +48,14 @@ pub(super) struct Subscription {
     pub(super) in_flight: Option<InFlight>,
     /// Unacknowledged tokens and their lists; at most one per attempt of a delivery.
     pub(super) sent: Vec<(u64, SnapshotId)>,
-    pub(super) last_push: Option<Pushed>,
+    pub(super) last_push: Option<CompactPush>,
     /// What the subscription has taken from its quota.
     pub(super) _permit: Permit,
 }
 
 /// A list that was pushed, for operators. A [`LastPush`] in half the memory, because each subscription has one.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Pushed {
+pub(super) struct CompactPush {
     list_ms: u64,
     attempts: u32,
     sent_after_us: Option<NonZeroU32>,
@@ -74,7 +74,7 @@ fn micros(time: Duration) -> u32 {
     u32::try_from(time.as_micros()).unwrap_or(u32::MAX)
 }
 
-impl Pushed {
+impl CompactPush {
     pub(super) fn status(self) -> LastPush {
         let time = |us: u32| Duration::from_micros(us.into());
         LastPush {
@@ -133,7 +133,7 @@ impl Subscription {
         match &mut self.last_push {
             Some(last) if last.list_ms == snapshot.stamp_ms() => last.attempts += 1,
             last => {
-                *last = Some(Pushed {
+                *last = Some(CompactPush {
                     list_ms: snapshot.stamp_ms(),
                     attempts: 1,
                     sent_after_us: age.and_then(|age| NonZeroU32::new(micros(age).max(1))),

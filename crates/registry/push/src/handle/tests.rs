@@ -89,7 +89,7 @@ fn node(config: Config) -> Node {
 }
 
 impl Node {
-    fn poll(&self, service: &ServiceKey, target: &str) -> Subscribed {
+    fn poll(&self, service: &ServiceKey, target: &str) -> SubscribeOutcome {
         let key = SubscriptionKey {
             service: service.clone(),
             clusters: "".into(),
@@ -106,7 +106,7 @@ impl Node {
         self.push.subscribe(key, info, &self.lists.newest(service))
     }
 
-    fn subscribe(&self, service: &ServiceKey, number: u64, clusters: &str) -> Subscribed {
+    fn subscribe(&self, service: &ServiceKey, number: u64, clusters: &str) -> SubscribeOutcome {
         let key = SubscriptionKey {
             service: service.clone(),
             clusters: clusters.into(),
@@ -158,7 +158,7 @@ async fn a_change_is_pushed_at_once_to_subscribers_in_every_shard() {
     let (node, a) = (node(Config::default()), service("a"));
     node.push.open();
     for host in 1..=40 {
-        assert_eq!(node.poll(&a, &format!("10.0.0.{host}:5000")), Subscribed::Pushed);
+        assert_eq!(node.poll(&a, &format!("10.0.0.{host}:5000")), SubscribeOutcome::Pushed);
     }
     let_workers_run().await;
     let before = tokio::time::Instant::now();
@@ -213,17 +213,17 @@ async fn more_than_subscriptions_max_are_refused_until_some_end() {
     let (node, a) = (node(config), service("a"));
     node.push.open();
     for host in 1..=3 {
-        assert_eq!(node.poll(&a, &format!("10.0.0.{host}:1")), Subscribed::Pushed);
+        assert_eq!(node.poll(&a, &format!("10.0.0.{host}:1")), SubscribeOutcome::Pushed);
     }
-    assert_eq!(node.poll(&a, "10.0.0.4:1"), Subscribed::Refused);
+    assert_eq!(node.poll(&a, "10.0.0.4:1"), SubscribeOutcome::Refused);
     assert_eq!(
         node.poll(&a, "10.0.0.3:1"),
-        Subscribed::Pushed,
+        SubscribeOutcome::Pushed,
         "an existing subscription is renewed"
     );
     assert_eq!(
         node.subscribe(&a, 1, ""),
-        Subscribed::Pushed,
+        SubscribeOutcome::Pushed,
         "connections have a limit of their own"
     );
     node.push.end(ConnectionId(1));
@@ -232,7 +232,7 @@ async fn more_than_subscriptions_max_are_refused_until_some_end() {
     let_workers_run().await;
     assert_eq!(node.push.counts().subscriptions, 0);
     assert_eq!(node.push.0.shared.topics.shards_of(&a), 0);
-    assert_eq!(node.poll(&a, "10.0.0.4:1"), Subscribed::Pushed);
+    assert_eq!(node.poll(&a, "10.0.0.4:1"), SubscribeOutcome::Pushed);
 }
 
 #[tokio::test(start_paused = true)]
@@ -286,7 +286,7 @@ async fn subscriptions_are_listed_by_service_with_canonical_addresses() {
 async fn a_connection_is_pushed_its_first_list_ten_milliseconds_after_subscribing_and_changes_at_once() {
     let (node, a) = (node(Config::default()), service("a"));
     node.push.open();
-    assert_eq!(node.subscribe(&a, 1, ""), Subscribed::Pushed);
+    assert_eq!(node.subscribe(&a, 1, ""), SubscribeOutcome::Pushed);
     tokio::time::sleep(Duration::from_millis(8)).await;
     let_workers_run().await;
     assert_eq!(node.sink.taken().len(), 0);
@@ -359,7 +359,7 @@ async fn one_source_leaves_half_of_the_subscriptions_to_others() {
             takes_deltas: false,
             source: source.into(),
         };
-        node.push.subscribe(key, info, &node.lists.newest(&a)) == Subscribed::Refused
+        node.push.subscribe(key, info, &node.lists.newest(&a)) == SubscribeOutcome::Refused
     };
     let address = |host: u8| SocketAddr::from(([10, 0, 1, host], 5_000));
     let by_datagram = |host: u8| Target::Udp(address(host));
@@ -386,15 +386,15 @@ async fn ended_subscriptions_free_their_places_and_a_service_without_subscribers
     node.subscribe(&a, 1, "");
     node.subscribe(&b, 1, "");
     node.subscribe(&a, 2, "");
-    assert_eq!(node.subscribe(&b, 2, ""), Subscribed::Refused);
+    assert_eq!(node.subscribe(&b, 2, ""), SubscribeOutcome::Refused);
     assert_eq!(
         node.subscribe(&a, 2, "east"),
-        Subscribed::Pushed,
+        SubscribeOutcome::Pushed,
         "an existing subscription is renewed"
     );
     assert!(node.push.unsubscribe(&a, ConnectionId(2)));
     assert!(!node.push.unsubscribe(&a, ConnectionId(2)));
-    assert_eq!(node.subscribe(&b, 2, ""), Subscribed::Pushed);
+    assert_eq!(node.subscribe(&b, 2, ""), SubscribeOutcome::Pushed);
     node.push.end(ConnectionId(1));
     node.push.end(ConnectionId(1));
     assert_eq!(node.push.counts().subscriptions, 1);
@@ -403,9 +403,9 @@ async fn ended_subscriptions_free_their_places_and_a_service_without_subscribers
     node.push.end(ConnectionId(2));
     assert_eq!(node.push.0.shared.topics.shards_of(&b), 0);
     for number in 3..=5 {
-        assert_eq!(node.subscribe(&a, number, ""), Subscribed::Pushed);
+        assert_eq!(node.subscribe(&a, number, ""), SubscribeOutcome::Pushed);
     }
-    assert_eq!(node.subscribe(&a, 6, ""), Subscribed::Refused);
+    assert_eq!(node.subscribe(&a, 6, ""), SubscribeOutcome::Refused);
 }
 
 #[tokio::test(start_paused = true)]

@@ -69,7 +69,7 @@ async fn a_follower_with_another_state_keeps_it_aside_and_reloads() {
     cluster.stop().await;
 }
 
-/// Old programs have skipped an entry that the leader knew. The entry is still in the logs, so a replay would differ again.
+/// Old binaries have skipped an entry that the leader knew. The entry is still in the logs, so a replay would differ again.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_differs_from_the_majority_gets_a_snapshot_and_not_the_log() {
     let mut cluster = Cluster::started(3).await;

@@ -14,7 +14,7 @@ use super::anti_entropy::{self, InFlight};
 use super::messages::{self, DecodeError, SnapshotRequest, SnapshotResponse};
 use super::node::{Loading, Node, Stage};
 use super::peers::Peer;
-use super::snapshot_file::{self, Wanted};
+use super::snapshot_file::{self, RestoreScope};
 use crate::time::MonotonicMs;
 use bytes::Bytes;
 use muster_model::MemberId;
@@ -108,7 +108,7 @@ async fn load(node: &Arc<Node>) {
                 .iter()
                 .any(|peer| peer.is_older.load(Ordering::Acquire))
             {
-                snapshot_file::read(node, Wanted::Details).await;
+                snapshot_file::read(node, RestoreScope::Details).await;
             }
             return node.set_stage(Stage::Ready);
         }
@@ -116,7 +116,7 @@ async fn load(node: &Arc<Node>) {
         let whole_cluster_starts = round.ready == 0 && majority && waited_for_unreachable;
         if (whole_cluster_starts || node.config.force_open) && file_read_at.is_none() {
             if round.ready == 0 {
-                snapshot_file::read(node, Wanted::Everything).await;
+                snapshot_file::read(node, RestoreScope::Everything).await;
                 node.set_stage(Stage::FromFile);
             }
             file_read_at = Some(node.clock.now());

@@ -2,13 +2,13 @@
 
 use super::batch::BatchBuilder;
 use super::messages::{Batch, DecodeError};
-use super::peers::{Peers, TRACES_MAX, Traced};
+use super::peers::{Peers, TRACES_MAX, TracedChange};
 use super::stall::StallDetector;
 use crate::brake::Brake;
 use crate::config::{Config, Rules};
 use crate::metrics;
 use crate::store::digest::{LEAVES, leaf_of};
-use crate::store::merge::{Incoming, Merged};
+use crate::store::merge::{Incoming, MergeOutcome};
 use crate::store::{Applied, Store};
 use crate::time::{MonotonicClock, MonotonicMs, OncePerMinute};
 use muster_membership::Membership;
@@ -188,7 +188,7 @@ impl Node {
         let context: Arc<str> = context.to_string().into();
         let visible = applied.iter().filter(|applied| applied.is_visible());
         let services: HashSet<&ServiceKey> = visible.map(|applied| &applied.service).collect();
-        let traces: Vec<Traced> = services.into_iter().map(|key| (key.clone(), context.clone())).collect();
+        let traces: Vec<TracedChange> = services.into_iter().map(|key| (key.clone(), context.clone())).collect();
         for (service, context) in &traces {
             let (namespace, group) = (service.namespace().as_str(), service.group().as_str());
             muster_telemetry::changed(namespace, group, service.name().as_str(), context);
@@ -259,11 +259,11 @@ impl Node {
         let (mut accepted, mut refuted, mut outranked) = (Vec::new(), Vec::new(), Vec::new());
         for record in incoming {
             match self.store.merge(record, now) {
-                Merged::Ignored => {}
-                Merged::Outranked { hash } => outranked.push(hash),
-                Merged::Accepted(applied) => accepted.push(applied),
-                Merged::Refuted(applied) => refuted.push(applied),
-                Merged::Refused => metrics::REFUSED.inc(),
+                MergeOutcome::Ignored => {}
+                MergeOutcome::Outranked { hash } => outranked.push(hash),
+                MergeOutcome::Accepted(applied) => accepted.push(applied),
+                MergeOutcome::Refuted(applied) => refuted.push(applied),
+                MergeOutcome::Refused => metrics::REFUSED.inc(),
             }
         }
         self.store.drop_excess_tombstones();

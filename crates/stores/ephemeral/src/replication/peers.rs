@@ -15,13 +15,13 @@ use tokio::sync::Notify;
 pub(crate) const TRACES_MAX: usize = 1_024;
 
 /// A service, and the context of a recorded request that has changed it.
-pub(crate) type Traced = (ServiceKey, Arc<str>);
+pub(crate) type TracedChange = (ServiceKey, Arc<str>);
 
 #[derive(Default)]
 struct Pending {
     keys: HashSet<u64>,
     /// They go with the next batch.
-    traces: Vec<Traced>,
+    traces: Vec<TracedChange>,
     /// There were too many keys. They were dropped, and anti-entropy must find what this member lacks.
     overflowed: bool,
 }
@@ -92,13 +92,13 @@ impl Peer {
     }
 
     /// Adds the traces of changes whose keys follow.
-    pub(crate) fn add_traces(&self, traces: &[Traced]) {
+    pub(crate) fn add_traces(&self, traces: &[TracedChange]) {
         let mut pending = self.pending.lock();
         let room = TRACES_MAX.saturating_sub(pending.traces.len());
         pending.traces.extend(traces.iter().take(room).cloned());
     }
 
-    pub(crate) fn take_traces(&self) -> Vec<Traced> {
+    pub(crate) fn take_traces(&self) -> Vec<TracedChange> {
         std::mem::take(&mut self.pending.lock().traces)
     }
 

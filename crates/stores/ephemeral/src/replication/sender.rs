@@ -51,12 +51,12 @@ pub(crate) async fn run(node: Arc<Node>, peer: Arc<Peer>) {
             } else {
                 // What is pushed after its return does not belong to these requests.
                 drop(peer.take_traces());
-                Sent::Failed
+                SendOutcome::Failed
             };
             match sent {
-                Sent::Nothing => break,
-                Sent::Batch => (pause, has_sent) = (RETRY_FIRST, true),
-                Sent::Failed => {
+                SendOutcome::Nothing => break,
+                SendOutcome::Batch => (pause, has_sent) = (RETRY_FIRST, true),
+                SendOutcome::Failed => {
                     tokio::select! {
                         () = node.tasks.shutdown().begun() => return,
                         () = tokio::time::sleep(pause.mul_f64(rand::random_range(0.75..1.25))) => {}
@@ -92,7 +92,7 @@ async fn returns(views: &mut watch::Receiver<Arc<View>>, id: MemberId) {
 
 /// The result of [`send_next`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Sent {
+pub(crate) enum SendOutcome {
     /// There was nothing to send.
     Nothing,
     Batch,
@@ -101,22 +101,22 @@ pub(crate) enum Sent {
 }
 
 /// Sends one batch of the changes that wait for a member.
-pub(crate) async fn send_next(node: &Node, peer: &Peer) -> Sent {
+pub(crate) async fn send_next(node: &Node, peer: &Peer) -> SendOutcome {
     let _one_at_a_time = peer.sending.lock().await;
     let mut keys = peer.take(BATCH_RECORDS);
     if keys.is_empty() {
-        return Sent::Nothing;
+        return SendOutcome::Nothing;
     }
     match send(node, peer, &keys).await {
         Ok(sent) => {
             peer.requeue(keys.split_off(sent));
-            Sent::Batch
+            SendOutcome::Batch
         }
         Err(error) => {
             metrics::COPIES_FAILED.inc();
             tracing::debug!(member = %peer.id, %error, keys = keys.len(), "a batch was not acknowledged");
             peer.requeue(keys);
-            Sent::Failed
+            SendOutcome::Failed
         }
     }
 }

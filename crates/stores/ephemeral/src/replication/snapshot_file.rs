@@ -40,7 +40,7 @@ pub(crate) enum Error {
 
 /// What a node takes from its file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Wanted {
+pub(crate) enum RestoreScope {
     /// All records. The instances count as seen now, so each gets a full lease.
     Everything,
     /// Only the copies of writes that it has loaded from other members. They renew no lease.
@@ -79,7 +79,7 @@ pub(crate) async fn write(node: &Arc<Node>) {
 }
 
 /// Reads the file if there is a valid one.
-pub(crate) async fn read(node: &Arc<Node>, wanted: Wanted) {
+pub(crate) async fn read(node: &Arc<Node>, wanted: RestoreScope) {
     let Some(dir) = node.config.snapshot_dir.clone() else {
         return;
     };
@@ -195,20 +195,20 @@ impl Read for Reader {
     }
 }
 
-pub(crate) fn read_file(node: &Node, path: &Path, wanted: Wanted) -> Result<(), Error> {
+pub(crate) fn read_file(node: &Node, path: &Path, wanted: RestoreScope) -> Result<(), Error> {
     let disk = &*node.disk;
     for_each_batch(disk, path, |batch| Ok(batch.parse(node.clock.now()).map(drop)?))?;
     for_each_batch(disk, path, |batch| {
         let now = node.clock.now();
         let mut incoming = batch.parse(now)?;
         incoming.retain_mut(|record| match wanted {
-            Wanted::Everything => {
+            RestoreScope::Everything => {
                 if !record.state.is_tombstone() {
                     record.seen = now;
                 }
                 true
             }
-            Wanted::Details => {
+            RestoreScope::Details => {
                 let loaded = node.store.record(key_hash(&record.service, &record.key));
                 let loaded = loaded.filter(|loaded| loaded.version() == record.state.version);
                 loaded.map(|loaded| record.seen = loaded.lease.last_seen()).is_some()

@@ -34,7 +34,7 @@ pub(crate) struct Incoming {
 
 /// The result of merging one record.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) enum Merged {
+pub(crate) enum MergeOutcome {
     /// The record is known already, or ranks lower than the local one.
     Ignored,
     /// The record is a release that is newer than the local state, but ends only an older registration. The sender does
@@ -53,7 +53,7 @@ pub(crate) enum Merged {
 
 impl Store {
     /// Merges a record. The hybrid clock has observed the record's stamp already.
-    pub(crate) fn merge(&self, incoming: Incoming, now: MonotonicMs) -> Merged {
+    pub(crate) fn merge(&self, incoming: Incoming, now: MonotonicMs) -> MergeOutcome {
         let Incoming {
             service,
             key,
@@ -69,7 +69,7 @@ impl Store {
         if !is_plausible {
             // Written while a clock was wrong. Compared with other writes, this one would always win.
             if known.is_some() {
-                return Merged::Ignored;
+                return MergeOutcome::Ignored;
             }
             state = self.with_new_version(state);
         }
@@ -77,15 +77,15 @@ impl Store {
             None => {
                 if state.is_tombstone() {
                     if minute_of(state.version.stamp) < self.first_young_minute() {
-                        return Merged::Ignored;
+                        return MergeOutcome::Ignored;
                     }
                 } else if !self.capacity.has_room_for_merge() {
-                    return Merged::Refused;
+                    return MergeOutcome::Refused;
                 }
             }
             Some(record) => {
                 if !record.is(&service, &key) {
-                    return Merged::Refused;
+                    return MergeOutcome::Refused;
                 }
                 let current = record.state();
                 let is_better_copy = state.version == current.version && state.details() > current.details();
@@ -95,9 +95,9 @@ impl Store {
                         record.lease.renew_to(seen);
                     }
                     return if state.version > current.version {
-                        Merged::Outranked { hash }
+                        MergeOutcome::Outranked { hash }
                     } else {
-                        Merged::Ignored
+                        MergeOutcome::Ignored
                     };
                 }
                 if !is_better_copy {
@@ -105,7 +105,7 @@ impl Store {
                         (state, is_rewritten) = (restored, true);
                     }
                     if let Some(applied) = self.refute(&mut leaf, record, &current, &state, seen, now) {
-                        return Merged::Refuted(applied);
+                        return MergeOutcome::Refuted(applied);
                     }
                     if ranks_lower {
                         (state, is_rewritten) = (with_later_edit(state, &current), true);
@@ -126,9 +126,9 @@ impl Store {
             record.lease.set_interval_ms(interval_ms);
         }
         if is_rewritten {
-            Merged::Refuted(applied)
+            MergeOutcome::Refuted(applied)
         } else {
-            Merged::Accepted(applied)
+            MergeOutcome::Accepted(applied)
         }
     }
 

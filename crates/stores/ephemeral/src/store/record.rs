@@ -280,11 +280,11 @@ pub(crate) struct Record {
     pub(crate) client_hash: u64,
     pub(crate) lease: Lease,
     /// Written only while the lock of the record's leaf is held. The lock in here serves readers.
-    state: Mutex<Locked>,
+    state: Mutex<MutableState>,
     phase: AtomicU8,
 }
 
-struct Locked {
+struct MutableState {
     state: InstanceState,
     /// When an identical registration last arrived here. It refutes a removal that is older.
     reregistered: Stamp,
@@ -306,7 +306,7 @@ impl Record {
             client_hash,
             lease,
             phase: AtomicU8::new(state.phase() as u8),
-            state: Mutex::new(Locked {
+            state: Mutex::new(MutableState {
                 state,
                 reregistered: Stamp(0),
             }),

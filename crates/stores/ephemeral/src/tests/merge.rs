@@ -3,7 +3,7 @@
 use super::cluster::{instance, key, service};
 use crate::store::Store;
 use crate::store::digest::LEAVES;
-use crate::store::merge::{Incoming, Merged};
+use crate::store::merge::{Incoming, MergeOutcome};
 use crate::store::record::{Body, Holder, InstanceState, NO_STAMP, Release, Removal, Version};
 use crate::time::MonotonicMs;
 use muster_model::{MemberId, Stamp, Weight};
@@ -153,7 +153,7 @@ fn a_later_beat_refutes_an_expiry_with_a_newer_write() {
     store.merge(listed(1, NOW.minus_ms(2_000)), NOW);
     let expiry = removed(100_000, Removal::Expired, NOW.minus_ms(31_000));
     store.hybrid.observe(expiry.state.version.stamp);
-    let Merged::Refuted(applied) = store.merge(expiry.clone(), NOW) else {
+    let MergeOutcome::Refuted(applied) = store.merge(expiry.clone(), NOW) else {
         panic!("accepted");
     };
     assert!(applied.version > expiry.state.version && !applied.is_visible());
@@ -165,7 +165,7 @@ fn an_expiry_is_accepted_by_a_member_that_has_seen_no_later_beat() {
     let store = store();
     store.merge(listed(1, NOW.minus_ms(31_500)), NOW);
     let expiry = removed(100_000, Removal::Expired, NOW.minus_ms(32_000));
-    assert!(matches!(store.merge(expiry, NOW), Merged::Accepted(applied) if applied.is_visible()));
+    assert!(matches!(store.merge(expiry, NOW), MergeOutcome::Accepted(applied) if applied.is_visible()));
     assert!(store.instances(&service("a")).is_empty());
 }
 
@@ -177,7 +177,7 @@ fn a_removal_that_is_older_than_a_repeated_registration_is_refuted() {
     let removal = removed(2_000, Removal::Deregistered, NOW);
     store.hybrid.observe(removal.state.version.stamp);
     store.register(&service("a"), instance(1), NOW).unwrap();
-    assert!(matches!(store.merge(removal, NOW), Merged::Refuted(_)));
+    assert!(matches!(store.merge(removal, NOW), MergeOutcome::Refuted(_)));
 }
 
 fn marked(at: u64, seen: MonotonicMs) -> Incoming {
@@ -194,7 +194,7 @@ fn an_unhealthy_mark_by_a_member_that_missed_a_removal_does_not_bring_the_instan
         store.merge(removed(2, how, NOW.minus_ms(31_000)), NOW);
         let mark = marked(3, NOW.minus_ms(47_000));
         store.hybrid.observe(mark.state.version.stamp);
-        let Merged::Refuted(applied) = store.merge(mark.clone(), NOW) else {
+        let MergeOutcome::Refuted(applied) = store.merge(mark.clone(), NOW) else {
             panic!("accepted");
         };
         assert!(applied.version > mark.state.version && !applied.is_visible());
@@ -212,7 +212,7 @@ fn refuting_an_unhealthy_mark_keeps_an_earlier_edit() {
     edited.healthy = false;
     mark.state.body = Body::Listed(Arc::new(edited));
     store.hybrid.observe(mark.state.version.stamp);
-    let Merged::Refuted(applied) = store.merge(mark.clone(), NOW) else {
+    let MergeOutcome::Refuted(applied) = store.merge(mark.clone(), NOW) else {
         panic!("accepted");
     };
     assert!(applied.version > mark.state.version && applied.is_visible());
@@ -229,7 +229,7 @@ fn an_unhealthy_mark_that_is_passed_on_with_the_age_of_a_later_beat_is_refuted()
     let mut unhealthy = instance(1);
     unhealthy.healthy = false;
     mark.state.body = Body::Listed(Arc::new(unhealthy));
-    assert!(matches!(store.merge(mark, NOW), Merged::Refuted(_)));
+    assert!(matches!(store.merge(mark, NOW), MergeOutcome::Refuted(_)));
     assert!(store.instance(&service("a"), &key(1)).unwrap().healthy);
 }
 
@@ -239,7 +239,7 @@ fn an_unhealthy_mark_for_a_registration_that_is_newer_than_a_removal_is_accepted
     store.merge(removed(1, Removal::Deregistered, NOW.minus_ms(20_000)), NOW);
     assert!(matches!(
         store.merge(marked(3, NOW.minus_ms(16_000)), NOW),
-        Merged::Accepted(applied) if applied.is_visible()
+        MergeOutcome::Accepted(applied) if applied.is_visible()
     ));
 }
 
@@ -257,9 +257,9 @@ fn a_release_ends_its_registration_and_older_ones_but_no_newer_one() {
         let store = store();
         store.merge(before.clone(), NOW);
         let merged = store.merge(release.clone(), NOW);
-        assert_eq!(matches!(merged, Merged::Accepted(_)), ends);
+        assert_eq!(matches!(merged, MergeOutcome::Accepted(_)), ends);
         assert_eq!(
-            matches!(merged, Merged::Outranked { .. }),
+            matches!(merged, MergeOutcome::Outranked { .. }),
             !ends,
             "the sender must get the newer registration"
         );

@@ -1,7 +1,7 @@
 use super::fixture::{apply, apply_commands, at, command, frozen, instance, key, service, store};
 use crate::command::{Action, Command};
 use crate::outcome::{Outcome, Response};
-use crate::rules::Touched;
+use crate::rules::BatchChanges;
 use crate::state::ReplicatedState;
 use crate::store::Store;
 use bytes::Bytes;
@@ -27,7 +27,7 @@ fn outcomes(responses: &[Response]) -> Vec<Outcome> {
 
 #[test]
 fn every_recorded_request_that_changes_a_service_in_a_batch_is_noted() {
-    let (mut state, mut touched) = (ReplicatedState::default(), Touched::default());
+    let (mut state, mut touched) = (ReplicatedState::default(), BatchChanges::default());
     for (index, port) in [(1, 1), (2, 2), (3, 2), (4, 3), (5, 4)] {
         let mut command = command(index, register("a", port));
         command.trace = (index < 5).then(|| index.to_string());

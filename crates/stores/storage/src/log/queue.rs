@@ -64,7 +64,7 @@ impl Job {
 }
 
 #[derive(Default)]
-struct Waiting {
+struct Backlog {
     jobs: Vec<Job>,
     bytes: usize,
     committed: Option<Position>,
@@ -76,7 +76,7 @@ struct Waiting {
 
 /// The queue of the flusher. At `bytes_max` the owner of the log waits for room. One call may exceed the limit.
 pub(super) struct Queue {
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<Backlog>,
     /// Wakes the flusher thread.
     changed: Condvar,
     /// Wakes the flusher task.
@@ -99,7 +99,7 @@ enum Next {
     End,
 }
 
-fn next(waiting: &Waiting, lingered: bool) -> Next {
+fn next(waiting: &Backlog, lingered: bool) -> Next {
     match (waiting.jobs.is_empty(), waiting.committed) {
         (false, _) => Next::Write,
         (true, Some(_)) if waiting.closed || lingered => Next::Write,
@@ -202,7 +202,7 @@ impl Queue {
         }
     }
 
-    fn take_batch(&self, mut waiting: MutexGuard<'_, Waiting>) -> Batch {
+    fn take_batch(&self, mut waiting: MutexGuard<'_, Backlog>) -> Batch {
         let mut bytes = 0;
         let fit = waiting
             .jobs

@@ -24,14 +24,14 @@ pub enum LogError {
 }
 
 /// What [`recover`] has found.
-pub(super) struct Recovered {
+pub(super) struct Recovery {
     pub(super) memtable: MemTable,
     pub(super) doubt: Option<Doubt>,
     pub(super) next_segment: u64,
 }
 
 /// The result of reading the segments.
-struct Replayed {
+struct Replay {
     memtable: MemTable,
     /// The highest position in any entry or purge, even if a truncation follows.
     reached: Option<Position>,
@@ -40,7 +40,7 @@ struct Replayed {
 }
 
 /// Reads all segments in `folder`. Cuts an incomplete last write off the last one, after the doubt about it is on the disk.
-pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) -> Result<Recovered, LogError> {
+pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) -> Result<Recovery, LogError> {
     let path = |number| folder.join(segment_name(number));
     let mut numbers = segment_numbers(disk, folder)?;
     let unfinished = match numbers.last() {
@@ -50,7 +50,7 @@ pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) ->
     if let Some(gap) = numbers.windows(2).find(|pair| pair[0] + 1 != pair[1]) {
         return Err(damaged(path(gap[0] + 1), 0, "the file is missing"));
     }
-    let mut replayed = Replayed {
+    let mut replayed = Replay {
         memtable: MemTable::new(cache_bytes_max),
         reached: None,
         torn: None,
@@ -59,7 +59,7 @@ pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) ->
         let is_last = Some(number) == numbers.last();
         replay(disk, path(*number), *number, is_last, &mut replayed)?;
     }
-    let Replayed {
+    let Replay {
         mut memtable,
         reached,
         torn,
@@ -87,7 +87,7 @@ pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) ->
         segment.file.set_length(valid)?;
         segment.file.sync()?;
     }
-    Ok(Recovered {
+    Ok(Recovery {
         memtable,
         doubt,
         next_segment: numbers.last().map_or(1, |last| last + 1),
@@ -111,7 +111,7 @@ fn is_unfinished(disk: &dyn Disk, path: &Path) -> Result<bool, LogError> {
     Ok(true)
 }
 
-fn replay(disk: &dyn Disk, path: PathBuf, number: u64, is_last: bool, replayed: &mut Replayed) -> Result<(), LogError> {
+fn replay(disk: &dyn Disk, path: PathBuf, number: u64, is_last: bool, replayed: &mut Replay) -> Result<(), LogError> {
     let memtable = &mut replayed.memtable;
     let file = disk.open(&path)?;
     let mut bytes = vec![0; file.length()? as usize];

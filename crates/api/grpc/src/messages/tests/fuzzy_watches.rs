@@ -263,7 +263,7 @@ async fn wrong_patterns_are_refused() {
 async fn a_watch_does_not_begin_if_the_stream_for_naming_ends_while_the_request_waits() {
     let rig = Rig::start();
     let (one, _asked) = rig.connect(1);
-    let turn = rig.turns.take(peer().ip()).await.unwrap();
+    let turn = rig.fair_queue.take(peer().ip()).await.unwrap();
     let request = watch("public>>g>>*", &[], true);
     let ((name, answer), ()) = tokio::join!(rig.ask(&one, "NamingFuzzyWatchRequest", &request), async {
         one.stream_ended(StreamId(1));

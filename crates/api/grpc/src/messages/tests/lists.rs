@@ -193,7 +193,7 @@ async fn services_of_a_group_are_listed_in_pages_without_the_group_name() {
 async fn requests_that_read_many_services_wait_for_their_turn() {
     let rig = Rig::start();
     let (one, _asked) = rig.connect(1);
-    let _turn = rig.turns.take(peer().ip()).await.unwrap();
+    let _turn = rig.fair_queue.take(peer().ip()).await.unwrap();
     for (name, body) in [
         ("ServiceListRequest", r#"{"pageNo":1,"pageSize":10}"#),
         (

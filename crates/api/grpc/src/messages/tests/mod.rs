@@ -18,7 +18,7 @@ use bytes::Bytes;
 use muster_model::{Access, Action, Caller, ConnectionId, Login, Permissions, Principal, Resource};
 use muster_naming::testing::{Parts, Testbed};
 use muster_naming::{Context, Rights};
-use muster_net::turns::Turns;
+use muster_net::fair_queue::FairQueue;
 use muster_runtime::SourceShare;
 use serde_json::Value;
 use std::collections::HashMap;
@@ -39,7 +39,7 @@ struct Rig {
     configs: muster_config::Store,
     fuzzy_watches: FuzzyWatches,
     config_listeners: ConfigListeners,
-    turns: Turns,
+    fair_queue: FairQueue,
     received_ms: u64,
 }
 
@@ -53,7 +53,7 @@ impl Rig {
             configs: muster_config::testing::store(bed.naming.rights(), &bed.persistent, &bed.clock, &bed.tasks),
             fuzzy_watches: FuzzyWatches::new(bed.tasks.clone(), &SourceShare::default()),
             config_listeners: ConfigListeners::new(bed.tasks.clone()),
-            turns: Turns::new(&SourceShare::default()),
+            fair_queue: FairQueue::new(&SourceShare::default()),
             received_ms: bed.clock.wall_ms(),
             bed,
         }
@@ -77,7 +77,7 @@ impl Rig {
             connection,
             fuzzy_watches: &self.fuzzy_watches,
             config_listeners: &self.config_listeners,
-            turns: &self.turns,
+            fair_queue: &self.fair_queue,
             headers: &HashMap::from([("app".to_owned(), "header".to_owned())]),
             json: &Bytes::copy_from_slice(json.as_bytes()),
             context: self.bed.context(),

@@ -15,7 +15,7 @@ fn a_change_of_a_quiet_service_is_sent_at_once() {
 #[test]
 fn nothing_is_sent_before_pushing_is_allowed_and_then_only_the_newest() {
     let (mut world, a) = (World::closed(), service("a"));
-    assert_eq!(world.poll(&subscription(&a, 1)), Subscribed::PollOnly);
+    assert_eq!(world.poll(&subscription(&a, 1)), SubscribeOutcome::PollOnly);
     world.change(&a);
     assert_eq!(revisions(&world.sent()), Vec::<u64>::new());
     world.pass(5_000);
@@ -174,7 +174,7 @@ fn three_unanswered_datagrams_make_a_subscription_poll_only() {
     let (mut world, a, key) = silent_after_one_ack();
     world.change(&a);
     assert_eq!(world.sent().len(), 0);
-    assert_eq!(world.poll(&key), Subscribed::PollOnly);
+    assert_eq!(world.poll(&key), SubscribeOutcome::PollOnly);
     assert_eq!(world.engine.listed(&|_| true)[0].failures_in_a_row, 4);
 }
 
@@ -190,12 +190,12 @@ fn each_poll_of_a_poll_only_subscription_allows_one_attempt_and_an_ack_restores_
         world.change(&a);
         assert_eq!(world.sent().len(), 0, "one attempt only");
     }
-    assert_eq!(world.poll(&key), Subscribed::PollOnly);
+    assert_eq!(world.poll(&key), SubscribeOutcome::PollOnly);
     world.change(&a);
     let probe = world.sent();
     assert_eq!(probe.len(), 1);
     assert!(world.ack(&probe[0]));
-    assert_eq!(world.poll(&key), Subscribed::Pushed);
+    assert_eq!(world.poll(&key), SubscribeOutcome::Pushed);
     world.pass(1_000);
     world.change(&a);
     assert_eq!(world.sent().len(), 1);
@@ -214,7 +214,7 @@ fn a_late_ack_restores_every_subscription_of_its_address() {
     // The client does not respond for a while, so all five lists stay unacknowledged.
     world.pass(1_100);
     world.sent();
-    assert_eq!(world.poll(&subscription(&services[0], 1)), Subscribed::PollOnly);
+    assert_eq!(world.poll(&subscription(&services[0], 1)), SubscribeOutcome::PollOnly);
     services.iter().for_each(|service| world.change(service));
     world.sent();
     for attempt in &sent {
@@ -228,7 +228,7 @@ fn a_late_ack_restores_every_subscription_of_its_address() {
     caught_up.sort();
     caught_up.dedup();
     assert_eq!(caught_up.len(), 5);
-    assert_eq!(world.poll(&subscription(&services[0], 1)), Subscribed::Pushed);
+    assert_eq!(world.poll(&subscription(&services[0], 1)), SubscribeOutcome::Pushed);
 }
 
 /// A subscriber whose address answers no probe.
@@ -236,7 +236,7 @@ fn unverified() -> (World, ServiceKey, SubscriptionKey) {
     let (mut world, a) = (World::new(), service("a"));
     world.answers_probes = false;
     let key = subscription(&a, 1);
-    assert_eq!(world.poll(&key), Subscribed::Pushed);
+    assert_eq!(world.poll(&key), SubscribeOutcome::Pushed);
     (world, a, key)
 }
 
@@ -276,7 +276,11 @@ fn the_answer_to_a_probe_starts_pushes_to_every_subscription_of_the_address() {
     assert_eq!(world.sent().len(), 0);
     world.pass(1_000);
     world.sent();
-    assert_eq!(world.poll(&key), Subscribed::PollOnly, "two probes have no answer");
+    assert_eq!(
+        world.poll(&key),
+        SubscribeOutcome::PollOnly,
+        "two probes have no answer"
+    );
     let (first, second) = (world.probes[0], world.probes[1]);
     assert_eq!(first, second, "a repeated probe has the same token");
     world.change(&a);
@@ -285,7 +289,7 @@ fn the_answer_to_a_probe_starts_pushes_to_every_subscription_of_the_address() {
     assert_eq!(world.engine.acked(token + 8, address, world.now), None);
     assert_eq!(world.engine.acked(token, target(60_000), world.now), Some(address));
     assert_eq!(world.sent().len(), 2);
-    assert_eq!(world.poll(&key), Subscribed::Pushed);
+    assert_eq!(world.poll(&key), SubscribeOutcome::Pushed);
     assert_eq!(world.engine.acked(token, address, world.now), None, "it is used once");
 }
 
@@ -297,7 +301,7 @@ fn a_list_that_is_too_large_for_a_datagram_must_be_polled_until_it_shrinks() {
     world.set_list(&a, 500);
     assert_eq!(world.sent_as(SendOutcome::TooLarge).len(), 1);
     assert!(world.engine.listed(&|_| true)[0].is_too_large);
-    assert_eq!(world.poll(&key), Subscribed::PollOnly);
+    assert_eq!(world.poll(&key), SubscribeOutcome::PollOnly);
     world.pass(1_000);
     world.set_list(&a, 501);
     assert_eq!(world.sent().len(), 0);
@@ -305,7 +309,7 @@ fn a_list_that_is_too_large_for_a_datagram_must_be_polled_until_it_shrinks() {
     world.set_list(&a, 400);
     assert_eq!(revisions(&world.sent()), [4]);
     assert!(!world.engine.listed(&|_| true)[0].is_too_large);
-    assert_eq!(world.poll(&key), Subscribed::Pushed);
+    assert_eq!(world.poll(&key), SubscribeOutcome::Pushed);
 }
 
 #[test]
@@ -318,7 +322,7 @@ fn an_address_that_cannot_be_sent_to_is_poll_only_at_once() {
     world.pass(1_000);
     world.change(&a);
     assert_eq!(world.sent().len(), 0);
-    assert_eq!(world.poll(&key), Subscribed::PollOnly);
+    assert_eq!(world.poll(&key), SubscribeOutcome::PollOnly);
 }
 
 #[test]

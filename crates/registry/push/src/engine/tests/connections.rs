@@ -28,7 +28,7 @@ impl World {
 #[test]
 fn a_new_subscription_is_pushed_once_even_if_the_answer_contained_the_list() {
     let (mut world, a) = (World::new(), service("a"));
-    assert_eq!(world.poll(&connected(&a, 1, "")), Subscribed::Pushed);
+    assert_eq!(world.poll(&connected(&a, 1, "")), SubscribeOutcome::Pushed);
     assert_eq!(world.engine.next_wake(), Some(world.now + Duration::from_millis(10)));
     world.pass(9);
     assert_eq!(world.sent().len(), 0, "the answer to the request must be sent first");
@@ -199,7 +199,7 @@ fn the_same_subscription_again_is_a_renewal_and_pushes_nothing() {
     world.poll(&key);
     world.pass(10);
     let welcome = world.sent();
-    assert_eq!(world.poll(&key), Subscribed::Pushed);
+    assert_eq!(world.poll(&key), SubscribeOutcome::Pushed);
     assert_eq!(world.schedule(100, 10), [], "while in flight");
     world.ack(&welcome[0]);
     for _ in 0..10 {
@@ -503,7 +503,7 @@ fn a_list_that_is_too_large_for_a_message_waits_until_it_shrinks() {
 #[test]
 fn while_pushing_is_forbidden_subscriptions_are_kept_and_the_first_push_follows_later() {
     let (mut world, a) = (World::closed(), service("a"));
-    assert_eq!(world.poll(&connected(&a, 1, "")), Subscribed::PollOnly);
+    assert_eq!(world.poll(&connected(&a, 1, "")), SubscribeOutcome::PollOnly);
     world.pass(1_000);
     assert_eq!(world.sent().len(), 0);
     world.engine.set_allowed(true);

@@ -11,7 +11,7 @@ mod java_clients;
 use super::subscribers::SERVICES_PER_RECIPIENT_MAX;
 use super::*;
 use crate::delivery::SnapshotId;
-use crate::{Right, SendOutcome, Subscribed, SubscriptionInfo, Target};
+use crate::{Right, SendOutcome, SubscribeOutcome, SubscriptionInfo, Target};
 use muster_model::{Host, Instance, InstanceKey, Kind, Principal, ServiceSnapshot};
 use muster_runtime::{Clock, Permit, Quota, SourceShare};
 use std::time::Duration;
@@ -117,7 +117,7 @@ impl World {
     }
 
     /// Polls or subscribes, and answers with the newest list.
-    fn poll(&mut self, key: &SubscriptionKey) -> Subscribed {
+    fn poll(&mut self, key: &SubscriptionKey) -> SubscribeOutcome {
         let seen = SnapshotId::of(&self.list(&key.service));
         match self.engine.renew(key, &info(), seen, self.now) {
             Some(answer) => answer,

@@ -89,7 +89,7 @@ fn a_doubt_survives_a_power_loss_at_any_step_of_the_start_until_it_is_ended() {
     }
 }
 
-/// A program of version 0.1 writes the segments, and leaves the mark as it is.
+/// A binary of version 0.1 writes the segments, and leaves the mark as it is.
 #[test]
 fn an_old_mark_that_names_a_truncated_entry_is_no_doubt() {
     let disk = FaultyDisk::new(1);

@@ -12,13 +12,13 @@ const WAITING_MAX: usize = 64;
 const TURN_WAIT: Duration = Duration::from_secs(10);
 
 /// The requests of one listener that read many services.
-pub struct Turns {
+pub struct FairQueue {
     turn: Semaphore,
     waiting: Arc<Quota>,
 }
 
 /// The turn of a request. The next one begins when it is dropped.
-pub struct Turn<'t> {
+pub struct QueuePermit<'t> {
     _turn: SemaphorePermit<'t>,
     _waiting: Permit,
 }
@@ -26,9 +26,9 @@ pub struct Turn<'t> {
 /// Too many requests wait for their turn, or this one has waited too long.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("too many long lists are requested at the same time; ask for smaller pages")]
-pub struct NoTurn;
+pub struct QueueError;
 
-impl Turns {
+impl FairQueue {
     pub fn new(share: &SourceShare) -> Self {
         Self {
             turn: Semaphore::new(1),
@@ -39,8 +39,8 @@ impl Turns {
     /// Calls `read` when it is the turn of this request. Other threads take over the requests that would have to wait behind it.
     ///
     /// # Errors
-    /// [`NoTurn`].
-    pub async fn run<T>(&self, source: IpAddr, read: impl FnOnce() -> T) -> Result<T, NoTurn> {
+    /// [`QueueError`].
+    pub async fn run<T>(&self, source: IpAddr, read: impl FnOnce() -> T) -> Result<T, QueueError> {
         let _turn = self.take(source).await?;
         Ok(long_work(read))
     }
@@ -48,15 +48,15 @@ impl Turns {
     /// Waits for the turn of this request.
     ///
     /// # Errors
-    /// [`NoTurn`].
-    pub async fn take(&self, source: IpAddr) -> Result<Turn<'_>, NoTurn> {
-        let waiting = self.waiting.take(source, 1).map_err(|_| NoTurn)?;
+    /// [`QueueError`].
+    pub async fn take(&self, source: IpAddr) -> Result<QueuePermit<'_>, QueueError> {
+        let waiting = self.waiting.take(source, 1).map_err(|_| QueueError)?;
         match tokio::time::timeout(TURN_WAIT, self.turn.acquire()).await {
-            Ok(Ok(turn)) => Ok(Turn {
+            Ok(Ok(turn)) => Ok(QueuePermit {
                 _turn: turn,
                 _waiting: waiting,
             }),
-            _ => Err(NoTurn),
+            _ => Err(QueueError),
         }
     }
 }
@@ -67,9 +67,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn one_source_leaves_turns_to_others() {
-        let turns = Turns::new(&SourceShare::default());
-        let ask = async |source: [u8; 4]| turns.run(source.into(), || ()).await.is_ok();
-        let busy = turns.turn.acquire().await.unwrap();
+        let fair_queue = FairQueue::new(&SourceShare::default());
+        let ask = async |source: [u8; 4]| fair_queue.run(source.into(), || ()).await.is_ok();
+        let busy = fair_queue.turn.acquire().await.unwrap();
         let greedy = futures_util::future::join_all((0..WAITING_MAX).map(|_| ask([10, 0, 0, 1])));
         let release = async {
             tokio::time::sleep(TURN_WAIT / 2).await;

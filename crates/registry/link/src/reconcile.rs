@@ -3,10 +3,10 @@
 //! Nacos pushes changes of the services and configurations that the link knows. It is asked for new ones every second, and for
 //! everything at longer intervals, in case a push was lost.
 
-use crate::common::Common;
+use crate::merge::MergeBase;
 use crate::nacos::{Catalog, Message, Nacos, Session};
 use crate::publisher::CHANGES_EVERY;
-use crate::reader::{CONFIGS, Connected, Reader, SERVICES};
+use crate::reader::{CONFIGS, Connection, Reader, SERVICES};
 use crate::{Error, beats, configs, metrics, services};
 use muster_admin_model::migration::Agreement;
 use muster_model::{ConfigKey, NamespaceId, ServiceKey};
@@ -85,7 +85,7 @@ async fn connected(reader: &Reader, nth: usize) -> Result<Infallible, Error> {
     nacos.count_configs().await?;
     nacos.names().await?;
     let grpc = session.as_ref().map(|session| session.caller.clone());
-    let link = Connected {
+    let link = Connection {
         reader,
         node: &reader.node,
         nacos: &nacos,
@@ -158,8 +158,8 @@ fn note_service(
     None
 }
 
-async fn watch_services(link: Connected<'_>, namespaces: &Namespaces) -> Result<Infallible, Error> {
-    let Connected {
+async fn watch_services(link: Connection<'_>, namespaces: &Namespaces) -> Result<Infallible, Error> {
+    let Connection {
         reader, node, nacos, ..
     } = link;
     let (mut catalog, mut counts, mut last_names) = (Catalog::default(), HashMap::new(), BTreeMap::new());
@@ -235,7 +235,7 @@ fn nth_key<K: Clone, V>(all: &HashMap<K, V>, round: usize) -> Option<K> {
     all.keys().nth(round % all.len().max(1)).cloned()
 }
 
-fn pause(link: Connected<'_>, busy: Duration) -> Duration {
+fn pause(link: Connection<'_>, busy: Duration) -> Duration {
     if link.nacos.has_grpc() {
         ROUND
     } else {
@@ -244,7 +244,7 @@ fn pause(link: Connected<'_>, busy: Duration) -> Duration {
 }
 
 /// Gives the namespaces of Nacos their names in muster. Returns their ids.
-async fn copy_namespaces(link: Connected<'_>) -> Result<Vec<String>, Error> {
+async fn copy_namespaces(link: Connection<'_>) -> Result<Vec<String>, Error> {
     let (naming, mut ids) = (&link.node.parts.naming, Vec::new());
     let known = naming.list_namespaces(&link.node.context()).map_err(Error::failed)?;
     for (text, info) in link.nacos.namespaces().await? {
@@ -260,8 +260,8 @@ async fn copy_namespaces(link: Connected<'_>) -> Result<Vec<String>, Error> {
     Ok(ids)
 }
 
-async fn watch_configs(link: Connected<'_>) -> Result<Infallible, Error> {
-    let Connected {
+async fn watch_configs(link: Connection<'_>) -> Result<Infallible, Error> {
+    let Connection {
         reader, node, nacos, ..
     } = link;
     let (mut round, mut last) = (0, None);
@@ -300,8 +300,8 @@ async fn watch_configs(link: Connected<'_>) -> Result<Infallible, Error> {
     }
 }
 
-async fn watch_own_services(link: Connected<'_>, namespaces: &Namespaces) -> Result<Infallible, Error> {
-    let Connected { reader, node, .. } = link;
+async fn watch_own_services(link: Connection<'_>, namespaces: &Namespaces) -> Result<Infallible, Error> {
+    let Connection { reader, node, .. } = link;
     let changes = node.parts.naming.changed_services();
     loop {
         for snapshot in changes.take(|| reader.services.lock().keys().cloned().collect()) {
@@ -326,7 +326,7 @@ async fn watch_own_services(link: Connected<'_>, namespaces: &Namespaces) -> Res
     }
 }
 
-async fn watch_own_configs(link: Connected<'_>) -> Result<Infallible, Error> {
+async fn watch_own_configs(link: Connection<'_>) -> Result<Infallible, Error> {
     let persistent = &link.node.parts.persistent;
     let note = |name: &str| {
         if let Some(key) = ConfigKey::from_name(name) {
@@ -337,7 +337,7 @@ async fn watch_own_configs(link: Connected<'_>) -> Result<Infallible, Error> {
     let mut changes = persistent.watch_keys();
     loop {
         persistent.table().config_names("").into_iter().for_each(note);
-        Common::names(persistent, configs::START)
+        MergeBase::names(persistent, configs::START)
             .iter()
             .for_each(|name| note(name));
         while let Ok(KeysChanged::These(paths)) = changes.recv().await {
@@ -347,7 +347,7 @@ async fn watch_own_configs(link: Connected<'_>) -> Result<Infallible, Error> {
     }
 }
 
-async fn send_beats(link: Connected<'_>) -> Result<Infallible, Error> {
+async fn send_beats(link: Connection<'_>) -> Result<Infallible, Error> {
     while !link.nacos.has_batches() {
         beats::renew(link).await;
         sleep(ROUND / 2).await;

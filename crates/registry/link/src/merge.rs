@@ -11,14 +11,14 @@ pub(crate) const PREFIX: &str = "link/common/";
 const SENT_MAX: usize = 16;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize)]
-pub(crate) struct Common {
+pub(crate) struct MergeBase {
     /// `None` if neither side had the thing.
     pub(crate) digest: Option<String>,
     /// The version of a configuration in muster that this state has replaced in a conflict.
     pub(crate) lost_version: Option<u64>,
 }
 
-impl Common {
+impl MergeBase {
     pub(crate) fn of(digest: Option<&str>) -> Self {
         Self {
             digest: digest.map(str::to_owned),
@@ -79,29 +79,25 @@ pub(crate) const VANISHED: &str = "it left Nacos while the link was down; remove
 
 /// What the link has seen and done since it has connected.
 #[derive(Clone, Default)]
-pub(crate) struct Memory {
+pub(crate) struct PendingWrites {
     was_at_nacos: bool,
     /// Nacos shows a write a moment later. Until then, an earlier one is no change by somebody else.
     sent: Vec<Option<String>>,
 }
 
-impl Memory {
-    pub(crate) fn step(&mut self, common: Option<&str>, muster: Option<&str>, nacos: Option<&str>) -> Step {
+impl PendingWrites {
+    pub(crate) fn step(&mut self, base: Option<&str>, muster: Option<&str>, nacos: Option<&str>) -> Step {
         self.was_at_nacos |= nacos.is_some();
         if muster == nacos {
             if self.sent.last().is_some_and(|last| last.as_deref() == nacos) {
                 self.sent.clear();
             }
             Step::Equal
-        } else if nacos == common || self.sent.iter().any(|sent| sent.as_deref() == nacos) {
+        } else if nacos == base || self.sent.iter().any(|sent| sent.as_deref() == nacos) {
             Step::ToNacos
         } else if nacos.is_none() && !self.was_at_nacos {
-            if muster == common {
-                Step::Vanished
-            } else {
-                Step::ToNacos
-            }
-        } else if muster == common {
+            if muster == base { Step::Vanished } else { Step::ToNacos }
+        } else if muster == base {
             Step::ToMuster
         } else {
             Step::Conflict
@@ -128,7 +124,7 @@ mod tests {
 
     #[test]
     fn the_side_that_has_changed_wins_and_nacos_if_both_have() {
-        for (common, muster, nacos, step) in [
+        for (base, muster, nacos, step) in [
             (A, B, B, Step::Equal),
             (A, B, A, Step::ToNacos),
             (A, None, A, Step::ToNacos),
@@ -139,32 +135,32 @@ mod tests {
             (None, A, B, Step::Conflict),
             (A, None, B, Step::Conflict),
         ] {
-            assert_eq!(Memory::default().step(common, muster, nacos), step);
+            assert_eq!(PendingWrites::default().step(base, muster, nacos), step);
         }
     }
 
     #[test]
     fn only_a_removal_that_the_link_has_watched_is_copied() {
-        let mut memory = Memory::default();
-        assert_eq!(memory.step(A, A, None), Step::Vanished);
-        assert_eq!(memory.step(A, A, A), Step::Equal);
-        assert_eq!(memory.step(A, A, None), Step::ToMuster);
+        let mut pending = PendingWrites::default();
+        assert_eq!(pending.step(A, A, None), Step::Vanished);
+        assert_eq!(pending.step(A, A, A), Step::Equal);
+        assert_eq!(pending.step(A, A, None), Step::ToMuster);
     }
 
     #[test]
     fn a_write_that_nacos_shows_late_does_not_undo_the_next_one() {
-        let mut memory = Memory::default();
-        memory.sent(B, &Ok(()));
-        assert_eq!(memory.step(A, A, A), Step::Equal);
-        assert_eq!(memory.step(A, C, B), Step::ToNacos);
-        memory.sent(C, &Ok(()));
-        assert_eq!(memory.step(A, C, C), Step::Equal);
-        assert_eq!(memory.step(C, C, B), Step::ToMuster);
+        let mut pending = PendingWrites::default();
+        pending.sent(B, &Ok(()));
+        assert_eq!(pending.step(A, A, A), Step::Equal);
+        assert_eq!(pending.step(A, C, B), Step::ToNacos);
+        pending.sent(C, &Ok(()));
+        assert_eq!(pending.step(A, C, C), Step::Equal);
+        assert_eq!(pending.step(C, C, B), Step::ToMuster);
     }
 
     #[test]
     fn the_first_format_stays_readable() {
-        let common: Common = serde_json::from_str(r#"{"digest":"a","lost_version":3}"#).unwrap();
-        assert_eq!((common.digest.as_deref(), common.lost_version), (A, Some(3)));
+        let base: MergeBase = serde_json::from_str(r#"{"digest":"a","lost_version":3}"#).unwrap();
+        assert_eq!((base.digest.as_deref(), base.lost_version), (A, Some(3)));
     }
 }
