@@ -19,6 +19,7 @@ mod drains;
 mod endpoints;
 mod eureka;
 mod eureka_servers;
+mod extractors;
 mod instances;
 mod lists;
 mod namespaces;
