@@ -1,8 +1,11 @@
 //! Why clients use an instance or not, and what runs at an address.
 //!
 //! To add an endpoint, write a handler as usual in axum, and give it a route with its permission. Its types and their comments become its
-//! operation in the OpenAPI document. A new file also needs a line in `endpoints.rs`. The tests of these two are in
-//! `tests/api/src/operators.rs`, whose first lines say how to run them, and how to record the answers of a new endpoint.
+//! operation in the OpenAPI document. A new file also needs a line in `lib.rs` and in `endpoints.rs`. Then:
+//!
+//! 1. Add a test to `tests/api/src/admin.rs`, such as `Rig::open().await.call("GET", "/v3/admin/muster/…").await.is(200, "…")`.
+//! 2. Run `RECORD=1 cargo test -p muster-api-tests`. It adds to `recorded.txt` what callers with and without permissions get.
+//! 3. Run `cargo xtask docs`, which writes the references.
 
 use crate::extract::{Freshness, Service};
 use crate::services::instance_row;
