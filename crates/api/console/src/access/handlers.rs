@@ -1,15 +1,13 @@
 //! Handles the pages for users, roles and OAuth2 clients, and for the events of access control.
 
 use super::permissions;
-use super::tokens_view::TokenRow;
 use super::view::{
-    AccessPage, AccessRows, AccountKind, AccountQuestion, ClientRow, EventRow, RoleRow, UserRow, client_secret,
-    delete_account,
+    AccessPage, AccessRows, AccountKind, AccountQuestion, RoleRow, client_lists, client_secret, delete_account,
 };
 use crate::configs::parts::namespaces;
 use crate::html::frame::Section;
-use crate::html::notice::Refused;
-use crate::request::failure::why_refused;
+use crate::html::notice::FormError;
+use crate::request::failure::{form_error, show_again};
 use crate::request::visit::{Visit, frame, page, see_other};
 use hyper::StatusCode;
 use muster_auth::{
@@ -65,25 +63,25 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
                 search,
             )),
             Some("clients") => {
-                let clients = auth.clients(&visitor)?;
-                let found = clients.iter().filter(|client| client.id.contains(search));
-                AccessRows::Clients(found.take(AccessPage::SHOWN).map(client).collect())
+                let clients = auth.clients(&visitor)?.into_iter();
+                let found = clients.filter(|client| client.id.contains(search));
+                AccessRows::Clients(found.take(AccessPage::SHOWN).collect())
             }
             Some("tokens") => {
                 let wanted = |held: &Authorization| held.user.contains(search) || held.client.contains(search);
                 // There can be many.
                 let find = || auth.authorizations(&visitor, AccessPage::SHOWN, wanted);
                 let found = call.server.listings.in_turn(call.context.source, find).await??;
-                AccessRows::Tokens(found.into_iter().map(token).collect())
+                AccessRows::Tokens(found)
             }
             Some("events") => {
                 let wanted = |entry: &AuditEntry| outcome.is_empty() || entry.event.outcome.as_str() == outcome;
-                AccessRows::Events(auth.audit(EVENTS_SHOWN, wanted).iter().map(event).collect())
+                AccessRows::Events(auth.audit(EVENTS_SHOWN, wanted))
             }
             _ => {
                 let users = auth.users(&visitor)?.into_iter();
                 let found = users.filter(|user| user.name.contains(search));
-                AccessRows::Users(found.take(AccessPage::SHOWN).map(user).collect())
+                AccessRows::Users(found.take(AccessPage::SHOWN).collect())
             }
         },
         outcome: outcome.to_owned(),
@@ -91,13 +89,6 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         now_ms: call.server.clock.wall_ms(),
     };
     Ok(page(view.render(&frame(&call, Some(Section::Access)))))
-}
-
-fn user(user: User) -> UserRow {
-    UserRow {
-        name: user.name,
-        roles: user.roles.join(", "),
-    }
 }
 
 /// The first roles with this text in their name that have a permission, a user or a client.
@@ -122,38 +113,6 @@ fn roles(users: &[User], clients: &[OAuthClient], grants: Vec<Grant>, search: &s
     };
     let found = permissions.into_iter().filter(|(name, _)| name.contains(search));
     found.take(AccessPage::SHOWN).map(row).collect()
-}
-
-fn client(client: &OAuthClient) -> ClientRow {
-    ClientRow {
-        id: client.id.clone(),
-        roles: client.roles.join(", "),
-        scopes: client.scopes.join(" "),
-        audiences: client.audiences.join(" "),
-    }
-}
-
-pub(super) fn token(held: Authorization) -> TokenRow {
-    TokenRow {
-        id: held.id,
-        user: held.user,
-        client: held.client,
-        scope: held.scope,
-        began_ms: held.began_ms,
-        expires_ms: held.expires_ms,
-    }
-}
-
-fn event(entry: &AuditEntry) -> EventRow {
-    EventRow {
-        at_ms: entry.last_ms,
-        count: entry.count,
-        principal: entry.event.principal.to_string(),
-        source: entry.event.source.map_or_else(String::new, |source| source.to_string()),
-        action: entry.event.action.clone(),
-        resource: entry.event.resource.clone(),
-        outcome: entry.event.outcome.as_str(),
-    }
 }
 
 fn kind(form: &Form<'_>) -> Result<AccountKind, Refusal> {
@@ -206,8 +165,7 @@ fn present(call: &Visit, visitor: &Request, kind: AccountKind, name: &str) -> Re
         }
         AccountKind::Client => {
             if let Some(found) = auth.clients(visitor)?.iter().find(|client| client.id == name) {
-                let row = client(found);
-                (question.roles, question.scopes, question.audiences) = (row.roles, row.scopes, row.audiences);
+                [question.roles, question.scopes, question.audiences] = client_lists(found);
             }
         }
     }
@@ -222,7 +180,7 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let now = present(&call, &visitor, kind, name)?;
     let frame = frame(&call, Some(Section::Access));
     let (status, refused) = if form.optional("basis").is_some_and(|basis| basis != now.basis) {
-        (StatusCode::CONFLICT, now.overtaken())
+        (StatusCode::CONFLICT, now.conflict())
     } else {
         let saved = match kind {
             AccountKind::User => save_user(&call, &visitor, name).await.map(|()| None),
@@ -233,7 +191,7 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
             Ok(None) => return Ok(see_other(&kind.page())),
             // Browsers may keep other pages on disk.
             Ok(Some(secret)) => return Ok(page(client_secret(&frame, name, &secret)).not_cached()),
-            Err(failure) => why_refused(failure)?,
+            Err(failure) => form_error(failure)?,
         }
     };
     let typed = |name| form.verbatim(name).unwrap_or_default().to_owned();
@@ -326,7 +284,7 @@ pub(super) async fn ask_delete(call: Visit) -> Result<Reply, Failure> {
     question(&call, None)
 }
 
-fn question(call: &Visit, refused: Option<&Refused>) -> Result<Reply, Failure> {
+fn question(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
     let frame = frame(call, Some(Section::Access));
     let (kind, name) = (kind(&call.form)?, call.form.required("name")?);
     Ok(page(delete_account(&frame, kind, name, refused)))
@@ -342,9 +300,6 @@ pub(super) async fn delete(call: Visit) -> Result<Reply, Failure> {
     };
     match deleted {
         Ok(()) => Ok(see_other(&kind.page())),
-        Err(error) => {
-            let (status, refused) = why_refused(error)?;
-            Ok(question(&call, Some(&refused))?.with_status(status))
-        }
+        Err(error) => show_again(error, |refused| question(&call, Some(&refused))),
     }
 }

@@ -3,9 +3,9 @@
 use super::handlers::administrator;
 use super::view::{AccountKind, client_secret};
 use crate::html::frame::{Frame, Section};
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::question::question;
-use crate::request::failure::why_refused;
+use crate::request::failure::show_again;
 use crate::request::visit::{Visit, frame, page, see_other};
 use maud::{Markup, html};
 use muster_http::failure::Failure;
@@ -16,7 +16,7 @@ pub(super) async fn ask_secret(call: Visit) -> Result<Reply, Failure> {
     secret_question(&call, None)
 }
 
-fn secret_question(call: &Visit, refused: Option<&Refused>) -> Result<Reply, Failure> {
+fn secret_question(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
     let frame = frame(call, Some(Section::Access));
     Ok(page(new_client_secret(&frame, call.form.required("name")?, refused)))
 }
@@ -31,10 +31,7 @@ pub(super) async fn make_secret(call: Visit) -> Result<Reply, Failure> {
             // Browsers may keep other pages on disk.
             Ok(page(client_secret(&frame, id, &secret)).not_cached())
         }
-        Err(error) => {
-            let (status, refused) = why_refused(error)?;
-            Ok(secret_question(&call, Some(&refused))?.with_status(status))
-        }
+        Err(error) => show_again(error, |refused| secret_question(&call, Some(&refused))),
     }
 }
 
@@ -43,7 +40,7 @@ pub(super) async fn ask_keys(call: Visit) -> Result<Reply, Failure> {
     Ok(keys_question(&call, None))
 }
 
-fn keys_question(call: &Visit, refused: Option<&Refused>) -> Reply {
+fn keys_question(call: &Visit, refused: Option<&FormError>) -> Reply {
     page(new_signing_keys(&frame(call, Some(Section::Access)), refused))
 }
 
@@ -52,15 +49,12 @@ pub(super) async fn make_keys(call: Visit) -> Result<Reply, Failure> {
     let visitor = administrator(&call).await?;
     match call.auth.rotate_key(&visitor, call.form.is_true("end")).await {
         Ok(()) => Ok(see_other(&AccountKind::Client.page())),
-        Err(error) => {
-            let (status, refused) = why_refused(error)?;
-            Ok(keys_question(&call, Some(&refused)).with_status(status))
-        }
+        Err(error) => show_again(error, |refused| Ok(keys_question(&call, Some(&refused)))),
     }
 }
 
 /// Asks whether an OAuth2 client gets a new secret.
-pub(crate) fn new_client_secret(frame: &Frame, id: &str, refused: Option<&Refused>) -> Markup {
+pub(crate) fn new_client_secret(frame: &Frame, id: &str, refused: Option<&FormError>) -> Markup {
     let texts = frame.texts();
     let fields = html! {
         input type="hidden" name="name" value=(id);
@@ -73,7 +67,7 @@ pub(crate) fn new_client_secret(frame: &Frame, id: &str, refused: Option<&Refuse
 }
 
 /// Asks whether new keys sign all tokens.
-pub(crate) fn new_signing_keys(frame: &Frame, refused: Option<&Refused>) -> Markup {
+pub(crate) fn new_signing_keys(frame: &Frame, refused: Option<&FormError>) -> Markup {
     let (texts, back) = (frame.texts(), AccountKind::Client.page());
     let fields = html! { p { (texts.new_keys_are()) } };
     let buttons = buttons(texts.new_keys(), texts.end_everybody());

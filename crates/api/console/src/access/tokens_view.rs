@@ -2,29 +2,17 @@
 
 use crate::html::Texts;
 use crate::html::bars::short_id;
-use crate::html::format::{age, hidden_fields, link, time_ago};
+use crate::html::format::{age, hidden_fields, link, search_field, time_ago};
 use crate::html::frame::Frame;
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::question::question;
 use maud::{Markup, html};
-
-/// What a user allows an OAuth2 client, or what the client has for itself.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct TokenRow {
-    pub id: String,
-    /// Empty: the client itself.
-    pub user: String,
-    pub client: String,
-    pub scope: String,
-    pub began_ms: u64,
-    /// When the last token expires.
-    pub expires_ms: u64,
-}
+use muster_auth::Authorization;
 
 /// The most tokens or accounts on a page.
 pub(crate) const SHOWN: usize = 200;
 
-fn holder(texts: Texts, row: &TokenRow) -> &str {
+fn holder(texts: Texts, row: &Authorization) -> &str {
     if row.user.is_empty() {
         texts.client_itself()
     } else {
@@ -37,15 +25,15 @@ pub(crate) fn search_form(texts: Texts, tab: &str, label: &str, search: &str) ->
     html! {
         form #find .find.inner role="search" action="access" {
             (hidden_fields(&[("tab", tab)]))
-            input #q type="search" name="q" value=(search) placeholder=(label) aria-label=(label) autocomplete="off" spellcheck="false";
+            (search_field(search, label, label))
             button { (texts.search()) }
         }
     }
 }
 
 /// Lists the newest tokens that the search finds.
-pub(crate) fn list(texts: Texts, rows: &[TokenRow], search: &str, now_ms: u64) -> Markup {
-    let row = |row: &TokenRow| {
+pub(crate) fn list(texts: Texts, rows: &[Authorization], search: &str, now_ms: u64) -> Markup {
+    let row = |row: &Authorization| {
         let seconds_left = row.expires_ms.saturating_sub(now_ms) / 1_000;
         html! {
             tr id=(short_id('t', &row.id)) {
@@ -83,7 +71,7 @@ pub(crate) fn list(texts: Texts, rows: &[TokenRow], search: &str, now_ms: u64) -
 }
 
 /// Asks whether to end all tokens of a row.
-pub(crate) fn end_tokens(frame: &Frame, row: &TokenRow, refused: Option<&Refused>) -> Markup {
+pub(crate) fn end_tokens(frame: &Frame, row: &Authorization, refused: Option<&FormError>) -> Markup {
     let texts = frame.texts();
     let fields = html! {
         input type="hidden" name="id" value=(row.id);

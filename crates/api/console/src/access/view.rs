@@ -1,32 +1,25 @@
 //! Who may do what: users, roles, OAuth2 clients, and what they have done.
 
-use super::permissions;
-use super::tokens_view::{self, TokenRow};
+use super::{permissions, tokens_view};
 use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::format::{age, link};
 use crate::html::frame::Frame;
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::number::grouped;
 use crate::html::question::question;
 use crate::html::switcher::NamespaceRow;
 use maud::{Markup, html};
+use muster_auth::{AuditEntry, Authorization, OAuthClient, User};
 
 /// The rows of one tab.
 #[derive(Clone, Debug)]
 pub(crate) enum AccessRows {
-    Users(Vec<UserRow>),
+    Users(Vec<User>),
     Roles(Vec<RoleRow>),
-    Clients(Vec<ClientRow>),
-    Tokens(Vec<TokenRow>),
-    Events(Vec<EventRow>),
-}
-
-#[derive(Clone, Debug)]
-pub(crate) struct UserRow {
-    pub name: String,
-    /// Separated by commas.
-    pub roles: String,
+    Clients(Vec<OAuthClient>),
+    Tokens(Vec<Authorization>),
+    Events(Vec<AuditEntry>),
 }
 
 #[derive(Clone, Debug)]
@@ -38,28 +31,6 @@ pub(crate) struct RoleRow {
     pub is_admin: bool,
     /// A resource and an action in each text.
     pub permissions: Vec<String>,
-}
-
-#[derive(Clone, Debug)]
-pub(crate) struct ClientRow {
-    pub id: String,
-    /// Separated by commas.
-    pub roles: String,
-    pub scopes: String,
-    pub audiences: String,
-}
-
-#[derive(Clone, Debug)]
-pub(crate) struct EventRow {
-    pub at_ms: u64,
-    /// Equal refusals are one row.
-    pub count: u64,
-    pub principal: String,
-    pub source: String,
-    pub action: String,
-    pub resource: String,
-    /// `done`, `failed`, `refused` or `observed`.
-    pub outcome: &'static str,
 }
 
 /// The outcomes that the list of events can be limited to.
@@ -91,7 +62,7 @@ impl AccessPage {
                         AccessRows::Users(rows) => {
                             (add(AccountKind::User, texts.new_user()))
                             (self.accounts(texts, "", [texts.user(), texts.roles()], rows, |row| {
-                                (Some((AccountKind::User, &row.name)), [text(&row.name), text(&row.roles)])
+                                (Some((AccountKind::User, &row.name)), [text(&row.name), text(&row.roles.join(", "))])
                             }))
                         }
                         AccessRows::Roles(rows) => {
@@ -108,7 +79,8 @@ impl AccessPage {
                             (add(AccountKind::Client, texts.new_client()))
                             p.add { a.btn href="signing-keys" data-dialog { (texts.new_keys()) "…" } }
                             (self.accounts(texts, "clients", [texts.client(), texts.roles(), texts.scopes(), texts.audiences()], rows, |row| {
-                                let cells = [&row.id, &row.roles, &row.scopes, &row.audiences].map(|cell| text(cell));
+                                let [roles, scopes, audiences] = client_lists(row);
+                                let cells = [&row.id, &roles, &scopes, &audiences].map(|cell| text(cell));
                                 (Some((AccountKind::Client, &row.id)), cells)
                             }))
                         }
@@ -173,15 +145,25 @@ impl AccessPage {
         }
     }
 
-    fn event(&self, texts: Texts, row: &EventRow) -> [Markup; 4] {
-        let tone = if row.outcome == "done" { "well" } else { "warn" };
+    fn event(&self, texts: Texts, row: &AuditEntry) -> [Markup; 4] {
+        let (event, outcome) = (&row.event, row.event.outcome.as_str());
+        let tone = if outcome == "done" { "well" } else { "warn" };
         [
-            html! { (row.action) " " span.dim { (row.resource) } },
-            html! { span.(tone) { (texts.outcome_of(row.outcome)) } @if row.count > 1 { " × " (grouped(row.count as usize)) } },
-            html! { (row.principal) " " span.dim { (row.source) } },
-            age(texts, row.at_ms, self.now_ms),
+            html! { (event.action) " " span.dim { (event.resource) } },
+            html! { span.(tone) { (texts.outcome_of(outcome)) } @if row.count > 1 { " × " (grouped(row.count as usize)) } },
+            html! { (event.principal) " " span.dim { @if let Some(source) = event.source { (source) } } },
+            age(texts, row.last_ms, self.now_ms),
         ]
     }
+}
+
+/// The roles, the scopes and the audiences of a client, as its form has them.
+pub(super) fn client_lists(client: &OAuthClient) -> [String; 3] {
+    [
+        client.roles.join(", "),
+        client.scopes.join(" "),
+        client.audiences.join(" "),
+    ]
 }
 
 fn text(text: &str) -> Markup {
@@ -288,16 +270,16 @@ pub(crate) struct AccountQuestion {
     /// What [`AccountQuestion::digest`] returned for the account as it is. The form carries it, so that nobody undoes a change that
     /// they have not seen.
     pub basis: String,
-    pub refused: Option<Refused>,
+    pub refused: Option<FormError>,
     /// The roles and the namespaces to choose from.
     pub known_roles: Vec<String>,
     pub namespaces: Vec<NamespaceRow>,
 }
 
 impl AccountQuestion {
-    /// Tells somebody who has saved too late what the account contains.
-    pub(crate) fn overtaken(self) -> Refused {
-        Refused::Overtaken(match self.kind {
+    /// The error for a concurrent change, with the current content of the account.
+    pub(crate) fn conflict(self) -> FormError {
+        FormError::Conflict(match self.kind {
             AccountKind::User => vec![(Texts::roles, self.roles)],
             AccountKind::Role => vec![(Texts::permissions, self.permissions)],
             AccountKind::Client => vec![
@@ -391,7 +373,7 @@ impl AccountQuestion {
 }
 
 /// Asks whether to delete an account.
-pub(crate) fn delete_account(frame: &Frame, kind: AccountKind, name: &str, refused: Option<&Refused>) -> Markup {
+pub(crate) fn delete_account(frame: &Frame, kind: AccountKind, name: &str, refused: Option<&FormError>) -> Markup {
     let texts = frame.texts();
     let fields = html! {
         input type="hidden" name="kind" value=(kind.as_str());

@@ -6,9 +6,9 @@ use muster_operations::subscribers::{MemberSubscriptions, SubscriberInfo, Subscr
 use std::collections::BTreeMap;
 
 /// Whether a subscriber has the newest list.
-fn state(told: &MemberSubscriptions, info: &SubscriberInfo) -> Delivery {
+fn state(report: &MemberSubscriptions, info: &SubscriberInfo) -> Delivery {
     match info.acked_ms {
-        Some(acked_ms) if acked_ms >= told.head.newest_ms => Delivery::Confirmed,
+        Some(acked_ms) if acked_ms >= report.head.newest_ms => Delivery::Confirmed,
         _ if info.is_too_large => Delivery::TooLarge,
         _ if info.failures > 0 => Delivery::Unanswered,
         _ => Delivery::Behind,
@@ -18,17 +18,17 @@ fn state(told: &MemberSubscriptions, info: &SubscriberInfo) -> Delivery {
 /// Which list a subscriber has.
 pub(crate) fn delivery(
     member: MemberId,
-    told: &MemberSubscriptions,
+    report: &MemberSubscriptions,
     (key, info): (&SubscriberKey, &SubscriberInfo),
 ) -> DeliveryRow {
-    let push = info.last_push.filter(|push| push.list_ms == told.head.newest_ms);
+    let push = info.last_push.filter(|push| push.list_ms == report.head.newest_ms);
     let sent = push.and_then(|push| push.sent_after);
     let acked = push.and_then(|push| push.acked_after);
     DeliveryRow {
         address: key.target.to_string(),
         application: info.app.to_string(),
         member: member.0,
-        delivery: state(told, info),
+        delivery: state(report, info),
         attempts: push.map_or(0, |push| push.attempts),
         sent_ms: sent.map(whole_ms),
         confirmed_ms: sent.zip(acked).map(|(sent, acked)| whole_ms(sent + acked)),
@@ -37,28 +37,28 @@ pub(crate) fn delivery(
 
 /// What a member knows about a subscriber.
 #[derive(Clone, Copy)]
-pub(crate) struct Known<'a> {
+pub(crate) struct SubscriberReport<'a> {
     pub(crate) member: MemberId,
-    pub(crate) told: &'a MemberSubscriptions,
+    pub(crate) report: &'a MemberSubscriptions,
     pub(crate) info: &'a SubscriberInfo,
 }
 
 /// Returns the subscribers on all members that have answered. A subscriber of several members is returned once. It has the newest
 /// list if one of these members knows that.
-pub(crate) fn each_once(
+pub(crate) fn distinct_subscribers(
     members: &BTreeMap<MemberId, Result<MemberSubscriptions, String>>,
-) -> BTreeMap<&SubscriberKey, Known<'_>> {
+) -> BTreeMap<&SubscriberKey, SubscriberReport<'_>> {
     let mut found = BTreeMap::new();
-    for (id, told) in members {
-        let Ok(told) = told else { continue };
-        for (key, info) in &told.subscribers {
-            let here = Known {
+    for (id, report) in members {
+        let Ok(report) = report else { continue };
+        for (key, info) in &report.subscribers {
+            let here = SubscriberReport {
                 member: *id,
-                told,
+                report,
                 info,
             };
             let best = found.entry(key).or_insert(here);
-            if state(told, info) > state(best.told, best.info) {
+            if state(report, info) > state(best.report, best.info) {
                 *best = here;
             }
         }

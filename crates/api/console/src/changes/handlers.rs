@@ -4,11 +4,10 @@ use super::deliveries::delivery;
 use super::rows::{SHOWN, list, row};
 use super::view::{ChangePage, ChangesPage, DeliveryRow};
 use crate::html::frame::Section;
+use crate::request::failure::not_found;
 use crate::request::namespace::{listed_namespace, namespaces};
 use crate::request::visit::{Visit, frame, options, page};
-use crate::service::handlers::key;
-use hyper::StatusCode;
-use muster_http::code::Code;
+use crate::service::key::key;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::Resource;
@@ -37,10 +36,6 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     Ok(page(view.render(&frame(&call, Some(Section::Changes)))))
 }
 
-fn not_found(text: String) -> Failure {
-    Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text)
-}
-
 /// Shows one change, and which subscribers have the newest list.
 pub(super) async fn show_one(call: Visit) -> Result<Reply, Failure> {
     let key = key(&call.form)?;
@@ -48,7 +43,7 @@ pub(super) async fn show_one(call: Visit) -> Result<Reply, Failure> {
     let id = call.form.required("id")?;
     let found = call.latest_changes(Query::of(&key), CHANGES_MAX).await?;
     let place = found.changes.iter().position(|change| change.id().to_string() == id);
-    let place = place.ok_or_else(|| not_found("no node remembers this change".to_owned()))?;
+    let place = place.ok_or_else(|| not_found("no node remembers this change"))?;
     let newest = if place == 0 { &found.changes[..1] } else { &[] };
     let progress = change_progress::of_newest(&call.operations, &call.naming, newest).await?;
     let change = &found.changes[place];
@@ -61,11 +56,12 @@ pub(super) async fn show_one(call: Visit) -> Result<Reply, Failure> {
     .await?;
     let mut rows: Vec<DeliveryRow> = members
         .iter()
-        .filter_map(|(id, told)| Some((*id, told.as_ref().ok()?)))
-        .flat_map(|(id, told)| {
-            told.subscribers
+        .filter_map(|(id, report)| Some((*id, report.as_ref().ok()?)))
+        .flat_map(|(id, report)| {
+            report
+                .subscribers
                 .iter()
-                .map(move |subscriber| delivery(id, told, subscriber))
+                .map(move |subscriber| delivery(id, report, subscriber))
         })
         .collect();
     rows.sort_by(|a, b| (a.delivery, &a.address).cmp(&(b.delivery, &b.address)));
@@ -78,7 +74,7 @@ pub(super) async fn show_one(call: Visit) -> Result<Reply, Failure> {
         total,
         silent: members
             .iter()
-            .filter(|(_, told)| told.is_err())
+            .filter(|(_, report)| report.is_err())
             .map(|(id, _)| id.0)
             .collect(),
         now_ms: call.server.clock.wall_ms(),

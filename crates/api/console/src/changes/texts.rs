@@ -4,8 +4,8 @@ use crate::html::Texts;
 use crate::html::texts::{sentences, texts};
 
 texts! {
-    told_to "Told" "已通知"
-    told_nobody "no subscribers" "没有订阅者"
+    notified "Told" "已通知"
+    notified_nobody "no subscribers" "没有订阅者"
     search_changes "Search changes" "查询变更"
     search_changes_hint "Service, address or user" "服务、地址或用户"
     earlier_changes "Show earlier changes" "显示更早的变更"
@@ -19,6 +19,6 @@ texts! {
 
 sentences! {
     known_since(time: &str) "Known since {time}" "记录始于 {time}"
-    told(confirmed: u64, subscribers: u64) "{confirmed} of {subscribers}" "{confirmed}/{subscribers}"
-    told_in(confirmed: u64, subscribers: u64, ms: u64) "{confirmed} of {subscribers} in {ms} ms" "{confirmed}/{subscribers}，{ms} 毫秒"
+    confirmed_of(confirmed: u64, subscribers: u64) "{confirmed} of {subscribers}" "{confirmed}/{subscribers}"
+    confirmed_within(confirmed: u64, subscribers: u64, ms: u64) "{confirmed} of {subscribers} in {ms} ms" "{confirmed}/{subscribers}，{ms} 毫秒"
 }

@@ -1,53 +1,23 @@
 //! The latest changes of instances, and the subscribers that have learned of one.
 
-use crate::html::format::{age, link, or_dash, time};
+use crate::html::format::{age, link, or_dash, search_field, time};
 use crate::html::frame::Frame;
 use crate::html::switcher::{NamespaceRow, options};
 use crate::html::{Texts, bars};
-use crate::services::view::{link_about, parameters_of, service_link};
+use crate::service::key::{link_about, namespace_parameter, service_link};
 use maud::{Markup, html};
+use muster_operations::change_progress::Progress;
+use muster_operations::recent_changes::Change;
 
-/// How many subscribers have learned of a change.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Told {
-    pub subscribers: u64,
-    pub confirmed: u64,
-    /// The time until the last of them had confirmed.
-    pub slowest_ms: Option<u64>,
-}
-
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct ChangeRow {
-    pub id: String,
-    pub at_ms: u64,
-    pub namespace: String,
-    pub group: String,
-    pub name: String,
-    /// The instance.
-    pub address: String,
-    /// `joined`, `left`, `healthy` and so on, as in the admin API.
-    pub event: String,
-    pub cause: String,
-    /// Who has asked for it, and from where.
-    pub by: Option<String>,
-    pub source: Option<String>,
-    /// The first values that have changed.
-    pub values: Vec<ChangedValue>,
-    /// Only for the newest change of a service.
-    pub told: Option<Told>,
-}
-
-/// The weight of an instance or a value of its metadata, before and after a change.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct ChangedValue {
-    /// The key in the metadata. `None` for the weight.
-    pub key: Option<String>,
-    pub before: Option<String>,
-    pub after: Option<String>,
+    pub change: Change,
+    /// How many subscribers have confirmed it. Known only for the newest change of a service.
+    pub progress: Option<Progress>,
 }
 
 /// Changes, the newest first.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct ChangeList {
     pub rows: Vec<ChangeRow>,
     /// Members that did not answer.
@@ -60,13 +30,12 @@ pub(crate) struct ChangeList {
 impl ChangeRow {
     /// The address of a page about the service of the change.
     fn link(&self, page: &str, parameter: (&str, &str)) -> String {
-        let service = [&*self.namespace, &self.group, &self.name];
-        link_about(page, service, &[parameter])
+        link_about(page, &self.change.service, &[parameter])
     }
 
     fn values(&self, texts: Texts) -> Markup {
         let shown = |value: &Option<String>| value.clone().unwrap_or_else(|| texts.no_details().to_owned());
-        html! { @for value in &self.values {
+        html! { @for value in &self.change.record.values {
             " " span.pair {
                 @if let Some(key) = &value.key { span.dim { (key) "=" } }
                 (shown(&value.before)) " → " (shown(&value.after))
@@ -76,23 +45,22 @@ impl ChangeRow {
 
     /// Why it has happened, and who has asked for it.
     fn cause(&self, texts: Texts) -> Markup {
+        let record = &self.change.record;
         html! {
-            (texts.cause_of(&self.cause, &self.event))
-            @if let Some(by) = &self.by {
+            (texts.cause_of(&record.cause, &record.event))
+            @if let Some(by) = &record.by {
                 " · " (by)
-                @if let Some(source) = self.source.as_ref().filter(|source| *source != by) { " " span.dim { (source) } }
+                @if let Some(source) = record.source.as_ref().filter(|source| *source != by) { " " span.dim { (source) } }
             }
         }
     }
 }
 
-impl Told {
-    fn text(self, texts: Texts) -> String {
-        match (self.subscribers, self.slowest_ms) {
-            (0, _) => texts.told_nobody().to_owned(),
-            (_, Some(ms)) => texts.told_in(self.confirmed, self.subscribers, ms),
-            (_, None) => texts.told(self.confirmed, self.subscribers),
-        }
+fn confirmations(texts: Texts, progress: &Progress) -> String {
+    match (progress.subscribers, progress.slowest_ms()) {
+        (0, _) => texts.notified_nobody().to_owned(),
+        (all, Some(ms)) => texts.confirmed_within(progress.confirmed, all, ms),
+        (all, None) => texts.confirmed_of(progress.confirmed, all),
     }
 }
 
@@ -102,8 +70,10 @@ impl ChangeList {
     pub(crate) fn search(&mut self, texts: Texts, text: &str) {
         let text = text.to_lowercase();
         self.rows.retain(|row| {
-            let by = row.by.as_deref().unwrap_or_default();
-            let shown = [&*row.name, &row.group, &row.address, texts.event_of(&row.event), by];
+            let Change { service, record } = &row.change;
+            let (name, group) = (service.name().as_str(), service.group().as_str());
+            let by = record.by.as_deref().unwrap_or_default();
+            let shown = [name, group, &record.address, texts.event_of(&record.event), by];
             shown.iter().any(|shown| shown.to_lowercase().contains(&text))
         });
     }
@@ -121,7 +91,7 @@ impl ChangeList {
                             th.mid[with_service] scope="col" { (texts.address()) }
                             th scope="col" { (texts.change()) }
                             th.wide scope="col" { (texts.why()) }
-                            th.mid scope="col" { (texts.told_to()) }
+                            th.mid scope="col" { (texts.notified()) }
                         } }
                         tbody #rows { @for row in &self.rows { (self.row(texts, row, with_service)) } }
                     }
@@ -134,20 +104,21 @@ impl ChangeList {
     }
 
     fn row(&self, texts: Texts, row: &ChangeRow, with_service: bool) -> Markup {
+        let (Change { service, record }, id) = (&row.change, row.change.id().to_string());
         html! {
-            tr id=(bars::short_id('c', &row.id)) {
-                td { (age(texts, row.at_ms, self.now_ms)) }
+            tr id=(bars::short_id('c', &id)) {
+                td { (age(texts, record.time_ms, self.now_ms)) }
                 @if with_service {
                     td {
-                        a href=(service_link(&row.namespace, &row.group, &row.name)) { (row.name) }
+                        a href=(service_link(service)) { (service.name()) }
                         // On narrow screens, instead of the next column.
-                        small.slim { (row.address) }
+                        small.slim { (record.address) }
                     }
                 }
-                th.address.mid[with_service] scope="row" { a href=(row.link("why", ("address", &row.address))) { (row.address) } }
-                td { a.name.term href=(row.link("change", ("id", &row.id))) { (texts.event_of(&row.event)) } (row.values(texts)) }
+                th.address.mid[with_service] scope="row" { a href=(row.link("why", ("address", &record.address))) { (record.address) } }
+                td { a.name.term href=(row.link("change", ("id", &id))) { (texts.event_of(&record.event)) } (row.values(texts)) }
                 td.wide { (row.cause(texts)) }
-                td.mid { @match row.told { Some(told) => (told.text(texts)), None => span.dim { (texts.no_details()) } } }
+                td.mid { (or_dash(texts, &row.progress.as_ref().map_or_else(String::new, |it| confirmations(texts, it)))) }
             }
         }
     }
@@ -168,7 +139,7 @@ pub(crate) struct ChangesPage {
 impl ChangesPage {
     pub(crate) fn render(&self, frame: &Frame) -> Markup {
         let texts = frame.texts();
-        let [namespace, ..] = parameters_of([&self.namespace, "", ""]);
+        let namespace = namespace_parameter(&self.namespace);
         let nothing = if self.search.is_empty() {
             texts.no_changes()
         } else {
@@ -182,8 +153,7 @@ impl ChangesPage {
                     select name="ns" form="find" aria-label=(texts.namespace()) { (options(&self.namespaces, &self.namespace)) }
                 }
                 form #find .find role="search" action="changes" {
-                    input #q type="search" name="q" value=(self.search) placeholder=(texts.search_changes_hint())
-                        aria-label=(texts.search_changes()) autocomplete="off" spellcheck="false";
+                    (search_field(&self.search, texts.search_changes_hint(), texts.search_changes()))
                     button { (texts.search()) }
                 }
             }
@@ -288,15 +258,16 @@ impl ChangePage {
 
     pub(crate) fn render(&self, frame: &Frame) -> Markup {
         let (texts, change) = (frame.texts(), &self.change);
+        let Change { service, record } = &change.change;
         let content = html! {
             p.path {
                 a href=(frame.link("changes")) { (texts.changes()) } " / "
-                a href=(service_link(&change.namespace, &change.group, &change.name)) { (change.name) }
+                a href=(service_link(service)) { (service.name()) }
             }
-            div.head { h1.long { (change.address) " " (texts.event_of(&change.event)) } }
-            p.sum { span { (change.cause(texts)) } span.dim { (age(texts, change.at_ms, self.now_ms)) " · " (time(change.at_ms)) } }
-            @if !change.values.is_empty() { p.sum.long { (change.values(texts)) } }
-            @if let Some(told) = change.told { p.sum { (texts.told_to()) " " b { (told.text(texts)) } } }
+            div.head { h1.long { (record.address) " " (texts.event_of(&record.event)) } }
+            p.sum { span { (change.cause(texts)) } span.dim { (age(texts, record.time_ms, self.now_ms)) " · " (time(record.time_ms)) } }
+            @if !record.values.is_empty() { p.sum.long { (change.values(texts)) } }
+            @if let Some(progress) = &change.progress { p.sum { (texts.notified()) " " b { (confirmations(texts, progress)) } } }
             @if !self.is_newest { p.note { (texts.covered()) } }
             @for member in &self.silent { p.note.warn { (texts.member_silent(*member)) } }
             h2.part { (texts.subscribers()) }
@@ -306,6 +277,6 @@ impl ChangePage {
                 }
             }
         };
-        frame.live(&change.address, &content)
+        frame.live(&record.address, &content)
     }
 }

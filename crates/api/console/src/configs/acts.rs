@@ -1,13 +1,13 @@
 //! The questions before a rollback, a change of a gray release, and a deletion, and their answers.
 
 use super::difference::{difference, draft_of, reveal_button};
-use super::parts::{Names, audience, frame, gray_named, key_fields, link_in, link_to, page, rule_kinds};
+use super::parts::{ConfigParams, audience, frame, gray_named, key_fields, link_in, link_to, page, rule_kinds};
 use super::selection::{selected_keys, selector};
 use crate::html::bars::short_id;
 use crate::html::format::hidden_fields;
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::question::question;
-use crate::request::failure::why_refused;
+use crate::request::failure::{form_error, show_again};
 use crate::request::namespace::namespace;
 use crate::request::visit::{Visit, see_other};
 use hyper::StatusCode;
@@ -24,7 +24,7 @@ use serde::Deserialize;
 
 #[derive(Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-enum Act {
+enum Action {
     Rollback,
     Promote,
     End,
@@ -32,8 +32,8 @@ enum Act {
 }
 
 #[derive(Deserialize, JsonSchema)]
-pub(crate) struct Asked {
-    act: Act,
+pub(crate) struct ActionParams {
+    act: Action,
     #[serde(default)]
     version: u64,
     #[serde(default)]
@@ -48,27 +48,27 @@ pub(crate) struct Asked {
 /// An act, with the versions that it is about.
 struct Question {
     key: ConfigKey,
-    asked: Asked,
+    params: ActionParams,
     main: Option<Entry>,
     /// The old version or the gray one.
     other: Entry,
 }
 
 impl Question {
-    fn read(call: &Visit, key: ConfigKey, asked: Asked) -> Result<Self, Failure> {
+    fn read(call: &Visit, key: ConfigKey, params: ActionParams) -> Result<Self, Failure> {
         let store = &call.configs;
-        let other = match asked.act {
-            Act::Rollback => {
-                let version = long_work(|| store.version(&call.context, &key, asked.version))?;
+        let other = match params.act {
+            Action::Rollback => {
+                let version = long_work(|| store.version(&call.context, &key, params.version))?;
                 let is_removal = version.operation == Operation::Removed;
                 version.before.filter(|_| is_removal).unwrap_or(version.entry)
             }
-            Act::Promote | Act::End | Act::Rule => gray_named(call, &key, &asked.gray)?,
+            Action::Promote | Action::End | Action::Rule => gray_named(call, &key, &params.gray)?,
         };
         let main = store.query(&call.context, &key)?;
         Ok(Self {
             key,
-            asked,
+            params,
             main,
             other,
         })
@@ -91,14 +91,14 @@ impl Question {
             .main
             .as_ref()
             .map_or(Expect::Absent, |main| Expect::Revision(main.revision));
-        match self.asked.act {
-            Act::Rollback => drop(store.rollback(context, key, self.asked.version, main).await?),
-            Act::Promote => drop(store.promote_over(context, key, &self.other, main).await?),
-            Act::End => store.end_gray_if(context, key, &self.other).await?,
-            Act::Rule => {
+        match self.params.act {
+            Action::Rollback => drop(store.rollback(context, key, self.params.version, main).await?),
+            Action::Promote => drop(store.promote_over(context, key, &self.other, main).await?),
+            Action::End => store.end_gray_if(context, key, &self.other).await?,
+            Action::Rule => {
                 let rule = Rule::parse(
                     self.rule().map_or("", Rule::kind),
-                    self.asked.rule.as_deref().unwrap_or_default(),
+                    self.params.rule.as_deref().unwrap_or_default(),
                 )?;
                 store.set_rule_of(context, key, &self.other, rule).await?;
             }
@@ -106,8 +106,8 @@ impl Question {
         Ok(())
     }
 
-    fn render(&self, call: &Visit, refused: Option<&Refused>) -> Reply {
-        let (frame, asked, id) = (frame(call), &self.asked, self.key.id.as_str());
+    fn render(&self, call: &Visit, refused: Option<&FormError>) -> Reply {
+        let (frame, params, id) = (frame(call), &self.params, self.key.id.as_str());
         let texts = frame.texts();
         let of_gray = |word: &str| {
             format!(
@@ -115,41 +115,41 @@ impl Question {
                 self.rule().map_or_else(String::new, |rule| audience(texts, rule))
             )
         };
-        let (act, title, word, effect) = match asked.act {
-            Act::Rollback if self.main.is_none() => (
+        let (act, title, word, effect) = match params.act {
+            Action::Rollback if self.main.is_none() => (
                 "rollback",
                 texts.restore_title(id),
                 texts.restore(),
                 texts.roll_back_is(),
             ),
-            Act::Rollback => (
+            Action::Rollback => (
                 "rollback",
-                texts.roll_back_title(id, asked.version),
+                texts.roll_back_title(id, params.version),
                 texts.roll_back(),
                 texts.roll_back_is(),
             ),
-            Act::Promote => (
+            Action::Promote => (
                 "promote",
                 format!("{} · {id}", texts.promote()),
                 texts.promote(),
                 texts.promote_is(),
             ),
-            Act::End => ("end", of_gray(texts.gray()), texts.end_gray(), texts.end_gray_is()),
-            Act::Rule => ("rule", of_gray(texts.gray()), texts.save(), ""),
+            Action::End => ("end", of_gray(texts.gray()), texts.end_gray(), texts.end_gray_is()),
+            Action::Rule => ("rule", of_gray(texts.gray()), texts.save(), ""),
         };
-        let reveal = reveal_button(texts, asked.secrets);
+        let reveal = reveal_button(texts, params.secrets);
         let (main, other) = (draft_of(self.main.as_ref()), self.other.draft());
-        let (old, new) = if asked.act == Act::End {
+        let (old, new) = if params.act == Action::End {
             (other, main)
         } else {
             (main, other)
         };
         let fields = html! {
             (key_fields(&self.key))
-            (hidden_fields(&[("act", act), ("version", &asked.version.to_string()), ("gray", &asked.gray)]))
-            @if let Some(rule) = self.rule().filter(|_| asked.act == Act::Rule) {
+            (hidden_fields(&[("act", act), ("version", &params.version.to_string()), ("gray", &params.gray)]))
+            @if let Some(rule) = self.rule().filter(|_| params.act == Action::Rule) {
                 label { b { (texts.rule()) }
-                    input name="rule" value=(asked.rule.clone().unwrap_or_else(|| rule.expression())) autocomplete="off" required autofocus;
+                    input name="rule" value=(params.rule.clone().unwrap_or_else(|| rule.expression())) autocomplete="off" required autofocus;
                     @for (kind, _, hint) in rule_kinds(texts) { @if kind == rule.kind() { small { (hint) } } }
                 }
             } @else {
@@ -158,7 +158,7 @@ impl Question {
             }
         };
         let confirm =
-            html! { button.main name="seen" value=(self.digest()) autofocus[asked.act != Act::Rule] { (word) } };
+            html! { button.main name="seen" value=(self.digest()) autofocus[params.act != Action::Rule] { (word) } };
         page(question(
             &frame,
             "config-act",
@@ -173,25 +173,25 @@ impl Question {
 
 pub(crate) async fn ask(
     call: Visit,
-    Params(names): Params<Names>,
-    Params(asked): Params<Asked>,
+    Params(names): Params<ConfigParams>,
+    Params(params): Params<ActionParams>,
 ) -> Result<Reply, Failure> {
-    Ok(Question::read(&call, names.key()?, asked)?.render(&call, None))
+    Ok(Question::read(&call, names.key()?, params)?.render(&call, None))
 }
 
 /// Does what the visitor has confirmed. If a version has changed since then, the question comes again.
 pub(crate) async fn answer(
     call: Visit,
-    Params(names): Params<Names>,
-    Params(asked): Params<Asked>,
+    Params(names): Params<ConfigParams>,
+    Params(params): Params<ActionParams>,
 ) -> Result<Reply, Failure> {
-    let question = Question::read(&call, names.key()?, asked)?;
-    let (status, refused) = match &question.asked.seen {
+    let question = Question::read(&call, names.key()?, params)?;
+    let (status, refused) = match &question.params.seen {
         None => return Ok(question.render(&call, None)),
-        Some(seen) if *seen != question.digest() => (StatusCode::CONFLICT, Refused::Outdated),
+        Some(seen) if *seen != question.digest() => (StatusCode::CONFLICT, FormError::Outdated),
         Some(_) => match question.carry_out(&call).await {
             Ok(()) => return Ok(see_other(&link_to("config", &question.key, &[]))),
-            Err(failure) => why_refused(failure)?,
+            Err(failure) => form_error(failure)?,
         },
     };
     Ok(question.render(&call, Some(&refused)).with_status(status))
@@ -201,7 +201,7 @@ pub(crate) async fn ask_delete(call: Visit) -> Result<Reply, Failure> {
     deletion(&call, None)
 }
 
-fn deletion(call: &Visit, refused: Option<&Refused>) -> Result<Reply, Failure> {
+fn deletion(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
     let (namespace, frame) = (namespace(&call.form)?, frame(call));
     let (texts, keys) = (frame.texts(), selected_keys(call, &namespace)?);
     let title = match &*keys {
@@ -236,9 +236,6 @@ pub(crate) async fn delete(call: Visit) -> Result<Reply, Failure> {
     let keys = selected_keys(&call, &namespace)?;
     match call.configs.remove_all(&call.context, &keys).await {
         Ok(()) => Ok(see_other(&link_in("configs", &namespace, &[]))),
-        Err(error) => {
-            let (status, refused) = why_refused(error)?;
-            Ok(deletion(&call, Some(&refused))?.with_status(status))
-        }
+        Err(error) => show_again(error, |refused| deletion(&call, Some(&refused))),
     }
 }

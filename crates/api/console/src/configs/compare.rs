@@ -1,7 +1,9 @@
 //! Compares two versions of a configuration, and two namespaces.
 
 use super::difference::{difference, draft_of, reveal_link};
-use super::parts::{Names, author, frame, gray_named, link_in, link_to, may_write, namespaces, nothing, page, path};
+use super::parts::{
+    ConfigParams, author, frame, gray_named, link_in, link_to, may_write, namespaces, nothing, page, path,
+};
 use super::selection::selector;
 use crate::html::format::{hidden_fields, time};
 use crate::html::number::grouped;
@@ -37,7 +39,7 @@ pub(crate) struct Query {
 
 pub(crate) async fn versions(
     call: Visit,
-    Params(names): Params<Names>,
+    Params(names): Params<ConfigParams>,
     Params(query): Params<Query>,
 ) -> Result<Reply, Failure> {
     let (key, store, context) = (&names.key()?, &call.configs, &call.context);

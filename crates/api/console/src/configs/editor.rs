@@ -3,13 +3,13 @@
 use super::difference::{difference, draft_of, reveal_button};
 use super::line_ends::restored;
 use super::parts::{
-    Names, audience, author, code, editor_script, find_gray, frame, gray_named, link_in, link_to, page, path,
+    ConfigParams, audience, author, code, editor_script, find_gray, frame, gray_named, link_in, link_to, page, path,
     rule_kinds,
 };
 use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::format::hidden_fields;
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::request::namespace::namespace;
 use crate::request::visit::{Visit, see_other};
 use hyper::StatusCode;
@@ -30,7 +30,7 @@ const FORMATS: [&str; 7] = ["yaml", "properties", "json", "xml", "toml", "html",
 /// The fields of the form.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
-pub(crate) struct Typed {
+pub(crate) struct EditorForm {
     #[serde(skip)]
     content: String,
     /// Empty if the id decides.
@@ -62,7 +62,7 @@ struct Review {
     mistake: Option<SyntaxError>,
 }
 
-impl Typed {
+impl EditorForm {
     fn of(entry: &Entry) -> Self {
         let gray = entry.gray.as_ref();
         Self {
@@ -100,7 +100,7 @@ impl Typed {
         }))
     }
 
-    fn review(&self, call: &Visit, names: &Names) -> Result<Review, Failure> {
+    fn review(&self, call: &Visit, names: &ConfigParams) -> Result<Review, Failure> {
         let key = names.key()?;
         let (main, gray) = (call.configs.query(&call.context, &key)?, self.release(call, &key)?);
         let replaced = match &gray {
@@ -135,7 +135,13 @@ impl Typed {
         })
     }
 
-    fn render(&self, call: &Visit, names: &Names, review: Option<&Review>, note: &Markup) -> Result<Reply, Failure> {
+    fn render(
+        &self,
+        call: &Visit,
+        names: &ConfigParams,
+        review: Option<&Review>,
+        note: &Markup,
+    ) -> Result<Reply, Failure> {
         let (frame, namespace) = (frame(call), namespace(&call.form)?);
         let (texts, key) = (frame.texts(), names.key().ok().filter(|_| self.basis.is_some()));
         let title = key.as_ref().map_or_else(
@@ -170,7 +176,7 @@ impl Typed {
         Ok(page(frame.around(&title, &content)))
     }
 
-    fn fields(&self, texts: Texts, names: &Names) -> Markup {
+    fn fields(&self, texts: Texts, names: &ConfigParams) -> Markup {
         let usual = GroupName::default_group();
         let line = |name: &str, label: &str, value: &str| {
             html! { label { b { (label) } input name=(name) value=(value) autocomplete="off" spellcheck="false"; } }
@@ -250,7 +256,7 @@ impl Review {
         Ok(())
     }
 
-    fn render(&self, call: &Visit, texts: Texts, typed: &Typed) -> Markup {
+    fn render(&self, call: &Visit, texts: Texts, typed: &EditorForm) -> Markup {
         let (reveal, base) = (reveal_button(texts, typed.secrets), draft_of(self.base.as_ref()));
         let is_overtaken = self.revision() != typed.basis;
         let is_risky = is_overtaken || self.mistake.is_some();
@@ -277,18 +283,18 @@ impl Review {
 
 pub(crate) async fn show(
     call: Visit,
-    Params(names): Params<Names>,
-    Params(asked): Params<Typed>,
+    Params(names): Params<ConfigParams>,
+    Params(params): Params<EditorForm>,
 ) -> Result<Reply, Failure> {
     call.naming.check_write(&call.context, Resource::Anything)?;
-    let entry = match (&*names.id, &*asked.gray) {
+    let entry = match (&*names.id, &*params.gray) {
         ("", _) => None,
         (_, "") => call.configs.query(&call.context, &names.key()?)?,
         (_, name) => Some(gray_named(&call, &names.key()?, name)?),
     };
     entry
         .as_ref()
-        .map(Typed::of)
+        .map(EditorForm::of)
         .unwrap_or_default()
         .render(&call, &names, None, &html! {})
 }
@@ -296,15 +302,15 @@ pub(crate) async fn show(
 /// Shows the review, or publishes what the visitor has reviewed. Every other answer has the form as it was typed.
 pub(crate) async fn send(
     call: Visit,
-    Params(names): Params<Names>,
-    Params(mut typed): Params<Typed>,
+    Params(names): Params<ConfigParams>,
+    Params(mut typed): Params<EditorForm>,
 ) -> Result<Reply, Failure> {
     call.naming.check_write(&call.context, Resource::Anything)?;
     typed.content = call.form.verbatim("content").unwrap_or_default().to_owned();
     let texts = frame(&call).texts();
     let failed = |failure: &Failure| {
         let (status, reason) = sentence(failure);
-        (status, Refused::Failed(reason).note(texts))
+        (status, FormError::Failed(reason).note(texts))
     };
     let (review, (status, note)) = match (typed.review(&call, &names), &typed.seen) {
         (Err(failure), _) => (None, failed(&failure)),

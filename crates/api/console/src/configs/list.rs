@@ -1,10 +1,10 @@
 //! The list of the configurations of a namespace, and of those that were deleted.
 
 use super::parts::{author, frame, link_in, link_to, may_write, namespaces, nothing, page};
-use super::selection::{Wanted, selector};
+use super::selection::{ConfigSearch, selector};
 use crate::html::Texts;
 use crate::html::bars::short_id;
-use crate::html::format::{age, hidden_fields};
+use crate::html::format::{age, hidden_fields, search_field};
 use crate::html::number::grouped;
 use crate::html::switcher::options;
 use crate::request::namespace::listed_namespace;
@@ -41,7 +41,7 @@ struct List<'a> {
     texts: Texts,
     namespace: NamespaceId,
     query: Query,
-    wanted: Wanted,
+    wanted: ConfigSearch,
     offset: usize,
 }
 
@@ -50,7 +50,7 @@ pub(crate) async fn show(call: Visit, Params(query): Params<Query>) -> Result<Re
     let list = List {
         call: &call,
         texts: frame.texts(),
-        wanted: Wanted::parse(&namespace, &query.q),
+        wanted: ConfigSearch::parse(&namespace, &query.q),
         offset: query.page.saturating_sub(1).saturating_mul(PAGE_ROWS),
         namespace,
         query,
@@ -97,8 +97,7 @@ impl List<'_> {
                     }
                 }
                 form #find .find role="search" action="configs" {
-                    input #q type="search" name="q" value=(query.q) placeholder=(texts.search_configs_hint())
-                        aria-label=(texts.search_configs()) autocomplete="off" spellcheck="false";
+                    (search_field(&query.q, texts.search_configs_hint(), texts.search_configs()))
                     @if query.deleted { input type="hidden" name="deleted" value="true"; }
                     button { (texts.search()) }
                 }

@@ -1,7 +1,9 @@
 //! The page of a configuration: its content, its history, its clients and its gray releases.
 
 use super::difference::reveal_link;
-use super::parts::{Names, audience, author, code, editor_script, frame, link_in, link_to, may_write, page, path};
+use super::parts::{
+    ConfigParams, audience, author, code, editor_script, frame, link_in, link_to, may_write, page, path,
+};
 use super::selection::selector;
 use super::{clients, history};
 use crate::html::Texts;
@@ -29,7 +31,7 @@ pub(crate) struct Query {
 
 pub(crate) async fn show(
     call: Visit,
-    Params(names): Params<Names>,
+    Params(names): Params<ConfigParams>,
     Params(query): Params<Query>,
 ) -> Result<Reply, Failure> {
     let (key, store, context) = (&names.key()?, &call.configs, &call.context);

@@ -5,9 +5,9 @@ use crate::html::Texts;
 use crate::html::format::{hidden_fields, link};
 use crate::html::frame::{Frame, Section};
 use crate::html::switcher::NamespaceRow;
-use crate::request::visit::Visit;
-use crate::request::{namespace, visit};
-use crate::services::view::parameters_of;
+use crate::request::namespace;
+use crate::request::visit::{self, Visit};
+use crate::service::key::{namespace_parameter, parameters_of};
 use maud::{Markup, html};
 use muster_config::{Entry, Rule};
 use muster_http::endpoint::WRITE;
@@ -21,13 +21,13 @@ use serde::Deserialize;
 /// A configuration, as the address of a page names it.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
-pub(crate) struct Names {
+pub(crate) struct ConfigParams {
     pub(super) ns: String,
     pub(super) group: String,
     pub(super) id: String,
 }
 
-impl Names {
+impl ConfigParams {
     pub(super) fn key(&self) -> Result<ConfigKey, Refusal> {
         let usual = GroupName::default_group();
         let group = if self.group.is_empty() {
@@ -51,7 +51,7 @@ pub(crate) fn link_to(page: &str, key: &ConfigKey, more: &[(&str, &str)]) -> Str
 
 /// The address of a page about a namespace.
 pub(crate) fn link_in(page: &str, namespace: &NamespaceId, more: &[(&str, &str)]) -> String {
-    let [namespace, ..] = parameters_of([namespace.as_str(), "", ""]);
+    let namespace = namespace_parameter(namespace.as_str());
     link(page, &[&[namespace], more].concat())
 }
 

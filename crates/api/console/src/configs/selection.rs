@@ -7,13 +7,13 @@ use muster_model::{ConfigKey, NamespaceId};
 use muster_wire::Refusal;
 
 /// A search as it is typed: `redis group:shop`.
-pub(super) struct Wanted {
+pub(super) struct ConfigSearch {
     filters: Search,
     /// The words without a prefix, in lower case.
     pub(super) text: String,
 }
 
-impl Wanted {
+impl ConfigSearch {
     pub(super) fn parse(namespace: &NamespaceId, typed: &str) -> Self {
         let (mut filters, mut words) = (Search::all(namespace.clone()), Vec::new());
         for word in typed.split_whitespace() {
@@ -78,7 +78,7 @@ pub(super) fn selected_keys(call: &Visit, namespace: &NamespaceId) -> Result<Vec
 pub(super) fn selected(call: &Visit, namespace: &NamespaceId) -> Result<Vec<(ConfigKey, Entry)>, Failure> {
     let keys = selected_keys(call, namespace)?;
     if keys.is_empty() {
-        let wanted = Wanted::parse(namespace, call.form.optional("q").unwrap_or_default());
+        let wanted = ConfigSearch::parse(namespace, call.form.optional("q").unwrap_or_default());
         return Ok(wanted.find(call, 0, usize::MAX)?.entries);
     }
     let mut found = Vec::new();

@@ -6,7 +6,7 @@ use super::selection::{selected, selected_keys, selector};
 use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::format::hidden_fields;
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::number::grouped;
 use crate::html::switcher::options;
 use crate::request::namespace::namespace;
@@ -35,7 +35,7 @@ const COMPARED_BYTES_MAX: usize = 50_000;
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
-pub(crate) struct Target {
+pub(crate) struct TransferParams {
     /// The namespace to write to. The default is that of the page.
     into: String,
     /// Other names for a clone.
@@ -83,23 +83,23 @@ pub(crate) async fn export(call: Visit) -> Result<Reply, Failure> {
     Ok(reply.with_header(header::CONTENT_DISPOSITION, file).not_cached())
 }
 
-pub(crate) async fn ask_import(call: Visit, Params(target): Params<Target>) -> Result<Reply, Failure> {
+pub(crate) async fn ask_import(call: Visit, Params(target): Params<TransferParams>) -> Result<Reply, Failure> {
     target.render(&call, Source::File, &html! {})
 }
 
-pub(crate) async fn import(call: Visit, Params(target): Params<Target>, file: Bytes) -> Result<Reply, Failure> {
+pub(crate) async fn import(call: Visit, Params(target): Params<TransferParams>, file: Bytes) -> Result<Reply, Failure> {
     target.send(&call, Source::File, &file).await
 }
 
-pub(crate) async fn ask_clone(call: Visit, Params(target): Params<Target>) -> Result<Reply, Failure> {
+pub(crate) async fn ask_clone(call: Visit, Params(target): Params<TransferParams>) -> Result<Reply, Failure> {
     target.render(&call, Source::Namespace, &html! {})
 }
 
-pub(crate) async fn clone(call: Visit, Params(target): Params<Target>) -> Result<Reply, Failure> {
+pub(crate) async fn clone(call: Visit, Params(target): Params<TransferParams>) -> Result<Reply, Failure> {
     target.send(&call, Source::Namespace, &[]).await
 }
 
-impl Target {
+impl TransferParams {
     fn namespace(&self, call: &Visit) -> Result<NamespaceId, Refusal> {
         match &*self.into {
             "" => namespace(&call.form),
@@ -152,7 +152,7 @@ impl Target {
             reply => return reply,
         };
         let (status, reason) = sentence(&failure);
-        let note = Refused::Failed(reason).note(frame(call).texts());
+        let note = FormError::Failed(reason).note(frame(call).texts());
         Ok(self.render(call, source, &note)?.with_status(status))
     }
 

@@ -5,7 +5,7 @@ use super::view::ConnectPage;
 use crate::html::frame::Section;
 use crate::request::namespace::namespace;
 use crate::request::visit::{Visit, frame, page};
-use crate::service::handlers::group;
+use crate::service::key::group;
 use muster_auth::Mode;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;

@@ -1,8 +1,9 @@
 //! The page that shows how to connect an application to this cluster.
 
 use super::examples::{Connection, Library};
+use crate::html::format::link;
 use crate::html::frame::Frame;
-use crate::services::view::{link_about, service_link};
+use crate::service::key::parameters_of;
 use maud::{Markup, html};
 use muster_model::{GroupName, NamespaceId};
 
@@ -16,11 +17,11 @@ pub(crate) struct ConnectPage {
 impl ConnectPage {
     pub(crate) fn render(&self, frame: &Frame) -> Markup {
         let (texts, connection) = (frame.texts(), &self.connection);
-        let service = [
+        let [namespace, group, name] = parameters_of([
             connection.namespace.as_str(),
             connection.group.as_str(),
             &connection.name,
-        ];
+        ]);
         let (needs, is_program) = (
             self.library.needs(),
             !matches!(self.library, Library::Spring | Library::Eureka),
@@ -32,13 +33,13 @@ impl ConnectPage {
             p.path {
                 a href=(frame.link("services")) { (texts.services()) }
                 @if !connection.name.is_empty() {
-                    " / " a href=(service_link(service[0], service[1], service[2])) { (connection.name) }
+                    " / " a href=(link("service", &[namespace, group, name])) { (connection.name) }
                 }
             }
             div.head { h1 { (texts.connect()) } }
             nav.tabs aria-label=(texts.connect()) {
                 @for library in Library::ALL.into_iter().filter(shown) {
-                    a href=(link_about("connect", service, &[("with", library.as_str())]))
+                    a href=(link("connect", &[namespace, group, name, ("with", library.as_str())]))
                         aria-current=[(library == self.library).then_some("page")] { (library.label()) }
                 }
             }

@@ -55,6 +55,11 @@ pub(crate) fn hidden_fields(parameters: &[(&str, &str)]) -> Markup {
     }
 }
 
+/// The search field of a page, which the script focuses on the key `/`.
+pub(crate) fn search_field(value: &str, hint: &str, label: &str) -> Markup {
+    html! { input #q type="search" name="q" value=(value) placeholder=(hint) aria-label=(label) autocomplete="off" spellcheck="false"; }
+}
+
 /// A link to a page with parameters. Empty ones are left out.
 pub(crate) fn link(page: &str, parameters: &[(&str, &str)]) -> String {
     let mut query = form_urlencoded::Serializer::new(String::new());

@@ -33,25 +33,25 @@ pub(crate) fn to_sign_in(texts: Texts, page: &str, is_known: bool) -> Markup {
 /// Returns the name of a field.
 pub(crate) type Label = fn(Texts) -> &'static str;
 
-/// Why an act was not done. The question comes again with it.
+/// Why a submitted form was not applied. The form is shown again with it.
 #[derive(Clone, Debug)]
-pub(crate) enum Refused {
+pub(crate) enum FormError {
     /// The name of the service was not typed.
     Unconfirmed,
-    /// The visitor has decided on something that is not true any more.
+    /// The state has changed since the visitor saw the form.
     Outdated,
     /// Somebody else has saved first. The form keeps what the visitor has typed. With the name and the present value of each field.
-    Overtaken(Vec<(Label, String)>),
-    /// With a sentence of the server.
+    Conflict(Vec<(Label, String)>),
+    /// With the error message of the server.
     Failed(String),
 }
 
-impl Refused {
+impl FormError {
     /// The reason, as a note above the fields of a form.
     pub(crate) fn note(&self, texts: Texts) -> Markup {
         html! {
             p.note.ill role="alert" { (self.text(texts)) }
-            @if let Refused::Overtaken(fields) = self {
+            @if let FormError::Conflict(fields) = self {
                 ul.facts { @for (label, value) in fields { li { span { (label(texts)) } code.lines { (value) } } } }
             }
         }
@@ -59,10 +59,10 @@ impl Refused {
 
     fn text(&self, texts: Texts) -> String {
         match self {
-            Refused::Overtaken(_) => texts.overtaken().to_owned(),
-            Refused::Unconfirmed => texts.unconfirmed().to_owned(),
-            Refused::Outdated => texts.outdated().to_owned(),
-            Refused::Failed(reason) => texts.reason_of(reason),
+            FormError::Conflict(_) => texts.conflict().to_owned(),
+            FormError::Unconfirmed => texts.unconfirmed().to_owned(),
+            FormError::Outdated => texts.outdated().to_owned(),
+            FormError::Failed(reason) => texts.reason_of(reason),
         }
     }
 }
@@ -70,7 +70,7 @@ impl Refused {
 /// What went wrong.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Notice {
-    /// With a sentence of the server.
+    /// With the error message of the server.
     Failed(String),
     /// The visitor lacks the permission that the sentence names.
     Denied(String),

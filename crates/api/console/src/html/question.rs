@@ -3,7 +3,7 @@
 
 use super::Texts;
 use super::frame::Frame;
-use super::notice::Refused;
+use super::notice::FormError;
 use maud::{Markup, html};
 
 /// Asks to type a name. `is_first` says that the visitor begins there.
@@ -20,7 +20,7 @@ pub(crate) fn question(
     frame: &Frame,
     action: &str,
     title: &str,
-    refused: Option<&Refused>,
+    refused: Option<&FormError>,
     fields: &Markup,
     back: &str,
     confirm: &Markup,

@@ -1,6 +1,6 @@
 //! What is registered at a host, and what the host subscribes to.
 
-use super::target::{ManyAct, Target, names, page_of};
+use super::target::{BatchAction, Target};
 use crate::html::format::or_dash;
 use crate::html::frame::{Frame, Section};
 use crate::html::icons::icon;
@@ -9,13 +9,13 @@ use crate::html::{Texts, bars};
 use crate::map::subscriptions::Subscriptions;
 use crate::request::visit::{Visit, frame, may, page};
 use crate::service::handlers::instance_row;
+use crate::service::key::{group_note, link_about, service_link};
 use crate::service::view::{InstanceRow, PAIRS_SHOWN, folded_columns, pairs, state_of};
-use crate::services::view::link_about;
 use maud::{Markup, html};
 use muster_http::endpoint::{READ, WRITE};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{GroupName, NamespaceId, Resource, ServiceKey};
+use muster_model::{Resource, ServiceKey};
 use muster_operations::selection::{FOUND_MAX, at_host};
 use muster_operations::subscribers::Query;
 use std::collections::BTreeSet;
@@ -100,7 +100,7 @@ impl AddressPage {
                 @if self.may_write && !self.instances.is_empty() {
                     form.acts action="instances" {
                         (Target::AtHost(self.host.clone()).fields())
-                        @for act in [ManyAct::Disable, ManyAct::Enable] {
+                        @for act in [BatchAction::Disable, BatchAction::Enable] {
                             button name="act" value=(act.as_str()) { (act.ask(texts)) }
                         }
                     }
@@ -139,7 +139,7 @@ impl AddressPage {
                 } }
                 tbody { @for (service, application) in &self.subscriptions {
                     tr {
-                        th scope="row" { a.name href=(page_of(service)) { (service.name().as_str()) } (group(service)) }
+                        th scope="row" { a.name href=(service_link(service)) { (service.name().as_str()) } (group_note(service)) }
                         td.mid { (service.namespace().as_str()) }
                         td { (or_dash(texts, application)) }
                     }
@@ -152,25 +152,15 @@ impl AddressPage {
 
 fn instance(texts: Texts, service: &ServiceKey, row: &InstanceRow) -> Markup {
     let (tone, shape, word) = state_of(texts, row.healthy, row.enabled);
-    let names = names(service);
+
     html! {
-        tr id=(bars::short_id('a', &(names, &row.address, row.kind))) .is-off[!row.enabled] {
+        tr id=(bars::short_id('a', &(service, &row.address, row.kind))) .is-off[!row.enabled] {
             td.state.(tone) { (icon(shape, 14)) i { (word) } }
-            th scope="row" { a.name href=(page_of(service)) { (names[2]) } (group(service)) (folded_columns(texts, row)) }
-            td.mid { (names[0]) }
-            td.address { a href=(link_about("why", names, &[("address", &row.address)])) { (row.address) } }
+            th scope="row" { a.name href=(service_link(service)) { (service.name()) } (group_note(service)) (folded_columns(texts, row)) }
+            td.mid { (service.namespace()) }
+            td.address { a href=(link_about("why", service, &[("address", &row.address)])) { (row.address) } }
             td.num.mid { (row.weight) }
             td.wide.meta { (pairs(&row.metadata, PAIRS_SHOWN)) }
         }
     }
-}
-
-/// The group of a service, unless it is the usual one.
-pub(crate) fn group(service: &ServiceKey) -> Markup {
-    html! { @if *service.group() != GroupName::default_group() { small { (service.group().as_str()) } } }
-}
-
-/// The namespace of a service, unless it is the usual one.
-pub(crate) fn namespace(service: &ServiceKey) -> Markup {
-    html! { @if *service.namespace() != NamespaceId::public() { " " small { (service.namespace().as_str()) } } }
 }

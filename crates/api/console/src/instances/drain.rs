@@ -1,7 +1,7 @@
 //! Draining instances: disabling them, and telling when all subscribers know it, as `muster instance drain` does.
 
-use super::selection::{self, Chosen};
-use super::target::{ManyAct, Target, page_of};
+use super::selection::{self, Selection};
+use super::target::{BatchAction, Target};
 use crate::changes::deliveries::delivery;
 use crate::changes::view::{ChangePage, Delivery, DeliveryRow, deliveries};
 use crate::html::Texts;
@@ -9,6 +9,7 @@ use crate::html::frame::{Frame, Section};
 use crate::html::icons::icon;
 use crate::html::number::grouped;
 use crate::request::visit::{Visit, frame, may, page};
+use crate::service::key::service_link;
 use futures_util::future::join_all;
 use maud::{Markup, html};
 use muster_http::endpoint::READ;
@@ -23,13 +24,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::time::Instant;
 
-async fn members(call: &Visit, chosen: &Chosen) -> Result<Members, Failure> {
+async fn members(call: &Visit, chosen: &Selection) -> Result<Members, Failure> {
     let addresses = chosen.addresses.iter().map(InstanceKey::to_string).collect();
     let query = Query::exactly(&chosen.service, addresses);
     Ok(by_member(&call.operations, &call.naming, &query, None).await?)
 }
 
-fn disabled(snapshot: &ServiceSnapshot, chosen: &Chosen) -> DisabledInstances {
+fn disabled(snapshot: &ServiceSnapshot, chosen: &Selection) -> Disabled {
     let changed_ms = |key: &InstanceKey| {
         let instance = snapshot.instances.iter().find(|instance| instance.key == *key)?;
         Some(instance.edited.as_ref()?.by.at_ms)
@@ -42,9 +43,9 @@ fn disabled(snapshot: &ServiceSnapshot, chosen: &Chosen) -> DisabledInstances {
 }
 
 /// Disables instances of a service. [`show`] then tells when they can be stopped.
-pub(super) async fn disable(call: &Visit, chosen: &Chosen) -> Result<(), Failure> {
+pub(super) async fn disable(call: &Visit, chosen: &Selection) -> Result<(), Failure> {
     let (naming, service) = (&call.naming, &chosen.service);
-    // First, because all members work for the answer.
+    // Checks the permission first, because the next step queries all members.
     naming.check_write(&call.context, Resource::Service(service))?;
     let mut progress = Confirmations::default();
     // A subscriber that leaves during the change may come back with an old list.
@@ -73,7 +74,7 @@ struct Progress {
     members: Members,
 }
 
-async fn progress(call: &Visit, chosen: &Chosen) -> Result<Progress, Failure> {
+async fn progress(call: &Visit, chosen: &Selection) -> Result<Progress, Failure> {
     let snapshot = call.naming.snapshot(&call.context, &chosen.service)?;
     let members = members(call, chosen).await?;
     let drain = call.operations.drains.find(disabled(&snapshot, chosen));
@@ -100,16 +101,16 @@ impl Progress {
     /// The subscribers that have not confirmed a list without the instances.
     fn missing(&self) -> Vec<DeliveryRow> {
         let mut missing = Vec::new();
-        for (id, told) in &self.members {
-            let Ok(told) = told else { continue };
+        for (id, report) in &self.members {
+            let Ok(report) = report else { continue };
             let gone_ms = self.confirmations.gone_ms.get(&id.0);
             let has_confirmed = |acked_ms: u64| gone_ms.is_some_and(|gone_ms| acked_ms >= *gone_ms);
-            let waiting = told
+            let waiting = report
                 .subscribers
                 .iter()
                 .filter(|(_, info)| !info.acked_ms.is_some_and(has_confirmed));
             missing.extend(waiting.map(|subscriber| {
-                let row = delivery(*id, told, subscriber);
+                let row = delivery(*id, report, subscriber);
                 DeliveryRow {
                     // The newest list of this member can still have the instances.
                     delivery: row.delivery.min(Delivery::Behind),
@@ -121,10 +122,10 @@ impl Progress {
     }
 }
 
-/// The members of which this is true.
+/// Returns the members whose report matches for any of the services.
 fn members_that(all: &[Progress], is: impl Fn(&Result<MemberSubscriptions, String>) -> bool) -> Vec<u64> {
     let members = all.iter().flat_map(|progress| &progress.members);
-    let found: BTreeSet<u64> = members.filter(|(_, told)| is(told)).map(|(id, _)| id.0).collect();
+    let found: BTreeSet<u64> = members.filter(|(_, report)| is(report)).map(|(id, _)| id.0).collect();
     found.into_iter().collect()
 }
 
@@ -132,8 +133,8 @@ fn members_that(all: &[Progress], is: impl Fn(&Result<MemberSubscriptions, Strin
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let (target, chosen) = selection::read(&call).await?;
     let _turn = selection::turn(&call, &target).await?;
-    let asked: Vec<_> = chosen.iter().map(|chosen| progress(&call, chosen)).collect();
-    let all: Vec<Progress> = join_all(asked).await.into_iter().collect::<Result<_, Failure>>()?;
+    let requests: Vec<_> = chosen.iter().map(|chosen| progress(&call, chosen)).collect();
+    let all: Vec<Progress> = join_all(requests).await.into_iter().collect::<Result<_, Failure>>()?;
     let mut missing: Vec<DeliveryRow> = all.iter().flat_map(Progress::missing).collect();
     // One can subscribe to several of the services.
     missing.sort_by(|a, b| (&a.address, a.member, a.delivery).cmp(&(&b.address, b.member, b.delivery)));
@@ -142,7 +143,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let missing_total = missing.len();
     missing.truncate(ChangePage::SIZE);
     // Whoever may only change the service learns who has not confirmed, and nothing else about them.
-    let may_read = |chosen: &Chosen| may(&call, READ, Resource::Service(&chosen.service));
+    let may_read = |chosen: &Selection| may(&call, READ, Resource::Service(&chosen.service));
     if !chosen.iter().all(may_read) {
         missing.iter_mut().for_each(|row| row.application.clear());
     }
@@ -157,8 +158,8 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         left: left.into_iter().take(ChangePage::SIZE).cloned().collect(),
         polling: all.iter().any(|progress| progress.confirmations.polling),
         silent: members_that(&all, Result::is_err),
-        showing: members_that(&all, |told| told.as_ref().is_ok_and(|told| told.head.shows)),
-        crowded: members_that(&all, |told| told.as_ref().is_ok_and(|told| told.head.cut)),
+        showing: members_that(&all, |report| report.as_ref().is_ok_and(|report| report.head.shows)),
+        crowded: members_that(&all, |report| report.as_ref().is_ok_and(|report| report.head.cut)),
         services: all.into_iter().map(|progress| progress.serving).collect(),
     };
     Ok(page(view.render(&frame(&call, Some(Section::Services)))))
@@ -192,7 +193,7 @@ pub(crate) struct DrainPage {
     pub left: Vec<String>,
     /// Whether Eureka clients may still have an old list.
     pub polling: bool,
-    /// Members that do not tell their subscribers.
+    /// Members that did not answer.
     pub silent: Vec<u64>,
     /// Members that still show one of the instances to clients.
     pub showing: Vec<u64>,
@@ -205,7 +206,7 @@ impl DrainPage {
         let texts = frame.texts();
         let instances = self.target.title();
         if self.is_safe {
-            // The question is answered, so nobody has to ask all members every second any more.
+            // The result is final, so the page stops polling.
             let title = texts.safe_to_stop(&instances);
             frame.around(&title, &self.content(frame, &title))
         } else {
@@ -216,17 +217,17 @@ impl DrainPage {
 
     /// Whether only subscribers are missing that have left.
     fn waits_for_return(&self) -> bool {
-        let is_told = self.missing.is_empty() && self.silent.is_empty();
-        !self.is_safe && !self.polling && is_told && self.showing.is_empty() && self.crowded.is_empty()
+        let all_have_confirmed = self.missing.is_empty() && self.silent.is_empty();
+        !self.is_safe && !self.polling && all_have_confirmed && self.showing.is_empty() && self.crowded.is_empty()
     }
 
     fn content(&self, frame: &Frame, title: &str) -> Markup {
         let texts = frame.texts();
         let shape = if self.is_safe { "check" } else { "draining" };
         let act = if self.is_enabled {
-            ManyAct::Disable
+            BatchAction::Disable
         } else {
-            ManyAct::Enable
+            BatchAction::Enable
         };
         html! {
             p.path { a href=(frame.link("services")) { (texts.services()) } " / " a href=(self.target.page()) { (self.target.name()) } }
@@ -235,7 +236,7 @@ impl DrainPage {
             ul.card.facts.first {
                 @for row in &self.services {
                     li {
-                        a.name.long href=(page_of(&row.service)) { (row.service.name().as_str()) }
+                        a.name.long href=(service_link(&row.service)) { (row.service.name().as_str()) }
                         span { (texts.stay_serving(row.now, row.total)) }
                     }
                 }

@@ -1,15 +1,15 @@
-//! Changing several instances at once: the question with its consequence, and the answer.
+//! The forms that change several instances at once.
 
 use super::drain::{self, Serving};
 use super::one::weight;
-use super::selection::{self, Chosen};
-use super::target::{ManyAct, Target};
+use super::selection::{self, Selection};
+use super::target::{BatchAction, Target};
 use super::undo;
 use crate::html::Texts;
 use crate::html::frame::{Frame, Section};
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::question::{question, typed_name};
-use crate::request::failure::why_refused;
+use crate::request::failure::form_error;
 use crate::request::visit::{Visit, frame, page, see_other};
 use crate::service::handlers::metadata;
 use futures_util::future::join_all;
@@ -29,19 +29,19 @@ pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     Ok(show(&call, &question))
 }
 
-fn show(call: &Visit, question: &ManyQuestion) -> Reply {
+fn show(call: &Visit, question: &BatchQuestion) -> Reply {
     page(question.render(&frame(call, Some(Section::Services))))
 }
 
-async fn read(call: &Visit) -> Result<(ManyQuestion, Vec<Chosen>), Failure> {
+async fn read(call: &Visit) -> Result<(BatchQuestion, Vec<Selection>), Failure> {
     let (target, chosen) = selection::read(call).await?;
     // All of them first, so that nothing is changed if one is refused.
-    for Chosen { service, .. } in &chosen {
+    for Selection { service, .. } in &chosen {
         call.naming.check_write(&call.context, Resource::Service(service))?;
     }
     let text = call.form.required("act")?;
-    let act = ManyAct::parse(text).ok_or_else(|| Refusal::Text(format!("act cannot be {text:?}")))?;
-    let question = ManyQuestion {
+    let act = BatchAction::parse(text).ok_or_else(|| Refusal::Text(format!("act cannot be {text:?}")))?;
+    let question = BatchQuestion {
         act,
         target,
         effects: chosen
@@ -62,14 +62,14 @@ fn set_enabled(enabled: bool) -> InstanceEdit {
     }
 }
 
-fn effect(call: &Visit, act: ManyAct, chosen: &Chosen) -> Result<Effect, Failure> {
+fn effect(call: &Visit, act: BatchAction, chosen: &Selection) -> Result<Effect, Failure> {
     let before = call.naming.snapshot(&call.context, &chosen.service)?;
     let selection = select(&before, Some(chosen.addresses.clone()))?;
     let edit = match act {
         // Deregistering leaves as many serving instances as disabling does.
-        ManyAct::Disable | ManyAct::Enable | ManyAct::Deregister => set_enabled(act == ManyAct::Enable),
+        BatchAction::Disable | BatchAction::Enable | BatchAction::Deregister => set_enabled(act == BatchAction::Enable),
         // The visitor has not entered the new value yet.
-        ManyAct::Weight | ManyAct::Metadata => InstanceEdit::default(),
+        BatchAction::Weight | BatchAction::Metadata => InstanceEdit::default(),
     };
     Ok(Effect {
         serving: Serving {
@@ -87,18 +87,18 @@ pub(super) async fn act(call: Visit) -> Result<Reply, Failure> {
     let (mut question, chosen) = read(&call).await?;
     let form = &call.form;
     let (status, refused) = if form.optional("basis").is_some_and(|basis| question.is_outdated(basis)) {
-        (StatusCode::CONFLICT, Refused::Outdated)
+        (StatusCode::CONFLICT, FormError::Outdated)
     } else if question.needs_name() && form.optional("confirm") != Some(question.target.name()) {
-        (StatusCode::CONFLICT, Refused::Unconfirmed)
+        (StatusCode::CONFLICT, FormError::Unconfirmed)
     } else {
         let _turn = match question.act {
-            ManyAct::Disable => selection::turn(&call, &question.target).await?,
+            BatchAction::Disable => selection::turn(&call, &question.target).await?,
             _ => None,
         };
         match change(&call, question.act, &chosen).await {
-            Ok(()) if question.act == ManyAct::Disable => return Ok(see_other(&question.target.link("drain"))),
+            Ok(()) if question.act == BatchAction::Disable => return Ok(see_other(&question.target.link("drain"))),
             Ok(()) => return Ok(see_other(&question.target.page())),
-            Err(failure) => why_refused(failure)?,
+            Err(failure) => form_error(failure)?,
         }
     };
     question.refused = Some(refused);
@@ -106,15 +106,15 @@ pub(super) async fn act(call: Visit) -> Result<Reply, Failure> {
 }
 
 /// Changes the instances of each service, also if others fail.
-async fn change(call: &Visit, act: ManyAct, chosen: &[Chosen]) -> Result<(), Failure> {
+async fn change(call: &Visit, act: BatchAction, chosen: &[Selection]) -> Result<(), Failure> {
     let edit = match act {
-        ManyAct::Enable => set_enabled(true),
-        ManyAct::Disable | ManyAct::Deregister => InstanceEdit::default(),
-        ManyAct::Weight => InstanceEdit {
+        BatchAction::Enable => set_enabled(true),
+        BatchAction::Disable | BatchAction::Deregister => InstanceEdit::default(),
+        BatchAction::Weight => InstanceEdit {
             weight: Some(weight(&call.form)?),
             ..InstanceEdit::default()
         },
-        ManyAct::Metadata => {
+        BatchAction::Metadata => {
             call.form.required("metadata")?;
             InstanceEdit {
                 metadata: metadata(&call.form)?.map(MetadataEdit::Merge),
@@ -128,15 +128,15 @@ async fn change(call: &Visit, act: ManyAct, chosen: &[Chosen]) -> Result<(), Fai
     joined(failed.collect(), chosen.len()).map_or(Ok(()), Err)
 }
 
-async fn change_one(call: &Visit, act: ManyAct, edit: &InstanceEdit, chosen: &Chosen) -> Result<(), Failure> {
+async fn change_one(call: &Visit, act: BatchAction, edit: &InstanceEdit, chosen: &Selection) -> Result<(), Failure> {
     match act {
-        ManyAct::Disable => drain::disable(call, chosen).await,
-        ManyAct::Deregister => deregister(call, chosen).await,
-        ManyAct::Enable | ManyAct::Weight | ManyAct::Metadata => undo::edit(call, chosen, edit).await,
+        BatchAction::Disable => drain::disable(call, chosen).await,
+        BatchAction::Deregister => deregister(call, chosen).await,
+        BatchAction::Enable | BatchAction::Weight | BatchAction::Metadata => undo::edit(call, chosen, edit).await,
     }
 }
 
-async fn deregister(call: &Visit, Chosen { service, addresses }: &Chosen) -> Result<(), Failure> {
+async fn deregister(call: &Visit, Selection { service, addresses }: &Selection) -> Result<(), Failure> {
     let present = call.naming.snapshot(&call.context, service)?;
     let leaving = present
         .instances
@@ -151,8 +151,8 @@ async fn deregister(call: &Visit, Chosen { service, addresses }: &Chosen) -> Res
     Ok(())
 }
 
-/// Makes one failure of those of several services, which names them. `total` is the number of all services.
-fn joined(mut failed: Vec<(&Chosen, Failure)>, total: usize) -> Option<Failure> {
+/// Merges the failures of several services into one that names them. `total` is the number of all services.
+fn joined(mut failed: Vec<(&Selection, Failure)>, total: usize) -> Option<Failure> {
     if total == 1 {
         return failed.pop().map(|(_, failure)| failure);
     }
@@ -186,8 +186,8 @@ pub(crate) struct Effect {
 
 /// A question about several instances, with what would follow.
 #[derive(Clone, Debug)]
-pub(crate) struct ManyQuestion {
-    pub act: ManyAct,
+pub(crate) struct BatchQuestion {
+    pub act: BatchAction,
     pub target: Target,
     /// One for each service.
     pub effects: Vec<Effect>,
@@ -195,23 +195,23 @@ pub(crate) struct ManyQuestion {
     pub weight: String,
     /// The metadata in the form.
     pub metadata: String,
-    pub refused: Option<Refused>,
+    pub refused: Option<FormError>,
 }
 
-impl ManyQuestion {
+impl BatchQuestion {
     /// Whether fewer instances serve after the act.
     fn ends_some(&self) -> bool {
-        matches!(self.act, ManyAct::Disable | ManyAct::Deregister)
+        matches!(self.act, BatchAction::Disable | BatchAction::Deregister)
     }
 
     /// Whether the name of the service or of the host must be typed: after the act nobody serves, or perhaps nothing registers the
     /// instances again.
     pub(crate) fn needs_name(&self) -> bool {
         let is_last = |effect: &Effect| effect.serving.now > 0 && effect.after == 0;
-        self.act == ManyAct::Deregister || (self.ends_some() && self.effects.iter().any(is_last))
+        self.act == BatchAction::Deregister || (self.ends_some() && self.effects.iter().any(is_last))
     }
 
-    /// What the answer of the visitor depends on. The form carries it.
+    /// The state that the visitor confirms. The form sends it back, so that a concurrent change is noticed.
     fn basis(&self) -> String {
         let after = self.effects.iter().map(|effect| effect.after.to_string());
         after.collect::<Vec<_>>().join(",")
@@ -230,25 +230,25 @@ impl ManyQuestion {
     pub(crate) fn render(&self, frame: &Frame) -> Markup {
         let (texts, instances) = (frame.texts(), self.target.title());
         let (title, word) = match self.act {
-            ManyAct::Disable => (texts.disable_title(&instances), texts.disable()),
-            ManyAct::Enable => (texts.enable_title(&instances), texts.enable()),
-            ManyAct::Weight => (texts.weight_title(&instances), texts.save()),
-            ManyAct::Metadata => (texts.metadata_title(&instances), texts.save()),
-            ManyAct::Deregister => (texts.deregister_title(&instances), texts.deregister()),
+            BatchAction::Disable => (texts.disable_title(&instances), texts.disable()),
+            BatchAction::Enable => (texts.enable_title(&instances), texts.enable()),
+            BatchAction::Weight => (texts.weight_title(&instances), texts.save()),
+            BatchAction::Metadata => (texts.metadata_title(&instances), texts.save()),
+            BatchAction::Deregister => (texts.deregister_title(&instances), texts.deregister()),
         };
         let needs_name = self.needs_name();
         let fields = html! {
             (self.target.fields())
             input type="hidden" name="basis" value=(self.basis());
-            @if self.act == ManyAct::Disable { p { (texts.disable_them()) " " span.dim { (texts.disable_lasts()) } } }
-            @if self.act == ManyAct::Deregister { p { (texts.deregister_them()) } }
-            @if self.act == ManyAct::Weight {
+            @if self.act == BatchAction::Disable { p { (texts.disable_them()) " " span.dim { (texts.disable_lasts()) } } }
+            @if self.act == BatchAction::Deregister { p { (texts.deregister_them()) } }
+            @if self.act == BatchAction::Weight {
                 label { b { (texts.weight()) }
                     input type="number" name="weight" min="0" max="10000" step="any" required value=(self.weight) autofocus;
                     small { (texts.weight_is()) }
                 }
             }
-            @if self.act == ManyAct::Metadata {
+            @if self.act == BatchAction::Metadata {
                 label { b { (texts.metadata()) }
                     textarea name="metadata" rows="5" spellcheck="false" required autofocus { (self.metadata) }
                     small { (texts.metadata_is()) " " (texts.metadata_is_added()) }
@@ -259,7 +259,7 @@ impl ManyQuestion {
             } }
             @if needs_name { (typed_name(texts, self.target.name(), true)) }
         };
-        let is_first = !needs_name && !matches!(self.act, ManyAct::Weight | ManyAct::Metadata);
+        let is_first = !needs_name && !matches!(self.act, BatchAction::Weight | BatchAction::Metadata);
         let confirm = html! {
             button.main .bad[needs_name] name="act" value=(self.act.as_str()) autofocus[is_first] { (word) }
         };
@@ -278,10 +278,10 @@ impl ManyQuestion {
         let total = effect.serving.total;
         html! {
             @match self.act {
-                ManyAct::Disable | ManyAct::Deregister if effect.after == 0 => span.ill { (texts.last_one()) },
-                ManyAct::Disable | ManyAct::Deregister => span { (texts.stay_serving(effect.after, total)) },
-                ManyAct::Enable => span { (texts.serve_then(effect.after, total)) },
-                ManyAct::Weight | ManyAct::Metadata => span { (texts.changed_of(effect.changed, total)) },
+                BatchAction::Disable | BatchAction::Deregister if effect.after == 0 => span.ill { (texts.last_one()) },
+                BatchAction::Disable | BatchAction::Deregister => span { (texts.stay_serving(effect.after, total)) },
+                BatchAction::Enable => span { (texts.serve_then(effect.after, total)) },
+                BatchAction::Weight | BatchAction::Metadata => span { (texts.changed_of(effect.changed, total)) },
             }
         }
     }
@@ -292,7 +292,7 @@ mod tests {
     use super::*;
     use muster_model::{GroupName, NamespaceId, ServiceKey, ServiceName};
 
-    fn disable(remaining: &[usize]) -> ManyQuestion {
+    fn disable(remaining: &[usize]) -> BatchQuestion {
         let effect = |after: &usize| Effect {
             serving: Serving {
                 service: ServiceKey::new(
@@ -306,8 +306,8 @@ mod tests {
             after: *after,
             changed: 1,
         };
-        ManyQuestion {
-            act: ManyAct::Disable,
+        BatchQuestion {
+            act: BatchAction::Disable,
             target: Target::AtHost("10.0.0.1".to_owned()),
             effects: remaining.iter().map(effect).collect(),
             weight: String::new(),

@@ -1,20 +1,19 @@
-//! Changing an instance: the question with its consequence, and the answer.
+//! The forms that enable, disable, edit or deregister one instance.
 
-use super::selection::Chosen;
-use super::target::page_of;
+use super::selection::Selection;
 use super::{drain, undo};
 use crate::html::Texts;
 use crate::html::bars::short_id;
-use crate::html::format::link;
 use crate::html::frame::{Frame, Section};
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::question::{question, typed_name};
-use crate::request::failure::why_refused;
+use crate::request::failure::form_error;
 use crate::request::visit::{Visit, frame, page, see_other};
-use crate::service::handlers::{instance_row, is_confirmed, key, metadata, pairs, read};
+use crate::service::handlers::{instance_row, is_confirmed, metadata, pairs, read};
+use crate::service::key::{key, service_link};
 use crate::service::metadata;
-use crate::service::view::{InstanceRow, instance_fields, key_parameters};
-use crate::services::view::{ServiceRow, service_link};
+use crate::service::view::{InstanceRow, instance_fields, instance_link};
+use crate::services::view::ServiceRow;
 use hyper::StatusCode;
 use maud::{Markup, html};
 use muster_http::failure::Failure;
@@ -26,14 +25,14 @@ use muster_wire::{Form, Refusal};
 use std::collections::BTreeSet;
 
 /// What a form wants to do to which instance.
-struct Wanted {
+struct InstanceRequest {
     service: ServiceKey,
     key: InstanceKey,
     kind: Kind,
-    act: Act,
+    act: InstanceAction,
 }
 
-impl Wanted {
+impl InstanceRequest {
     fn read(form: &Form<'_>) -> Result<Self, Refusal> {
         let unknown = |name, text: &str| Refusal::Text(format!("{name} cannot be {text:?}"));
         let (address, act) = (form.required("address")?, form.required("act")?);
@@ -45,12 +44,12 @@ impl Wanted {
                 "persistent" => Kind::Persistent,
                 other => return Err(unknown("kind", other)),
             },
-            act: Act::parse(act).ok_or_else(|| unknown("act", act))?,
+            act: InstanceAction::parse(act).ok_or_else(|| unknown("act", act))?,
         })
     }
 
-    fn chosen(&self) -> Chosen {
-        Chosen {
+    fn chosen(&self) -> Selection {
+        Selection {
             service: self.service.clone(),
             addresses: BTreeSet::from([self.key.clone()]),
         }
@@ -58,7 +57,7 @@ impl Wanted {
 }
 
 pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
-    let question = read_question(&call, &Wanted::read(&call.form)?).await?;
+    let question = read_question(&call, &InstanceRequest::read(&call.form)?).await?;
     Ok(show(&call, &question))
 }
 
@@ -66,16 +65,16 @@ fn show(call: &Visit, question: &InstanceQuestion) -> Reply {
     page(question.render(&frame(call, Some(Section::Services))))
 }
 
-async fn read_question(call: &Visit, wanted: &Wanted) -> Result<InstanceQuestion, Failure> {
-    let shown = read(call, &wanted.service).await?;
+async fn read_question(call: &Visit, request: &InstanceRequest) -> Result<InstanceQuestion, Failure> {
+    let shown = read(call, &request.service).await?;
     let mut instances = shown.overview.snapshot.instances.iter();
-    let found = instances.find(|instance| instance.key == wanted.key && instance.kind == wanted.kind);
+    let found = instances.find(|instance| instance.key == request.key && instance.kind == request.kind);
     let instance = found.ok_or_else(|| Error::InstanceNotFound {
-        service: wanted.service.clone(),
-        key: wanted.key.clone(),
+        service: request.service.clone(),
+        key: request.key.clone(),
     })?;
     Ok(InstanceQuestion {
-        act: wanted.act,
+        act: request.act,
         service: shown.row,
         instance: instance_row(instance),
         typed: None,
@@ -83,21 +82,23 @@ async fn read_question(call: &Visit, wanted: &Wanted) -> Result<InstanceQuestion
     })
 }
 
-/// Does what the form says. If more is at stake now than the visitor has confirmed, the question comes again.
+/// Applies the form. Shows it again if the instance has changed, or if fewer instances would remain than the visitor has confirmed.
 pub(super) async fn act(call: Visit) -> Result<Reply, Failure> {
-    let wanted = Wanted::read(&call.form)?;
-    let mut question = read_question(&call, &wanted).await?;
+    let request = InstanceRequest::read(&call.form)?;
+    let mut question = read_question(&call, &request).await?;
     let basis = call.form.optional("basis");
     let (status, refused) = if basis.is_some_and(|basis| question.is_outdated(basis)) {
         (StatusCode::CONFLICT, outdated(&question))
-    } else if question.needs_name() && !is_confirmed(&call.form, &wanted.service) {
-        (StatusCode::CONFLICT, Refused::Unconfirmed)
+    } else if question.needs_name() && !is_confirmed(&call.form, &request.service) {
+        (StatusCode::CONFLICT, FormError::Unconfirmed)
     } else {
-        match change(&call, &wanted, &question.instance).await {
-            Ok(()) if wanted.act == Act::Disable => return Ok(see_other(&wanted.chosen().target().link("drain"))),
-            Ok(()) => return Ok(see_other(&page_of(&wanted.service))),
-            Err(failure) if wanted.act == Act::Enable => return Err(failure),
-            Err(failure) => why_refused(failure)?,
+        match change(&call, &request, &question.instance).await {
+            Ok(()) if request.act == InstanceAction::Disable => {
+                return Ok(see_other(&request.chosen().target().link("drain")));
+            }
+            Ok(()) => return Ok(see_other(&service_link(&request.service))),
+            Err(failure) if request.act == InstanceAction::Enable => return Err(failure),
+            Err(failure) => form_error(failure)?,
         }
     };
     let typed = |name| call.form.verbatim(name).map(str::to_owned);
@@ -106,32 +107,32 @@ pub(super) async fn act(call: Visit) -> Result<Reply, Failure> {
     Ok(show(&call, &question).with_status(status))
 }
 
-fn outdated(question: &InstanceQuestion) -> Refused {
+fn outdated(question: &InstanceQuestion) -> FormError {
     let now = &question.instance;
     match question.act {
-        Act::Edit => Refused::Overtaken(vec![
+        InstanceAction::Edit => FormError::Conflict(vec![
             (Texts::weight, now.weight.to_string()),
             (Texts::metadata, metadata::as_text(&now.metadata)),
         ]),
-        Act::Enable | Act::Disable | Act::Deregister => Refused::Outdated,
+        InstanceAction::Enable | InstanceAction::Disable | InstanceAction::Deregister => FormError::Outdated,
     }
 }
 
-async fn change(call: &Visit, wanted: &Wanted, shown: &InstanceRow) -> Result<(), Failure> {
-    let Wanted { service, key, kind, .. } = wanted;
-    let edit = match wanted.act {
-        Act::Deregister => {
+async fn change(call: &Visit, request: &InstanceRequest, shown: &InstanceRow) -> Result<(), Failure> {
+    let InstanceRequest { service, key, kind, .. } = request;
+    let edit = match request.act {
+        InstanceAction::Deregister => {
             let left = call.naming.deregister_by_operator(&call.context, service, key, *kind);
             left.await?;
             return Ok(());
         }
-        Act::Disable => return drain::disable(call, &wanted.chosen()).await,
-        Act::Enable => InstanceEdit {
+        InstanceAction::Disable => return drain::disable(call, &request.chosen()).await,
+        InstanceAction::Enable => InstanceEdit {
             enabled: Some(true),
             ..InstanceEdit::default()
         },
         // An edit outlives what the client registers again, so it contains only what the visitor has changed.
-        Act::Edit => InstanceEdit {
+        InstanceAction::Edit => InstanceEdit {
             weight: Some(weight(&call.form)?).filter(|typed| typed.get() != shown.weight),
             metadata: metadata(&call.form)?
                 .filter(|typed| pairs(typed) != shown.metadata)
@@ -142,7 +143,7 @@ async fn change(call: &Visit, wanted: &Wanted, shown: &InstanceRow) -> Result<()
     if edit == InstanceEdit::default() {
         return Ok(());
     }
-    undo::edit(call, &wanted.chosen(), &edit).await
+    undo::edit(call, &request.chosen(), &edit).await
 }
 
 pub(super) fn weight(form: &Form<'_>) -> Result<Weight, Refusal> {
@@ -153,26 +154,31 @@ pub(super) fn weight(form: &Form<'_>) -> Result<Weight, Refusal> {
 
 /// What can be done to an instance.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Act {
+pub(crate) enum InstanceAction {
     Enable,
     Disable,
     Edit,
     Deregister,
 }
 
-impl Act {
-    const ALL: [Act; 4] = [Act::Enable, Act::Disable, Act::Edit, Act::Deregister];
+impl InstanceAction {
+    const ALL: [InstanceAction; 4] = [
+        InstanceAction::Enable,
+        InstanceAction::Disable,
+        InstanceAction::Edit,
+        InstanceAction::Deregister,
+    ];
 
     pub(crate) fn as_str(self) -> &'static str {
         match self {
-            Act::Enable => "enable",
-            Act::Disable => "disable",
-            Act::Edit => "edit",
-            Act::Deregister => "deregister",
+            InstanceAction::Enable => "enable",
+            InstanceAction::Disable => "disable",
+            InstanceAction::Edit => "edit",
+            InstanceAction::Deregister => "deregister",
         }
     }
 
-    /// Parses what [`Act::as_str`] returns.
+    /// Parses what [`InstanceAction::as_str`] returns.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|act| act.as_str() == text)
     }
@@ -181,13 +187,13 @@ impl Act {
 /// A question about an instance, with what would follow.
 #[derive(Clone, Debug)]
 pub(crate) struct InstanceQuestion {
-    pub act: Act,
+    pub act: InstanceAction,
     /// The service as it is now.
     pub service: ServiceRow,
     pub instance: InstanceRow,
     /// The weight and the metadata that the visitor has typed, if that was refused.
     pub typed: Option<(String, String)>,
-    pub refused: Option<Refused>,
+    pub refused: Option<FormError>,
 }
 
 impl InstanceQuestion {
@@ -202,28 +208,30 @@ impl InstanceQuestion {
         let serves = self.instance.healthy && self.instance.enabled;
         let is_last = serves && self.serving_after() == 0;
         match self.act {
-            Act::Enable | Act::Edit => false,
-            Act::Disable => is_last,
-            Act::Deregister => is_last || self.instance.kind == Kind::Persistent,
+            InstanceAction::Enable | InstanceAction::Edit => false,
+            InstanceAction::Disable => is_last,
+            InstanceAction::Deregister => is_last || self.instance.kind == Kind::Persistent,
         }
     }
 
-    /// What the answer of the visitor depends on. The form carries it.
+    /// The state that the visitor confirms. The form sends it back, so that a concurrent change is noticed.
     fn basis(&self) -> String {
         match self.act {
-            Act::Edit => {
+            InstanceAction::Edit => {
                 let instance = &self.instance;
                 short_id('b', &(instance.weight.to_bits(), &instance.metadata))
             }
-            Act::Enable | Act::Disable | Act::Deregister => self.serving_after().to_string(),
+            InstanceAction::Enable | InstanceAction::Disable | InstanceAction::Deregister => {
+                self.serving_after().to_string()
+            }
         }
     }
 
     /// Whether the visitor has seen something else when it answered: fewer instances remain, or somebody else has edited the instance.
     pub(crate) fn is_outdated(&self, basis: &str) -> bool {
         match self.act {
-            Act::Edit => self.basis() != basis,
-            Act::Enable | Act::Disable | Act::Deregister => {
+            InstanceAction::Edit => self.basis() != basis,
+            InstanceAction::Enable | InstanceAction::Disable | InstanceAction::Deregister => {
                 basis.parse().is_ok_and(|remained| self.serving_after() < remained)
             }
         }
@@ -233,24 +241,24 @@ impl InstanceQuestion {
         let texts = frame.texts();
         let address = &self.instance.address;
         let title = match self.act {
-            Act::Enable | Act::Disable => texts.disable_title(address),
-            Act::Edit => texts.edit_title(address),
-            Act::Deregister => texts.deregister_title(address),
+            InstanceAction::Enable | InstanceAction::Disable => texts.disable_title(address),
+            InstanceAction::Edit => texts.edit_title(address),
+            InstanceAction::Deregister => texts.deregister_title(address),
         };
         let content = match self.act {
-            Act::Edit => self.edit(texts),
+            InstanceAction::Edit => self.edit(texts),
             _ => self.consequence(texts),
         };
-        let back = service_link(&self.service.namespace, &self.service.group, &self.service.name);
+        let back = service_link(&self.service.key);
         let fields = html! {
-            (instance_fields(&self.service, address, self.instance.kind))
+            (instance_fields(&self.service.key, address, self.instance.kind))
             input type="hidden" name="basis" value=(self.basis());
             (content)
         };
         let (word, is_bad) = match self.act {
-            Act::Enable | Act::Disable => (texts.disable(), self.needs_name()),
-            Act::Edit => (texts.save(), false),
-            Act::Deregister => (texts.deregister(), true),
+            InstanceAction::Enable | InstanceAction::Disable => (texts.disable(), self.needs_name()),
+            InstanceAction::Edit => (texts.save(), false),
+            InstanceAction::Deregister => (texts.deregister(), true),
         };
         let confirm = html! {
             button.main .bad[is_bad] name="act" value=(self.act.as_str()) autofocus[!self.needs_name()] { (word) }
@@ -269,22 +277,22 @@ impl InstanceQuestion {
     fn consequence(&self, texts: Texts) -> Markup {
         let (service, after) = (&self.service, self.serving_after());
         html! {
-            @if self.act == Act::Deregister {
+            @if self.act == InstanceAction::Deregister {
                 p { (texts.deregister_is()) }
             } @else {
                 p { (texts.disable_is()) " " span.dim { (texts.disable_lasts()) } }
             }
             ul.facts {
                 li {
-                    b.long { (service.name) }
+                    b.long { (service.key.name()) }
                     span.ill[after == 0] { @if after == 0 { (texts.last_one()) } @else { (texts.stay_serving(after, service.instances.total)) } }
                 }
                 li {
-                    span { (texts.subscribers_told()) }
+                    span { (texts.subscribers_to_notify()) }
                     span { (service.subscribers) }
                 }
             }
-            @if self.needs_name() { (typed_name(texts, &service.name, true)) }
+            @if self.needs_name() { (typed_name(texts, service.key.name().as_str(), true)) }
         }
     }
 
@@ -292,23 +300,13 @@ impl InstanceQuestion {
         let instance = &self.instance;
         let held = || (instance.weight.to_string(), metadata::as_text(&instance.metadata));
         let (weight, typed) = self.typed.clone().unwrap_or_else(held);
-        let [namespace, group, name] = key_parameters(&self.service);
-        let kind = instance.kind.to_string();
-        let parameters = [
-            namespace,
-            group,
-            name,
-            ("address", &instance.address),
-            ("kind", &kind),
-            ("act", "deregister"),
-        ];
         html! {
             label { b { (texts.weight()) }
                 input type="number" name="weight" min="0" max="10000" step="any" required value=(weight) autofocus;
                 small { (texts.weight_is()) }
             }
             (metadata::field(texts, &typed))
-            p { a.ill href=(link("instance", &parameters)) data-dialog { (texts.deregister_ask()) } }
+            p { a.ill href=(instance_link(&self.service.key, instance, "deregister")) data-dialog { (texts.deregister_ask()) } }
         }
     }
 }

@@ -1,10 +1,9 @@
 //! Reads which instances a request of the console is about.
 
 use super::target::Target;
+use crate::request::failure::not_found;
 use crate::request::visit::Visit;
-use crate::service::handlers::key;
-use hyper::StatusCode;
-use muster_http::code::Code;
+use crate::service::key::key;
 use muster_http::endpoint::READ;
 use muster_http::failure::Failure;
 use muster_model::{InstanceKey, ServiceKey};
@@ -19,12 +18,12 @@ const SERVICES_MAX: usize = 50;
 
 /// Instances of one service.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Chosen {
+pub(super) struct Selection {
     pub(super) service: ServiceKey,
     pub(super) addresses: BTreeSet<InstanceKey>,
 }
 
-impl Chosen {
+impl Selection {
     pub(super) fn target(&self) -> Target {
         let addresses = self.addresses.iter().map(InstanceKey::to_string);
         Target::OfService(self.service.clone(), addresses.collect())
@@ -32,14 +31,14 @@ impl Chosen {
 }
 
 /// Reads which instances are meant: some of one service, or all at a host.
-pub(super) async fn read(call: &Visit) -> Result<(Target, Vec<Chosen>), Failure> {
+pub(super) async fn read(call: &Visit) -> Result<(Target, Vec<Selection>), Failure> {
     let form = &call.form;
     if let Some(host) = form.optional("host") {
         let services = of_host(call, host).await?;
         return Ok((Target::AtHost(host.to_owned()), services));
     }
     let addresses = form.all("address").map(parse_address);
-    let chosen = Chosen {
+    let chosen = Selection {
         service: key(form)?,
         addresses: addresses.collect::<Result<_, Refusal>>()?,
     };
@@ -49,8 +48,7 @@ pub(super) async fn read(call: &Visit) -> Result<(Target, Vec<Chosen>), Failure>
     Ok((chosen.target(), vec![chosen]))
 }
 
-/// Waits until all members may be asked who subscribes. A host can have many services, and they are asked about each, so they work for
-/// one such request after the other.
+/// Queues a request about a whole host. It queries all members once for each service of the host, so only one runs at a time.
 pub(super) async fn turn<'c>(call: &'c Visit, target: &Target) -> Result<Option<QueuePermit<'c>>, Failure> {
     match target {
         Target::AtHost(_) => Ok(Some(call.server.listings.turn_to_ask(call.context.source).await?)),
@@ -58,7 +56,7 @@ pub(super) async fn turn<'c>(call: &'c Visit, target: &Target) -> Result<Option<
     }
 }
 
-async fn of_host(call: &Visit, host: &str) -> Result<Vec<Chosen>, Failure> {
+async fn of_host(call: &Visit, host: &str) -> Result<Vec<Selection>, Failure> {
     // All that the visitor may read, also for a change. Otherwise, instances that it may not change would be left out silently.
     let context = Context {
         access: READ,
@@ -67,8 +65,7 @@ async fn of_host(call: &Visit, host: &str) -> Result<Vec<Chosen>, Failure> {
     let find = || at_host(&call.naming, &context, host);
     let found = call.server.listings.in_turn(call.context.source, find).await??;
     if found.is_empty() {
-        let text = format!("there is no instance at {host}");
-        return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text));
+        return Err(not_found(format!("there is no instance at {host}")));
     }
     let is_cut = found.len() == FOUND_MAX;
     let mut services: BTreeMap<ServiceKey, BTreeSet<InstanceKey>> = BTreeMap::new();
@@ -81,6 +78,6 @@ async fn of_host(call: &Visit, host: &str) -> Result<Vec<Chosen>, Failure> {
     }
     let services = services.into_iter();
     Ok(services
-        .map(|(service, addresses)| Chosen { service, addresses })
+        .map(|(service, addresses)| Selection { service, addresses })
         .collect())
 }

@@ -2,7 +2,7 @@
 
 use crate::html::Texts;
 use crate::html::format::{hidden_fields, link};
-use crate::services::view::{parameters_of, service_link};
+use crate::service::key::{key_parameters, service_link};
 use maud::Markup;
 use muster_model::ServiceKey;
 use muster_operations::latest_edits::Edit;
@@ -19,21 +19,6 @@ pub(crate) enum Target {
     AtHost(String),
 }
 
-/// Namespace, group and name, for links.
-pub(crate) fn names(service: &ServiceKey) -> [&str; 3] {
-    [
-        service.namespace().as_str(),
-        service.group().as_str(),
-        service.name().as_str(),
-    ]
-}
-
-/// The address of a service's page.
-pub(crate) fn page_of(service: &ServiceKey) -> String {
-    let [namespace, group, name] = names(service);
-    service_link(namespace, group, name)
-}
-
 impl Target {
     /// The instances that an edit has changed.
     pub(crate) fn of_edit(edit: &Edit) -> Self {
@@ -45,7 +30,7 @@ impl Target {
         match self {
             Target::OfService(service, addresses) => {
                 let addresses = addresses.iter().map(|address| ("address", address.as_str()));
-                parameters_of(names(service)).into_iter().chain(addresses).collect()
+                key_parameters(service).into_iter().chain(addresses).collect()
             }
             Target::AtHost(host) => vec![("host", host.as_str())],
         }
@@ -64,7 +49,7 @@ impl Target {
     /// The page that lists them.
     pub(crate) fn page(&self) -> String {
         match self {
-            Target::OfService(service, _) => page_of(service),
+            Target::OfService(service, _) => service_link(service),
             Target::AtHost(_) => self.link("address"),
         }
     }
@@ -92,7 +77,7 @@ impl Target {
 
 /// What can be done to several instances at once.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum ManyAct {
+pub(crate) enum BatchAction {
     Disable,
     Enable,
     Weight,
@@ -100,26 +85,26 @@ pub(crate) enum ManyAct {
     Deregister,
 }
 
-impl ManyAct {
-    pub(crate) const ALL: [ManyAct; 5] = [
-        ManyAct::Disable,
-        ManyAct::Enable,
-        ManyAct::Weight,
-        ManyAct::Metadata,
-        ManyAct::Deregister,
+impl BatchAction {
+    pub(crate) const ALL: [BatchAction; 5] = [
+        BatchAction::Disable,
+        BatchAction::Enable,
+        BatchAction::Weight,
+        BatchAction::Metadata,
+        BatchAction::Deregister,
     ];
 
     pub(crate) fn as_str(self) -> &'static str {
         match self {
-            ManyAct::Disable => "disable",
-            ManyAct::Enable => "enable",
-            ManyAct::Weight => "weight",
-            ManyAct::Metadata => "metadata",
-            ManyAct::Deregister => "deregister",
+            BatchAction::Disable => "disable",
+            BatchAction::Enable => "enable",
+            BatchAction::Weight => "weight",
+            BatchAction::Metadata => "metadata",
+            BatchAction::Deregister => "deregister",
         }
     }
 
-    /// Parses what [`ManyAct::as_str`] returns.
+    /// Parses what [`BatchAction::as_str`] returns.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|act| act.as_str() == text)
     }
@@ -127,11 +112,11 @@ impl ManyAct {
     /// The button that asks whether to do it.
     pub(crate) fn ask(self, texts: Texts) -> &'static str {
         match self {
-            ManyAct::Disable => texts.disable_ask(),
-            ManyAct::Enable => texts.enable_ask(),
-            ManyAct::Weight => texts.weight_ask(),
-            ManyAct::Metadata => texts.metadata_ask(),
-            ManyAct::Deregister => texts.deregister_ask(),
+            BatchAction::Disable => texts.disable_ask(),
+            BatchAction::Enable => texts.enable_ask(),
+            BatchAction::Weight => texts.weight_ask(),
+            BatchAction::Metadata => texts.metadata_ask(),
+            BatchAction::Deregister => texts.deregister_ask(),
         }
     }
 }

@@ -20,7 +20,7 @@ texts! {
     deregister_is "It leaves the list of the service. If its client still runs, it may register the instance again." "实例会从服务列表中移除。仍在运行的客户端可能会重新注册它。"
     deregister_them "They leave the list of the service. Clients that still run may register them again." "实例会从服务列表中移除。仍在运行的客户端可能会重新注册它们。"
     last_one "No instance keeps serving." "此后将没有可用实例。"
-    subscribers_told "Subscribers to be told" "将通知的订阅者"
+    subscribers_to_notify "Subscribers to be told" "将通知的订阅者"
     weight_is "Its share of the calls relative to the others. 0 means none." "相对其他实例分到的请求比例，0 表示不分配。"
     have_confirmed "Subscribers that have confirmed the new list:" "已确认新列表的订阅者："
     may_return "A subscriber has left without confirming. It has some seconds to come back, because it may still have the old list." "有订阅者未确认就已离开。它可能仍持有旧列表，因此再等待几秒，看它是否重新连接。"

@@ -1,9 +1,9 @@
 //! Edits instances, and takes back the latest edit of a visitor.
 
-use super::selection::Chosen;
-use super::target::{Target, page_of};
+use super::selection::Selection;
+use super::target::Target;
 use crate::request::visit::{Visit, see_other};
-use crate::service::handlers::key;
+use crate::service::key::{key, service_link};
 use hyper::StatusCode;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
@@ -13,7 +13,7 @@ use muster_operations::latest_edits::Edit;
 use muster_operations::selection::select;
 
 /// Edits instances of a service, and remembers how they were.
-pub(super) async fn edit(call: &Visit, chosen: &Chosen, edit: &InstanceEdit) -> Result<(), Failure> {
+pub(super) async fn edit(call: &Visit, chosen: &Selection, edit: &InstanceEdit) -> Result<(), Failure> {
     let (naming, service) = (&call.naming, &chosen.service);
     let present = naming.snapshot(&call.context, service)?;
     let selection = select(&present, Some(chosen.addresses.clone()))?;
@@ -46,5 +46,5 @@ pub(super) async fn undo(call: Visit) -> Result<Reply, Failure> {
             .edit(&call.context, &service, &before.key, Some(before.kind), edit)
             .await?;
     }
-    Ok(see_other(&page_of(&service)))
+    Ok(see_other(&service_link(&service)))
 }

@@ -7,16 +7,17 @@ use crate::html::Texts;
 use crate::html::format::age;
 use crate::html::frame::{Frame, Section};
 use crate::html::icons::icon;
+use crate::request::failure::not_found;
 use crate::request::visit::{Visit, frame, page};
 use crate::service::basis;
-use crate::service::handlers::{instance_row, key, read};
+use crate::service::handlers::{instance_row, read};
+use crate::service::key::{key, service_link};
 use crate::service::view::{InstanceRow, kind_of, pairs};
-use crate::services::view::{ServiceRow, service_link};
 use hyper::StatusCode;
 use maud::{Markup, html};
-use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
+use muster_model::ServiceKey;
 use muster_operations::failed_checks;
 use muster_operations::recent_changes::{CHANGES_MAX, Query};
 use muster_operations::why::Why;
@@ -41,15 +42,14 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         None => None,
     };
     let mut changes = list(&call, Query::of(&key), CHANGES_MAX).await?;
-    changes.rows.retain(|row| row.address == address);
+    changes.rows.retain(|row| row.change.record.address == address);
     if changes.rows.len() > OF_INSTANCE {
         changes.rows.truncate(OF_INSTANCE);
         // The page does not show all since then.
         changes.known_since_ms = None;
     }
     if listed.is_none() && changes.rows.is_empty() {
-        let text = format!("service {key} has no instance {address}");
-        return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text));
+        return Err(not_found(format!("service {key} has no instance {address}")));
     }
     // The page of an instance that has left says when and why.
     let status = match listed {
@@ -57,7 +57,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         None => StatusCode::NOT_FOUND,
     };
     let view = WhyPage {
-        service: shown.row,
+        service: key,
         address: address.to_owned(),
         listed,
         changes,
@@ -97,7 +97,7 @@ fn in_chinese(why: &Why) -> String {
 /// An instance, whether clients use it, and what has happened to it.
 #[derive(Clone, Debug)]
 pub(crate) struct WhyPage {
-    pub service: ServiceRow,
+    pub service: ServiceKey,
     pub address: String,
     /// `None` if the instance has left.
     pub listed: Option<(InstanceRow, Why)>,
@@ -114,7 +114,7 @@ impl WhyPage {
         html! {
             p.path {
                 a href=(frame.link("services")) { (texts.services()) } " / "
-                a href=(service_link(&service.namespace, &service.group, &service.name)) { (service.name) }
+                a href=(service_link(service)) { (service.name()) }
             }
             div.head { h1.long { (self.address) } }
             @match &self.listed {

@@ -31,7 +31,7 @@ struct Edge {
 }
 
 /// A part of the graph that fits on a page.
-pub(super) struct Shown {
+pub(super) struct Subgraph {
     pub(super) nodes: Vec<MapNode>,
     pub(super) edges: Vec<MapEdge>,
     /// Nodes that would belong to it, too.
@@ -116,7 +116,7 @@ impl Graph {
     }
 
     /// The nodes that use a service, and those that it uses, over up to `depth` steps.
-    pub(super) fn around(&self, group: &str, name: &str, depth: usize, nodes_max: usize) -> Shown {
+    pub(super) fn around(&self, group: &str, name: &str, depth: usize, nodes_max: usize) -> Subgraph {
         let find = |group: &str| {
             self.nodes
                 .iter()
@@ -151,7 +151,7 @@ impl Graph {
     }
 
     /// The nodes that use or are used by most others.
-    pub(super) fn most_connected(&self, nodes_max: usize) -> Shown {
+    pub(super) fn most_connected(&self, nodes_max: usize) -> Subgraph {
         let mut connections: BTreeMap<usize, usize> = BTreeMap::new();
         for (user, used) in self.edges.keys().filter(|(user, used)| user != used) {
             *connections.entry(*user).or_default() += 1;
@@ -162,7 +162,7 @@ impl Graph {
         self.show(&chosen, nodes_max)
     }
 
-    fn show(&self, chosen: &[usize], nodes_max: usize) -> Shown {
+    fn show(&self, chosen: &[usize], nodes_max: usize) -> Subgraph {
         let left_out = chosen.len().saturating_sub(nodes_max);
         let chosen = &chosen[..chosen.len() - left_out];
         let places: HashMap<usize, usize> = chosen.iter().enumerate().map(|(place, node)| (*node, place)).collect();
@@ -178,7 +178,7 @@ impl Graph {
             // Services often subscribe to themselves, which nobody needs to see.
             (user != used).then_some(shown)
         };
-        Shown {
+        Subgraph {
             nodes: chosen.iter().map(|node| self.nodes[*node].clone()).collect(),
             edges: self.edges.iter().filter_map(edge).collect(),
             left_out,
@@ -251,7 +251,7 @@ mod tests {
     }
 
     /// Each edge as `user>used relation`.
-    fn edges(shown: &Shown) -> Vec<String> {
+    fn edges(shown: &Subgraph) -> Vec<String> {
         let name = |place: usize| &shown.nodes[place].name;
         let edge = |edge: &MapEdge| format!("{}>{} {:?}", name(edge.from), name(edge.to), edge.relation);
         let mut edges: Vec<_> = shown.edges.iter().map(edge).collect();
@@ -324,7 +324,7 @@ mod tests {
         let chain = ["a", "Shop", "bank", "mail", "print"];
         let links: Vec<_> = chain.windows(2).map(|pair| link(pair[0], pair[1], 0)).collect();
         graph.observe(&links, Vec::new());
-        let names = |shown: Shown| {
+        let names = |shown: Subgraph| {
             let mut names: Vec<_> = shown.nodes.into_iter().map(|node| node.name).collect();
             names.sort();
             (names.join(" "), shown.left_out)

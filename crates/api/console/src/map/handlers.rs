@@ -20,7 +20,7 @@ const LOOKBACK_MS: u64 = 86_400_000;
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let namespace = listed_namespace(&call)?;
-    // First, because all members work for the answer.
+    // Checks the permission first, because the next step queries all members.
     call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
     let mut subscriptions = Subscriptions::of_peers(&call, vec![Query::of_namespace(&namespace)]).await?;
     let query = MapQuery {

@@ -22,18 +22,18 @@ impl<'c> Subscriptions<'c> {
     /// Asks the other members. The caller has checked the permission.
     pub(crate) async fn of_peers(call: &'c Visit, queries: Vec<Query>) -> Result<Self, Failure> {
         let turn = call.server.listings.turn_to_ask(call.context.source).await?;
-        let asked: Vec<_> = queries
+        let requests: Vec<_> = queries
             .iter()
             .map(|query| subscribers::ask(&call.operations, &call.naming, query, None))
             .collect();
-        let told = join_all(asked).await.into_iter().flatten();
+        let reports = join_all(requests).await.into_iter().flatten();
         let members = call.naming.membership().view();
         let (mut found, mut silent, mut is_complete) = (Subscribers::new(), BTreeSet::new(), true);
-        for (id, told) in told {
-            match told {
-                Ok(told) => {
-                    is_complete &= !told.head.cut;
-                    found.extend(told.subscribers);
+        for (id, report) in reports {
+            match report {
+                Ok(report) => {
+                    is_complete &= !report.head.cut;
+                    found.extend(report.subscribers);
                 }
                 Err(_) if members.is_living_peer(id) => {
                     silent.insert(id.0);

@@ -7,7 +7,7 @@ use crate::html::frame::Frame;
 use crate::html::icons::{icon, tone};
 use crate::html::number::grouped;
 use crate::html::switcher::{NamespaceRow, options};
-use crate::services::view::service_link;
+use crate::service::key::parameters_of;
 use crate::traces::search_view::{MissingSpans, missing_spans};
 use maud::{Markup, html};
 use muster_model::{GroupName, NamespaceId, ServiceState};
@@ -127,6 +127,13 @@ impl MapPage {
     /// The most nodes of a map. More cannot be read.
     pub(crate) const NODES_MAX: usize = 60;
 
+    fn service_page(&self, node: &MapNode) -> String {
+        link(
+            "service",
+            &parameters_of([&self.query.namespace, &node.group, &node.name]),
+        )
+    }
+
     pub(crate) fn render(&self, frame: &Frame) -> Markup {
         let texts = frame.texts();
         frame.around(
@@ -200,7 +207,7 @@ impl MapPage {
         // The service in the middle is the first one.
         let is_centre = number == 0 && !self.query.name.is_empty();
         let target = match node.state {
-            Some(_) if is_centre => service_link(&self.query.namespace, &node.group, &node.name),
+            Some(_) if is_centre => self.service_page(node),
             _ => self.centred(node),
         };
         html! {
@@ -248,7 +255,7 @@ impl MapPage {
         match node.state {
             Some(state) => html! {
                 span.(tone(state)) title=(texts.state_of(state)) { (icon(state.as_str(), 12)) } " "
-                a.name href=(service_link(&self.query.namespace, &node.group, &node.name)) { (node.name) }
+                a.name href=(self.service_page(node)) { (node.name) }
                 @if node.group != GroupName::default_group().as_str() { " " small { (node.group) } }
             },
             None => html! { (node.name) " " small { (texts.not_registered()) } },

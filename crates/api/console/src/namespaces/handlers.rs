@@ -2,8 +2,8 @@
 
 use super::view::{NamespaceQuestion, NamespaceView, NamespacesPage, delete_namespace};
 use crate::html::frame::Section;
-use crate::html::notice::Refused;
-use crate::request::failure::why_refused;
+use crate::html::notice::FormError;
+use crate::request::failure::show_again;
 use crate::request::visit::{Visit, frame, may, page, see_other};
 use muster_config::Search;
 use muster_http::endpoint::ADMIN_WRITE;
@@ -60,7 +60,7 @@ pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     Ok(question(&call, known.unwrap_or_else(unknown), id.is_empty(), None))
 }
 
-fn question(call: &Visit, namespace: NamespaceView, is_new: bool, refused: Option<Refused>) -> Reply {
+fn question(call: &Visit, namespace: NamespaceView, is_new: bool, refused: Option<FormError>) -> Reply {
     let view = NamespaceQuestion {
         namespace,
         is_new,
@@ -81,10 +81,7 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let is_new = call.form.is_true("new");
     match save_info(&call, &view, is_new).await {
         Ok(()) => Ok(see_other("namespaces")),
-        Err(failure) => {
-            let (status, refused) = why_refused(failure)?;
-            Ok(question(&call, view, is_new, Some(refused)).with_status(status))
-        }
+        Err(failure) => show_again(failure, |refused| Ok(question(&call, view, is_new, Some(refused)))),
     }
 }
 
@@ -100,7 +97,7 @@ async fn save_info(call: &Visit, view: &NamespaceView, is_new: bool) -> Result<(
         description: view.description.clone(),
     };
     let known = naming.list_namespaces(context)?;
-    // One that is only used has no name yet that could be changed.
+    // A namespace that exists only through its services has no name to update.
     let has_name = known.get(&id).is_some_and(|namespace| namespace.info.is_some());
     let saved = if has_name && !is_new {
         naming.update_namespace(context, &id, info).await
@@ -114,7 +111,7 @@ pub(super) async fn ask_delete(call: Visit) -> Result<Reply, Failure> {
     removal(&call, None)
 }
 
-fn removal(call: &Visit, refused: Option<&Refused>) -> Result<Reply, Failure> {
+fn removal(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
     let frame = frame(call, Some(Section::Services));
     let id = NamespaceId::parse(call.form.required("id")?).map_err(Refusal::from)?;
     let configs = call
@@ -130,9 +127,6 @@ pub(super) async fn delete(call: Visit) -> Result<Reply, Failure> {
     let id = NamespaceId::parse(call.form.required("id")?).map_err(Refusal::from)?;
     match call.naming.delete_namespace(&call.context, &id).await {
         Ok(()) => Ok(see_other("namespaces")),
-        Err(error) => {
-            let (status, refused) = why_refused(error)?;
-            Ok(removal(&call, Some(&refused))?.with_status(status))
-        }
+        Err(error) => show_again(error, |refused| removal(&call, Some(&refused))),
     }
 }

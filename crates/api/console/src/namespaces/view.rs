@@ -3,7 +3,7 @@
 use crate::html::bars::short_id;
 use crate::html::format::link;
 use crate::html::frame::Frame;
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::number::grouped;
 use crate::html::question::question;
 use maud::{Markup, html};
@@ -79,7 +79,7 @@ impl NamespacesPage {
 pub(crate) struct NamespaceQuestion {
     pub namespace: NamespaceView,
     pub is_new: bool,
-    pub refused: Option<Refused>,
+    pub refused: Option<FormError>,
 }
 
 impl NamespaceQuestion {
@@ -122,7 +122,7 @@ impl NamespaceQuestion {
 }
 
 /// Asks whether to delete name and description of a namespace. `configs` has its first configurations.
-pub(crate) fn delete_namespace(frame: &Frame, id: &str, configs: &Page, refused: Option<&Refused>) -> Markup {
+pub(crate) fn delete_namespace(frame: &Frame, id: &str, configs: &Page, refused: Option<&FormError>) -> Markup {
     let texts = frame.texts();
     let fields = html! {
         input type="hidden" name="id" value=(id);

@@ -4,22 +4,21 @@ use crate::html::format::age;
 use crate::html::frame::{Frame, Section, TRAVELLING_MS};
 use crate::html::icons::icon;
 use crate::html::{Texts, bars};
-use crate::instances::address::{group, namespace};
-use crate::instances::target::page_of;
 use crate::request::visit::{Visit, frame, page};
+use crate::service::key::{group_note, service_link};
 use crate::service::view::state_of;
 use futures_util::future::join_all;
 use maud::{Markup, html};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{Instance, InstanceKey, MemberId, ServiceKey};
+use muster_model::{Instance, InstanceKey, MemberId, NamespaceId, ServiceKey};
 use muster_naming::{Difference, Naming};
 use muster_operations::ask_members::answering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// An instance as this node lists it, and as those members list it that differ.
-struct Compared {
+struct Comparison {
     here: Option<Arc<Instance>>,
     there: BTreeMap<MemberId, Option<Arc<Instance>>>,
     changed_ms: u64,
@@ -30,22 +29,22 @@ async fn ask(
     member: MemberId,
     answers: Result<(), String>,
 ) -> (MemberId, Result<Vec<Difference>, String>) {
-    let told = match answers {
+    let differences = match answers {
         Ok(()) => naming.ephemeral().differences(member).await,
         Err(reason) => Err(reason),
     };
-    (member, told)
+    (member, differences)
 }
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let _turn = call.server.listings.turn_to_ask(call.context.source).await?;
     let members = call.naming.membership().view();
-    let asked = answering(&call.naming).into_iter();
-    let asked: Vec<_> = asked.map(|(id, answers)| ask(&call.naming, id, answers)).collect();
+    let requests = answering(&call.naming).into_iter();
+    let requests: Vec<_> = requests.map(|(id, answers)| ask(&call.naming, id, answers)).collect();
     let (mut nodes, mut silent) = (vec![members.local], Vec::new());
-    let mut all: BTreeMap<(ServiceKey, InstanceKey), Compared> = BTreeMap::new();
-    for (member, told) in join_all(asked).await {
-        let found = match told {
+    let mut all: BTreeMap<(ServiceKey, InstanceKey), Comparison> = BTreeMap::new();
+    for (member, differences) in join_all(requests).await {
+        let found = match differences {
             Ok(found) => found,
             Err(reason) => {
                 silent.push((member.0, reason));
@@ -54,20 +53,20 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         };
         nodes.push(member);
         for one in found {
-            let compared = all.entry((one.service, one.key)).or_insert(Compared {
+            let comparison = all.entry((one.service, one.key)).or_insert(Comparison {
                 here: one.here,
                 there: BTreeMap::new(),
                 changed_ms: one.changed_ms,
             });
-            compared.there.insert(member, one.there);
-            compared.changed_ms = compared.changed_ms.max(one.changed_ms);
+            comparison.there.insert(member, one.there);
+            comparison.changed_ms = comparison.changed_ms.max(one.changed_ms);
         }
     }
     nodes.sort_unstable();
     let view = ComparePage {
         rows: all
             .into_iter()
-            .map(|((service, key), compared)| row(service, &key, &compared, &nodes))
+            .map(|((service, key), comparison)| row(service, &key, &comparison, &nodes))
             .collect(),
         nodes: nodes.iter().map(|node| node.0).collect(),
         silent,
@@ -76,11 +75,11 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     Ok(page(view.render(&frame(&call, Some(Section::Nodes)))))
 }
 
-fn row(service: ServiceKey, key: &InstanceKey, compared: &Compared, nodes: &[MemberId]) -> DifferenceRow {
+fn row(service: ServiceKey, key: &InstanceKey, comparison: &Comparison, nodes: &[MemberId]) -> DifferenceRow {
     let listed = |node: &MemberId| {
         // Members that do not differ list the instance as this node does.
-        let instance = compared.there.get(node).unwrap_or(&compared.here);
-        instance.as_ref().map(|instance| Listed {
+        let instance = comparison.there.get(node).unwrap_or(&comparison.here);
+        instance.as_ref().map(|instance| Listing {
             healthy: instance.healthy,
             enabled: instance.enabled,
         })
@@ -89,13 +88,13 @@ fn row(service: ServiceKey, key: &InstanceKey, compared: &Compared, nodes: &[Mem
         service,
         address: key.to_string(),
         listed: nodes.iter().map(listed).collect(),
-        changed_ms: compared.changed_ms,
+        changed_ms: comparison.changed_ms,
     }
 }
 
 /// How a node lists an instance.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Listed {
+pub(crate) struct Listing {
     pub healthy: bool,
     pub enabled: bool,
 }
@@ -106,7 +105,7 @@ pub(crate) struct DifferenceRow {
     pub service: ServiceKey,
     pub address: String,
     /// In the order of [`ComparePage::nodes`]. `None` if the node does not list it.
-    pub listed: Vec<Option<Listed>>,
+    pub listed: Vec<Option<Listing>>,
     pub changed_ms: u64,
 }
 
@@ -155,8 +154,11 @@ impl ComparePage {
         // Then the nodes differ in what is not shown here.
         let is_same_state = row.listed.windows(2).all(|pair| pair[0] == pair[1]);
         html! {
-            tr id=(bars::short_id('d', &(page_of(service), &row.address))) {
-                th scope="row" { a.name href=(page_of(service)) { (service.name().as_str()) } (group(service)) (namespace(service)) }
+            tr id=(bars::short_id('d', &(service_link(service), &row.address))) {
+                th scope="row" {
+                    a.name href=(service_link(service)) { (service.name().as_str()) } (group_note(service))
+                    @if *service.namespace() != NamespaceId::public() { " " small { (service.namespace()) } }
+                }
                 td.address { (row.address) @if is_same_state { " " small { (texts.other_data()) } } }
                 @for listed in &row.listed { td { (cell(texts, *listed)) } }
                 td.mid {
@@ -168,8 +170,8 @@ impl ComparePage {
     }
 }
 
-fn cell(texts: Texts, listed: Option<Listed>) -> Markup {
-    let Some(Listed { healthy, enabled }) = listed else {
+fn cell(texts: Texts, listed: Option<Listing>) -> Markup {
+    let Some(Listing { healthy, enabled }) = listed else {
         return html! { span.ill { (texts.not_listed()) } };
     };
     let (tone, shape, word) = state_of(texts, healthy, enabled);
@@ -186,7 +188,7 @@ mod tests {
             service: ServiceKey::parse("public", "DEFAULT_GROUP", name).unwrap(),
             address: "10.0.0.1:80".to_owned(),
             listed: vec![
-                Some(Listed {
+                Some(Listing {
                     healthy: true,
                     enabled: true,
                 }),

@@ -1,13 +1,12 @@
 //! Handles the page of the members of the cluster, and its forms.
 
 use super::members_view::{NewNode, NodeRemoval};
-use super::view::{NodeRow, NodeState, NodesPage, transfer_leader};
+use super::view::{NodeRow, NodesPage, transfer_leader};
 use crate::html::frame::Section;
-use crate::html::notice::Refused;
-use crate::request::failure::why_refused;
+use crate::html::notice::FormError;
+use crate::request::failure::{form_error, not_found, show_again};
 use crate::request::visit::{Visit, frame, may, page, see_other};
 use hyper::StatusCode;
-use muster_http::code::Code;
 use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -38,32 +37,15 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
 
 fn row(call: &Visit, member: MemberStatus) -> NodeRow {
     let last_equal = call.naming.ephemeral().last_equal(MemberId(member.id));
-    let (state, reasons) = match (member.alive, member.ready) {
-        (false, _) => (NodeState::Silent, member.ping_error.into_iter().collect()),
-        (true, false) => (NodeState::NotReady, member.reasons),
-        (true, true) => (NodeState::Ready, member.reasons),
-    };
-    NodeRow {
-        id: member.id,
-        address: member.client_address,
-        role: member.role,
-        state,
-        reasons,
-        version: member.version.unwrap_or_default(),
-        lag: member.lag,
-        skew_ms: member.skew_ms,
-        instances: member.ephemeral_instances,
-        subscriptions: member.subscriptions,
-        differs_ms: last_equal.filter(|_| member.alive).map(whole_ms),
-        seen_ms: member.last_seen_ms,
-    }
+    let differs_ms = last_equal.filter(|_| member.alive).map(whole_ms);
+    NodeRow { member, differs_ms }
 }
 
 pub(super) async fn ask_leader(call: Visit) -> Result<Reply, Failure> {
     question(&call, None)
 }
 
-fn question(call: &Visit, refused: Option<&Refused>) -> Result<Reply, Failure> {
+fn question(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
     let text = call.form.required("to")?;
     let to = text.parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
     let frame = frame(call, Some(Section::Nodes));
@@ -73,10 +55,7 @@ fn question(call: &Visit, refused: Option<&Refused>) -> Result<Reply, Failure> {
 pub(super) async fn make_leader(call: Visit) -> Result<Reply, Failure> {
     match muster_operations::members::transfer_leader(&call.naming, &call.context, &call.form).await {
         Ok(_) => Ok(see_other("nodes")),
-        Err(failure) => {
-            let (status, refused) = why_refused(failure)?;
-            Ok(question(&call, Some(&refused))?.with_status(status))
-        }
+        Err(failure) => show_again(failure, |refused| question(&call, Some(&refused))),
     }
 }
 
@@ -89,7 +68,7 @@ pub(super) async fn ask_add(call: Visit) -> Result<Reply, Failure> {
     Ok(new_node(&call, None))
 }
 
-fn new_node(call: &Visit, refused: Option<Refused>) -> Reply {
+fn new_node(call: &Visit, refused: Option<FormError>) -> Reply {
     let members = members(call);
     let present: Vec<_> = members
         .iter()
@@ -116,10 +95,7 @@ fn new_node(call: &Visit, refused: Option<Refused>) -> Reply {
 pub(super) async fn add(call: Visit) -> Result<Reply, Failure> {
     match muster_operations::members::add(&call.naming, &call.context, &call.form).await {
         Ok(_) => Ok(see_other("nodes")),
-        Err(failure) => {
-            let (status, refused) = why_refused(failure)?;
-            Ok(new_node(&call, Some(refused)).with_status(status))
-        }
+        Err(failure) => show_again(failure, |refused| Ok(new_node(&call, Some(refused)))),
     }
 }
 
@@ -131,8 +107,7 @@ fn removal(call: &Visit) -> Result<NodeRemoval, Failure> {
     let (text, members) = (call.form.required("id")?, members(call));
     let id: u64 = text.parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
     let Some(member) = members.iter().find(|member| member.id == id) else {
-        let text = format!("the cluster has no member {id}");
-        return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text));
+        return Err(not_found(format!("the cluster has no member {id}")));
     };
     Ok(NodeRemoval {
         id,
@@ -151,13 +126,13 @@ pub(super) async fn remove(call: Visit) -> Result<Reply, Failure> {
     let mut removal = removal(&call)?;
     let seen: Option<usize> = call.form.optional("basis").and_then(|seen| seen.parse().ok());
     let (status, refused) = if seen.is_some_and(|seen| removal.voters < seen) {
-        (StatusCode::CONFLICT, Refused::Outdated)
+        (StatusCode::CONFLICT, FormError::Outdated)
     } else if call.form.optional("confirm") != Some(removal.address.as_str()) {
-        (StatusCode::CONFLICT, Refused::Unconfirmed)
+        (StatusCode::CONFLICT, FormError::Unconfirmed)
     } else {
         match muster_operations::members::remove(&call.naming, &call.context, &call.form).await {
             Ok(_) => return Ok(see_other("nodes")),
-            Err(failure) => why_refused(failure)?,
+            Err(failure) => form_error(failure)?,
         }
     };
     removal.refused = Some(refused);

@@ -1,7 +1,7 @@
 //! The questions before a node is added to the cluster, or removed from it.
 
 use crate::html::frame::Frame;
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::question::{question, typed_name};
 use maud::{Markup, html};
 
@@ -16,7 +16,7 @@ pub(crate) struct NewNode {
     pub id: Option<String>,
     pub client_address: String,
     pub peer_address: String,
-    pub refused: Option<Refused>,
+    pub refused: Option<FormError>,
 }
 
 impl NewNode {
@@ -61,7 +61,7 @@ pub(crate) struct NodeRemoval {
     pub address: String,
     /// The nodes that vote then.
     pub voters: usize,
-    pub refused: Option<Refused>,
+    pub refused: Option<FormError>,
 }
 
 impl NodeRemoval {

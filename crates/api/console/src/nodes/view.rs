@@ -5,41 +5,18 @@ use crate::html::Texts;
 use crate::html::format::{link, time_ago};
 use crate::html::frame::{Frame, TRAVELLING_MS};
 use crate::html::icons::icon;
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::number::grouped;
 use crate::html::question::question;
 use maud::{Markup, html};
 use muster_operations::last_hour::Minute;
+use muster_operations::member_status::MemberStatus;
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum NodeState {
-    Silent,
-    NotReady,
-    Ready,
-}
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct NodeRow {
-    pub id: u64,
-    /// For clients.
-    pub address: String,
-    /// `leader`, `follower`, `candidate`, `learner`, `stopped` or `unknown`.
-    pub role: &'static str,
-    pub state: NodeState,
-    /// Why it does not answer, is not ready, or serves only in part.
-    pub reasons: Vec<String>,
-    pub version: String,
-    /// Committed changes that it has not applied yet.
-    pub lag: Option<u64>,
-    /// How far its clock is ahead.
-    pub skew_ms: i64,
-    /// The ephemeral instances that it lists. Unknown if it does not answer, or has an older version.
-    pub instances: Option<u64>,
-    pub subscriptions: Option<u64>,
+    pub member: MemberStatus,
     /// The time since it was last found to have the same instances as the node that shows the page.
     pub differs_ms: Option<u64>,
-    /// The time since it was heard from. `None` for the node that shows the page.
-    pub seen_ms: Option<u64>,
 }
 
 #[derive(Clone, Debug)]
@@ -109,42 +86,47 @@ impl NodesPage {
         }
     }
 
-    fn node(&self, texts: Texts, node: &NodeRow) -> Markup {
-        let (tone, shape, word) = match node.state {
-            NodeState::Ready => ("well", "healthy", texts.ready()),
-            NodeState::NotReady => ("warn", "degraded", texts.not_ready()),
-            NodeState::Silent => ("ill", "down", texts.silent()),
+    fn node(&self, texts: Texts, row: &NodeRow) -> Markup {
+        let node = &row.member;
+        let (tone, shape, word, reasons) = match (node.alive, node.ready) {
+            (true, true) => ("well", "healthy", texts.ready(), &*node.reasons),
+            (true, false) => ("warn", "degraded", texts.not_ready(), &*node.reasons),
+            (false, _) => ("ill", "down", texts.silent(), node.ping_error.as_slice()),
         };
+        let is_ready = node.alive && node.ready;
         let is_off = node.skew_ms.unsigned_abs() > SKEW_MS_USUAL;
         let count =
             |of: Option<u64>| html! { @match of { Some(of) => (grouped(of as usize)), None => (texts.no_details()) } };
         let ago = |ms: u64| time_ago(texts, ms / 1_000);
-        let (host, port) = node.address.rsplit_once(':').unwrap_or((node.address.as_str(), ""));
+        let (host, port) = node
+            .client_address
+            .rsplit_once(':')
+            .unwrap_or((node.client_address.as_str(), ""));
         html! {
             tr id={ "n" (node.id) } {
                 td.state.(tone) { (icon(shape, 14)) i { (word) } }
                 th scope="row" {
                     b { (node.id) } " " span.dim { (host) ":" wbr; (port) }
-                    @if let Some(ms) = node.seen_ms.filter(|_| node.state == NodeState::Silent) {
+                    @if let Some(ms) = node.last_seen_ms.filter(|_| !node.alive) {
                         p.reason.(tone) { (texts.last_seen(&ago(ms))) }
                     }
-                    @for reason in &node.reasons {
-                        p.reason.(if node.state == NodeState::Ready { "warn" } else { tone }) { (texts.reason_of(reason)) }
+                    @for reason in reasons {
+                        p.reason.(if is_ready { "warn" } else { tone }) { (texts.reason_of(reason)) }
                     }
                 }
                 td.term { @if node.role == "leader" { b { (texts.role_of(node.role)) } } @else { (texts.role_of(node.role)) } }
-                td.wide { @if node.version.is_empty() { (texts.no_details()) } @else { (node.version) } }
+                td.wide { (node.version.as_deref().filter(|version| !version.is_empty()).unwrap_or(texts.no_details())) }
                 td.num.mid { (count(node.lag)) }
                 td.num.mid { span.warn[is_off] { (node.skew_ms) " ms" } }
-                td.num.wide { (count(node.instances)) }
+                td.num.wide { (count(node.ephemeral_instances)) }
                 td.num.wide { (count(node.subscriptions)) }
-                td.wide { @match node.differs_ms {
+                td.wide { @match row.differs_ms {
                     Some(ms) if ms >= TRAVELLING_MS => { a.ill href="compare" { (texts.differs_for(&ago(ms))) } },
                     Some(_) => (texts.equal()),
                     None => (texts.no_details()),
                 } }
                 @if self.may_write { td.acts-column { div.acts {
-                    @if node.state == NodeState::Ready && node.role == "follower" {
+                    @if is_ready && node.role == "follower" {
                         a.btn.small id={ "l" (node.id) } href=(link("leader", &[("to", &node.id.to_string())])) data-dialog {
                             (texts.make_leader_ask())
                         }
@@ -161,7 +143,7 @@ impl NodesPage {
 }
 
 /// Asks whether to transfer the leadership.
-pub(crate) fn transfer_leader(frame: &Frame, to: u64, refused: Option<&Refused>) -> Markup {
+pub(crate) fn transfer_leader(frame: &Frame, to: u64, refused: Option<&FormError>) -> Markup {
     let texts = frame.texts();
     let fields = html! {
         input type="hidden" name="to" value=(to);

@@ -2,10 +2,11 @@
 
 use super::visit::{Visit, frame, here, options, page, visitor};
 use crate::html::frame::Visitor;
-use crate::html::notice::{Notice, Refused, to_sign_in};
+use crate::html::notice::{FormError, Notice, to_sign_in};
 use hyper::header::HeaderMap;
 use hyper::{Method, StatusCode};
 use muster_auth::Mode;
+use muster_http::code::Code;
 use muster_http::dialect::{Dialect, FailureBody, Rejection, RequestHead};
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
@@ -27,14 +28,27 @@ pub(crate) const DIALECT: Dialect = Dialect {
     rejection: BODY,
 };
 
-/// Status and reason of an act that was not done, for the question that comes again. Who may not do it gets another page instead.
-pub(crate) fn why_refused(failure: impl Into<Failure>) -> Result<(StatusCode, Refused), Failure> {
+/// Returns the status and the error to show in a form. A denied permission stays a failure, because it has a page of its own.
+pub(crate) fn form_error(failure: impl Into<Failure>) -> Result<(StatusCode, FormError), Failure> {
     let failure = failure.into();
     if failure.denial().is_some() {
         return Err(failure);
     }
     let (status, reason) = sentence(&failure);
-    Ok((status, Refused::Failed(reason)))
+    Ok((status, FormError::Failed(reason)))
+}
+
+pub(crate) fn not_found(text: impl Into<String>) -> Failure {
+    Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text)
+}
+
+/// Shows a form again, with the reason and the status of `failure`.
+pub(crate) fn show_again(
+    failure: impl Into<Failure>,
+    form: impl FnOnce(FormError) -> Result<Reply, Failure>,
+) -> Result<Reply, Failure> {
+    let (status, refused) = form_error(failure)?;
+    Ok(form(refused)?.with_status(status))
 }
 
 /// Turns the failure of a page's handler into a page.

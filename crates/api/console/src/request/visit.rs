@@ -192,8 +192,8 @@ pub(crate) fn page(page: Markup) -> Reply {
         .with_header(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"))
 }
 
-/// Leaves the page out if the browser has it already, and compresses it otherwise. The script asks for the page every second to keep
-/// it up to date, and mostly nothing has changed.
+/// Answers 304 if the browser has the page already, and compresses the page otherwise. The script polls every second, and mostly
+/// nothing has changed.
 pub(crate) fn packed(headers: &HeaderMap, mut reply: Reply) -> Reply {
     // An export can be long.
     if !reply.is_html() {
@@ -218,7 +218,7 @@ pub(crate) fn packed(headers: &HeaderMap, mut reply: Reply) -> Reply {
     }
 }
 
-/// Leads to another page after a form. `to` can come from the visitor, so it is used only if it stays in the console.
+/// Redirects to another page after a form. `to` can come from the visitor, so it is used only if it stays in the console.
 pub(crate) fn see_other(to: &str) -> Reply {
     let stays = to.split(['?', '#']).next().is_some_and(is_page_name);
     let to = if stays { to } else { "services" };

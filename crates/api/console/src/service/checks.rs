@@ -1,50 +1,43 @@
 //! Handles the form for the health check of a cluster of a service.
 
-use super::handlers::key;
+use super::key::{key, key_fields, settings_link};
 use crate::html::Texts;
 use crate::html::bars::short_id;
-use crate::html::format::hidden_fields;
 use crate::html::frame::{Frame, Section};
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::question::question;
-use crate::instances::target::{names, page_of};
-use crate::request::failure::why_refused;
+use crate::request::failure::form_error;
 use crate::request::visit::{Visit, frame, page, see_other};
-use crate::services::view::{link_about, parameters_of};
 use hyper::StatusCode;
 use maud::{Markup, html};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ClusterName, ClusterSettings, HealthChecker, ServiceKey};
-use muster_wire::{Form, Refusal, parse_checker};
+use muster_wire::{Refusal, parse_checker};
 use serde_json::json;
 
 /// The cluster that a form is about.
-struct Asked {
+struct Cluster {
     service: ServiceKey,
-    cluster: ClusterName,
-    /// As they are.
+    name: ClusterName,
+    /// The stored settings.
     settings: ClusterSettings,
 }
 
-fn cluster(form: &Form<'_>) -> Result<ClusterName, Refusal> {
-    Ok(ClusterName::parse(form.required("cluster")?)?)
-}
-
-fn asked(call: &Visit) -> Result<Asked, Failure> {
+fn read_cluster(call: &Visit) -> Result<Cluster, Failure> {
     let service = key(&call.form)?;
     // Checks the permission, so it comes before what else can be wrong.
     let mut clusters = call.naming.snapshot(&call.context, &service)?.clusters();
-    let cluster = cluster(&call.form)?;
-    Ok(Asked {
-        settings: clusters.remove(&cluster).unwrap_or_default(),
+    let name = ClusterName::parse(call.form.required("cluster")?).map_err(Refusal::from)?;
+    Ok(Cluster {
+        settings: clusters.remove(&name).unwrap_or_default(),
         service,
-        cluster,
+        name,
     })
 }
 
-fn present(asked: &Asked) -> CheckView {
-    let (kind, path, headers, status) = match &asked.settings.checker {
+fn present(cluster: &Cluster) -> CheckView {
+    let (kind, path, headers, status) = match &cluster.settings.checker {
         HealthChecker::Tcp => ("TCP", "", "", 200),
         HealthChecker::Http {
             path,
@@ -54,27 +47,27 @@ fn present(asked: &Asked) -> CheckView {
         HealthChecker::None => ("NONE", "", "", 200),
     };
     CheckView {
-        cluster: asked.cluster.to_string(),
+        cluster: cluster.name.to_string(),
         kind: kind.to_owned(),
         path: path.to_owned(),
         status: status.to_string(),
         headers: headers.to_owned(),
-        port: if asked.settings.use_instance_port {
+        port: if cluster.settings.use_instance_port {
             String::new()
         } else {
-            asked.settings.check_port.to_string()
+            cluster.settings.check_port.to_string()
         },
     }
 }
 
 pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
-    let asked = asked(&call)?;
-    let now = present(&asked);
+    let cluster = read_cluster(&call)?;
+    let now = present(&cluster);
     let basis = now.basis();
-    Ok(show(&call, asked.service, now, basis, None))
+    Ok(show(&call, cluster.service, now, basis, None))
 }
 
-fn show(call: &Visit, service: ServiceKey, check: CheckView, basis: String, refused: Option<Refused>) -> Reply {
+fn show(call: &Visit, service: ServiceKey, check: CheckView, basis: String, refused: Option<FormError>) -> Reply {
     let view = CheckQuestion {
         service,
         check,
@@ -86,11 +79,11 @@ fn show(call: &Visit, service: ServiceKey, check: CheckView, basis: String, refu
 
 /// Changes how the persistent instances of a cluster are checked.
 pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
-    let asked = asked(&call)?;
-    let now = present(&asked);
+    let cluster = read_cluster(&call)?;
+    let now = present(&cluster);
     let basis = now.basis();
     let (status, refused) = if call.form.optional("basis").is_some_and(|seen| seen != basis) {
-        let now = Refused::Overtaken(vec![
+        let now = FormError::Conflict(vec![
             (Texts::kind, now.kind),
             (Texts::check_port, now.port),
             (Texts::check_path, now.path),
@@ -99,9 +92,9 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
         ]);
         (StatusCode::CONFLICT, now)
     } else {
-        match set(&call, &asked).await {
-            Ok(()) => return Ok(see_other(&format!("{}&tab=settings", page_of(&asked.service)))),
-            Err(failure) => why_refused(failure)?,
+        match set(&call, &cluster).await {
+            Ok(()) => return Ok(see_other(&settings_link(&cluster.service))),
+            Err(failure) => form_error(failure)?,
         }
     };
     let typed = |name: &str| call.form.optional(name).unwrap_or_default().to_owned();
@@ -113,10 +106,10 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
         headers: typed("headers"),
         port: typed("port"),
     };
-    Ok(show(&call, asked.service, check, basis, Some(refused)).with_status(status))
+    Ok(show(&call, cluster.service, check, basis, Some(refused)).with_status(status))
 }
 
-async fn set(call: &Visit, asked: &Asked) -> Result<(), Failure> {
+async fn set(call: &Visit, cluster: &Cluster) -> Result<(), Failure> {
     let typed = |name| call.form.optional(name).unwrap_or_default();
     let checker = json!({
         "type": typed("type"),
@@ -132,12 +125,12 @@ async fn set(call: &Visit, asked: &Asked) -> Result<(), Failure> {
         // With the same checks as for Nacos's API.
         checker: parse_checker(&checker.to_string())?,
         use_instance_port: port.is_none(),
-        check_port: port.unwrap_or(asked.settings.check_port),
-        metadata: asked.settings.metadata.clone(),
+        check_port: port.unwrap_or(cluster.settings.check_port),
+        metadata: cluster.settings.metadata.clone(),
     };
     let (naming, context) = (&call.naming, &call.context);
     Ok(naming
-        .set_cluster(context, &asked.service, &asked.cluster, settings)
+        .set_cluster(context, &cluster.service, &cluster.name, settings)
         .await?)
 }
 
@@ -171,18 +164,18 @@ pub(crate) struct CheckQuestion {
     pub check: CheckView,
     /// [`CheckView::basis`] of the check as it is.
     pub basis: String,
-    pub refused: Option<Refused>,
+    pub refused: Option<FormError>,
 }
 
 impl CheckQuestion {
     pub(crate) fn render(&self, frame: &Frame) -> Markup {
         let (texts, check) = (frame.texts(), &self.check);
-        let service = names(&self.service);
+
         let line = |name: &str, label: &str, value: &str| {
             html! { label { b { (label) } input name=(name) value=(value) autocomplete="off" spellcheck="false"; } }
         };
         let fields = html! {
-            (hidden_fields(&parameters_of(service)))
+            (key_fields(&self.service))
             input type="hidden" name="cluster" value=(check.cluster);
             input type="hidden" name="basis" value=(self.basis);
             p { (texts.check_is()) }
@@ -200,7 +193,7 @@ impl CheckQuestion {
             &texts.check_title(&check.cluster),
             self.refused.as_ref(),
             &fields,
-            &link_about("service", service, &[("tab", "settings")]),
+            &settings_link(&self.service),
             &html! { button.main { (texts.save()) } },
         )
     }

@@ -1,16 +1,16 @@
 //! Handles the page of a service, and its forms.
 
+use super::key::{key, settings_link};
 use super::metadata;
 use super::subscribers::SubscriberRow;
 use super::view::{InstanceRow, ServicePage, SettingsView, Tab, delete_service};
-use crate::changes::deliveries::{Known, delivery, each_once};
+use crate::changes::deliveries::{SubscriberReport, delivery, distinct_subscribers};
 use crate::changes::rows::{SHOWN, list};
 use crate::html::Texts;
 use crate::html::frame::Section;
-use crate::html::notice::Refused;
-use crate::instances::target::{Target, page_of};
-use crate::request::failure::why_refused;
-use crate::request::namespace::namespace;
+use crate::html::notice::FormError;
+use crate::instances::target::Target;
+use crate::request::failure::form_error;
 use crate::request::visit::{Visit, frame, may, page, see_other};
 use crate::services::handlers::{page_number, row};
 use crate::services::view::{ServiceRow, ServicesQuery};
@@ -18,8 +18,7 @@ use hyper::StatusCode;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{
-    Access, Action, GroupName, HealthChecker, Instance, Metadata, Resource, ServiceKey, ServiceName, ServiceSnapshot,
-    ServiceState,
+    Access, Action, HealthChecker, Instance, Metadata, Resource, ServiceKey, ServiceSnapshot, ServiceState,
 };
 use muster_naming::{LeaseStatus, ServiceOverview};
 use muster_operations::failed_checks::Checks;
@@ -30,37 +29,20 @@ use muster_wire::{Form, Refusal};
 /// The changes on the page of a service without instances.
 const LEFT_SHOWN: usize = 10;
 
-/// Reads which service a page or a form is about.
-pub(crate) fn key(form: &Form<'_>) -> Result<ServiceKey, Refusal> {
-    Ok(ServiceKey::new(
-        namespace(form)?,
-        group(form)?,
-        ServiceName::parse(form.required("name")?)?,
-    ))
-}
-
-/// The group of a page. The default is `DEFAULT_GROUP`.
-pub(crate) fn group(form: &Form<'_>) -> Result<GroupName, Refusal> {
-    match form.optional("group") {
-        None => Ok(GroupName::default_group()),
-        Some(text) => Ok(GroupName::parse(text)?),
-    }
-}
-
 /// A service with its subscribers on all members.
-pub(crate) struct Shown {
+pub(crate) struct ServiceSummary {
     pub(crate) row: ServiceRow,
     pub(crate) overview: ServiceOverview,
     silent: Vec<u64>,
 }
 
-pub(crate) async fn read(call: &Visit, key: &ServiceKey) -> Result<Shown, Failure> {
+pub(crate) async fn read(call: &Visit, key: &ServiceKey) -> Result<ServiceSummary, Failure> {
     let snapshot = call.naming.snapshot(&call.context, key)?;
     let (subscribers, silent) = subscriber_counts::of_service(&call.operations, &call.naming, key).await;
     let overview = ServiceOverview::new(snapshot, subscribers);
     let missing = overview.state == ServiceState::Missing;
     let missing = if missing { std::slice::from_ref(key) } else { &[] };
-    Ok(Shown {
+    Ok(ServiceSummary {
         row: row(&overview, &call.naming.namesakes(&call.context, missing)),
         overview,
         silent: silent.into_iter().map(|member| member.0).collect(),
@@ -81,7 +63,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
 
 async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
     let key = key(&call.form)?;
-    let Shown { row, overview, silent } = read(call, &key).await?;
+    let ServiceSummary { row, overview, silent } = read(call, &key).await?;
     let snapshot = &overview.snapshot;
     let search = call.form.optional("q").unwrap_or_default();
     let mut view = ServicePage {
@@ -123,16 +105,16 @@ async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
         Tab::Subscribers => {
             let query = Query::exactly(&key, Vec::new());
             let members = by_member(&call.operations, &call.naming, &query, None).await?;
-            let found = each_once(&members);
+            let found = distinct_subscribers(&members);
             view.total = found.len();
             let shown = found.into_iter().skip(skipped).take(ServicePage::SIZE);
             view.subscribers = shown
-                .map(|(key, Known { member, told, info })| SubscriberRow {
-                    told: delivery(member, told, (key, info)),
+                .map(|(key, SubscriberReport { member, report, info })| SubscriberRow {
+                    push: delivery(member, report, (key, info)),
                     client: info.agent.to_string(),
                     clusters: key.clusters.to_string(),
                     is_connected: info.connected,
-                    newest_ms: told.head.newest_ms,
+                    newest_ms: report.head.newest_ms,
                 })
                 .collect();
         }
@@ -226,15 +208,15 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let mut view = view(&call, Tab::Settings).await?;
     let basis = call.form.optional("basis");
     let (status, refused) = if basis.is_some_and(|basis| basis != view.settings.basis()) {
-        let now = Refused::Overtaken(vec![
+        let now = FormError::Conflict(vec![
             (Texts::protect_threshold, view.settings.protect_threshold.clone()),
             (Texts::metadata, metadata::as_text(&view.settings.metadata)),
         ]);
         (StatusCode::CONFLICT, now)
     } else {
         match save_settings(&call).await {
-            Ok(()) => return Ok(see_other(&format!("{}&tab=settings", page_of(&key(&call.form)?)))),
-            Err(failure) => why_refused(failure)?,
+            Ok(()) => return Ok(see_other(&settings_link(&view.service.key))),
+            Err(failure) => form_error(failure)?,
         }
     };
     let typed = |name| call.form.verbatim(name).map(str::to_owned);
@@ -268,22 +250,22 @@ pub(super) async fn ask_delete(call: Visit) -> Result<Reply, Failure> {
     question(&call, None).await
 }
 
-async fn question(call: &Visit, refused: Option<&Refused>) -> Result<Reply, Failure> {
+async fn question(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
     let shown = read(call, &key(&call.form)?).await?;
     let frame = frame(call, Some(Section::Services));
-    Ok(page(delete_service(&frame, &shown.row, refused)))
+    Ok(page(delete_service(&frame, &shown.row.key, refused)))
 }
 
 pub(super) async fn delete(call: Visit) -> Result<Reply, Failure> {
     let key = key(&call.form)?;
     if !is_confirmed(&call.form, &key) {
-        let asked = question(&call, Some(&Refused::Unconfirmed)).await?;
-        return Ok(asked.with_status(StatusCode::CONFLICT));
+        let reply = question(&call, Some(&FormError::Unconfirmed)).await?;
+        return Ok(reply.with_status(StatusCode::CONFLICT));
     }
     match call.naming.delete_service(&call.context, &key).await {
         Ok(()) => Ok(see_other(&ServicesQuery::of(key.namespace()).link())),
         Err(error) => {
-            let (status, refused) = why_refused(error)?;
+            let (status, refused) = form_error(error)?;
             Ok(question(&call, Some(&refused)).await?.with_status(status))
         }
     }

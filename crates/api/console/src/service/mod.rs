@@ -3,6 +3,7 @@
 pub(crate) mod basis;
 mod checks;
 pub(crate) mod handlers;
+pub(crate) mod key;
 pub(crate) mod metadata;
 pub(crate) mod routes;
 mod subscribers;

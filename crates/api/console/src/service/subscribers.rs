@@ -9,7 +9,7 @@ use maud::{Markup, html};
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct SubscriberRow {
     /// Whether it has the newest list.
-    pub told: DeliveryRow,
+    pub push: DeliveryRow,
     /// The client library.
     pub client: String,
     /// The clusters that it asks for. Empty for all.
@@ -22,17 +22,17 @@ pub(crate) struct SubscriberRow {
 
 impl SubscriberRow {
     fn render(&self, texts: Texts, now_ms: u64) -> Markup {
-        let told = &self.told;
-        let is_behind = told.delivery != Delivery::Confirmed && self.newest_ms > 0;
+        let push = &self.push;
+        let is_behind = push.delivery != Delivery::Confirmed && self.newest_ms > 0;
         html! {
             tr {
-                th.address scope="row" { (told.address) }
-                td.mid { (or_dash(texts, &told.application)) }
+                th.address scope="row" { (push.address) }
+                td.mid { (or_dash(texts, &push.application)) }
                 td.mid { (or_dash(texts, &self.client)) }
                 td.wide { @if self.clusters.is_empty() { span.dim { (texts.all_clusters()) } } @else { (self.clusters) } }
-                td.wide { (told.member) " " small { (if self.is_connected { "gRPC" } else { "UDP" }) } }
+                td.wide { (push.member) " " small { (if self.is_connected { "gRPC" } else { "UDP" }) } }
                 td {
-                    (told.delivery.render(texts))
+                    (push.delivery.render(texts))
                     @if is_behind { " " small title=(texts.behind_is()) { (age(texts, self.newest_ms, now_ms)) } }
                 }
             }

@@ -1,19 +1,20 @@
 //! The page of a service: its instances, subscribers, changes and settings.
 
+use super::key::{key_fields, link_about, namespace_parameter, service_link};
 use super::subscribers::{self, SubscriberRow};
 use super::{basis, metadata};
 use crate::changes::view::ChangeList;
-use crate::html::format::{age, hidden_fields, link};
+use crate::html::format::{age, link, search_field};
 use crate::html::frame::Frame;
 use crate::html::icons::{icon, tone};
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::number::grouped;
 use crate::html::question::{question, typed_name};
 use crate::html::{Texts, bars};
-use crate::instances::target::{ManyAct, Target};
-use crate::services::view::{Cause, ServiceRow, link_about, parameters_of, service_link};
+use crate::instances::target::{BatchAction, Target};
+use crate::services::view::{Cause, ServiceRow};
 use maud::{Markup, html};
-use muster_model::{GroupName, Kind, NamespaceId, ServiceState};
+use muster_model::{GroupName, Kind, ServiceKey, ServiceState};
 use muster_operations::why::Basis;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -102,21 +103,11 @@ pub(crate) struct ServicePage {
     pub settings: SettingsView,
     pub now_ms: u64,
     /// Why a change of the settings was refused.
-    pub refused: Option<Refused>,
+    pub refused: Option<FormError>,
     /// The threshold and the metadata that the visitor has typed, if that was refused.
     pub typed: Option<(String, Option<String>)>,
     /// The instances that the visitor has just edited, if it can take that back.
     pub edited: Option<Target>,
-}
-
-/// As [`parameters_of`].
-pub(crate) fn key_parameters(service: &ServiceRow) -> [(&'static str, &str); 3] {
-    parameters_of([&service.namespace, &service.group, &service.name])
-}
-
-/// Hidden fields that name a service.
-pub(crate) fn key_fields(service: &ServiceRow) -> Markup {
-    hidden_fields(&key_parameters(service))
 }
 
 impl ServicePage {
@@ -125,18 +116,8 @@ impl ServicePage {
 
     fn link(&self, tab: Tab, search: &str, page: usize) -> String {
         let page = if page > 1 { page.to_string() } else { String::new() };
-        let [namespace, group, name] = key_parameters(&self.service);
-        link(
-            "service",
-            &[
-                namespace,
-                group,
-                name,
-                ("tab", tab.as_str()),
-                ("q", search),
-                ("page", &page),
-            ],
-        )
+        let parameters = [("tab", tab.as_str()), ("q", search), ("page", &page)];
+        link_about("service", &self.service.key, &parameters)
     }
 
     pub(crate) fn render(&self, frame: &Frame) -> Markup {
@@ -144,8 +125,8 @@ impl ServicePage {
         let content = self.content(texts);
         match self.tab {
             // Nobody wants a form to change while they fill it in.
-            Tab::Settings => frame.around(&self.service.name, &content),
-            _ => frame.live(&self.service.name, &content),
+            Tab::Settings => frame.around(self.service.key.name().as_str(), &content),
+            _ => frame.live(self.service.key.name().as_str(), &content),
         }
     }
 
@@ -156,7 +137,7 @@ impl ServicePage {
             @for member in &self.silent { p.note.warn { (texts.member_silent(*member)) } }
             @if let Some(edited) = &self.edited {
                 form.note method="post" action="undo" {
-                    (key_fields(&self.service))
+                    (key_fields(&self.service.key))
                     (texts.you_changed(&edited.title())) " " button.small { (texts.undo()) }
                 }
             }
@@ -173,25 +154,21 @@ impl ServicePage {
 
     fn head(&self, texts: Texts) -> Markup {
         let service = &self.service;
-        let namespace = if service.namespace == NamespaceId::public().as_str() {
-            ""
-        } else {
-            &service.namespace
-        };
-        // The cause of these says the same, and which instances are concerned.
+        let (key, namespace) = (&service.key, namespace_parameter(service.key.namespace().as_str()));
+        // For these states, the cause already explains the state and names the instances.
         let says_all = matches!(service.state, ServiceState::Degraded | ServiceState::Draining);
         html! {
             p.path {
                 a href="services" { (texts.services()) } " / "
-                a href=(link("services", &[("ns", namespace)])) { (service.namespace) }
-                @if service.group != GroupName::default_group().as_str() {
-                    " / " a href=(link("services", &[("ns", namespace), ("q", &format!("group:{}", service.group))])) { (service.group) }
+                a href=(link("services", &[namespace])) { (key.namespace()) }
+                @if *key.group() != GroupName::default_group() {
+                    " / " a href=(link("services", &[namespace, ("q", &format!("group:{}", key.group()))])) { (key.group()) }
                 }
             }
             div.head {
-                h1.long { (service.name) }
-                a.btn.small href=(link("connect", &key_parameters(service))) { (texts.connect()) }
-                a.btn.small href=(link("map", &key_parameters(service))) { (texts.map()) }
+                h1.long { (key.name()) }
+                a.btn.small href=(link_about("connect", key, &[])) { (texts.connect()) }
+                a.btn.small href=(link_about("map", key, &[])) { (texts.map()) }
             }
             p.sum {
                 span.badge.(tone(service.state)) { (icon(service.state.as_str(), 14)) (texts.state_of(service.state)) }
@@ -224,7 +201,7 @@ impl ServicePage {
             }
         };
         html! {
-            nav.tabs aria-label=(self.service.name) {
+            nav.tabs aria-label=(self.service.key.name()) {
                 (tab(Tab::Instances, texts.instances(), Some(self.service.instances.total)))
                 (tab(Tab::Subscribers, texts.subscribers(), Some(self.service.subscribers)))
                 (tab(Tab::Changes, texts.changes(), None))
@@ -244,9 +221,8 @@ impl ServicePage {
         html! {
             @if self.service.instances.total > 10 || !self.search.is_empty() {
                 form #find .find.inner role="search" action="service" {
-                    (key_fields(&self.service))
-                    input #q type="search" name="q" value=(self.search) placeholder=(texts.search_instances_hint())
-                        aria-label=(texts.search_instances()) autocomplete="off" spellcheck="false";
+                    (key_fields(&self.service.key))
+                    (search_field(&self.search, texts.search_instances_hint(), texts.search_instances()))
                     button { (texts.search()) }
                 }
             }
@@ -271,9 +247,9 @@ impl ServicePage {
             }
             @if self.may_write {
                 form #chosen .many.card action="instances" {
-                    (key_fields(&self.service))
+                    (key_fields(&self.service.key))
                     (texts.chosen())
-                    @for act in ManyAct::ALL { button.small name="act" value=(act.as_str()) { (act.ask(texts)) } }
+                    @for act in BatchAction::ALL { button.small name="act" value=(act.as_str()) { (act.ask(texts)) } }
                 }
             }
         }
@@ -282,6 +258,7 @@ impl ServicePage {
     fn instance(&self, texts: Texts, row: &InstanceRow) -> Markup {
         let (tone, shape, word) = state_of(texts, row.healthy, row.enabled);
         let id = bars::short_id('i', &(&row.address, row.kind));
+        let why = link_about("why", &self.service.key, &[("address", &row.address)]);
         html! {
             tr id=(id) .is-off[!row.enabled] {
                 td.state.(tone) {
@@ -291,7 +268,7 @@ impl ServicePage {
                     }
                     (icon(shape, 14)) i { (word) }
                 }
-                th.address scope="row" { a.name id={ "w" (id) } href=(self.why(row)) { (row.address) }
+                th.address scope="row" { a.name id={ "w" (id) } href=(why) { (row.address) }
                     @if let Some((who, at_ms)) = &row.edited {
                         small { (texts.edited_by(who)) " · " (age(texts, *at_ms, self.now_ms)) }
                     }
@@ -312,33 +289,15 @@ impl ServicePage {
         }
     }
 
-    /// The page that says whether clients use the instance, and why.
-    fn why(&self, row: &InstanceRow) -> String {
-        let service = [&*self.service.namespace, &self.service.group, &self.service.name];
-        link_about("why", service, &[("address", &row.address)])
-    }
-
     fn acts(&self, texts: Texts, row: &InstanceRow, id: &str) -> Markup {
-        let [namespace, group, name] = key_parameters(&self.service);
-        let kind = row.kind.to_string();
-        let ask = |act| {
-            let parameters = [
-                namespace,
-                group,
-                name,
-                ("address", &row.address),
-                ("kind", &kind),
-                ("act", act),
-            ];
-            link("instance", &parameters)
-        };
+        let ask = |act| instance_link(&self.service.key, row, act);
         html! {
             div.acts role="group" aria-label=(texts.instance_actions(&row.address)) {
                 @if row.enabled {
                     a.btn.small id={ "d" (id) } href=(ask("disable")) data-dialog { (texts.disable_ask()) }
                 } @else {
                     form method="post" action="instance" {
-                        (instance_fields(&self.service, &row.address, row.kind))
+                        (instance_fields(&self.service.key, &row.address, row.kind))
                         button.small id={ "d" (id) } name="act" value="enable" { (texts.enable()) }
                     }
                 }
@@ -377,21 +336,16 @@ impl ServicePage {
         }
     }
 
-    /// The form for the health check of a cluster.
-    fn check_link(&self, cluster: &str) -> String {
-        let service = [&*self.service.namespace, &self.service.group, &self.service.name];
-        link_about("check", service, &[("cluster", cluster)])
-    }
-
     fn settings(&self, texts: Texts) -> Markup {
         let settings = &self.settings;
+        let check_link = |cluster| link_about("check", &self.service.key, &[("cluster", cluster)]);
         let (threshold, typed) = match &self.typed {
             Some((threshold, metadata)) => (threshold, metadata.as_deref()),
             None => (&settings.protect_threshold, None),
         };
         html! {
             form.card.form method="post" action="service" {
-                (key_fields(&self.service))
+                (key_fields(&self.service.key))
                 input type="hidden" name="basis" value=(settings.basis());
                 fieldset disabled[!self.may_write] {
                     @if let Some(refused) = &self.refused { (refused.note(texts)) }
@@ -406,14 +360,14 @@ impl ServicePage {
                             ul.plain { @for (cluster, check) in &settings.clusters {
                                 li {
                                     code { (cluster) } " " (check)
-                                    @if self.may_write { " " a href=(self.check_link(cluster)) data-dialog { (texts.edit_ask()) } }
+                                    @if self.may_write { " " a href=(check_link(cluster)) data-dialog { (texts.edit_ask()) } }
                                 }
                             } }
                         }
                     }
                     @if self.may_write {
                         div.acts {
-                            a.btn.ill href=(delete_link(&self.service)) data-dialog { (texts.delete_service()) "…" }
+                            a.btn.ill href=(link_about("delete-service", &self.service.key, &[])) data-dialog { (texts.delete_service()) "…" }
                             button.main { (texts.save()) }
                         }
                     }
@@ -433,12 +387,15 @@ pub(crate) fn state_of(texts: Texts, healthy: bool, enabled: bool) -> (&'static 
     }
 }
 
-fn delete_link(service: &ServiceRow) -> String {
-    link("delete-service", &key_parameters(service))
+/// The address of the form that does `act` to an instance.
+pub(crate) fn instance_link(service: &ServiceKey, row: &InstanceRow, act: &str) -> String {
+    let kind = row.kind.to_string();
+    let parameters = [("address", &*row.address), ("kind", &kind), ("act", act)];
+    link_about("instance", service, &parameters)
 }
 
 /// Hidden fields that name an instance.
-pub(crate) fn instance_fields(service: &ServiceRow, address: &str, kind: Kind) -> Markup {
+pub(crate) fn instance_fields(service: &ServiceKey, address: &str, kind: Kind) -> Markup {
     html! {
         (key_fields(service))
         input type="hidden" name="address" value=(address);
@@ -488,19 +445,19 @@ pub(crate) fn pairs(pairs: &[(String, String)], shown: usize) -> Markup {
 }
 
 /// Asks whether to delete a service.
-pub(crate) fn delete_service(frame: &Frame, service: &ServiceRow, refused: Option<&Refused>) -> Markup {
+pub(crate) fn delete_service(frame: &Frame, service: &ServiceKey, refused: Option<&FormError>) -> Markup {
     let texts = frame.texts();
     let fields = html! {
         (key_fields(service))
         p { (texts.delete_service_is()) }
-        (typed_name(texts, &service.name, true))
+        (typed_name(texts, service.name().as_str(), true))
     };
     let confirm = html! { button.main.bad { (texts.delete_service()) } };
-    let back = service_link(&service.namespace, &service.group, &service.name);
+    let back = service_link(service);
     question(
         frame,
         "delete-service",
-        &texts.delete_title(&service.name),
+        &texts.delete_title(service.name().as_str()),
         refused,
         &fields,
         &back,

@@ -1,15 +1,13 @@
 //! Handles the form that creates a service before its first instance registers.
 
-use super::view::parameters_of;
 use crate::html::format::{hidden_fields, link};
 use crate::html::frame::{Frame, Section};
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::question::question;
-use crate::instances::target::page_of;
-use crate::request::failure::why_refused;
+use crate::request::failure::show_again;
 use crate::request::namespace::namespace;
 use crate::request::visit::{Visit, frame, page, see_other};
-use crate::service::handlers::key;
+use crate::service::key::{key, namespace_parameter, service_link};
 use maud::{Markup, html};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -19,7 +17,7 @@ pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     show(&call, None)
 }
 
-fn show(call: &Visit, refused: Option<Refused>) -> Result<Reply, Failure> {
+fn show(call: &Visit, refused: Option<FormError>) -> Result<Reply, Failure> {
     let namespace = namespace(&call.form)?;
     call.naming
         .check_write(&call.context, Resource::Namespace(&namespace))?;
@@ -36,11 +34,8 @@ fn show(call: &Visit, refused: Option<Refused>) -> Result<Reply, Failure> {
 /// Creates the service, or shows the form again with the reason why it cannot be created.
 pub(super) async fn create(call: Visit) -> Result<Reply, Failure> {
     match create_named(&call).await {
-        Ok(service) => Ok(see_other(&page_of(&service))),
-        Err(failure) => {
-            let (status, refused) = why_refused(failure)?;
-            Ok(show(&call, Some(refused))?.with_status(status))
-        }
+        Ok(service) => Ok(see_other(&service_link(&service))),
+        Err(failure) => show_again(failure, |refused| show(&call, Some(refused))),
     }
 }
 
@@ -59,13 +54,13 @@ pub(crate) struct NewService {
     pub group: String,
     pub name: String,
     /// Why it was not created.
-    pub refused: Option<Refused>,
+    pub refused: Option<FormError>,
 }
 
 impl NewService {
     pub(crate) fn render(&self, frame: &Frame) -> Markup {
         let texts = frame.texts();
-        let namespace = parameters_of([&self.namespace, "", ""]);
+        let namespace = [namespace_parameter(&self.namespace)];
         let fields = html! {
             (hidden_fields(&namespace))
             p { (texts.new_service_is()) }

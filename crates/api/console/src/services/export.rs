@@ -33,7 +33,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         Some("json") => false,
         Some(other) => return Err(Refusal::Text(format!("format is csv or json, not {other:?}")).into()),
     };
-    // First, because all members work for the answer.
+    // Checks the permission first, because the next step queries all members.
     call.naming
         .check_read(&call.context, Resource::Namespace(&wanted.namespace))?;
     let (subscribers, silent) =

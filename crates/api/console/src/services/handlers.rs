@@ -23,7 +23,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         namespace: namespace.to_string(),
         ..read(&call.form)?
     };
-    // First, because all members work for the answer.
+    // Checks the permission first, because the next step queries all members.
     call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
     let sees_all = call.naming.visible(&call.context).is_everything();
     let list = if sees_all && asks_again(&call) {
@@ -59,10 +59,10 @@ fn asks_again(call: &Visit) -> bool {
 /// Reads the part of the page that is the same for all visitors with these permissions.
 async fn list(call: &Visit, query: &ServicesQuery, namespace: &NamespaceId) -> Result<ServicesPage, Failure> {
     let (subscribers, silent) = subscriber_counts::of_all_members(&call.operations, &call.naming, namespace).await;
-    let mut asked = wanted(query, namespace);
-    let is_complete = applications::find(call, &mut asked).await?;
+    let mut search = overview_query(query, namespace);
+    let is_complete = applications::find(call, &mut search).await?;
     let answer = || -> Result<ServicesPage, Failure> {
-        let overview = call.naming.overview(&call.context, &asked, subscribers)?;
+        let overview = call.naming.overview(&call.context, &search, subscribers)?;
         Ok(ServicesPage {
             namespaces: namespaces(call, namespace)?,
             by_state: by_state(&overview),
@@ -105,7 +105,7 @@ pub(crate) fn page_number(form: &Form<'_>) -> usize {
         .max(1)
 }
 
-fn wanted(query: &ServicesQuery, namespace: &NamespaceId) -> OverviewQuery {
+fn overview_query(query: &ServicesQuery, namespace: &NamespaceId) -> OverviewQuery {
     OverviewQuery {
         namespace: namespace.clone(),
         search: ServiceSearch::parse(&query.search),
@@ -121,7 +121,7 @@ pub(super) fn on_all_pages(form: &Form<'_>) -> Result<OverviewQuery, Refusal> {
     Ok(OverviewQuery {
         offset: 0,
         limit: usize::MAX,
-        ..wanted(&read(form)?, &namespace(form)?)
+        ..overview_query(&read(form)?, &namespace(form)?)
     })
 }
 
@@ -133,7 +133,7 @@ fn by_state(overview: &Overview) -> Vec<(ServiceState, usize)> {
         .collect()
 }
 
-/// Where else the search finds something, if it finds nothing here.
+/// Counts the matches in other namespaces, if this one has none.
 fn elsewhere(
     call: &Visit,
     query: &ServicesQuery,
@@ -146,10 +146,10 @@ fn elsewhere(
     let mut found = Vec::new();
     let others = call.naming.namespaces(&call.context)?.into_iter().map(|(id, _)| id);
     for other in others.filter(|other| other != here).take(NAMESPACES_SEARCHED) {
-        let wanted = wanted(query, &other);
+        let overview_query = overview_query(query, &other);
         let there = call
             .naming
-            .overview(&call.context, &wanted, SubscriptionCounts::new())?;
+            .overview(&call.context, &overview_query, SubscriptionCounts::new())?;
         if there.total > 0 {
             found.push((other.to_string(), there.total));
         }
@@ -168,9 +168,7 @@ fn rows(call: &Visit, services: &[ServiceOverview]) -> Vec<ServiceRow> {
 pub(crate) fn row(service: &ServiceOverview, namesakes: &HashMap<ServiceKey, ServiceKey>) -> ServiceRow {
     let key = &service.snapshot.key;
     ServiceRow {
-        namespace: key.namespace().to_string(),
-        group: key.group().to_string(),
-        name: key.name().to_string(),
+        key: key.clone(),
         state: service.state,
         cause: match namesakes.get(key) {
             Some(other) if other.namespace() == key.namespace() => Cause::InGroup(other.group().to_string()),

@@ -1,13 +1,14 @@
 //! The list of services, which is the first page of the console.
 
-use crate::html::format::{age, link};
+use crate::html::format::{age, link, search_field};
 use crate::html::frame::{Frame, Visitor};
 use crate::html::icons::{icon, tone};
 use crate::html::number::grouped;
 use crate::html::switcher::{NamespaceRow, options};
 use crate::html::{Texts, bars};
+use crate::service::key::{group_note, link_about, namespace_parameter, parameters_of, service_link};
 use maud::{Markup, html};
-use muster_model::{GroupName, InstanceCounts, NamespaceId, ServiceOrder, ServiceState};
+use muster_model::{InstanceCounts, NamespaceId, ServiceKey, ServiceOrder, ServiceState};
 use std::net::{IpAddr, SocketAddr};
 
 /// What the address of the page says.
@@ -51,16 +52,12 @@ impl ServicesQuery {
                 value.to_string()
             }
         };
-        let namespace = if self.namespace == NamespaceId::public().as_str() {
-            ""
-        } else {
-            &self.namespace
-        };
+
         let is_usual = self.sort == ServiceOrder::default();
         link(
             page,
             &[
-                ("ns", namespace),
+                namespace_parameter(&self.namespace),
                 ("q", &self.search),
                 ("is", self.state.map_or("", ServiceState::as_str)),
                 ("sort", if is_usual { "" } else { self.sort.as_str() }),
@@ -95,9 +92,7 @@ pub(crate) enum Cause {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct ServiceRow {
-    pub namespace: String,
-    pub group: String,
-    pub name: String,
+    pub key: ServiceKey,
     pub state: ServiceState,
     pub cause: Cause,
     pub instances: InstanceCounts,
@@ -164,16 +159,15 @@ impl ServicesPage {
                 }
                 @if self.may_manage { a href="namespaces" { (texts.manage()) } }
                 form #find .find role="search" action="services" {
-                    input #q type="search" name="q" value=(query.search) placeholder=(texts.search_hint())
-                        aria-label=(texts.search_services()) autocomplete="off" spellcheck="false";
+                    (search_field(&query.search, texts.search_hint(), texts.search_services()))
                     @if let Some(state) = query.state { input type="hidden" name="is" value=(state); }
                     @if query.sort != ServiceOrder::default() { input type="hidden" name="sort" value=(query.sort.as_str()); }
                     @if query.size != ServicesQuery::SIZE_USUAL { input type="hidden" name="size" value=(query.size); }
                     button { (texts.search()) }
                 }
-                a.btn href=(link("connect", &parameters_of([&query.namespace, "", ""]))) { (texts.connect()) }
+                a.btn href=(link("connect", &[namespace_parameter(&query.namespace)])) { (texts.connect()) }
                 @if self.may_write {
-                    a.btn href=(link("new-service", &parameters_of([&query.namespace, "", ""]))) data-dialog { (texts.new_service()) "…" }
+                    a.btn href=(link("new-service", &[namespace_parameter(&query.namespace)])) data-dialog { (texts.new_service()) "…" }
                 }
             }
         }
@@ -274,7 +268,7 @@ impl ServicesPage {
                 }
             };
         }
-        let [(_, namespace), ..] = parameters_of([&query.namespace, "", ""]);
+        let (_, namespace) = namespace_parameter(&query.namespace);
         let instance = [
             ("serviceName", "hello"),
             ("namespaceId", namespace),
@@ -290,7 +284,7 @@ impl ServicesPage {
                     p.dim { (texts.hello_leaves()) }
                 } @else {
                     // These examples log in.
-                    p { a.btn.main href=(link("connect", &parameters_of([&query.namespace, "", ""]))) { (texts.connect()) } }
+                    p { a.btn.main href=(link("connect", &[namespace_parameter(&query.namespace)])) { (texts.connect()) } }
                 }
             }
         }
@@ -298,22 +292,14 @@ impl ServicesPage {
 }
 
 impl ServiceRow {
-    /// Identifies the row in the page.
-    pub(crate) fn id(&self) -> String {
-        bars::short_id('s', &(&self.namespace, &self.group, &self.name))
-    }
-
-    fn link(&self) -> String {
-        service_link(&self.namespace, &self.group, &self.name)
-    }
-
     /// The page that tells more about the cause: the instances, or the service that somebody probably meant.
     fn cause_page(&self) -> Option<String> {
-        let service = [&*self.namespace, &self.group, &self.name];
+        let service = &self.key;
+        let (namespace, name) = (service.namespace().as_str(), service.name().as_str());
         Some(match &self.cause {
             Cause::Nothing => return None,
-            Cause::InGroup(group) => service_link(&self.namespace, group, &self.name),
-            Cause::InNamespace(namespace) => link("services", &[("ns", namespace), ("q", &self.name)]),
+            Cause::InGroup(group) => link("service", &parameters_of([namespace, group, name])),
+            Cause::InNamespace(namespace) => link("services", &[("ns", namespace), ("q", name)]),
             Cause::Unhealthy(address) | Cause::Disabled(address) => link_about("why", service, &[("address", address)]),
             Cause::SomeUnhealthy(_) => link_about("service", service, &[("q", "is:unhealthy")]),
             Cause::SomeDisabled(_) => link_about("service", service, &[("q", "is:disabled")]),
@@ -326,13 +312,13 @@ impl ServiceRow {
     }
 
     pub(crate) fn render(&self, texts: Texts, now_ms: u64) -> Markup {
-        let (id, counts) = (self.id(), self.instances);
+        let (id, counts) = (bars::short_id('s', &self.key), self.instances);
         html! {
             tr id=(id) {
                 td.state.(tone(self.state)) { (icon(self.state.as_str(), 14)) i { (texts.state_of(self.state)) } }
                 th scope="row" {
-                    a.name id={ "n" (id) } href=(self.link()) { (self.name) }
-                    @if self.group != GroupName::default_group().as_str() { small { (self.group) } }
+                    a.name id={ "n" (id) } href=(service_link(&self.key)) { (self.key.name()) }
+                    (group_note(&self.key))
                 }
                 td.cause.wide { (self.cause(texts)) }
                 td.inst {
@@ -351,29 +337,6 @@ impl ServiceRow {
 /// Whether a search is for one address, with or without a port.
 fn is_address(search: &str) -> bool {
     search.parse::<IpAddr>().is_ok() || search.parse::<SocketAddr>().is_ok()
-}
-
-/// The address of a service's page.
-pub(crate) fn service_link(namespace: &str, group: &str, name: &str) -> String {
-    link_about("service", [namespace, group, name], &[])
-}
-
-/// The address of a page about a service, with further parameters.
-pub(crate) fn link_about(page: &str, service: [&str; 3], more: &[(&str, &str)]) -> String {
-    link(page, &[&parameters_of(service), more].concat())
-}
-
-/// The parameters that name a service, for links and forms. The usual namespace and group are left out.
-pub(crate) fn parameters_of([namespace, group, name]: [&str; 3]) -> [(&'static str, &str); 3] {
-    let is_usual = [
-        namespace == NamespaceId::public().as_str(),
-        group == GroupName::default_group().as_str(),
-    ];
-    [
-        ("ns", if is_usual[0] { "" } else { namespace }),
-        ("group", if is_usual[1] { "" } else { group }),
-        ("name", name),
-    ]
 }
 
 impl Cause {

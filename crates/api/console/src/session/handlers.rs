@@ -5,7 +5,7 @@ use crate::access::handlers::author;
 use crate::html::Texts;
 use crate::html::format::link;
 use crate::html::frame::{Theme, Visitor};
-use crate::request::failure::why_refused;
+use crate::request::failure::show_again;
 use crate::request::visit::{OPTIONS_COOKIE, Visit, frame, page, see_other, visitor};
 use cookie::{Cookie, SameSite};
 use hyper::StatusCode;
@@ -117,10 +117,9 @@ fn signed_out() -> Failure {
 pub(super) async fn save_password(call: Visit) -> Result<Reply, Failure> {
     match set_password(&call).await {
         Ok(()) => Ok(see_other("sign-in").with_header(header::SET_COOKIE, no_session(&call))),
-        Err(failure) => {
-            let (status, refused) = why_refused(failure)?;
-            Ok(page(change_password(&frame(&call, None), Some(&refused))).with_status(status))
-        }
+        Err(failure) => show_again(failure, |refused| {
+            Ok(page(change_password(&frame(&call, None), Some(&refused))))
+        }),
     }
 }
 

@@ -1,7 +1,7 @@
 //! The forms to sign in, and to change the own password.
 
 use crate::html::frame::Frame;
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::question::question;
 use maud::{Markup, html};
 
@@ -26,7 +26,7 @@ pub(crate) struct SignIn {
 impl SignIn {
     pub(crate) fn render(&self, frame: &Frame) -> Markup {
         let texts = frame.texts();
-        // Who has signed in already comes here from a page that only others may see.
+        // A visitor who is signed in comes here from a page that it may not see.
         let denied = frame.visitor.name().map(|_| texts.denied().to_owned());
         let refused = self.refused.as_deref().map(|reason| texts.reason_of(reason)).or(denied);
         frame.around(
@@ -57,7 +57,7 @@ impl SignIn {
 }
 
 /// Asks for the old and the new password.
-pub(crate) fn change_password(frame: &Frame, refused: Option<&Refused>) -> Markup {
+pub(crate) fn change_password(frame: &Frame, refused: Option<&FormError>) -> Markup {
     let texts = frame.texts();
     let fields = html! {
         p { (texts.change_password_is()) }

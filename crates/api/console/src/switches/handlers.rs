@@ -3,8 +3,8 @@
 use super::view::{SwitchQuestion, SwitchRow, SwitchesPage};
 use crate::html::Texts;
 use crate::html::frame::Section;
-use crate::html::notice::Refused;
-use crate::request::failure::why_refused;
+use crate::html::notice::FormError;
+use crate::request::failure::form_error;
 use crate::request::visit::{Visit, frame, may, page, see_other};
 use hyper::StatusCode;
 use muster_http::endpoint::ADMIN_WRITE;
@@ -48,7 +48,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
 }
 
 /// The switch that a form is about.
-fn asked(call: &Visit) -> Result<SwitchRow, Refusal> {
+fn named_switch(call: &Visit) -> Result<SwitchRow, Refusal> {
     let name = call.form.required("entry")?;
     let entry = Switches::WITH_EFFECT.into_iter().find(|entry| *entry == name);
     let entry = entry.ok_or_else(|| Refusal::Text(format!("there is no switch {name}")))?;
@@ -56,33 +56,33 @@ fn asked(call: &Visit) -> Result<SwitchRow, Refusal> {
 }
 
 pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
-    let now = asked(&call)?;
+    let now = named_switch(&call)?;
     let value = now.value.clone();
     Ok(question(&call, now, value, None))
 }
 
-fn question(call: &Visit, now: SwitchRow, value: String, refused: Option<Refused>) -> Reply {
+fn question(call: &Visit, now: SwitchRow, value: String, refused: Option<FormError>) -> Reply {
     let view = SwitchQuestion { now, value, refused };
     page(view.render(&frame(call, Some(Section::Nodes))))
 }
 
 /// Sets a switch if its name was typed, and if it still has the value that the visitor has seen.
 pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
-    let (now, form) = (asked(&call)?, &call.form);
+    let (now, form) = (named_switch(&call)?, &call.form);
     let value = form.optional("value").unwrap_or_default();
     let (status, refused) = if form.verbatim("basis").is_some_and(|basis| basis != now.value) {
         (
             StatusCode::CONFLICT,
-            Refused::Overtaken(vec![(Texts::value, now.value.clone())]),
+            FormError::Conflict(vec![(Texts::value, now.value.clone())]),
         )
     } else if form.optional("confirm") == Some(now.entry) {
         let value = if value.is_empty() { "null" } else { value };
         match call.naming.set_switch(&call.context, now.entry, value).await {
             Ok(()) => return Ok(see_other("switches")),
-            Err(error) => why_refused(error)?,
+            Err(error) => form_error(error)?,
         }
     } else {
-        (StatusCode::CONFLICT, Refused::Unconfirmed)
+        (StatusCode::CONFLICT, FormError::Unconfirmed)
     };
     Ok(question(&call, now, value.to_owned(), Some(refused)).with_status(status))
 }

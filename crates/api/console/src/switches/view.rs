@@ -4,7 +4,7 @@ use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::format::link;
 use crate::html::frame::Frame;
-use crate::html::notice::Refused;
+use crate::html::notice::FormError;
 use crate::html::question::{question, typed_name};
 use maud::{Markup, html};
 
@@ -62,7 +62,7 @@ pub(crate) struct SwitchQuestion {
     pub now: SwitchRow,
     /// The value in the form.
     pub value: String,
-    pub refused: Option<Refused>,
+    pub refused: Option<FormError>,
 }
 
 impl SwitchQuestion {

@@ -4,11 +4,10 @@ use super::search_view::{MissingSpans, TraceRow, TracesPage, TracesQuery};
 use super::statistics_view::StatisticsPage;
 use super::trace_view::{SpanEvent, SpanRow, TracePage};
 use crate::html::frame::Section;
+use crate::request::failure::not_found;
 use crate::request::visit::{Visit, frame, own_address, page};
-use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use muster_collector::{Condition, Node, Reader, Search, Trace, Window, has_failed, local_name, remote_name, tree};
-use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_telemetry::TraceId;
@@ -161,25 +160,25 @@ fn row(trace: &Trace) -> TraceRow {
 }
 
 /// Returns the trace that the parameter `id` names.
-async fn asked(call: &Visit) -> Result<(TraceId, Trace, MissingSpans), Failure> {
+async fn named_trace(call: &Visit) -> Result<(TraceId, Trace, MissingSpans), Failure> {
     let mut reader = reader(call).await?;
-    let asked = call.form.required("id")?;
-    let id: TraceId = asked
+    let text = call.form.required("id")?;
+    let id: TraceId = text
         .parse()
-        .map_err(|_| Refusal::Text(format!("{asked} is not the id of a trace")))?;
+        .map_err(|_| Refusal::Text(format!("{text} is not the id of a trace")))?;
     let (found, missing) = (reader.trace(id).await?, reader.finish());
     let Some(trace) = found else {
         let text = match missing.first_key_value() {
             Some((member, reason)) => format!("the trace {id} was not found, but node {member} {reason}"),
             None => format!("there is no trace {id}, or its place was needed for newer ones"),
         };
-        return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text));
+        return Err(not_found(text));
     };
     Ok((id, trace, missing))
 }
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
-    let (id, trace, missing) = asked(&call).await?;
+    let (id, trace, missing) = named_trace(&call).await?;
     let answer = || {
         let (extent, nodes) = (extent(&trace), tree(&trace));
         let view = TracePage {
@@ -202,7 +201,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
 
 /// The spans in Zipkin's format, version 2.
 pub(super) async fn export(call: Visit) -> Result<Reply, Failure> {
-    let (id, trace, missing) = asked(&call).await?;
+    let (id, trace, missing) = named_trace(&call).await?;
     let part = if missing.is_empty() { "" } else { "-incomplete" };
     let file = HeaderValue::try_from(format!("attachment; filename=\"trace-{id}{part}.json\""));
     let file = file.expect("an id has only digits");
@@ -214,7 +213,7 @@ pub(super) async fn export(call: Visit) -> Result<Reply, Failure> {
     call.server.listings.run(call.context.source, answer).await
 }
 
-/// Takes an annotation apart if it has the form `"NAME":{"KEY":VALUE}`.
+/// Splits an annotation into name and details if it has the form `"NAME":{"KEY":VALUE}`.
 fn event(note: &Annotation, started_us: u64) -> SpanEvent {
     let parsed = serde_json::from_str::<BTreeMap<String, Map<String, Value>>>(&format!("{{{}}}", note.value));
     let parsed = parsed

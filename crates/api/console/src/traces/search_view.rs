@@ -2,7 +2,7 @@
 
 use crate::html::Texts;
 use crate::html::bars::short_id;
-use crate::html::format::{age, duration, link};
+use crate::html::format::{age, duration, link, search_field};
 use crate::html::frame::Frame;
 use crate::html::icons::icon;
 use crate::html::number::grouped;
@@ -166,8 +166,7 @@ impl TracesPage {
                     }
                 }
                 form #find .find role="search" action="traces" {
-                    input #q type="search" name="q" value=(query.search) placeholder=(texts.search_traces_hint())
-                        aria-label=(texts.search_traces()) autocomplete="off" spellcheck="false";
+                    (search_field(&query.search, texts.search_traces_hint(), texts.search_traces()))
                     button { (texts.search()) }
                 }
             }
