@@ -57,7 +57,7 @@ pub fn api(state: Option<&Arc<Console>>) -> Api {
         .merge(switches::routes::routes())
         .merge(access::routes::routes())
         .merge(session::routes::routes())
-        .table(assets::ENDPOINTS)
+        .table(request::assets::ENDPOINTS)
         .layer(|console| from_fn_with_state(console.clone(), finish));
     Api::new(routes, state, failure::DIALECT, Login::Session)
         .claims(&["/ui"])

@@ -8,7 +8,8 @@ use crate::configs::parts::namespaces;
 use crate::html::frame::Section;
 use crate::html::notice::FormError;
 use crate::request::failure::{form_error, show_again};
-use crate::request::visit::{Visit, frame, page, see_other};
+use crate::request::frame::frame;
+use crate::request::visit::{Visit, page, see_other};
 use hyper::StatusCode;
 use muster_auth::{
     ADMIN_ROLE, AuditEntry, Authorization, Credentials, Grant, LoginError, OAuthClient, OAuthClientEdit, Request, User,

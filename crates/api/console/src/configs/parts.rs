@@ -5,8 +5,8 @@ use crate::html::Texts;
 use crate::html::format::{hidden_fields, link};
 use crate::html::frame::{Frame, Section};
 use crate::html::switcher::NamespaceRow;
-use crate::request::namespace;
 use crate::request::visit::{self, Visit};
+use crate::request::{frame, namespace};
 use crate::service::key::{namespace_parameter, parameters_of};
 use maud::{Markup, html};
 use muster_config::{Entry, Rule};
@@ -63,7 +63,7 @@ pub(super) fn key_fields(key: &ConfigKey) -> Markup {
 pub(super) fn frame(call: &Visit) -> Frame {
     Frame {
         finder: None,
-        ..visit::frame(call, Some(Section::Configs))
+        ..frame::frame(call, Some(Section::Configs))
     }
 }
 

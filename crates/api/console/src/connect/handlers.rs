@@ -3,9 +3,9 @@
 use super::examples::{Connection, Library};
 use super::view::ConnectPage;
 use crate::html::frame::Section;
-use crate::request::namespace::namespace;
-use crate::request::visit::{Visit, frame, page};
-use crate::service::key::group;
+use crate::request::frame::frame;
+use crate::request::visit::{Visit, page};
+use crate::service::key::{group, namespace};
 use muster_auth::Mode;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;

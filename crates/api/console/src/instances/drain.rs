@@ -8,7 +8,8 @@ use crate::html::Texts;
 use crate::html::frame::{Frame, Section};
 use crate::html::icons::icon;
 use crate::html::number::grouped;
-use crate::request::visit::{Visit, frame, may, page};
+use crate::request::frame::frame;
+use crate::request::visit::{Visit, may, page};
 use crate::service::key::service_link;
 use futures_util::future::join_all;
 use maud::{Markup, html};
@@ -30,7 +31,7 @@ async fn members(call: &Visit, chosen: &Selection) -> Result<Members, Failure> {
     Ok(by_member(&call.operations, &call.naming, &query, None).await?)
 }
 
-fn disabled(snapshot: &ServiceSnapshot, chosen: &Selection) -> Disabled {
+fn disabled(snapshot: &ServiceSnapshot, chosen: &Selection) -> DisabledInstances {
     let changed_ms = |key: &InstanceKey| {
         let instance = snapshot.instances.iter().find(|instance| instance.key == *key)?;
         Some(instance.edited.as_ref()?.by.at_ms)

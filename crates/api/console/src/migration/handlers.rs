@@ -2,7 +2,8 @@
 
 use super::view;
 use crate::html::frame::Section;
-use crate::request::visit::{Visit, frame, page};
+use crate::request::frame::frame;
+use crate::request::visit::{Visit, page};
 use hyper::StatusCode;
 use muster_http::code::Code;
 use muster_http::failure::Failure;

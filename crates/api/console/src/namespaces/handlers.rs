@@ -4,7 +4,8 @@ use super::view::{NamespaceQuestion, NamespaceView, NamespacesPage, delete_names
 use crate::html::frame::Section;
 use crate::html::notice::FormError;
 use crate::request::failure::show_again;
-use crate::request::visit::{Visit, frame, may, page, see_other};
+use crate::request::frame::frame;
+use crate::request::visit::{Visit, may, page, see_other};
 use muster_config::Search;
 use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::failure::Failure;

@@ -1,6 +1,7 @@
 //! Shows errors as pages.
 
-use super::visit::{Visit, frame, here, options, page, visitor};
+use super::frame::frame;
+use super::visit::{Visit, here, options, page, visitor};
 use crate::html::frame::Visitor;
 use crate::html::notice::{FormError, Notice, to_sign_in};
 use hyper::header::HeaderMap;

@@ -1,6 +1,8 @@
 //! What the handlers of all pages share: the state, the visitor, the chosen namespace, and failures as pages.
 
+pub(crate) mod assets;
 pub(crate) mod failure;
+pub(crate) mod frame;
 pub(crate) mod namespace;
 pub(crate) mod state;
 pub(crate) mod visit;

@@ -2,20 +2,12 @@
 
 use super::visit::Visit;
 use crate::html::switcher::{Finder, NamespaceRow};
+use crate::service::key::namespace;
 use muster_http::failure::Failure;
 use muster_model::{NamespaceId, Resource};
-use muster_wire::{Form, Refusal};
 
 /// The most namespaces that every page offers. The list of services offers all.
 const OFFERED_MAX: usize = 50;
-
-/// The namespace of a page. The default is `public`.
-pub(crate) fn namespace(form: &Form<'_>) -> Result<NamespaceId, Refusal> {
-    match form.optional("ns") {
-        None => Ok(NamespaceId::public()),
-        Some(text) => Ok(NamespaceId::parse(text)?),
-    }
-}
 
 /// The namespace of a list. If the address of the page names none, and the visitor may read nothing in `public`, this is the first one in
 /// which it may read something. Links to `public` name none.

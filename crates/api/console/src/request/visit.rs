@@ -1,10 +1,9 @@
-//! The visitor of a page: who it is, what it prefers, and the frame of the page for it.
+//! A request for a page: who the visitor is and what it prefers, and the responses for it.
 
-use super::namespace::{finder, namespace};
 use super::state::Console;
 use crate::assets::compressed;
 use crate::html::Texts;
-use crate::html::frame::{ClusterStrip, Frame, Options, Section, Theme, Visitor};
+use crate::html::frame::{Options, Theme, Visitor};
 use axum::extract::FromRequestParts;
 use hyper::header::{self, HeaderMap, HeaderValue};
 use hyper::http::request::Parts;
@@ -12,16 +11,14 @@ use hyper::{StatusCode, Uri};
 use maud::Markup;
 use muster_auth::Mode;
 use muster_http::describe::Describe;
-use muster_http::endpoint::ADMIN_READ;
 use muster_http::extract::{self, RawParams};
 use muster_http::failure::Failure;
 use muster_http::listings;
 use muster_http::reply::Reply;
 use muster_http::sender::{cookie, session_token};
-use muster_model::{Access, Caller, NamespaceId, Principal, Resource};
+use muster_model::{Access, Caller, Principal, Resource};
 use muster_naming::Context;
 use muster_operations::recent_changes::{LatestChanges, Query, latest};
-use muster_operations::subscribers::whole_ms;
 use std::hash::{DefaultHasher, Hasher};
 use std::ops::Deref;
 use std::sync::Arc;
@@ -95,7 +92,7 @@ pub(crate) fn options(headers: &HeaderMap) -> Options {
     }
 }
 
-fn page_name(call: &Visit) -> &str {
+pub(super) fn page_name(call: &Visit) -> &str {
     call.uri.path().rsplit('/').next().unwrap_or_default()
 }
 
@@ -113,37 +110,8 @@ pub(crate) fn here(call: &Visit) -> String {
     }
 }
 
-pub(crate) fn frame(call: &Visit, current: Option<Section>) -> Frame {
-    let visitor = visitor(call);
-    let is_stranger = visitor == Visitor::SignedOut && call.server.config.access == Mode::Enforced;
-    Frame {
-        options: options(&call.headers),
-        sections: if is_stranger { Vec::new() } else { sections(call) },
-        current,
-        namespace: namespace(&call.form)
-            .ok()
-            .filter(|id| *id != NamespaceId::public())
-            .map_or_else(String::new, |id| id.to_string()),
-        cluster: (!is_stranger).then(|| cluster(call)),
-        finder: finder(call, page_name(call)).filter(|_| !is_stranger),
-        here: here(call),
-        visitor,
-    }
-}
-
-/// The sections that the visitor may use.
-fn sections(call: &Visit) -> Vec<Section> {
-    let may_read = may(call, ADMIN_READ, Resource::Cluster);
-    let traces = (may_read && call.traces.is_some()).then_some(Section::Traces);
-    let nodes = may_read.then_some(Section::Nodes);
-    let is_admin = signed_in(call).is_some_and(|caller| caller.permissions.is_admin());
-    let access = is_admin.then_some(Section::Access);
-    let always = [Section::Services, Section::Configs, Section::Changes, Section::Map].into_iter();
-    always.chain(traces).chain(nodes).chain(access).collect()
-}
-
 /// Who has signed in, also if access control is off.
-fn signed_in(call: &Visit) -> Option<Arc<Caller>> {
+pub(super) fn signed_in(call: &Visit) -> Option<Arc<Caller>> {
     call.auth.recheck(session_token(&call.headers)?)
 }
 
@@ -158,19 +126,6 @@ pub(crate) fn visitor(call: &Visit) -> Visitor {
         Some(name) => Visitor::User(name.to_owned()),
         None if call.server.config.access == Mode::Open => Visitor::Anybody,
         None => Visitor::SignedOut,
-    }
-}
-
-fn cluster(call: &Visit) -> ClusterStrip {
-    let (view, ephemeral) = (call.naming.membership().view(), call.naming.ephemeral());
-    let last_equal = view.living_peers().filter_map(|member| ephemeral.last_equal(member.id));
-    // Equal ephemeral instances say nothing about a member that is behind.
-    let is_comparable = view.members.iter().all(|seen| seen.ready || !seen.alive);
-    ClusterStrip {
-        members: view.members.len(),
-        serving: view.members.iter().filter(|seen| seen.alive && seen.ready).count(),
-        leader: call.naming.raft_status().leader.map(|id| id.0),
-        differs_ms: last_equal.max().filter(|_| is_comparable).map(whole_ms),
     }
 }
 

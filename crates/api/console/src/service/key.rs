@@ -1,10 +1,17 @@
 //! How links and forms name a service: `ns`, `group` and `name`. The default namespace and group are left out.
 
 use crate::html::format::{hidden_fields, link};
-use crate::request::namespace::namespace;
 use maud::{Markup, html};
 use muster_model::{GroupName, NamespaceId, ServiceKey, ServiceName};
 use muster_wire::{Form, Refusal};
+
+/// The namespace of a page. The default is `public`.
+pub(crate) fn namespace(form: &Form<'_>) -> Result<NamespaceId, Refusal> {
+    match form.optional("ns") {
+        None => Ok(NamespaceId::public()),
+        Some(text) => Ok(NamespaceId::parse(text)?),
+    }
+}
 
 /// Reads which service a page or a form is about.
 pub(crate) fn key(form: &Form<'_>) -> Result<ServiceKey, Refusal> {

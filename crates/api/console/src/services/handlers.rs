@@ -3,8 +3,10 @@
 use super::applications;
 use super::view::{Cause, ServiceRow, ServicesPage, ServicesQuery};
 use crate::html::frame::Section;
-use crate::request::namespace::{listed_namespace, namespace, namespaces};
-use crate::request::visit::{Visit, frame, may, own_address, page};
+use crate::request::frame::frame;
+use crate::request::namespace::{listed_namespace, namespaces};
+use crate::request::visit::{Visit, may, own_address, page};
+use crate::service::key::namespace;
 use muster_http::endpoint::{ADMIN_WRITE, WRITE};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;

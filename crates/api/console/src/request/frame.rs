@@ -1,0 +1,52 @@
+//! Fills the frame of a page for its visitor: navigation, search and the state of the cluster.
+
+use super::namespace::finder;
+use super::visit::{Visit, here, may, options, page_name, signed_in, visitor};
+use crate::html::frame::{ClusterStrip, Frame, Section, Visitor};
+use crate::service::key::namespace;
+use muster_auth::Mode;
+use muster_http::endpoint::ADMIN_READ;
+use muster_model::{NamespaceId, Resource};
+use muster_operations::subscribers::whole_ms;
+
+pub(crate) fn frame(call: &Visit, current: Option<Section>) -> Frame {
+    let visitor = visitor(call);
+    let is_stranger = visitor == Visitor::SignedOut && call.server.config.access == Mode::Enforced;
+    Frame {
+        options: options(&call.headers),
+        sections: if is_stranger { Vec::new() } else { sections(call) },
+        current,
+        namespace: namespace(&call.form)
+            .ok()
+            .filter(|id| *id != NamespaceId::public())
+            .map_or_else(String::new, |id| id.to_string()),
+        cluster: (!is_stranger).then(|| cluster(call)),
+        finder: finder(call, page_name(call)).filter(|_| !is_stranger),
+        here: here(call),
+        visitor,
+    }
+}
+
+/// The sections that the visitor may use.
+fn sections(call: &Visit) -> Vec<Section> {
+    let may_read = may(call, ADMIN_READ, Resource::Cluster);
+    let traces = (may_read && call.traces.is_some()).then_some(Section::Traces);
+    let nodes = may_read.then_some(Section::Nodes);
+    let is_admin = signed_in(call).is_some_and(|caller| caller.permissions.is_admin());
+    let access = is_admin.then_some(Section::Access);
+    let always = [Section::Services, Section::Configs, Section::Changes, Section::Map].into_iter();
+    always.chain(traces).chain(nodes).chain(access).collect()
+}
+
+fn cluster(call: &Visit) -> ClusterStrip {
+    let (view, ephemeral) = (call.naming.membership().view(), call.naming.ephemeral());
+    let last_equal = view.living_peers().filter_map(|member| ephemeral.last_equal(member.id));
+    // Equal ephemeral instances say nothing about a member that is behind.
+    let is_comparable = view.members.iter().all(|seen| seen.ready || !seen.alive);
+    ClusterStrip {
+        members: view.members.len(),
+        serving: view.members.iter().filter(|seen| seen.alive && seen.ready).count(),
+        leader: call.naming.raft_status().leader.map(|id| id.0),
+        differs_ms: last_equal.max().filter(|_| is_comparable).map(whole_ms),
+    }
+}
