@@ -31,7 +31,7 @@ struct Note {
 }
 
 async fn repeat(
-    State(prefix): State<Arc<&'static str>>,
+    State(prefix): State<Arc<String>>,
     Path(Id { id }): Path<Id>,
     Query(Times { times }): Query<Times>,
     Json(note): Json<Note>,
@@ -49,7 +49,7 @@ fn api() -> Api {
         ..text_errors::DIALECT
     };
     let routes = Routes::new().route(Endpoint::post("/notes/{id}", WRITE, repeat).named("notes", "Repeats a note"));
-    Api::new(routes, Some(&Arc::new("#")), dialect, Login::Bearer).documented("muster")
+    Api::new(routes, Some(&Arc::new("#".to_owned())), dialect, Login::Bearer).documented("muster")
 }
 
 async fn post(rig: &Rig, token: &str, target: &str, body: &str) -> super::rig::Answer {

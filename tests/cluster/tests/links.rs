@@ -263,9 +263,7 @@ async fn one_misses_writes(cluster: &mut Cluster) -> anyhow::Result<(u64, u64)> 
 /// The lists of such a node may be old. It says so, and refuses strong reads.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_finds_no_leader_opens_with_what_is_on_its_disk_and_says_so() {
-    let Some((mut cluster, hosts)) = cluster_on_hosts(5).await else {
-        return;
-    };
+    let (mut cluster, hosts) = cluster_on_hosts(5).await;
     let (leader, late) = one_misses_writes(&mut cluster).await.unwrap();
     // No instance sends beats.
     let living = Spec::ephemeral("living", "10.2.0.2", 1).with_lease_ms(5_000, 120_000, 180_000);

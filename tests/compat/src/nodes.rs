@@ -122,13 +122,11 @@ impl Nodes {
 }
 
 impl Drop for Nodes {
-    /// Prints the nodes that have crashed, which may explain failed steps.
+    /// Prints the nodes that have ended, which may explain failed steps.
     fn drop(&mut self) {
         for id in self.cluster.running() {
-            if let Ok(Some(status)) = self.cluster.node_mut(id).exit_status()
-                && !status.success()
-            {
-                println!("  node {id} crashed: {status}");
+            if let Ok(Some(status)) = self.cluster.node_mut(id).exit_status() {
+                println!("  node {id} has ended: {status}");
             }
         }
     }
