@@ -64,7 +64,10 @@ fn convert(span: &Span) -> OtlpSpan {
                 attributes: Vec::new(),
             })
             .collect(),
-        links: other_traces.filter_map(|id| id.parse().ok()).map(link).collect(),
+        links: other_traces
+            .filter_map(|id| id.parse().ok())
+            .map(|trace| link(trace).encode_to_vec())
+            .collect(),
         status: span.tags.get("error").map(|message| Status {
             message: message.clone(),
             code: ERROR,
@@ -117,6 +120,7 @@ mod tests {
         );
         let request = ExportRequest::decode(&*encode(spans.unwrap().iter())).unwrap();
         let links = request.resource_spans[0].scope_spans[0].spans[0].links.iter();
+        let links = links.map(|link| Link::decode(&link[..]).unwrap());
         let links: Vec<_> = links.map(|link| (link.trace_id[15], link.span_id[7])).collect();
         assert_eq!(links, [(13, 12), (14, 12)]);
     }

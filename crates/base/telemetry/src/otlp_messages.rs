@@ -95,10 +95,10 @@ pub struct OtlpSpan {
     #[prost(uint32, tag = "12")]
     #[serde(deserialize_with = "lenient")]
     pub dropped_events_count: u32,
-    /// The collector ignores these.
-    #[prost(message, repeated, tag = "13")]
+    /// Each is an encoded [`Link`]. The collector ignores them, so it does not decode them.
+    #[prost(bytes = "vec", repeated, tag = "13")]
     #[serde(skip)]
-    pub links: Vec<Link>,
+    pub links: Vec<Vec<u8>>,
     #[prost(uint32, tag = "14")]
     #[serde(deserialize_with = "lenient")]
     pub dropped_links_count: u32,

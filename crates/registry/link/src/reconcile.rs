@@ -253,7 +253,7 @@ async fn copy_namespaces(link: Connection<'_>) -> Result<Vec<String>, Error> {
             && let Err(error) = naming.create_namespace(&link.node.context(), &id, info).await
         {
             // It can be used without a name.
-            tracing::debug!(namespace = text, %error, "cannot copy the name of a namespace");
+            tracing::debug!(target: "muster_link::pass", namespace = text, %error, "cannot copy the name of a namespace");
         }
         ids.push(text);
     }

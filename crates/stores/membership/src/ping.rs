@@ -34,6 +34,7 @@ impl Ping {
         Ok(ping)
     }
 
+    #[cfg(any(test, feature = "fuzzing"))]
     pub(crate) fn bytes(&self) -> Bytes {
         self.encode_to_vec().into()
     }

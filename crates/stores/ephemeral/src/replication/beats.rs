@@ -104,6 +104,10 @@ fn heard_peers(node: &Node, view: &View) -> Vec<MemberId> {
 
 /// Reports beats to all members that this node hears. Does not wait for the responses.
 pub(crate) fn report(node: &Arc<Node>, beats: &[ReceivedBeat]) {
+    if node.peers.all().is_empty() {
+        node.beats_unreported_since.store(0, Ordering::Release);
+        return;
+    }
     let heard = heard_peers(node, &node.membership.view());
     for part in beats.chunks(HASHES_MAX) {
         let (since, now) = (&node.beats_unreported_since, node.clock.now().0.max(1));
