@@ -5,7 +5,7 @@ use muster_auth::Auth;
 use muster_collector::{Collector, Traces};
 use muster_config::Store;
 use muster_console::Console;
-use muster_eureka::Loaded;
+use muster_eureka::LazyEureka;
 use muster_http::api::Api;
 use muster_http::stage::ServerState;
 use muster_link::Link;
@@ -24,7 +24,7 @@ pub struct Parts {
     pub auth: Auth,
     pub transport: Arc<dyn Transport>,
     pub link: Arc<Link>,
-    pub eureka: Arc<Loaded>,
+    pub eureka: Arc<LazyEureka>,
     /// Each of these is `None` if it is off.
     pub connections: Option<Arc<dyn ConnectionList>>,
     pub dns: Option<Arc<dyn Dns>>,
@@ -35,7 +35,7 @@ pub struct Parts {
 pub struct States {
     pub operations: Arc<Operations>,
     pub nacos: Arc<Nacos>,
-    pub eureka: Arc<Loaded>,
+    pub eureka: Arc<LazyEureka>,
     admin: Arc<Admin>,
     oauth: Arc<OAuth>,
     console: Arc<Console>,
@@ -50,11 +50,12 @@ impl States {
             clock: server.clock.clone(),
             version: server.config.version.clone(),
             transport: parts.transport.clone(),
+            naming: naming.clone(),
             configs: configs.clone(),
             polling: parts.eureka.clone(),
             dns: parts.dns,
         }));
-        muster_operations::peers::serve(&operations, naming.clone());
+        muster_operations::peers::serve(&operations);
         let traces = parts.collector.map(|collector| {
             Arc::new(Traces {
                 collector,

@@ -37,8 +37,8 @@ pub(crate) struct Listeners {
 }
 
 impl Listeners {
-    /// Binds both ports and answers that the node is starting, until [`HttpHandle`] and [`Connections`] get the naming
-    /// service. When the servers stop, running requests have the time `drain` to finish.
+    /// Binds both ports and answers that the node is starting, until [`HttpHandle`] and [`Connections`] are opened with
+    /// the parts of the node. When the servers stop, running requests have the time `drain` to finish.
     pub(crate) async fn open(
         settings: &Settings,
         limits: ConnectionLimits,

@@ -11,7 +11,7 @@ use crate::{limits, metrics, systemd};
 use anyhow::Context;
 use muster_auth::Mode;
 use muster_consensus::Role;
-use muster_eureka::{Loaded, Server};
+use muster_eureka::{LazyEureka, Server};
 use muster_link::Link;
 use muster_model::MemberId;
 use muster_net::tls::Members;
@@ -43,7 +43,7 @@ const LOOKS_WITHOUT_PEER: u32 = 20;
 
 /// What the process does after its node has stopped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Ended {
+pub(crate) enum AfterStop {
     Exit,
     /// The node has found a fault that the next start heals.
     Restart,
@@ -53,7 +53,7 @@ pub(crate) enum Ended {
 ///
 /// # Errors
 /// The node cannot start, or a required part has failed.
-pub(crate) async fn run(settings: Settings, stop: impl Future<Output = ()>) -> anyhow::Result<Ended> {
+pub(crate) async fn run(settings: Settings, stop: impl Future<Output = ()>) -> anyhow::Result<AfterStop> {
     let node = Node::start(&settings).await?;
     let mut deadlines = deadlines(&settings);
     let ended = tokio::select! {
@@ -73,7 +73,7 @@ pub(crate) async fn run(settings: Settings, stop: impl Future<Output = ()>) -> a
         run_steps(steps(&node, deadlines)).await;
         let prepared = node.core.consensus.prepare_reload().await;
         prepared.context("cannot keep the data of this node aside")?;
-        return Ok(Ended::Restart);
+        return Ok(AfterStop::Restart);
     }
     systemd::notify("STOPPING=1");
     if let Err(failed) = &ended {
@@ -84,7 +84,7 @@ pub(crate) async fn run(settings: Settings, stop: impl Future<Output = ()>) -> a
     }
     let late = run_steps(steps(&node, deadlines)).await;
     tracing::info!(late = late.len(), "stopped");
-    ended.map(|()| Ended::Exit)
+    ended.map(|()| AfterStop::Exit)
 }
 
 fn deadlines(settings: &Settings) -> Deadlines {
@@ -228,7 +228,7 @@ impl Node {
     /// Waits until the node has loaded its state, and then answers clients. `begun` is the time when it has started.
     async fn open(self, begun: Instant, leader_wait: Duration, webhook: Option<Webhook>, eureka_servers: Vec<Server>) {
         let (core, http, tasks) = (&self.core, &self.listeners.http, &self.tasks);
-        let eureka = Arc::new(Loaded::new(core.naming.clone(), self.clock.clone()));
+        let eureka = Arc::new(LazyEureka::new(core.naming.clone(), self.clock.clone()));
         let link = Arc::new(Link::default());
         let loading = async {
             core.loaded(leader_wait).await;
@@ -274,7 +274,7 @@ impl Node {
         tasks.spawn_until_shutdown("bootstrap token", TaskKind::Contained, offering);
     }
 
-    fn link_parts(&self, eureka: Arc<Loaded>) -> muster_link::Parts {
+    fn link_parts(&self, eureka: Arc<LazyEureka>) -> muster_link::Parts {
         let core = self.core.clone();
         muster_link::Parts {
             naming: core.naming,

@@ -1,6 +1,6 @@
 //! `muster server`: reads the flags, runs a node, and stops it after a signal.
 
-use crate::node::Ended;
+use crate::node::AfterStop;
 use crate::reload::Reload;
 use crate::settings::{Layers, LoadError, Settings, print_effective};
 use crate::signals::StopRequests;
@@ -168,8 +168,8 @@ pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
         exporters.finish(LAST_TRACES_WITHIN).await;
     }
     match ended? {
-        Ended::Exit => Ok(()),
-        Ended::Restart => {
+        AfterStop::Exit => Ok(()),
+        AfterStop::Restart => {
             Err(program.map_or_else(|error| error, |program| restart(&program))).context("cannot start again")
         }
     }
@@ -188,12 +188,12 @@ async fn export(exporters: Option<&mut Exporters<Connector>>) {
     }
 }
 
-async fn run_until_stopped(settings: Settings, end_with_stdin: bool) -> anyhow::Result<Ended> {
+async fn run_until_stopped(settings: Settings, end_with_stdin: bool) -> anyhow::Result<AfterStop> {
     let (requests, counting) = StopRequests::listen(end_with_stdin)?;
     let (first, second) = (requests.clone(), requests.clone());
     tokio::select! {
         ended = node::run(settings, async move { first.wait_for(1).await }) => {
-            ended.map(|next| if requests.is_requested() { Ended::Exit } else { next })
+            ended.map(|next| if requests.is_requested() { AfterStop::Exit } else { next })
         }
         () = async move { second.wait_for(2).await } => {
             tracing::warn!("second request to stop, exiting at once");

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use muster_eureka::{Eureka, Format, List, Request, SentBody};
+use muster_eureka::{Eureka, Format, List, Request, RequestBody};
 use muster_model::{InstanceEdit, Kind};
 use muster_naming::Context;
 use muster_naming::testing::{Testbed, instance, key, service};
@@ -314,7 +314,7 @@ async fn the_page_counts_the_heartbeats_of_clients_and_not_those_that_eureka_ser
     assert_eq!(eureka.renew(&request(&context)).await.unwrap().status, 200);
     let heartbeat = json!({ "appName": "ORDER-SVC", "id": ID, "action": "Heartbeat" });
     let batch = json!({ "replicationList": [heartbeat] }).to_string();
-    let sent = SentBody {
+    let sent = RequestBody {
         content_type: "application/json",
         is_gzip: false,
         bytes: batch.as_bytes(),
@@ -354,7 +354,7 @@ async fn a_heartbeat_that_overtakes_its_registration_at_another_node_waits_for_t
         let mut instance = spring("10.0.0.1", 8080);
         instance["lastDirtyTimestamp"] = changed_ms.into();
         let body = json!({ "instance": instance }).to_string();
-        let sent = SentBody {
+        let sent = RequestBody {
             content_type: "application/json",
             is_gzip: false,
             bytes: body.as_bytes(),

@@ -2,7 +2,7 @@
 
 use muster_auth::{AuditEvent, Auth, FIRST_ADMIN, Grant, Mode, Outcome, Request};
 use muster_collector::Collector;
-use muster_eureka::Loaded;
+use muster_eureka::LazyEureka;
 use muster_http::api::Api;
 use muster_http::endpoint::Endpoint;
 use muster_http::{Config, HttpHandle, HttpServer};
@@ -232,7 +232,7 @@ impl Rig {
             auth: auth.clone(),
             transport: self.transport.clone(),
             link: Arc::default(),
-            eureka: Arc::new(Loaded::new(naming.clone(), self.bed.clock.clone())),
+            eureka: Arc::new(LazyEureka::new(naming.clone(), self.bed.clock.clone())),
             connections,
             dns: None,
             collector: self.collector.clone(),

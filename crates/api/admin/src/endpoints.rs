@@ -10,7 +10,7 @@ use muster_http::api::{Api, Login};
 use muster_http::call::Handler::{self, Always};
 use muster_http::describe::schema_of;
 use muster_http::endpoint::Answer::{Json, Text};
-use muster_http::endpoint::Described::As;
+use muster_http::endpoint::ResponseDoc::As;
 use muster_http::endpoint::{AUTHENTICATED, Endpoint, PUBLIC};
 use muster_http::routes::Routes;
 use muster_http::schema::{just, object, see, text};

@@ -1,7 +1,7 @@
 //! [`Collector`] is the handle to the spans of this node, which all requests share.
 
 use crate::answers::answer;
-use crate::formats::{Error, Sent, zipkin_proto};
+use crate::formats::{Error, SpanPayload, zipkin_proto};
 use crate::journal::{Journal, JournalConfig, Records};
 use crate::metrics::{self, BYTES, SPANS};
 use crate::proto::{TracesRequest, TracesResponse};
@@ -52,13 +52,13 @@ impl Default for Config {
 /// The spans of this node. A [`Reader`](crate::Reader) asks about those of all members.
 pub struct Collector {
     pub(crate) tag_keys: Vec<String>,
-    pub(crate) worker: Worker<Kept>,
+    pub(crate) worker: Worker<WorkerState>,
     /// One reader at a time, because the answers of all members can be long.
     pub(crate) readers: FairQueue,
 }
 
 /// What the worker owns.
-pub(crate) struct Kept {
+pub(crate) struct WorkerState {
     pub(crate) store: Store,
     journal: Option<Journal>,
 }
@@ -70,13 +70,18 @@ impl Collector {
         Self {
             tag_keys: config.tag_keys.clone(),
             readers: FairQueue::new(&config.source_share),
-            worker: Worker::start(move || Kept::load(config)),
+            worker: Worker::start(move || WorkerState::load(config)),
         }
     }
 
     /// Stores spans that `source` has sent. Returns the number of those that were not stored, or why none was.
-    pub(crate) async fn receive(&self, source: IpAddr, sent: Sent, now: Instant) -> Result<Result<usize, Error>, Busy> {
-        let storing = move |kept: &mut Kept| kept.receive(source, &sent, now);
+    pub(crate) async fn receive(
+        &self,
+        source: IpAddr,
+        sent: SpanPayload,
+        now: Instant,
+    ) -> Result<Result<usize, Error>, Busy> {
+        let storing = move |kept: &mut WorkerState| kept.receive(source, &sent, now);
         self.worker.run(Queue::Spans, storing).await
     }
 
@@ -84,7 +89,8 @@ impl Collector {
         let about = request
             .about
             .ok_or_else(|| HandlerError::Failed("the question is not known".to_owned()))?;
-        let answering = move |kept: &mut Kept| answer(&kept.store, &about, ANSWER_BYTES_MAX).encode_to_vec().into();
+        let answering =
+            move |kept: &mut WorkerState| answer(&kept.store, &about, ANSWER_BYTES_MAX).encode_to_vec().into();
         let answered = self.worker.run(Queue::Questions, answering).await;
         answered.map_err(|busy| HandlerError::Failed(busy.to_string()))
     }
@@ -107,7 +113,7 @@ pub fn join(collector: Option<&Arc<Collector>>, transport: &Arc<dyn Transport>) 
     RPC.serve(&**transport, respond);
 }
 
-impl Kept {
+impl WorkerState {
     fn load(config: Config) -> Self {
         let mut store = Store::new(config.bytes_max, config.source_share);
         let replay = |source, span| {
@@ -118,7 +124,7 @@ impl Kept {
         Self { store, journal }
     }
 
-    fn receive(&mut self, source: IpAddr, sent: &Sent, now: Instant) -> Result<usize, Error> {
+    fn receive(&mut self, source: IpAddr, sent: &SpanPayload, now: Instant) -> Result<usize, Error> {
         let batch = sent.decode()?;
         let mut dropped = 0;
         let mut count = |outcome: Outcome, spans: usize| {

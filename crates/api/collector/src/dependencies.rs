@@ -27,7 +27,7 @@ fn is_zero(count: &u64) -> bool {
 
 /// Counts the calls between services in these traces. The result is sorted by the names.
 pub(crate) fn dependencies(traces: &[Trace]) -> Vec<Link> {
-    let mut counts: BTreeMap<(String, String), Counted> = BTreeMap::new();
+    let mut counts: BTreeMap<(String, String), CallTotals> = BTreeMap::new();
     for trace in traces {
         let nodes = tree(trace);
         for call in calls(&nodes) {
@@ -39,7 +39,7 @@ pub(crate) fn dependencies(traces: &[Trace]) -> Vec<Link> {
             counted.durations_us.extend(call.duration_us);
         }
     }
-    let link = |((parent, child), counted): (_, Counted)| Link {
+    let link = |((parent, child), counted): (_, CallTotals)| Link {
         parent,
         child,
         call_count: counted.calls,
@@ -50,7 +50,7 @@ pub(crate) fn dependencies(traces: &[Trace]) -> Vec<Link> {
 }
 
 #[derive(Default)]
-struct Counted {
+struct CallTotals {
     calls: u64,
     errors: u64,
     durations_us: Vec<u64>,

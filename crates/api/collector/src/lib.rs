@@ -36,7 +36,7 @@ mod worker;
 pub use api::apis;
 pub use collector::{Collector, Config, join};
 pub use dependencies::Link;
-pub use formats::{BODY_BYTES_MAX, Batch, Compression, Error, Format, Sent};
+pub use formats::{BODY_BYTES_MAX, Batch, Compression, Error, Format, SpanPayload};
 pub use grpc::{GrpcConfig, GrpcPort};
 pub use journal::JournalConfig;
 pub use reader::{Missing, READ_WITHIN, Reader, Traces};

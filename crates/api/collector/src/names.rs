@@ -12,15 +12,15 @@ pub(crate) struct Names(BTreeMap<Box<str>, OfService>);
 struct OfService {
     /// The number of its spans.
     count: usize,
-    spans: Counted,
-    remote: Counted,
+    spans: NameCounts,
+    remote: NameCounts,
 }
 
 /// Names, with the number of spans that have them.
 #[derive(Debug, Default)]
-struct Counted(BTreeMap<Box<str>, usize>);
+struct NameCounts(BTreeMap<Box<str>, usize>);
 
-impl Counted {
+impl NameCounts {
     fn add(&mut self, name: Option<&str>) {
         if let Some(name) = name {
             *self.0.entry(name.into()).or_default() += 1;

@@ -1,7 +1,7 @@
 //! Asks all members about their spans, and joins their answers.
 
 use crate::answers::answer;
-use crate::collector::{Collector, Kept, RPC};
+use crate::collector::{Collector, RPC, WorkerState};
 use crate::dependencies::{Link, dependencies};
 use crate::formats::zipkin_proto;
 use crate::proto::traces_request::About;
@@ -178,7 +178,7 @@ impl<'c> Reader<'c> {
             (id, response.map_err(|error| reason(&error)))
         });
         let told = join_all(calls.collect::<Vec<_>>()).await;
-        let joining = move |kept: &mut Kept| {
+        let joining = move |kept: &mut WorkerState| {
             let (mut answers, mut missing) = (vec![answer(&kept.store, &about, usize::MAX)], BTreeMap::new());
             for (id, body) in told {
                 match body.and_then(|body| TracesResponse::decode(body).map_err(|_| Missing::NoAnswer)) {

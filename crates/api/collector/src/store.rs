@@ -58,7 +58,7 @@ pub(crate) struct Store {
     share: SourceShare,
     bytes: usize,
     /// By number. The oldest has the lowest one.
-    traces: BTreeMap<u64, Stored>,
+    traces: BTreeMap<u64, StoredTrace>,
     /// The number of each trace, by the lower and the upper half of its id. The lower one alone does not tell traces apart: SkyWalking's
     /// agent for Python has the address of its machine there.
     numbers: BTreeMap<Key, u64>,
@@ -66,7 +66,7 @@ pub(crate) struct Store {
     /// What each source uses, except for those that may use everything.
     sources: HashMap<Source, OfSource>,
     names: Names,
-    deleted: Deleted,
+    deleted: DeletedIds,
 }
 
 type Key = (u64, u64);
@@ -77,7 +77,7 @@ fn key(id: TraceId) -> Key {
 }
 
 #[derive(Debug)]
-struct Stored {
+struct StoredTrace {
     id: Key,
     /// Who has sent the first span. `None` if this source may use everything.
     source: Option<Source>,
@@ -93,12 +93,12 @@ struct OfSource {
 
 /// The ids of traces that were deleted last.
 #[derive(Debug, Default)]
-struct Deleted {
+struct DeletedIds {
     ids: HashSet<Key>,
     order: VecDeque<Key>,
 }
 
-impl Deleted {
+impl DeletedIds {
     fn add(&mut self, id: Key) {
         if self.order.len() == DELETED_MAX
             && let Some(oldest) = self.order.pop_front()
@@ -127,7 +127,7 @@ impl Store {
             last_number: 0,
             sources: HashMap::new(),
             names: Names::default(),
-            deleted: Deleted::default(),
+            deleted: DeletedIds::default(),
         }
     }
 
@@ -168,7 +168,7 @@ impl Store {
             self.sources.entry(source).or_default().traces.insert(number);
         }
         self.numbers.insert(id, number);
-        let trace = Stored {
+        let trace = StoredTrace {
             id,
             source,
             bytes: 0,
@@ -342,7 +342,7 @@ mod tests {
 
     #[test]
     fn only_the_last_deleted_traces_are_remembered() {
-        let mut deleted = Deleted::default();
+        let mut deleted = DeletedIds::default();
         (0..=DELETED_MAX as u64).for_each(|id| deleted.add((id, 0)));
         assert_eq!((deleted.ids.len(), deleted.order.len()), (DELETED_MAX, DELETED_MAX));
         assert!(!deleted.ids.contains(&(0, 0)) && deleted.ids.contains(&(1, 0)));

@@ -3,7 +3,7 @@
 //! hickory encodes each part. Its `Message` would encode and compress every record again for each response, and would report a
 //! response as truncated if only additional records are missing. So the parts are joined here.
 
-use crate::records::Encoded;
+use crate::records::RecordData;
 use hickory_proto::op::{Edns, Header, HeaderCounts, Message, Metadata, ResponseCode};
 use hickory_proto::rr::{Name, Record};
 use hickory_proto::serialize::binary::BinEncodable;
@@ -81,7 +81,7 @@ impl Response {
 
     /// Adds as many records as fit, from the one at `first` on, and then as many of their additional records. Returns whether all
     /// records have fit.
-    pub(crate) fn answer(&mut self, records: &[Encoded], first: usize) -> bool {
+    pub(crate) fn answer(&mut self, records: &[RecordData], first: usize) -> bool {
         let mut additional = Vec::new();
         for record in records[first..].iter().chain(&records[..first]) {
             let target = self.bytes.len() + TARGET_AT;
@@ -101,7 +101,7 @@ impl Response {
     }
 
     /// Adds a record of `domain`, with which the name of the question ends.
-    pub(crate) fn authority(&mut self, domain: &Name, record: &Encoded) {
+    pub(crate) fn authority(&mut self, domain: &Name, record: &RecordData) {
         let domain_bytes = domain.iter().map(|label| 1 + label.len()).sum::<usize>() + 1;
         self.header.counts.authorities += u16::from(self.add(self.name_end - domain_bytes, &record.bytes));
     }

@@ -13,7 +13,7 @@ use std::net::IpAddr;
 const WEIGHT_MAX: f64 = 25_600.0;
 
 /// A record without its name.
-pub(crate) struct Encoded {
+pub(crate) struct RecordData {
     pub(crate) bytes: Vec<u8>,
     /// For an SRV record, the record with the address of its target.
     pub(crate) additional: Option<Vec<u8>>,
@@ -21,9 +21,9 @@ pub(crate) struct Encoded {
 
 #[derive(Default)]
 pub(crate) struct Records {
-    a: Vec<Encoded>,
-    aaaa: Vec<Encoded>,
-    srv: Vec<Encoded>,
+    a: Vec<RecordData>,
+    aaaa: Vec<RecordData>,
+    srv: Vec<RecordData>,
     /// The instances that they name.
     pub(crate) instances: BTreeSet<InstanceKey>,
 }
@@ -49,7 +49,7 @@ impl Records {
             }
             if targets.insert((target.clone(), key.port)) {
                 let weight = (instance.weight.get() / weight_max * WEIGHT_MAX).ceil() as u16;
-                records.srv.push(Encoded {
+                records.srv.push(RecordData {
                     bytes: encode(RData::SRV(SRV::new(0, weight.max(1), key.port, target)), config),
                     additional: ip.map(|ip| encode(ip.into(), config)),
                 });
@@ -66,13 +66,13 @@ impl Records {
 
     fn add_address(&mut self, ip: IpAddr, config: &Config) {
         let records = if ip.is_ipv4() { &mut self.a } else { &mut self.aaaa };
-        records.push(Encoded {
+        records.push(RecordData {
             bytes: encode(ip.into(), config),
             additional: None,
         });
     }
 
-    pub(crate) fn of_type(&self, kind: RecordType) -> &[Encoded] {
+    pub(crate) fn of_type(&self, kind: RecordType) -> &[RecordData] {
         match kind {
             // One set is enough for ANY (RFC 8482).
             RecordType::A | RecordType::ANY => &self.a,
@@ -99,7 +99,7 @@ fn used(snapshot: &ServiceSnapshot) -> Vec<&Instance> {
 
 /// The SOA record of the domain. It says how long resolvers may remember that a name or record is missing (RFC 2308). Its other times
 /// are for secondary servers, and there are none.
-pub(crate) fn start_of_authority(config: &Config) -> Encoded {
+pub(crate) fn start_of_authority(config: &Config) -> RecordData {
     let domain = &config.domain.0;
     let soa = SOA::new(
         domain.clone(),
@@ -110,7 +110,7 @@ pub(crate) fn start_of_authority(config: &Config) -> Encoded {
         86_400,
         config.ttl_seconds,
     );
-    Encoded {
+    RecordData {
         bytes: encode(RData::SOA(soa), config),
         additional: None,
     }

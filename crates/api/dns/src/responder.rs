@@ -4,7 +4,7 @@ use crate::config::Config;
 use crate::message::{Response, Transport};
 use crate::metrics::Outcome;
 use crate::names;
-use crate::records::{Encoded, Records, start_of_authority};
+use crate::records::{RecordData, Records, start_of_authority};
 use crate::zone::Zone;
 use hickory_proto::op::{Header, Message, MessageType, OpCode, Query, ResponseCode};
 use hickory_proto::rr::{DNSClass, Name, RecordType};
@@ -26,7 +26,7 @@ pub(crate) struct Responder {
     config: Arc<Config>,
     clock: Clock,
     started: Instant,
-    soa: Encoded,
+    soa: RecordData,
     readiness: CachedReadiness,
     /// Counted separately, because anybody can forge the source of a datagram.
     udp_rate: RequestRate,

@@ -33,7 +33,7 @@ pub(crate) struct Item<I> {
 /// The answer to one change.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Answered<I> {
+pub(crate) struct ChangeResponse<I> {
     pub(crate) status_code: u16,
     /// The instance, if the server that answers knows a newer one.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -49,7 +49,7 @@ struct Batch<I> {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Answers<I> {
-    response_list: Vec<Answered<I>>,
+    response_list: Vec<ChangeResponse<I>>,
 }
 
 /// # Errors
@@ -73,7 +73,7 @@ pub(crate) fn read_answers(body: &[u8]) -> Option<Vec<u16>> {
     Some(answers.response_list.iter().map(|answer| answer.status_code).collect())
 }
 
-pub(crate) fn write_answers(answers: Vec<Answered<impl Serialize>>) -> Vec<u8> {
+pub(crate) fn write_answers(answers: Vec<ChangeResponse<impl Serialize>>) -> Vec<u8> {
     let answers = Answers { response_list: answers };
     serde_json::to_vec(&answers).expect("answers have text keys")
 }

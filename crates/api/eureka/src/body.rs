@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use std::io::Read;
 
 /// The body of a registration, as it was sent.
-pub struct SentBody<'a> {
+pub struct RequestBody<'a> {
     pub content_type: &'a str,
     pub is_gzip: bool,
     pub bytes: &'a [u8],
@@ -18,7 +18,7 @@ pub struct SentBody<'a> {
 ///
 /// # Errors
 /// [`Refusal::Invalid`]: broken, or longer than allowed.
-pub(crate) fn plain<'a>(sent: &SentBody<'a>) -> Result<Cow<'a, [u8]>, Refusal> {
+pub(crate) fn plain<'a>(sent: &RequestBody<'a>) -> Result<Cow<'a, [u8]>, Refusal> {
     if !sent.is_gzip {
         return Ok(sent.bytes.into());
     }

@@ -2,7 +2,7 @@
 //! are in [`crate::lists`].
 
 use crate::answer::{Answer, Format, Refusal};
-use crate::body::{self, SentBody};
+use crate::body::{self, RequestBody};
 use crate::entry::Action::Deleted;
 use crate::entry::Entry;
 use crate::heartbeats::Heartbeats;
@@ -112,7 +112,12 @@ impl Eureka {
     ///
     /// # Errors
     /// [`Refusal`].
-    pub async fn register(&self, request: &Request<'_>, sent: &SentBody<'_>, now_ms: u64) -> Result<Answer, Refusal> {
+    pub async fn register(
+        &self,
+        request: &Request<'_>,
+        sent: &RequestBody<'_>,
+        now_ms: u64,
+    ) -> Result<Answer, Refusal> {
         let app = request.app();
         // Checked first, so that a caller without permission learns nothing about the body.
         request.check(

@@ -3,8 +3,8 @@
 //! [`Eureka`] implements the protocol. This module only routes requests to it. The endpoints are not in the OpenAPI
 //! document: the clients exist already, and OpenAPI cannot describe all forms of the protocol.
 
-use crate::loaded::Loaded;
-use crate::{Answer, Eureka, Format, IDENTITY, List, Refusal, Request, SentBody};
+use crate::loaded::LazyEureka;
+use crate::{Answer, Eureka, Format, IDENTITY, List, Refusal, Request, RequestBody};
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use muster_consensus::ProposeError;
@@ -27,7 +27,7 @@ const NO_SERVERS: &str = "this node does not replicate with Eureka servers: the 
 const NO_SCALING_GROUPS: &str = "muster does not know Amazon's scaling groups";
 
 /// Eureka's API. It loads the registry at the first request.
-pub fn api(state: Option<&Arc<Loaded>>) -> Api {
+pub fn api(state: Option<&Arc<LazyEureka>>) -> Api {
     let routes = Routes::from(ENDPOINTS).prepares(|loaded| {
         Box::pin(async move {
             loaded.load().await;
@@ -40,9 +40,9 @@ pub fn api(state: Option<&Arc<Loaded>>) -> Api {
         .rewrites(plain_path)
 }
 
-type Call<'a> = call::Call<'a, Loaded>;
+type Call<'a> = call::Call<'a, LazyEureka>;
 
-static ENDPOINTS: &[Endpoint<Handler<Loaded>>] = &[
+static ENDPOINTS: &[Endpoint<Handler<LazyEureka>>] = &[
     Endpoint::get("/eureka/apps", READ, future!(applications)).named("eureka_apps", "Lists all applications"),
     Endpoint::get("/eureka/apps/delta", READ, future!(changes)).named("eureka_delta", "Lists what has changed"),
     Endpoint::get("/eureka/apps/{app}", READ, Sync(application))
@@ -194,8 +194,8 @@ fn eureka<'c>(call: &'c Call<'_>) -> Result<(&'c Eureka, Request<'c>), Failure> 
     Ok((eureka, request))
 }
 
-fn sent_body<'c>(call: &'c Call<'_>) -> SentBody<'c> {
-    SentBody {
+fn sent_body<'c>(call: &'c Call<'_>) -> RequestBody<'c> {
+    RequestBody {
         content_type: call.header("content-type").unwrap_or_default(),
         is_gzip: call
             .header("content-encoding")
@@ -275,7 +275,7 @@ async fn replicate(call: &Call<'_>) -> Result<Reply, Failure> {
     if !eureka.has_servers() {
         return Err(Failure::NotOffered(NO_SERVERS));
     }
-    let sent = SentBody {
+    let sent = RequestBody {
         // The memory of a decompressed body is counted only after it was allocated, so one body may not use all of the limit.
         bytes_max: call.server.config.request_bytes_max / 4,
         ..sent_body(call)

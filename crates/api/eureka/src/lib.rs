@@ -49,10 +49,10 @@ mod status;
 mod tree;
 
 pub use answer::{Answer, Format, Refusal};
-pub use body::SentBody;
+pub use body::RequestBody;
 pub use calls::{Eureka, Request};
 pub use details::registered_by;
 pub use endpoints::api;
-pub use loaded::Loaded;
+pub use loaded::LazyEureka;
 pub use rendered::List;
 pub use servers::{IDENTITY, Server};

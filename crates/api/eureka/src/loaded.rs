@@ -12,13 +12,13 @@ use std::time::Instant;
 use tokio::sync::OnceCell;
 
 /// The registry for Eureka clients, once it exists.
-pub struct Loaded {
+pub struct LazyEureka {
     naming: Naming,
     clock: Clock,
     eureka: OnceCell<Arc<Eureka>>,
 }
 
-impl Loaded {
+impl LazyEureka {
     pub fn new(naming: Naming, clock: Clock) -> Self {
         let eureka = OnceCell::new();
         Self { naming, clock, eureka }
@@ -48,7 +48,7 @@ impl Loaded {
     }
 }
 
-impl Polling for Loaded {
+impl Polling for LazyEureka {
     fn has_clients_of(&self, service: &ServiceKey, now: Instant) -> bool {
         self.get().is_some_and(|eureka| eureka.has_clients_of(service, now))
     }

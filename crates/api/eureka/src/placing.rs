@@ -15,7 +15,7 @@ use std::sync::Arc;
 const INTERVALS_MIN: u32 = 2;
 
 /// An instance with its service.
-pub(crate) struct Placed {
+pub(crate) struct PlacedInstance {
     pub(crate) service: ServiceKey,
     pub(crate) instance: Instance,
     /// Where the same client was registered before.
@@ -95,7 +95,7 @@ pub(crate) fn registration_of(entry: &Entry) -> Registration {
     }
 }
 
-pub(crate) fn place(mut registration: Registration, snapshot: &Snapshot) -> Result<Placed, Refusal> {
+pub(crate) fn place(mut registration: Registration, snapshot: &Snapshot) -> Result<PlacedInstance, Refusal> {
     let (app, details) = (&registration.app, &mut registration.details);
     let service = service(app, details.texts.vip.as_deref())?;
     let known = snapshot.app(app);
@@ -121,7 +121,7 @@ pub(crate) fn place(mut registration: Registration, snapshot: &Snapshot) -> Resu
         let replaced = holder.or(before.filter(|_| left.is_none()));
         at_address(registration, key, is_secure, replaced.map(Arc::as_ref))
     };
-    Ok(Placed {
+    Ok(PlacedInstance {
         service,
         instance,
         left,
@@ -130,7 +130,7 @@ pub(crate) fn place(mut registration: Registration, snapshot: &Snapshot) -> Resu
     })
 }
 
-/// The instance that replaces the one at its address, and [`Placed::reset`].
+/// The instance that replaces the one at its address, and [`PlacedInstance::reset`].
 fn at_address(
     registration: Registration,
     key: InstanceKey,

@@ -1,8 +1,8 @@
 //! What Eureka servers outside of this cluster send: the requests of their clients.
 
 use crate::answer::{Answer, Format, Refusal};
-use crate::batch::{self, Answered, Item, Verb};
-use crate::body::{self, SentBody};
+use crate::batch::{self, ChangeResponse, Item, Verb};
+use crate::body::{self, RequestBody};
 use crate::calls::{Eureka, Request, unknown};
 use crate::entry::Entry;
 use crate::placing::{self, StatusChange};
@@ -30,7 +30,7 @@ impl Eureka {
     pub async fn replicate(
         &self,
         request: &Request<'_>,
-        sent: &SentBody<'_>,
+        sent: &RequestBody<'_>,
         now_ms: u64,
         count: impl Fn(usize) -> bool,
     ) -> Result<Answer, Refusal> {
@@ -56,7 +56,7 @@ impl Eureka {
             Ok(Some(newer)) => (409, visible.contains(&newer.service).then(|| newer.full(true))),
             Err(refusal) => (status(refusal), None),
         });
-        let answers = answers.map(|(status_code, response_entity)| Answered {
+        let answers = answers.map(|(status_code, response_entity)| ChangeResponse {
             status_code,
             response_entity,
         });
@@ -179,7 +179,7 @@ impl Eureka {
     }
 }
 
-fn read(sent: &SentBody<'_>, count: impl Fn(usize) -> bool) -> Result<Vec<Item<Value>>, Refusal> {
+fn read(sent: &RequestBody<'_>, count: impl Fn(usize) -> bool) -> Result<Vec<Item<Value>>, Refusal> {
     let body = body::plain(sent)?;
     if sent.is_gzip && !count(body.len()) {
         let full = "there is no memory for more long requests";

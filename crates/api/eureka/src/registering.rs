@@ -5,7 +5,7 @@ use crate::answer::Refusal;
 use crate::calls::{Eureka, Request, edited};
 use crate::details::Details;
 use crate::entry::Entry;
-use crate::placing::{self, Placed};
+use crate::placing::{self, PlacedInstance};
 use crate::registration::Registration;
 use crate::snapshot::Snapshot;
 use muster_model::{Action, InstanceEdit, Kind, Resource};
@@ -96,7 +96,7 @@ impl Eureka {
     }
 }
 
-async fn write(request: &Request<'_>, placed: Placed) -> Result<(), Error> {
+async fn write(request: &Request<'_>, placed: PlacedInstance) -> Result<(), Error> {
     let (naming, context, service) = (request.naming, request.context, &placed.service);
     // The standby comes first, so that its id is never missing.
     let spare = placed.displaced.as_ref().map(|standby| standby.key.clone());

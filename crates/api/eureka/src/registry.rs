@@ -16,17 +16,17 @@ const REUSE_SECONDS_MAX: usize = 5;
 
 pub(crate) struct Registry {
     latest: Mutex<Latest>,
-    listed: Mutex<Listed>,
+    listed: Mutex<ListSource>,
 }
 
 /// The snapshot from which lists are written.
-struct Listed {
+struct ListSource {
     snapshot: Arc<Snapshot>,
     /// Until then it is used even if there is a newer one.
     reused_until: Option<Instant>,
 }
 
-impl Listed {
+impl ListSource {
     fn reused(&self, now: Instant) -> Option<Arc<Snapshot>> {
         self.reused_until
             .filter(|until| now < *until)
@@ -48,7 +48,7 @@ impl Registry {
                 snapshot: empty.clone(),
                 changed: naming.changed_services(),
             }),
-            listed: Mutex::new(Listed {
+            listed: Mutex::new(ListSource {
                 snapshot: empty,
                 reused_until: None,
             }),

@@ -21,7 +21,7 @@ pub enum List {
     EverythingAsChanges,
 }
 
-struct Written {
+struct CachedList {
     list: List,
     format: Format,
     permissions: Arc<Permissions>,
@@ -31,9 +31,9 @@ struct Written {
 /// The newest lists, the oldest first. Callers with the same permissions get the same bytes. They are kept as long as the
 /// snapshot.
 #[derive(Default)]
-pub(crate) struct Rendered(Mutex<VecDeque<Written>>);
+pub(crate) struct ListCache(Mutex<VecDeque<CachedList>>);
 
-impl Rendered {
+impl ListCache {
     pub(crate) fn get(&self, list: List, format: Format, permissions: &Arc<Permissions>) -> Option<Bytes> {
         let all = self.0.lock();
         let found = all
@@ -47,7 +47,7 @@ impl Rendered {
         if all.len() >= KEPT_MAX {
             all.pop_front();
         }
-        all.push_back(Written {
+        all.push_back(CachedList {
             list,
             format,
             permissions: permissions.clone(),

@@ -5,7 +5,7 @@
 
 use crate::changes::Changes;
 use crate::entry::{Action, Entry};
-use crate::rendered::Rendered;
+use crate::rendered::ListCache;
 use crate::service_names::app_name;
 use crate::status::{Counts, Status};
 use muster_model::{Instance, InstanceKey, Kind, ServiceKey, ServiceSnapshot};
@@ -34,7 +34,7 @@ pub(crate) struct Snapshot {
     /// Grows with each snapshot. Python's client ignores a list of changes whose version and hash it knows.
     pub(crate) version: u64,
     newest_ms: u64,
-    pub(crate) rendered: Rendered,
+    pub(crate) rendered: ListCache,
 }
 
 /// Whether Eureka clients see a service. Their protocol has neither namespaces nor groups.
@@ -51,7 +51,7 @@ impl Snapshot {
             counts: Counts::default(),
             version: (1 << MEMBER_BITS) | (member & ((1 << MEMBER_BITS) - 1)),
             newest_ms: 0,
-            rendered: Rendered::default(),
+            rendered: ListCache::default(),
         }
     }
 
@@ -122,7 +122,7 @@ impl Snapshot {
             apps,
             counts,
             newest_ms,
-            rendered: Rendered::default(),
+            rendered: ListCache::default(),
         })
     }
 
@@ -141,7 +141,7 @@ impl Snapshot {
             counts: self.counts,
             version: self.version,
             newest_ms: self.newest_ms,
-            rendered: Rendered::default(),
+            rendered: ListCache::default(),
         }
     }
 

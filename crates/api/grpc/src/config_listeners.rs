@@ -5,7 +5,7 @@
 
 use crate::connection::Connection;
 use crate::notifications::Notifications;
-use crate::requests::Gone;
+use crate::requests::ConnectionClosed;
 use bytes::Bytes;
 use muster_config::{Client, Error, Listener, Store};
 use muster_model::{Caller, ConfigKey, ConnectionId, NamespaceId};
@@ -139,7 +139,7 @@ impl ConfigListeners {
         self.tasks.spawn("config listener", TaskKind::Contained, async move {
             tokio::select! {
                 _ = ended => {}
-                Err(Gone) = running.run(connection_of_task) => {}
+                Err(ConnectionClosed) = running.run(connection_of_task) => {}
             }
         });
         let running = Running {
@@ -152,7 +152,7 @@ impl ConfigListeners {
 }
 
 impl Session {
-    async fn run(&self, connection: Weak<Connection>) -> Result<Infallible, Gone> {
+    async fn run(&self, connection: Weak<Connection>) -> Result<Infallible, ConnectionClosed> {
         let mut notifications = Notifications::new(connection, "config", CONFIG_CHANGE_NOTIFY_REQUEST);
         loop {
             tokio::select! {

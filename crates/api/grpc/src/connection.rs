@@ -109,7 +109,7 @@ pub(crate) struct Closing {
 
 /// What a client's response on a stream belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Acked {
+pub(crate) enum AckTarget {
     /// The push with this token.
     Push(u64),
     /// The client has not applied the push with this token.
@@ -413,11 +413,11 @@ impl Connection {
     }
 
     /// Handles a client's response to a push or to a request of the server.
-    pub(crate) fn acked(&self, ack: &Ack) -> Acked {
+    pub(crate) fn acked(&self, ack: &Ack) -> AckTarget {
         let mut state = self.state.lock();
         state.lifecycle.active(self.clock.now());
         let Ok(id) = ack.request_id.parse::<u64>() else {
-            return Acked::Other;
+            return AckTarget::Other;
         };
         if id <= state.last_request {
             if ack.is_success() {
@@ -431,16 +431,16 @@ impl Connection {
                 // If the receiver is gone, the response came too late.
                 let _ = waiting.send(result);
             }
-            return Acked::Other;
+            return AckTarget::Other;
         }
         if state.expected_acks == 0 {
-            return Acked::Other;
+            return AckTarget::Other;
         }
         state.expected_acks -= 1;
         if ack.is_success() {
-            Acked::Push(id)
+            AckTarget::Push(id)
         } else {
-            Acked::Refused(id)
+            AckTarget::Refused(id)
         }
     }
 

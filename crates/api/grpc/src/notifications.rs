@@ -6,7 +6,7 @@
 
 use crate::connection::Connection;
 use crate::outbox::QueueError;
-use crate::requests::Gone;
+use crate::requests::ConnectionClosed;
 use bytes::Bytes;
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -33,14 +33,14 @@ pub(crate) struct Notifications<K> {
     connection: Weak<Connection>,
     module: &'static str,
     name: &'static str,
-    sent: HashMap<K, Sent>,
+    sent: HashMap<K, InFlight>,
     /// What the last check has found to repeat, with the ids. The last one is next.
     overdue: Vec<(u64, K)>,
     next_check: Option<Instant>,
 }
 
 #[derive(Clone, Copy)]
-struct Sent {
+struct InFlight {
     id: u64,
     checks: u8,
 }
@@ -58,7 +58,7 @@ impl<K: Clone + Eq + Hash> Notifications<K> {
     }
 
     /// Sends a notification. Waits only while the queue of the stream is full.
-    pub(crate) async fn send(&mut self, key: K, members: Bytes) -> Result<(), Gone> {
+    pub(crate) async fn send(&mut self, key: K, members: Bytes) -> Result<(), ConnectionClosed> {
         self.attempt(key, members, 0).await
     }
 
@@ -72,16 +72,16 @@ impl<K: Clone + Eq + Hash> Notifications<K> {
 
     /// Repeats the next notification that has waited long enough. `members` gets its key and whether it is acknowledged. It returns what
     /// to send now, or `None` if the client needs nothing.
-    pub(crate) async fn repeat(&mut self, members: impl Fn(&K, bool) -> Option<Bytes>) -> Result<(), Gone> {
+    pub(crate) async fn repeat(&mut self, members: impl Fn(&K, bool) -> Option<Bytes>) -> Result<(), ConnectionClosed> {
         if self.overdue.is_empty() {
             self.check();
         }
         while let Some((id, key)) = self.overdue.pop() {
             // A later change may have replaced it.
-            let Some(&Sent { checks, .. }) = self.sent.get(&key).filter(|sent| sent.id == id) else {
+            let Some(&InFlight { checks, .. }) = self.sent.get(&key).filter(|sent| sent.id == id) else {
                 continue;
             };
-            let is_acked = !self.connection.upgrade().ok_or(Gone)?.is_unacked(id);
+            let is_acked = !self.connection.upgrade().ok_or(ConnectionClosed)?.is_unacked(id);
             if let Some(members) = members(&key, is_acked) {
                 self.attempt(key, members, checks).await?;
                 break;
@@ -108,14 +108,14 @@ impl<K: Clone + Eq + Hash> Notifications<K> {
         self.overdue.sort_unstable_by_key(|(id, _)| Reverse(*id));
     }
 
-    async fn attempt(&mut self, key: K, members: Bytes, checks: u8) -> Result<(), Gone> {
+    async fn attempt(&mut self, key: K, members: Bytes, checks: u8) -> Result<(), ConnectionClosed> {
         self.forget(&key);
         let mut pause = BUSY_PAUSE_MIN;
         loop {
-            let connection = self.connection.upgrade().ok_or(Gone)?;
+            let connection = self.connection.upgrade().ok_or(ConnectionClosed)?;
             match connection.notify(self.module, self.name, &members) {
                 Ok(id) if checks < CHECKS_MAX && self.sent.len() < UNACKED_MAX => {
-                    self.sent.insert(key, Sent { id, checks });
+                    self.sent.insert(key, InFlight { id, checks });
                     self.next_check.get_or_insert_with(|| Instant::now() + CHECK_EVERY);
                     return Ok(());
                 }
@@ -123,7 +123,7 @@ impl<K: Clone + Eq + Hash> Notifications<K> {
                     connection.forget_unacked(id);
                     return Ok(());
                 }
-                Err(QueueError::Ended) => return Err(Gone),
+                Err(QueueError::Ended) => return Err(ConnectionClosed),
                 Err(QueueError::Full) => drop(connection),
             }
             // Boxed, because it is rare.

@@ -42,7 +42,7 @@ pub(crate) enum QueueError {
 pub(crate) struct Outbox(Mutex<Queue>);
 
 struct Queue {
-    messages: VecDeque<Queued>,
+    messages: VecDeque<QueuedMessage>,
     bytes: usize,
     /// The same bytes, as part of all queues.
     permit: Permit,
@@ -54,7 +54,7 @@ struct Queue {
     receiver: Option<Waker>,
 }
 
-struct Queued {
+struct QueuedMessage {
     message: Bytes,
     topic: Option<u64>,
 }
@@ -88,7 +88,7 @@ impl Outbox {
         }
         queue.bytes += message.len();
         queue.permit.grow_anyway(message.len());
-        queue.messages.push_back(Queued { message, topic });
+        queue.messages.push_back(QueuedMessage { message, topic });
         queue.waiting_since.get_or_insert(now);
         GRPC_QUEUED.inc();
         let sender = queue.sender.take();
@@ -116,7 +116,7 @@ impl Outbox {
         if let Some(status) = queue.end {
             return Poll::Ready(Err(status));
         }
-        let Some(Queued { message, .. }) = queue.messages.pop_front() else {
+        let Some(QueuedMessage { message, .. }) = queue.messages.pop_front() else {
             queue.sender = Some(context.waker().clone());
             return Poll::Pending;
         };

@@ -13,7 +13,7 @@ const ATTEMPTS_MAX: u32 = 3;
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// The connection has ended.
-pub(crate) struct Gone;
+pub(crate) struct ConnectionClosed;
 
 /// Sends a request to the clients that use `module` until it is acknowledged. Returns whether it was.
 ///
@@ -23,12 +23,12 @@ pub(crate) async fn request(
     module: &str,
     name: &'static str,
     members: Bytes,
-) -> Result<bool, Gone> {
+) -> Result<bool, ConnectionClosed> {
     for attempt in 1..=ATTEMPTS_MAX {
-        let connection = connection.upgrade().ok_or(Gone)?;
+        let connection = connection.upgrade().ok_or(ConnectionClosed)?;
         match connection.ask(module, name, members.clone(), ACK_TIMEOUT).await {
             Ok(()) => return Ok(true),
-            Err(AskError::Gone) => return Err(Gone),
+            Err(AskError::Gone) => return Err(ConnectionClosed),
             Err(error) => {
                 drop(connection);
                 tracing::debug!(name, attempt, %error, "request not acknowledged");

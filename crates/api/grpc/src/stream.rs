@@ -1,6 +1,6 @@
 //! A client's stream. The client sends its setup first, then responses to pushes and requests of the server.
 
-use crate::connection::{Acked, Connection};
+use crate::connection::{AckTarget, Connection};
 use crate::frame::{self, Code, Message, Status};
 use crate::lifecycle::{EndReason, SetupOutcome, StreamId};
 use crate::message_reader::{MessageReader, ReadError};
@@ -153,8 +153,8 @@ impl StreamReceiver {
             return;
         };
         match (self.connection.acked(&ack), self.registry.backend()) {
-            (Acked::Push(token), Some(backend)) => backend.push.acked_by(token, self.connection.id),
-            (Acked::Refused(token), Some(backend)) => backend.push.refused_by(token, self.connection.id),
+            (AckTarget::Push(token), Some(backend)) => backend.push.acked_by(token, self.connection.id),
+            (AckTarget::Refused(token), Some(backend)) => backend.push.refused_by(token, self.connection.id),
             _ => {}
         }
     }

@@ -31,7 +31,7 @@ pub(crate) const HEAD_BYTES_MAX: usize = 64 * 1_024;
 
 /// The stage of the server, which all connections watch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Stage {
+enum ShutdownPhase {
     Serving,
     /// Connections finish the current request, then close.
     Draining,
@@ -47,7 +47,7 @@ pub(crate) async fn run(
     drain: Duration,
     tasks: Tasks,
 ) {
-    let (stage, watched) = watch::channel(Stage::Serving);
+    let (stage, watched) = watch::channel(ShutdownPhase::Serving);
     let log = |error| tracing::warn!(%error, "cannot accept a connection");
     loop {
         let (stream, peer) = tokio::select! {
@@ -59,11 +59,11 @@ pub(crate) async fn run(
         tasks.spawn("http connection", TaskKind::Contained, serving);
     }
     drop(listener);
-    stage.send_replace(Stage::Draining);
+    stage.send_replace(ShutdownPhase::Draining);
     if !service.limits.connections.all_end_within(drain).await {
         tracing::info!("closing connections that did not end before the deadline");
     }
-    stage.send_replace(Stage::Closed);
+    stage.send_replace(ShutdownPhase::Closed);
 }
 
 async fn serve(
@@ -71,7 +71,7 @@ async fn serve(
     client: Arc<ClientConnection>,
     grpc: Option<ServeGrpc>,
     service: Arc<HttpService>,
-    mut stage: watch::Receiver<Stage>,
+    mut stage: watch::Receiver<ShutdownPhase>,
 ) {
     // Each response is one small write. Waiting until a packet is full would only add 40 ms.
     let _ = stream.set_nodelay(true);
@@ -109,7 +109,7 @@ async fn serve_requests(
     stream: tls::Stream,
     client: &Arc<ClientConnection>,
     service: Arc<HttpService>,
-    stage: watch::Receiver<Stage>,
+    stage: watch::Receiver<ShutdownPhase>,
 ) {
     let peer = client.peer;
     // A set of one future, because a set polls its future only when that was woken, and not for every byte that arrives.
@@ -163,12 +163,12 @@ enum Command {
 
 async fn next_command(
     connection: &OpenConnection,
-    mut stage: watch::Receiver<Stage>,
-) -> (Command, watch::Receiver<Stage>) {
+    mut stage: watch::Receiver<ShutdownPhase>,
+) -> (Command, watch::Receiver<ShutdownPhase>) {
     let command = tokio::select! {
         () = connection.replaced() => Command::Replaced,
         changed = stage.changed() => match *stage.borrow_and_update() {
-            Stage::Draining if changed.is_ok() => Command::Finish,
+            ShutdownPhase::Draining if changed.is_ok() => Command::Finish,
             _ => Command::Close,
         },
     };

@@ -10,7 +10,7 @@ use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value};
 use std::any::TypeId;
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{PoisonError, RwLock};
 
 /// What the types of a handler say about its endpoint.
 #[derive(Debug, Default)]
@@ -139,8 +139,11 @@ pub(crate) fn description_of<H: Signature<Args>, Args>() -> &'static Description
 }
 
 fn kept(handler: TypeId, derive: fn() -> Description) -> &'static Description {
-    static KEPT: Mutex<BTreeMap<TypeId, &Description>> = Mutex::new(BTreeMap::new());
-    let mut kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
+    static KEPT: RwLock<BTreeMap<TypeId, &Description>> = RwLock::new(BTreeMap::new());
+    if let Some(description) = KEPT.read().unwrap_or_else(PoisonError::into_inner).get(&handler) {
+        return description;
+    }
+    let mut kept = KEPT.write().unwrap_or_else(PoisonError::into_inner);
     kept.entry(handler).or_insert_with(|| Box::leak(Box::new(derive())))
 }
 

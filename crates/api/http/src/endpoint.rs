@@ -88,7 +88,7 @@ pub enum BodyKind {
 
 /// A response that the OpenAPI document describes in a special way.
 #[derive(Clone, Copy, Debug)]
-pub enum Described {
+pub enum ResponseDoc {
     /// As usual, with this addition to the cases in which it is sent.
     Also(&'static str),
     As(Schema),
@@ -113,7 +113,7 @@ pub struct Endpoint<H = HandlerKind> {
     pub answer: Answer,
     /// Statuses of failures beyond those that follow from the method, the parameters and the handler.
     pub failures: &'static [u16],
-    pub responses: &'static [(u16, Described)],
+    pub responses: &'static [(u16, ResponseDoc)],
     /// A parameter whose values are limited in another way than elsewhere, with that part of its JSON schema.
     pub limit: Option<(&'static str, Schema)>,
     /// The query is not read, because it appears in the logs of proxies.
@@ -226,7 +226,7 @@ impl<H> Endpoint<H> {
         self
     }
 
-    pub const fn responds(mut self, responses: &'static [(u16, Described)]) -> Self {
+    pub const fn responds(mut self, responses: &'static [(u16, ResponseDoc)]) -> Self {
         self.responses = responses;
         self
     }

@@ -22,13 +22,13 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 /// What the guard puts into the extensions of a request that has passed the permission check.
-pub(crate) struct Checked {
+pub(crate) struct RequestContext {
     pub(crate) caller: Caller,
     pub(crate) form: Form<'static>,
     pub(crate) description: &'static Description,
 }
 
-fn checked(parts: &Parts) -> &Arc<Checked> {
+fn checked(parts: &Parts) -> &Arc<RequestContext> {
     parts.extensions.get().expect("the guard is a layer of every route")
 }
 
@@ -61,7 +61,7 @@ impl Describe for Caller {}
 
 /// All parameters of path, query and form, as texts. [`Endpoint::takes`](crate::endpoint::Endpoint::takes) describes them.
 #[derive(Clone)]
-pub struct RawParams(Arc<Checked>);
+pub struct RawParams(Arc<RequestContext>);
 
 impl RawParams {
     /// For other extractors.

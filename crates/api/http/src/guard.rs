@@ -5,7 +5,7 @@ use crate::api::{Api, Login};
 use crate::call::CheckedRequest;
 use crate::dialect::{Rejection, RequestHead};
 use crate::endpoint::{BodyKind, Endpoint, HandlerKind};
-use crate::extract::{self, Caller, Checked};
+use crate::extract::{self, Caller, RequestContext};
 use crate::failure::Failure;
 use crate::metrics::{self, HTTP_PANICS};
 use crate::origins::{self, Page, is_preflight};
@@ -84,7 +84,7 @@ pub(crate) struct Guard {
 }
 
 /// A request whose body has arrived.
-struct Received<'a> {
+struct CompleteRequest<'a> {
     head: &'a Parts,
     body: Bytes,
     /// The form, if the body is a file that was uploaded with it.
@@ -137,7 +137,7 @@ impl Guard {
                 Some(Ok(upload)) => (upload.file, Some(upload.fields)),
                 Some(Err(refusal)) => return self.refuse(api, &head, refusal.into()),
             };
-            let request = Received {
+            let request = CompleteRequest {
                 head: &head,
                 body,
                 fields,
@@ -198,7 +198,7 @@ impl Guard {
         &self,
         api: &Api,
         routed: Result<&Route, Rejection>,
-        request: &Received<'_>,
+        request: &CompleteRequest<'_>,
         next: Option<Next>,
     ) -> Reply {
         let head = request.head;
@@ -266,7 +266,7 @@ impl Guard {
     }
 
     /// Calls the handler of `route`, if the sender may use it. The request has a span, which tells whether it has failed.
-    async fn handle(&self, route: &Route, request: &Received<'_>, next: Option<Next>) -> Result<Reply, Failure> {
+    async fn handle(&self, route: &Route, request: &CompleteRequest<'_>, next: Option<Next>) -> Result<Reply, Failure> {
         let (endpoint, form) = (route.endpoint(), form(route, request));
         let span = match endpoint.handler {
             // Probes would hide the other requests.
@@ -284,7 +284,7 @@ impl Guard {
         &'r self,
         span: &Span,
         route: &'r Route,
-        request: &'r Received<'_>,
+        request: &'r CompleteRequest<'_>,
         form: Form<'r>,
         next: Option<Next>,
     ) -> Result<Reply, Failure> {
@@ -389,7 +389,7 @@ async fn call_axum(
 ) -> Result<Reply, Failure> {
     let (server, source) = (checked.server, checked.peer.ip());
     let mut request = Request::from_parts(head.clone(), checked.body.clone().into());
-    request.extensions_mut().insert(Arc::new(Checked {
+    request.extensions_mut().insert(Arc::new(RequestContext {
         caller: Caller {
             token: sent_token(checked.headers, &checked.form).map(str::to_owned),
             context: checked.context,
@@ -414,7 +414,7 @@ async fn call_axum(
 }
 
 /// Reads the parameters of path, query and body.
-fn form<'r>(route: &Route, request: &'r Received<'_>) -> Form<'r> {
+fn form<'r>(route: &Route, request: &'r CompleteRequest<'_>) -> Form<'r> {
     let endpoint = route.endpoint();
     let query = request.head.uri.query().filter(|_| !endpoint.only_body);
     let body: &[u8] = match endpoint.body {
@@ -434,7 +434,7 @@ fn form<'r>(route: &Route, request: &'r Received<'_>) -> Form<'r> {
 }
 
 /// The span of a request. The macro reads the headers and the form only if the span is enabled.
-fn span(endpoint: &Endpoint, request: &Received<'_>, form: &Form<'_>, share: &SourceShare) -> Span {
+fn span(endpoint: &Endpoint, request: &CompleteRequest<'_>, form: &Form<'_>, share: &SourceShare) -> Span {
     let header = |name: &str| request.head.headers.get(name)?.to_str().ok();
     tracing::debug_span!(
         "request",

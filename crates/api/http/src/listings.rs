@@ -62,7 +62,7 @@ impl Listings {
         }
         let permit = self.unread_bytes.take(source, body.len());
         let permit = permit.map_err(|_| refused(QueueError))?;
-        Ok(Bytes::from_owner(Counted { body, _permit: permit }))
+        Ok(Bytes::from_owner(MeteredBody { body, _permit: permit }))
     }
 
     /// Counts a long list that the cache of its service holds, too. When the service changes, only the responses hold the list, so a
@@ -79,7 +79,7 @@ impl Listings {
             return Err(refused(QueueError));
         }
         permit.grow_anyway(body.len());
-        Ok(Bytes::from_owner(Counted { body, _permit: permit }))
+        Ok(Bytes::from_owner(MeteredBody { body, _permit: permit }))
     }
 }
 
@@ -90,12 +90,12 @@ pub fn refused(error: QueueError) -> Failure {
 }
 
 /// A response that counts until it is sent.
-struct Counted {
+struct MeteredBody {
     body: Bytes,
     _permit: Permit,
 }
 
-impl AsRef<[u8]> for Counted {
+impl AsRef<[u8]> for MeteredBody {
     fn as_ref(&self) -> &[u8] {
         &self.body
     }

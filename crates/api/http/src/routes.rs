@@ -99,6 +99,7 @@ impl<S: Send + Sync + 'static> Routes<S> {
         H: axum::handler::Handler<T, Arc<S>> + Signature<Args>,
         T: 'static,
     {
+        assert!(!endpoint.is_shortcut, "only a handler of a table can be a shortcut");
         let (mut endpoint, handler) = endpoint.replace_handler(HandlerKind::Axum(description_of::<H, Args>));
         if H::READS_BODY && endpoint.body == BodyKind::Form {
             endpoint.body = BodyKind::Bytes;

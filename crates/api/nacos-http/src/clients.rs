@@ -132,9 +132,9 @@ pub(crate) fn find(call: &Call<'_>, id: &str) -> Result<Client, Failure> {
 }
 
 /// An instance, and the list that contains it.
-type Listed = (Arc<ServiceSnapshot>, Arc<Instance>);
+type ListedInstance = (Arc<ServiceSnapshot>, Arc<Instance>);
 
-fn published_at(call: &Call<'_>, address: &Address) -> Result<Vec<Listed>, Error> {
+fn published_at(call: &Call<'_>, address: &Address) -> Result<Vec<ListedInstance>, Error> {
     let on_connections = on_connections(call);
     let published = all_services(call)?.into_iter().filter_map(|snapshot| {
         let named = on_connections.get(&snapshot.key);

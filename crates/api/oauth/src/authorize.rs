@@ -156,7 +156,7 @@ impl<'a> Login<'a> {
         if let Some(state) = &self.params.state {
             query.append_pair("state", state);
         }
-        // RFC 9207: the client sees that the answer comes from the server that it has params.
+        // RFC 9207: the client sees that the answer comes from the server that it has asked.
         query.append_pair("iss", &url(self.oauth, self.headers)?);
         let separator = if self.redirect_uri.contains('?') { '&' } else { '?' };
         let target = format!("{}{separator}{}", self.redirect_uri, query.finish());

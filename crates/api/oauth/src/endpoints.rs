@@ -10,7 +10,7 @@ use hyper::header::{self, HeaderValue};
 use muster_http::accounts::HASHING;
 use muster_http::api::{Api, Login};
 use muster_http::describe::schema_of;
-use muster_http::endpoint::Described::As;
+use muster_http::endpoint::ResponseDoc::As;
 use muster_http::endpoint::{BodyKind, Endpoint, PUBLIC};
 use muster_http::extract::outcome;
 use muster_http::failure::Failure;

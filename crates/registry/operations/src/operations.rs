@@ -36,6 +36,7 @@ pub struct Parts {
     /// The version of the binary.
     pub version: String,
     pub transport: Arc<dyn Transport>,
+    pub naming: muster_naming::Naming,
     pub configs: Store,
     /// Drains also wait for these clients.
     pub polling: Arc<dyn Polling>,

@@ -517,6 +517,7 @@ mod tests {
             clock: bed.clock.clone(),
             version: String::new(),
             transport: muster_transport::memory::Network::new().join(MemberId(1)),
+            naming: bed.naming.clone(),
             configs: muster_config::testing::store(bed.naming.rights(), &bed.persistent, &bed.clock, &bed.tasks),
             polling: Arc::new(NoPolling),
             dns: None,

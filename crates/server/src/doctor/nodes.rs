@@ -23,10 +23,10 @@ struct Node {
     address: String,
     /// Whether the other members reach it.
     is_alive: bool,
-    told: Result<Told, String>,
+    told: Result<NodeReport, String>,
 }
 
-struct Told {
+struct NodeReport {
     status: ClusterStatus,
     /// The metrics, by name with labels.
     metrics: BTreeMap<String, f64>,
@@ -73,7 +73,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     Ok((found, highest.map(muster_cli::explain_level)))
 }
 
-async fn ask(connection: &Connection, address: &str) -> anyhow::Result<Told> {
+async fn ask(connection: &Connection, address: &str) -> anyhow::Result<NodeReport> {
     let client = connection.client_of_member(address)?;
     // First, because the node also finds out whether its disk is slow.
     let write_error = match client.try_write().await {
@@ -81,7 +81,7 @@ async fn ask(connection: &Connection, address: &str) -> anyhow::Result<Told> {
         Ok(()) | Err(muster_sdk::Error::Refused { status: 404, .. }) => None,
         Err(error) => Some(error.to_string()),
     };
-    Ok(Told {
+    Ok(NodeReport {
         write_error,
         status: client.cluster_status().await?,
         metrics: parse(&client.metrics().await?),
@@ -178,8 +178,8 @@ fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
 }
 
 /// Returns the member that is at one end of all links with a fault, if there are several such links.
-fn common_end(answers: &[&Told], nodes: &[Node]) -> Option<u64> {
-    let links_of = |told: &&Told| -> Vec<BTreeSet<u64>> {
+fn common_end(answers: &[&NodeReport], nodes: &[Node]) -> Option<u64> {
+    let links_of = |told: &&NodeReport| -> Vec<BTreeSet<u64>> {
         let faults = told
             .status
             .faults
@@ -201,7 +201,7 @@ fn is_named_elsewhere(fault: &Fault, nodes: &[Node]) -> bool {
 }
 
 /// What a node knows about itself.
-fn of_node(id: u64, Told { status, metrics, .. }: &Told, now_seconds: u64) -> Vec<String> {
+fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds: u64) -> Vec<String> {
     let metric = |name: &str| metrics.get(name).copied().unwrap_or(0.0);
     let mut problems = Vec::new();
     let mut add = |is_problem: bool, sentence: String| problems.extend(is_problem.then_some(sentence));
@@ -318,7 +318,7 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn node(id: u64, change: impl FnOnce(&mut Told)) -> Node {
+    fn node(id: u64, change: impl FnOnce(&mut NodeReport)) -> Node {
         let status = json!({
             "local": id, "version": "1", "standalone": false, "ready": true, "reasons": [], "role": "follower", "term": 1,
             "leader": 1, "initialized": true, "last_log_index": 1, "committed_index": 1, "applied_index": 1,
@@ -326,7 +326,7 @@ mod tests {
             "services": 1, "ephemeral_instances": 1, "persistent_instances": 1, "responsible_instances": 1,
             "held_instances": 0, "subscriptions": 1, "members": [],
         });
-        let mut told = Told {
+        let mut told = NodeReport {
             status: serde_json::from_value(status).unwrap(),
             write_error: None,
             metrics: parse("# HELP a b\nmuster_raft_disk_low 0\nmuster_tls_certificate_end_seconds 0\nc{d=\"e\"} 1\n"),
@@ -405,11 +405,11 @@ mod tests {
     fn each_problem_is_one_sentence_with_its_member() {
         let now = 100 * DAY_SECONDS;
         let metric = |name: &'static str, value: f64| {
-            move |told: &mut Told| {
+            move |told: &mut NodeReport| {
                 told.metrics.insert(name.to_owned(), value);
             }
         };
-        let with = |change: Box<dyn FnOnce(&mut Told)>| problems(&[node(1, |_| {}), node(2, change)], now);
+        let with = |change: Box<dyn FnOnce(&mut NodeReport)>| problems(&[node(1, |_| {}), node(2, change)], now);
         for (problems, said) in [
             (
                 with(Box::new(|told| told.status.ready = false)),

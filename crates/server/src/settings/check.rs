@@ -37,9 +37,9 @@ impl fmt::Display for Problem {
 
 /// The keys with wrong values that were found, and why they are wrong.
 #[derive(Default)]
-struct Wrong(Vec<(&'static str, String)>);
+struct Problems(Vec<(&'static str, String)>);
 
-impl Wrong {
+impl Problems {
     fn refuse_if(&mut self, is_wrong: bool, key: &'static str, why: &str) {
         if is_wrong {
             self.0.push((key, why.to_owned()));
@@ -50,7 +50,7 @@ impl Wrong {
 impl Settings {
     /// Returns the keys with wrong values, and why they are wrong.
     pub fn check(&self) -> Vec<(&'static str, String)> {
-        let mut wrong = Wrong::default();
+        let mut wrong = Problems::default();
         for (key, is_zero) in [
             ("id", self.id == 0),
             ("http.connections_max", self.http.connections_max == 0),
@@ -74,7 +74,7 @@ impl Settings {
         self.check_clients(&mut wrong);
         self.check_cluster(&mut wrong);
         self.check_features(&mut wrong);
-        let Wrong(mut wrong) = wrong;
+        let Problems(mut wrong) = wrong;
         wrong.extend(issuers::check(&self.access.issuers, self.access.issuer.as_deref()));
         wrong.extend(self.dns.check());
         wrong.extend(self.tls.check());
@@ -82,7 +82,7 @@ impl Settings {
         wrong
     }
 
-    fn check_addresses(&self, wrong: &mut Wrong) {
+    fn check_addresses(&self, wrong: &mut Problems) {
         wrong.refuse_if(
             !self.members.is_empty() && self.members.find(MemberId(self.id)).is_none(),
             "id",
@@ -154,7 +154,7 @@ impl Settings {
         wrong.refuse_if(collide(grpc, peers) && grpc.port() != u16::MAX, given, other);
     }
 
-    fn check_clients(&self, wrong: &mut Wrong) {
+    fn check_clients(&self, wrong: &mut Problems) {
         wrong.refuse_if(
             !(1..=100).contains(&self.sources.share_percent),
             "sources.share_percent",
@@ -234,7 +234,7 @@ impl Settings {
         );
     }
 
-    fn check_cluster(&self, wrong: &mut Wrong) {
+    fn check_cluster(&self, wrong: &mut Problems) {
         let raft = &self.raft;
         wrong.refuse_if(
             raft.election_min_ms < 3 * raft.heartbeat_ms,
@@ -258,7 +258,7 @@ impl Settings {
         );
     }
 
-    fn check_features(&self, wrong: &mut Wrong) {
+    fn check_features(&self, wrong: &mut Problems) {
         let push = &self.push;
         wrong.refuse_if(
             push.merge_min_ms > push.merge_max_ms,

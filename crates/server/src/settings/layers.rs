@@ -71,7 +71,7 @@ impl Default for Layers {
     fn default() -> Self {
         let defaults = Figment::from(Serialized::defaults(Settings::default()));
         Self {
-            figment: Figment::from(Named {
+            figment: Figment::from(NamedSource {
                 metadata: Metadata::named("default"),
                 data: Serialized::defaults(Settings::default()).data().unwrap_or_default(),
             }),
@@ -156,7 +156,7 @@ impl Layers {
     fn merge(self, source: String, data: Map<Profile, Dict>) -> Self {
         let metadata = Metadata::named(source);
         Self {
-            figment: self.figment.merge(Named { metadata, data }),
+            figment: self.figment.merge(NamedSource { metadata, data }),
             ..self
         }
     }
@@ -328,12 +328,12 @@ fn parse(text: &str, default: Option<&Value>) -> Value {
 }
 
 /// Values with the name of their source.
-struct Named {
+struct NamedSource {
     metadata: Metadata,
     data: Map<Profile, Dict>,
 }
 
-impl Provider for Named {
+impl Provider for NamedSource {
     fn metadata(&self) -> Metadata {
         self.metadata.clone()
     }

@@ -41,7 +41,7 @@ Before each commit:
   fix                       formats, applies the fixes of clippy, writes the generated files
 
 Single checks:
-  layers                    fails if a crate uses one that is not below it, or if files of a crate use each other in a cycle
+  layers                    fails if a crate uses one of a later group, or if files of a crate use each other in a cycle
   layers --modules [CRATE]  only checks the files, of one crate or all
   deny                      checks licences and security advisories of the dependencies
   docs [--check]            writes the references in docs/, and checks the links and the length of all pages;

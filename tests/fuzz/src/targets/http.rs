@@ -4,7 +4,7 @@ use super::node::{node, reading};
 use crate::input::{block_on, split};
 use muster_auth::{Auth, Mode};
 use muster_collector::Collector;
-use muster_eureka::Loaded;
+use muster_eureka::LazyEureka;
 use muster_http::fuzzing::FuzzedHttp;
 use muster_model::MemberId;
 use muster_server::apis::{Parts, States};
@@ -35,7 +35,7 @@ pub(crate) fn http(input: &[u8]) {
             auth: auth.clone(),
             transport: Network::new().join(MemberId(1)),
             link: Arc::default(),
-            eureka: Arc::new(Loaded::new(naming.clone(), clock.clone())),
+            eureka: Arc::new(LazyEureka::new(naming.clone(), clock.clone())),
             connections: None,
             dns: None,
             collector: Some(Arc::new(Collector::new(muster_collector::Config::default()))),

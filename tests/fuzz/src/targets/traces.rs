@@ -1,7 +1,7 @@
 //! Distributed tracing: the headers of a request that belongs to a trace, and spans in the formats of Zipkin, OpenTelemetry and
 //! SkyWalking.
 
-use muster_collector::{Compression, Format, Sent};
+use muster_collector::{Compression, Format, SpanPayload};
 use muster_telemetry::{TraceContext, zipkin};
 
 pub(crate) fn traces(input: &[u8]) {
@@ -13,7 +13,7 @@ pub(crate) fn traces(input: &[u8]) {
     }
     for format in [Format::Zipkin, Format::OpenTelemetry, Format::Segment, Format::Segments] {
         for is_protobuf in [false, true] {
-            let sent = Sent {
+            let sent = SpanPayload {
                 bytes: input.to_vec().into(),
                 compression: Compression::None,
                 format,

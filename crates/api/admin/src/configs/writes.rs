@@ -18,9 +18,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use std::sync::Arc;
 
-type Changed = Result<Json<ConfigChanged>, Failure>;
+type ChangeResponse = Result<Json<ConfigChanged>, Failure>;
 
-fn changed(changed: bool) -> Changed {
+fn changed(changed: bool) -> ChangeResponse {
     Ok(Json(ConfigChanged { changed }))
 }
 
@@ -78,7 +78,7 @@ pub(crate) async fn publish(
     Params(condition): Params<Condition>,
     Params(audience): Params<Audience>,
     body: Bytes,
-) -> Changed {
+) -> ChangeResponse {
     admin.naming.check_write(&caller, Resource::Anything)?;
     let draft = parse_body::<ConfigValue>(&body, r#"{"content": "a: 1", "format": "yaml"}"#)?.into();
     let (store, context, expect) = (&admin.configs, &caller, condition.into());
@@ -95,7 +95,7 @@ pub(crate) async fn rollback(
     Key(key): Key,
     Params(Number { version }): Params<Number>,
     Params(condition): Params<Condition>,
-) -> Changed {
+) -> ChangeResponse {
     let published = admin.configs.rollback(&caller, &key, version, condition.into()).await?;
     changed(published.changed)
 }
@@ -111,7 +111,7 @@ pub(crate) async fn set_share(
     caller: Caller,
     Key(key): Key,
     Params(Share { percent }): Params<Share>,
-) -> Changed {
+) -> ChangeResponse {
     let rule = Rule::parse("share", &percent.to_string())?;
     admin.configs.set_rule(&caller, &key, ROLLOUT, rule).await?;
     changed(true)
@@ -119,7 +119,7 @@ pub(crate) async fn set_share(
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Named {
+pub(crate) struct GrayParams {
     /// the name of the gray version, such as beta or rollout
     gray_name: String,
 }
@@ -128,8 +128,8 @@ pub(crate) async fn promote(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Key(key): Key,
-    Params(named): Params<Named>,
-) -> Changed {
+    Params(named): Params<GrayParams>,
+) -> ChangeResponse {
     admin.configs.promote(&caller, &key, &named.gray_name).await?;
     changed(true)
 }
@@ -138,8 +138,8 @@ pub(crate) async fn end_gray(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Key(key): Key,
-    Params(named): Params<Named>,
-) -> Changed {
+    Params(named): Params<GrayParams>,
+) -> ChangeResponse {
     changed(admin.configs.end_gray(&caller, &key, &named.gray_name).await?)
 }
 

@@ -1,6 +1,6 @@
 //! Receives spans and stores them in the collector.
 
-use crate::formats::{Compression, Error, ExportResponse, Format, Sent};
+use crate::formats::{Compression, Error, ExportResponse, Format, SpanPayload};
 use crate::reader::Traces;
 use axum::extract::State;
 use bytes::Bytes;
@@ -99,7 +99,7 @@ async fn store(
     body: Bytes,
     format: Format,
 ) -> Result<usize, Failure> {
-    let sent = Sent {
+    let sent = SpanPayload {
         bytes: body,
         compression: compression(headers)?,
         format,

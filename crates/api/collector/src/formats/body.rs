@@ -34,7 +34,7 @@ pub enum Compression {
 
 /// Spans as a client has sent them.
 #[derive(Clone, Debug)]
-pub struct Sent {
+pub struct SpanPayload {
     pub bytes: Bytes,
     pub compression: Compression,
     pub format: Format,
@@ -55,7 +55,7 @@ pub enum Error {
     NoSpans(String),
 }
 
-impl Sent {
+impl SpanPayload {
     /// Returns the spans.
     ///
     /// # Errors
@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     fn decoded(bytes: Vec<u8>, compression: Compression, is_protobuf: bool) -> Result<usize, Error> {
-        let sent = Sent {
+        let sent = SpanPayload {
             bytes: bytes.into(),
             compression,
             format: Format::Segment,

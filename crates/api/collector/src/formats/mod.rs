@@ -10,5 +10,5 @@ mod skywalking_proto;
 pub(crate) mod zipkin_proto;
 
 pub use batch::Batch;
-pub use body::{BODY_BYTES_MAX, Compression, Error, Format, Sent};
+pub use body::{BODY_BYTES_MAX, Compression, Error, Format, SpanPayload};
 pub(crate) use muster_telemetry::otlp_messages::{ExportResponse, Refusal};

@@ -2,7 +2,7 @@
 
 use super::sender;
 use crate::collector::Collector;
-use crate::formats::{BODY_BYTES_MAX, Compression, Error, ExportResponse, Format, Sent};
+use crate::formats::{BODY_BYTES_MAX, Compression, Error, ExportResponse, Format, SpanPayload};
 use bytes::{Buf, BufMut, Bytes};
 use futures_util::StreamExt;
 use http_body_util::{BodyStream, StreamBody};
@@ -73,14 +73,14 @@ pub(super) struct Client {
 }
 
 /// The memory of one call. tonic keeps its buffers until the call ends, so the longest message counts.
-struct Room {
+struct CallMemory {
     permit: Permit,
     held: usize,
     /// The bytes since the last complete message.
     arrived: usize,
 }
 
-impl Room {
+impl CallMemory {
     fn hold(&mut self, bytes: usize) -> Result<(), Status> {
         let grown = self.permit.grow(bytes.saturating_sub(self.held));
         grown.map_err(|_| Status::unavailable("this node has no memory for more spans"))?;
@@ -122,7 +122,7 @@ pub(super) async fn respond(client: Arc<Client>, request: Request<Incoming>) -> 
         Ok(format) => format,
         Err(status) => return status.into_http(),
     };
-    let room = Arc::new(Mutex::new(Room {
+    let room = Arc::new(Mutex::new(CallMemory {
         permit: client.shared.message_bytes.permit(client.source),
         held: 0,
         arrived: 0,
@@ -143,7 +143,7 @@ pub(super) async fn respond(client: Arc<Client>, request: Request<Incoming>) -> 
             answer.map(tonic::Response::new)
         }
     });
-    let mut grpc = Grpc::new(Undecoded)
+    let mut grpc = Grpc::new(RawCodec)
         .accept_compressed(CompressionEncoding::Gzip)
         .max_decoding_message_size(BODY_BYTES_MAX);
     grpc.client_streaming(receiving, request).await
@@ -180,7 +180,7 @@ impl Client {
         format: Option<Format>,
         headers: &HeaderMap,
         mut messages: Streaming<Bytes>,
-        room: &Mutex<Room>,
+        room: &Mutex<CallMemory>,
     ) -> Result<Vec<u8>, Status> {
         let mut rejected = 0;
         loop {
@@ -208,7 +208,7 @@ impl Client {
     }
 
     async fn store(&self, format: Format, bytes: Bytes) -> Result<usize, Status> {
-        let sent = Sent {
+        let sent = SpanPayload {
             bytes,
             compression: Compression::None,
             format,
@@ -233,9 +233,9 @@ fn not_to_repeat(status: Status) -> Status {
 }
 
 /// Leaves messages as bytes. The worker decodes them, after it has counted their fields.
-struct Undecoded;
+struct RawCodec;
 
-impl Codec for Undecoded {
+impl Codec for RawCodec {
     type Encode = Vec<u8>;
     type Decode = Bytes;
     type Encoder = Self;
@@ -250,7 +250,7 @@ impl Codec for Undecoded {
     }
 }
 
-impl Encoder for Undecoded {
+impl Encoder for RawCodec {
     type Item = Vec<u8>;
     type Error = Status;
 
@@ -260,7 +260,7 @@ impl Encoder for Undecoded {
     }
 }
 
-impl Decoder for Undecoded {
+impl Decoder for RawCodec {
     type Item = Bytes;
     type Error = Status;
 

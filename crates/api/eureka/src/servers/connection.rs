@@ -2,7 +2,7 @@
 
 use crate::answer::Refusal;
 use crate::batch::{self, Item};
-use crate::body::{self, SentBody};
+use crate::body::{self, RequestBody};
 use bytes::Bytes;
 use form_urlencoded::byte_serialize;
 use http_body_util::Full;
@@ -55,7 +55,7 @@ pub(super) struct Body {
 
 impl Body {
     pub(super) fn plain(&self) -> Result<Cow<'_, [u8]>, Error> {
-        let sent = SentBody {
+        let sent = RequestBody {
             content_type: "",
             is_gzip: self.is_gzip,
             bytes: &self.bytes,

@@ -19,13 +19,13 @@ struct Applications {
 
 #[derive(Deserialize)]
 struct Application {
-    instance: Vec<Listed>,
+    instance: Vec<RemoteInstance>,
 }
 
 /// One instance. It is converted while the list is read, so that the whole list is never in memory as JSON values.
 #[derive(Deserialize)]
 #[serde(from = "Value")]
-enum Listed {
+enum RemoteInstance {
     /// An instance of another protocol, which muster has sent.
     Own,
     Registered(Box<Registration>),
@@ -38,14 +38,14 @@ pub(super) struct Unusable {
     pub(super) why: Refusal,
 }
 
-impl From<Value> for Listed {
+impl From<Value> for RemoteInstance {
     fn from(instance: Value) -> Self {
         if instance["metadata"][OWN_MARK.0] == OWN_MARK.1 {
-            return Listed::Own;
+            return RemoteInstance::Own;
         }
         match Registration::of_server(&instance, 0) {
-            Ok(registration) => Listed::Registered(Box::new(registration)),
-            Err(why) => Listed::Unreadable(Unusable {
+            Ok(registration) => RemoteInstance::Registered(Box::new(registration)),
+            Err(why) => RemoteInstance::Unreadable(Unusable {
                 id: instance["instanceId"].as_str().unwrap_or_default().to_owned(),
                 why,
             }),
@@ -59,9 +59,9 @@ pub(super) fn read(body: &Body) -> Result<(Vec<Registration>, Vec<Unusable>), Er
     let (mut registrations, mut unreadable) = (Vec::new(), Vec::new());
     for listed in answer.applications.application.into_iter().flat_map(|app| app.instance) {
         match listed {
-            Listed::Own => {}
-            Listed::Registered(registration) => registrations.push(*registration),
-            Listed::Unreadable(instance) => unreadable.push(instance),
+            RemoteInstance::Own => {}
+            RemoteInstance::Registered(registration) => registrations.push(*registration),
+            RemoteInstance::Unreadable(instance) => unreadable.push(instance),
         }
     }
     Ok((registrations, unreadable))

@@ -35,7 +35,7 @@ use muster_wire::Form;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use told::{Message, Told};
+use told::{Message, ReplicatedInstances};
 
 /// The pause between two rounds. Eureka servers collect changes for the same time.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -72,7 +72,7 @@ impl Eureka {
                 clock: clock.clone(),
                 server,
                 progress,
-                memory: Memory::default(),
+                memory: ServerState::default(),
             };
             tasks.spawn_until_shutdown("eureka-server", TaskKind::Contained, link.run());
         }
@@ -100,13 +100,13 @@ struct Link {
     clock: Clock,
     server: Server,
     progress: Arc<Progress>,
-    memory: Memory,
+    memory: ServerState,
 }
 
 /// What a node knows of a server while it replicates.
 #[derive(Default)]
-struct Memory {
-    told: Option<Told>,
+struct ServerState {
+    told: Option<ReplicatedInstances>,
     /// When the server has last answered a batch.
     answered_at: Option<Instant>,
     copied_at: Option<Instant>,
@@ -117,7 +117,7 @@ struct Memory {
     unusable: HashSet<String>,
 }
 
-impl Memory {
+impl ServerState {
     /// Forgets the copies that have left, and the heartbeats of instances that are neither listed by the server nor by this cluster.
     fn forget_unlisted(&mut self, registrations: &[Registration], snapshot: &Snapshot) {
         if self.copied_at.is_none() {
@@ -157,7 +157,7 @@ impl Link {
             let state = if is_chosen(&self.naming.membership().view()) {
                 self.round().await
             } else {
-                self.memory = Memory::default();
+                self.memory = ServerState::default();
                 Ok(ReplicationState::Idle)
             };
             pause = if state.is_ok() {
@@ -178,7 +178,7 @@ impl Link {
         let (snapshot, now) = (self.eureka.registry.current(), self.clock.now());
         let (context, naming) = (self.context(now), &self.naming);
         let told = &mut self.memory.told;
-        let told = told.get_or_insert_with(|| Told::by_another_node(&snapshot, now));
+        let told = told.get_or_insert_with(|| ReplicatedInstances::by_another_node(&snapshot, now));
         let due = long_work(|| told.due(&snapshot, now, |entry| is_silent(naming, &context, entry)));
         let mut batches: Vec<&[Message]> = due.chunks(BATCH_MAX).collect();
         if batches.is_empty() && is_due(self.memory.answered_at, TELL_EVERY, now) {

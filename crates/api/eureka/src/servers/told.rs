@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 /// The instances that a server was told last, with the time for the next heartbeat.
 ///
 /// Nothing is queued. What a server does not know follows from the registry each time, so an outage costs no memory.
-pub(super) struct Told(HashMap<Identity, Instant>);
+pub(super) struct ReplicatedInstances(HashMap<Identity, Instant>);
 
 /// Something to tell a server.
 #[derive(Debug)]
@@ -39,7 +39,7 @@ impl Message {
     }
 }
 
-impl Told {
+impl ReplicatedInstances {
     /// Returns the instances that have left, as if this node had reported them to the server. Another node may have reported
     /// them, and not that they have left.
     pub(super) fn by_another_node(snapshot: &Snapshot, now: Instant) -> Self {
@@ -132,7 +132,7 @@ mod tests {
     }
 
     /// Sends all due actions to a server that answers with `status`. Returns them as `action port`.
-    fn tell(told: &mut Told, snapshot: &Snapshot, now: Instant, status: u16) -> Vec<String> {
+    fn tell(told: &mut ReplicatedInstances, snapshot: &Snapshot, now: Instant, status: u16) -> Vec<String> {
         let due = told.due(snapshot, now, |_| false);
         let text = |message: &Message| {
             told.answered(message, status, now);
@@ -145,7 +145,7 @@ mod tests {
     fn a_server_gets_each_change_once_and_heartbeats_in_between() {
         let (now, second) = (Instant::now(), Duration::from_secs(1));
         let empty = Snapshot::empty(1);
-        let mut told = Told::by_another_node(&empty, now);
+        let mut told = ReplicatedInstances::by_another_node(&empty, now);
         let both = after(&empty, 1, &[instance(1), instance(2)]);
         let registered = [
             "DeleteStatusOverride 1",
@@ -175,7 +175,7 @@ mod tests {
     fn a_server_gets_no_heartbeats_for_a_client_that_is_silent() {
         let now = Instant::now();
         let one = after(&Snapshot::empty(1), 1, &[instance(1)]);
-        let mut told = Told::by_another_node(&one, now);
+        let mut told = ReplicatedInstances::by_another_node(&one, now);
         tell(&mut told, &one, now, 200);
         let now = now + Duration::from_secs(30);
         assert_eq!(told.due(&one, now, |_| true).len(), 0);
@@ -186,7 +186,7 @@ mod tests {
     fn a_server_that_has_lost_its_registry_gets_all_again() {
         let now = Instant::now();
         let one = after(&Snapshot::empty(1), 1, &[instance(1)]);
-        let mut told = Told::by_another_node(&one, now);
+        let mut told = ReplicatedInstances::by_another_node(&one, now);
         tell(&mut told, &one, now, 200);
         let now = now + Duration::from_secs(30);
         assert_eq!(tell(&mut told, &one, now, 404), ["Heartbeat 1"]);
@@ -202,7 +202,7 @@ mod tests {
         let one = after(&Snapshot::empty(1), 1, &[instance(1)]);
         let none = after(&one, 2, &[]);
         assert_eq!(
-            tell(&mut Told::by_another_node(&none, now), &none, now, 404),
+            tell(&mut ReplicatedInstances::by_another_node(&none, now), &none, now, 404),
             ["Cancel 1"]
         );
     }
@@ -213,7 +213,7 @@ mod tests {
         let mut elsewhere = instance(1);
         elsewhere.attachment = Some(r#"{"id":"a","is_elsewhere":true}"#.into());
         let one = after(&Snapshot::empty(1), 1, &[elsewhere.clone()]);
-        let mut told = Told::by_another_node(&one, now);
+        let mut told = ReplicatedInstances::by_another_node(&one, now);
         assert_eq!(tell(&mut told, &one, now, 200), [""; 0]);
         // The client moves to this cluster, and then back to the server.
         let mut here = elsewhere.clone();

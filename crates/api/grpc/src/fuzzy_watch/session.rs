@@ -4,7 +4,7 @@ use super::Source;
 use super::state::{Sync, WatchState};
 use crate::connection::Connection;
 use crate::notifications::Notifications;
-use crate::requests::{Gone, request};
+use crate::requests::{ConnectionClosed, request};
 use muster_config::Barrier;
 use muster_model::{Caller, Principal};
 use muster_naming::{Context, RightsChanges};
@@ -84,10 +84,10 @@ impl<S: Source> Session<S> {
         while self.step().await.is_ok() {}
     }
 
-    async fn step(&mut self) -> Result<(), Gone> {
+    async fn step(&mut self) -> Result<(), ConnectionClosed> {
         tokio::select! {
             biased;
-            command = self.commands.recv() => self.execute(command.ok_or(Gone)?).await,
+            command = self.commands.recv() => self.execute(command.ok_or(ConnectionClosed)?).await,
             Some(watch) = released(&mut self.held) => {
                 self.source.naming().renew_rights(&mut self.context);
                 let keys = self.matching(&watch.pattern);
@@ -100,7 +100,7 @@ impl<S: Source> Session<S> {
                 };
                 self.changes.repeat(again).await
             }
-            event = S::next(&mut self.events) => match event.ok_or(Gone)? {
+            event = S::next(&mut self.events) => match event.ok_or(ConnectionClosed)? {
                 Ok((key, exists)) => self.send_change(&key, exists).await,
                 // Events were dropped.
                 Err(_lagged) => self.resync().await,
@@ -114,7 +114,7 @@ impl<S: Source> Session<S> {
 
     /// Compares all keys with what the client knows, and sends the difference. To the client, a key that it may not
     /// read any more is a deleted one.
-    async fn resync(&mut self) -> Result<(), Gone> {
+    async fn resync(&mut self) -> Result<(), ConnectionClosed> {
         self.until_current().await;
         let (source, context) = (&self.source, &self.context);
         let matching = |pattern: &FuzzyPattern| source.matching(context, pattern).unwrap_or_default();
@@ -124,7 +124,7 @@ impl<S: Source> Session<S> {
         Ok(())
     }
 
-    async fn execute(&mut self, command: Command) -> Result<(), Gone> {
+    async fn execute(&mut self, command: Command) -> Result<(), ConnectionClosed> {
         match command {
             Command::Cancel(pattern) => {
                 self.held.retain(|(_, held)| held.pattern != pattern);
@@ -171,14 +171,14 @@ impl<S: Source> Session<S> {
         self.source.matching(&self.context, pattern).unwrap_or_default()
     }
 
-    async fn begin(&mut self, watch: Watch, keys: Vec<S::Key>) -> Result<(), Gone> {
+    async fn begin(&mut self, watch: Watch, keys: Vec<S::Key>) -> Result<(), ConnectionClosed> {
         let sync = self
             .state
             .watch(&watch.pattern, watch.received, watch.initializing, keys.into_iter());
         self.send_sync(sync).await
     }
 
-    async fn send_sync(&self, sync: Sync) -> Result<(), Gone> {
+    async fn send_sync(&self, sync: Sync) -> Result<(), ConnectionClosed> {
         for batch in sync.batches {
             let members = fuzzy_sync_members::<S::Key>(&sync.pattern, batch.sync, &batch.contexts, batch.number);
             if !request(&self.connection, S::Key::MODULE, S::Key::SYNC_REQUEST, members).await? {
@@ -189,7 +189,7 @@ impl<S: Source> Session<S> {
         Ok(())
     }
 
-    async fn send_change(&mut self, key: &S::Key, exists: bool) -> Result<(), Gone> {
+    async fn send_change(&mut self, key: &S::Key, exists: bool) -> Result<(), ConnectionClosed> {
         self.until_current().await;
         if (!exists || self.source.shows(&self.context, key)) && self.state.apply(key, exists) {
             self.changes.send(key.clone(), key.change_members(exists)).await?;

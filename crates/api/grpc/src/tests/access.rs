@@ -1,6 +1,6 @@
 //! Every type of request refuses callers without the permission that it states.
 
-use super::client::{Client, Said, payload};
+use super::client::{Client, Frame, payload};
 use super::rig::Rig;
 use crate::connection::Connection;
 use crate::messages::REQUEST_TYPES;
@@ -22,7 +22,7 @@ fn json(name: &str) -> String {
     )
 }
 
-async fn ask(client: &mut Client, name: &str, json: &str, headers: &[(&str, &str)]) -> Said {
+async fn ask(client: &mut Client, name: &str, json: &str, headers: &[(&str, &str)]) -> Frame {
     let mut payload = payload(name, json);
     let metadata = payload.metadata.as_mut().unwrap();
     metadata.headers = headers

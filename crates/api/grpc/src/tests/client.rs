@@ -37,12 +37,12 @@ pub(super) struct Client {
 
 /// A response, or a message on a stream.
 #[derive(Clone, PartialEq, Debug)]
-pub(super) struct Said {
+pub(super) struct Frame {
     pub(super) name: String,
     pub(super) json: Value,
 }
 
-impl Said {
+impl Frame {
     fn of(payload: Payload) -> Self {
         let body = payload.body.unwrap_or_default().value;
         Self {
@@ -110,16 +110,16 @@ impl Client {
         }
     }
 
-    pub(super) async fn call(&mut self, name: &str, json: &str) -> Said {
+    pub(super) async fn call(&mut self, name: &str, json: &str) -> Frame {
         self.try_call(payload(name, json)).await.unwrap()
     }
 
-    pub(super) async fn try_call(&mut self, payload: Payload) -> Result<Said, Status> {
+    pub(super) async fn try_call(&mut self, payload: Payload) -> Result<Frame, Status> {
         self.try_path("/Request/request", payload).await
     }
 
-    pub(super) async fn try_path(&mut self, path: &'static str, payload: Payload) -> Result<Said, Status> {
-        self.unread(path, payload).await.map(Said::of)
+    pub(super) async fn try_path(&mut self, path: &'static str, payload: Payload) -> Result<Frame, Status> {
+        self.unread(path, payload).await.map(Frame::of)
     }
 
     /// Returns a response without decoding its JSON.
@@ -185,8 +185,8 @@ impl Stream {
     }
 
     /// Returns the next message, or the status that ends the stream; `None` if the status is OK.
-    pub(super) async fn try_next(&mut self) -> Result<Option<Said>, Status> {
-        Ok(self.incoming.message().await?.map(Said::of))
+    pub(super) async fn try_next(&mut self) -> Result<Option<Frame>, Status> {
+        Ok(self.incoming.message().await?.map(Frame::of))
     }
 
     pub(super) async fn next(&mut self) -> Option<(String, Value)> {

@@ -2,7 +2,7 @@
 
 use super::client::Stream;
 use super::rig::Rig;
-use crate::connection::{Acked, Connection, Limits};
+use crate::connection::{AckTarget, Connection, Limits};
 use crate::setup::Setup;
 use bytes::Bytes;
 use muster_model::{ConnectionId, Kind, Principal, ServiceSnapshot};
@@ -209,7 +209,7 @@ fn every_client_on_a_shared_connection_acknowledges_for_itself() {
         let json = format!(r#"{{"resultCode":200,"requestId":"{token}"}}"#);
         let ack = Ack::decode(&Bytes::from(json)).unwrap();
         for _ in 0..3 {
-            assert_eq!(connection.acked(&ack), Acked::Push(token));
+            assert_eq!(connection.acked(&ack), AckTarget::Push(token));
         }
     }
 }

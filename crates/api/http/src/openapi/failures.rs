@@ -1,7 +1,7 @@
 //! Describes how each endpoint fails.
 
 use crate::dialect::{Dialect, FailureBody};
-use crate::endpoint::{Described, Endpoint, HandlerKind, Verb};
+use crate::endpoint::{Endpoint, HandlerKind, ResponseDoc, Verb};
 use crate::schema::{see, see_response};
 use serde_json::{Map, Value, json};
 
@@ -42,10 +42,10 @@ pub(super) fn responses(
     responses
 }
 
-fn special(status: u16, described: Described, dialect: &Dialect) -> Value {
+fn special(status: u16, described: ResponseDoc, dialect: &Dialect) -> Value {
     match described {
-        Described::As(response) => response(),
-        Described::Also(when) => {
+        ResponseDoc::As(response) => response(),
+        ResponseDoc::Also(when) => {
             let body = body(status, dialect);
             let mut response = response(status, body);
             response["description"] = json!(format!("{} As in Nacos, also {when}.", description(status, body)));

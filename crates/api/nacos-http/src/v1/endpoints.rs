@@ -14,7 +14,7 @@ use muster_http::api::{Api, Login};
 use muster_http::call::Handler::{Always, Sync};
 use muster_http::call::future;
 use muster_http::endpoint::Answer::{Json, RestResult, Text};
-use muster_http::endpoint::Described::Also;
+use muster_http::endpoint::ResponseDoc::Also;
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, PUBLIC, READ, WRITE};
 use muster_http::reply::Reply;
 use muster_http::schema::{

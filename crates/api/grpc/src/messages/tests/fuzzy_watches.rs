@@ -28,7 +28,7 @@ pub(super) async fn register(rig: &Rig, group: &str, name: &str) {
 }
 
 /// Returns the next request to the client.
-async fn next(asked: &mut Asked) -> (&'static str, Value) {
+async fn next(asked: &mut ServerRequests) -> (&'static str, Value) {
     let asked = tokio::time::timeout(Duration::from_secs(30), asked.recv()).await;
     let (name, members) = asked
         .expect("the client gets a request in time")

@@ -28,7 +28,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::watch;
 use tracing::Span;
 
-type Asked = UnboundedReceiver<(&'static str, Bytes)>;
+type ServerRequests = UnboundedReceiver<(&'static str, Bytes)>;
 
 fn peer() -> SocketAddr {
     "10.0.0.5:51234".parse().unwrap()
@@ -59,7 +59,7 @@ impl Rig {
         }
     }
 
-    fn connect(&self, id: u64) -> (Arc<Connection>, Asked) {
+    fn connect(&self, id: u64) -> (Arc<Connection>, ServerRequests) {
         Connection::stub(ConnectionId(id), peer())
     }
 
