@@ -161,7 +161,7 @@ fn fix() -> Vec<Step> {
 /// Suites in `tests/cluster` with thousands of clients or instances.
 const BUSY: [&str; 2] = ["crowds::", "convergence::"];
 
-/// Each test starts a cluster, and the machine may have two cores. Most tests mostly wait, so two run at a time. The tests in
+/// Each test starts a cluster, and the machine may have two cores. Most tests mostly wait, so three run at a time. The tests in
 /// [`BUSY`] run alone, and so do tests that are chosen by name.
 fn cluster(arguments: &[String]) -> Vec<Step> {
     let (release, rest): (Vec<String>, Vec<String>) =
@@ -178,7 +178,7 @@ fn cluster(arguments: &[String]) -> Vec<Step> {
     }
     let others: String = BUSY.iter().map(|suite| format!(" --skip {suite}")).collect();
     vec![
-        step("cluster", &format!("--test-threads=2{others}")),
+        step("cluster", &format!("--test-threads=3{others}")),
         step(
             "busy clusters",
             &format!("--test-threads=1 --nocapture {}", BUSY.join(" ")),
