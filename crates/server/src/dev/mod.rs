@@ -19,6 +19,7 @@ use futures_util::future::join_all;
 use muster_cli::time_of_day;
 use muster_runtime::Clock;
 use muster_sdk::Client;
+use std::fs::{File, TryLockError};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -65,7 +66,7 @@ pub async fn run(mut flags: DevFlags) -> anyhow::Result<()> {
     }
     let (requests, counting) = StopRequests::listen(false)?;
     let cluster = async {
-        let mut children = start(&flags)?;
+        let (mut children, _lock) = start(&flags)?;
         let clients = clients(&children)?;
         let servers: Vec<_> = children.plans().map(|plan| plan.address.clone()).collect();
         let shop = async {
@@ -104,15 +105,30 @@ pub async fn run(mut flags: DevFlags) -> anyhow::Result<()> {
     }
 }
 
-fn start(flags: &DevFlags) -> anyhow::Result<Children> {
+fn start(flags: &DevFlags) -> anyhow::Result<(Children, File)> {
     let plans = plans(flags)?;
+    let lock = lock(&flags.data_dir)?;
     say(&format!(
         "starting {NODES} nodes with data in {} and logs in {}",
         flags.data_dir.display(),
         flags.data_dir.join("node-*.log").display()
     ));
     let program = std::env::current_exe().context("cannot find the path of this program")?;
-    Children::start(&program, plans)
+    Ok((Children::start(&program, plans)?, lock))
+}
+
+/// A second cluster in the same folder would empty the logs of the first one.
+fn lock(folder: &Path) -> anyhow::Result<File> {
+    let named = || format!("--data-dir {}", folder.display());
+    std::fs::create_dir_all(folder).with_context(named)?;
+    let file = File::create(folder.join("dev.lock")).with_context(named)?;
+    match file.try_lock() {
+        Err(TryLockError::WouldBlock) => bail!(
+            "another `muster dev` uses {}: stop it, or choose another folder",
+            named()
+        ),
+        locked => locked.map(|()| file).with_context(named),
+    }
 }
 
 /// How to start each node.
@@ -302,6 +318,20 @@ mod tests {
             );
             assert!(plan.data_dir.ends_with(format!("node-{}", plan.id)));
         }
+    }
+
+    #[test]
+    fn a_second_cluster_in_the_same_folder_leaves_the_logs_of_the_first_alone() {
+        let folder = tempfile::tempdir().unwrap();
+        let (_first, log) = (lock(folder.path()).unwrap(), folder.path().join("node-1.log"));
+        std::fs::write(&log, "ready").unwrap();
+        let second = DevFlags {
+            data_dir: folder.path().to_owned(),
+            ..flags(8848)
+        };
+        let refused = start(&second).err().unwrap().to_string();
+        assert!(refused.starts_with("another `muster dev`"), "{refused}");
+        assert_eq!(std::fs::read_to_string(log).unwrap(), "ready");
     }
 
     #[test]
