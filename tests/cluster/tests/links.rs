@@ -270,6 +270,8 @@ async fn a_node_that_finds_no_leader_opens_with_what_is_on_its_disk_and_says_so(
     cluster.v1(leader).register(&living).await.unwrap().ok().unwrap();
     cluster.converged(SOON).await.unwrap();
     // Two followers stay, from which it gets the ephemeral instances. They do not reach each other, so neither can be elected.
+    // On a busy machine, the first leader may have handed over.
+    let leader = cluster.leader(SOON).await.unwrap();
     let followers: Vec<_> = cluster.running().into_iter().filter(|id| *id != leader).collect();
     hosts.cut(followers[0] as u8, followers[1] as u8).unwrap();
     for node in [followers[2], leader] {
