@@ -23,6 +23,8 @@ const HEAD: &str = "\
 # 5. a wrong method
 ";
 
+/// It looks generated, so it is hashed quickly. Each write gets new users.
+const PASSWORD: &str = "muster_0123456789abcdef0123456789abcdef";
 /// For the endpoints that declare no parameters: the console, Eureka and Zipkin.
 const QUERY: &str = "name=orders&address=10.0.0.1:8080&kind=ephemeral&act=disable&value=DOWN&serviceName=orders";
 /// Paths of no endpoint. The start of each decides on the format of the error.
@@ -134,16 +136,22 @@ struct Node {
 }
 
 impl Node {
-    async fn start(way: Way) -> Self {
+    async fn start(way: Way, request: &Request) -> Self {
+        // The example of this request has the usual password as the old one.
+        let password = if request.path.ends_with("/password") {
+            "secret"
+        } else {
+            PASSWORD
+        };
         // No answer depends on how busy the machine is.
         let rig = Rig::enforced_by(way, |config| config.write_timeout *= 20).await;
         let admin = rig.admin_token().await.to_owned();
         let config = "/v1/cs/configs?dataId=orders.yaml&group=DEFAULT_GROUP&content=port:%208080";
         rig.call_by(&admin, "POST", config, "").await.is(200, "true");
         Self {
-            no_role: rig.token_of("nobody", &[]).await,
-            of_public: rig.token_of("pat", &[("public:*:*", "rw")]).await,
-            of_other: rig.token_of("dan", &[("test:*:*", "rw")]).await,
+            no_role: rig.token_with("nobody", password, &[]).await,
+            of_public: rig.token_with("pat", password, &[("public:*:*", "rw")]).await,
+            of_other: rig.token_with("dan", password, &[("test:*:*", "rw")]).await,
             admin,
             rig,
         }
@@ -271,7 +279,10 @@ async fn the_shortcut_answers_every_caller_as_the_router_does() {
         let mut lines = Vec::new();
         for way in Way::BOTH {
             let (starting, loading) = not_serving(way).await;
-            let answers = Node::start(way).await.answers(request, &starting, &loading).await;
+            let answers = Node::start(way, request)
+                .await
+                .answers(request, &starting, &loading)
+                .await;
             lines.push(Line::of(&answers));
         }
         assert_eq!(lines[0], lines[1], "{}", request.path);
@@ -288,10 +299,10 @@ async fn every_endpoint_answers_as_recorded() {
     let mut requests = requests();
     // Reads come first and share a node. Each write gets a node of its own.
     requests.sort_by_key(|request| (request.method != "GET", request.path.clone(), request.method));
-    let mut node = Node::start(Way::Shortcut).await;
+    let mut node = Node::start(Way::Shortcut, &requests[0]).await;
     for request in requests {
         if request.method != "GET" {
-            node = Node::start(Way::Shortcut).await;
+            node = Node::start(Way::Shortcut, &request).await;
         }
         let name = format!("{} {}", request.method, request.path);
         let answers = node.answers(&request, &starting, &loading).await;

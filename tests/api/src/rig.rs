@@ -367,6 +367,11 @@ impl Rig {
 
     /// Creates a user whose role has these permissions, and returns a token of the user.
     pub(crate) async fn token_of(&self, user: &str, permissions: &[(&str, &str)]) -> String {
+        self.token_with(user, "secret", permissions).await
+    }
+
+    /// The same with another password.
+    pub(crate) async fn token_with(&self, user: &str, password: &str, permissions: &[(&str, &str)]) -> String {
         let (source, deadline) = ([127, 0, 0, 1].into(), self.bed.context().deadline);
         let caller = Arc::new(Caller::unrestricted());
         let request = Request {
@@ -374,7 +379,7 @@ impl Rig {
             source,
             deadline,
         };
-        self.auth.create_user(&request, user, "secret").await.unwrap();
+        self.auth.create_user(&request, user, password).await.unwrap();
         if !permissions.is_empty() {
             self.auth.add_role(&request, user, user).await.unwrap();
         }
@@ -386,7 +391,7 @@ impl Rig {
             };
             self.auth.add_permission(&request, &grant).await.unwrap();
         }
-        let login = self.auth.login(user, "secret", source, deadline).await;
+        let login = self.auth.login(user, password, source, deadline).await;
         login.unwrap().token
     }
 

@@ -49,7 +49,7 @@ Single checks:
   proto [--check]           writes or checks the Rust code of the messages in proto/
 
 Tests with real processes:
-  cluster [--release] [ARGS]  runs the tests in tests/cluster; passes ARGS to them
+  cluster [--release] [ARGS]  runs the tests in tests/cluster, with --short a part; passes other ARGS to them
   compat [NAME]             runs real clients of Nacos, Eureka and Zipkin against three nodes
   oauth [spring]            uses the OAuth2 endpoints with Authlib and oauth4webapi, and with Spring Security
   console [--test-name-pattern=NAME]
@@ -160,8 +160,28 @@ fn fix() -> Vec<Step> {
 
 /// Suites in `tests/cluster` with thousands of clients or instances.
 const BUSY: [&str; 2] = ["crowds::", "convergence::"];
+/// `--short` leaves these out. Each waits long, and a similar test stays.
+const LONG: [&str; 17] = [
+    "bootstrap::founders_that_start_apart",
+    "connections::a_client_that_answers_nothing",
+    "connections::a_node_that_stops_sends",
+    "cuts::a_follower_cut_off",
+    "disks::when_all_disks_are_almost_full",
+    "kills::a_node_that_stands_still",
+    "kills::instances_that_die_with_their_node",
+    "kills::killing_a_follower",
+    "late::a_beat_at_a_node_that_is_cut_off",
+    "links::a_node_that_finds_no_leader",
+    "links::no_write_fails_twice_and_nobody_is_marked_with_one_link_of_five",
+    "moves::a_node_that_stops_waits",
+    "partial_failures::a_cluster_routes_around",
+    "pushes::with_skewed_clocks",
+    "restarts::an_orderly_end_of_a_node",
+    "silence::callers_avoid",
+    "takeovers::nobody_who_lives_is_marked_while_a_node_is_added",
+];
 
-/// Each test starts a cluster, and the machine may have two cores. Most tests mostly wait, so three run at a time. The tests in
+/// Each test starts a cluster, and the machine may have two cores. Most tests mostly wait, so two run at a time. The tests in
 /// [`BUSY`] run alone, and so do tests that are chosen by name.
 fn cluster(arguments: &[String]) -> Vec<Step> {
     let (release, rest): (Vec<String>, Vec<String>) =
@@ -173,12 +193,14 @@ fn cluster(arguments: &[String]) -> Vec<Step> {
             .with(&["--".to_owned()])
             .with(&options)
     };
-    if !rest.is_empty() {
+    let is_short = rest == ["--short"];
+    if !rest.is_empty() && !is_short {
         return vec![step("cluster", "--test-threads=1 --nocapture").with(&rest)];
     }
-    let others: String = BUSY.iter().map(|suite| format!(" --skip {suite}")).collect();
+    let skipped = BUSY.iter().chain(LONG.iter().filter(|_| is_short));
+    let others: String = skipped.map(|suite| format!(" --skip {suite}")).collect();
     vec![
-        step("cluster", &format!("--test-threads=3{others}")),
+        step("cluster", &format!("--test-threads=2{others}")),
         step(
             "busy clusters",
             &format!("--test-threads=1 --nocapture {}", BUSY.join(" ")),

@@ -18,6 +18,8 @@ const SUITES: &[(&str, &str, &str)] = &[
     ("power", "power --seconds 40", "power --rounds 1000 --release"),
     // Needs an optimised build, and a machine that does nothing else.
     ("overload", "", "overload --minutes 60"),
+    // CI runs a part of it in a step of its own.
+    ("cluster", "", "cluster"),
     // `cargo xtask cluster` replaces 20 instances.
     ("drains", "", "cluster --release --ignored a_thousand_instances"),
     // `cargo xtask cluster` has a few of the faults.
