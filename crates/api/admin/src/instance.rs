@@ -1,9 +1,12 @@
 //! Why clients use an instance or not, and what runs at an address.
 //!
 //! To add an endpoint, write a handler as usual in axum, and give it a route with its permission. Its types and their comments become its
-//! operation in the OpenAPI document. A new file also needs a line in `lib.rs` and in `endpoints.rs`. Then:
+//! operation in the OpenAPI document. Pass `&caller` to the domain, which checks that permission for each
+//! service. Answers that the commands read belong in `muster_admin_model`. A new file also needs a line in
+//! `lib.rs` and in `endpoints.rs`. Then:
 //!
-//! 1. Add a test to `tests/api/src/admin.rs`, such as `Rig::open().await.call("GET", "/v3/admin/muster/…").await.is(200, "…")`.
+//! 1. Add a test to `tests/api/src/admin.rs`. With `let rig = Rig::open().await`, `rig.register("svc", "10.0.0.1:80", Kind::Ephemeral)`
+//!    and `rig.bed` prepare instances, and `rig.call("GET", "/v3/admin/muster/…").await.json()` is the answer.
 //! 2. Run `RECORD=1 cargo test -p muster-api-tests`. It adds to `recorded.txt` what callers with and without permissions get.
 //! 3. Run `cargo xtask docs`, which writes the references.
 
@@ -32,15 +35,18 @@ pub(crate) fn routes() -> Routes<Admin> {
         .route(
             Endpoint::get("/v3/admin/muster/instance", READ, explain)
                 .named("admin_instance", "Says whether clients use an instance, and why")
+                // Besides the statuses of all endpoints: no such instance, and no time left to catch up.
                 .fails_with(&[404, 504]),
         )
         .route(
             Endpoint::get("/v3/admin/muster/address", READ, find)
                 .named("admin_address", "Lists the instances at an address, in all namespaces")
+                // It reads all services, so it waits for a turn.
                 .expensive(),
         )
 }
 
+/// Parameters of the query or the form. They can also be numbers, `bool` or `Option`, with serde's attributes.
 #[derive(Deserialize, JsonSchema)]
 struct Address {
     /// host:port of the instance
@@ -53,6 +59,7 @@ struct Host {
     host: String,
 }
 
+/// [`Service`] reads `serviceName`, `groupName` and `namespaceId`.
 async fn explain(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
@@ -62,6 +69,7 @@ async fn explain(
 ) -> Result<Json<Explanation>, Failure> {
     let key = parse_address(&address)?;
     freshness.catch_up(&admin.naming, &caller).await?;
+    // Fails without the permission. An unknown service has an empty list of `muster_model::Instance`.
     let snapshot = admin.naming.snapshot(&caller, &service)?;
     let Some(instance) = snapshot.instances.iter().find(|instance| instance.key == key) else {
         let text = format!("service {service} has no instance {key}");
