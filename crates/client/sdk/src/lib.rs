@@ -67,6 +67,8 @@ mod beat;
 mod changes;
 mod client;
 mod config;
+#[cfg(feature = "operator")]
+mod config_listener;
 mod connect;
 mod discovery;
 mod error;

@@ -124,6 +124,15 @@ impl Servers {
 
     /// Sends a request to one server after the other until one answers.
     pub(crate) async fn call(&self, call: Call<'_>) -> Result<Answer, Error> {
+        self.call_with(call, &[]).await
+    }
+
+    /// The same with further headers.
+    pub(crate) async fn call_with(
+        &self,
+        call: Call<'_>,
+        headers: &[(&'static str, HeaderValue)],
+    ) -> Result<Answer, Error> {
         let addresses = self.addresses();
         let first = self.preferred.load(Ordering::Relaxed);
         let mut tried = Vec::new();
@@ -132,7 +141,7 @@ impl Servers {
             let index = (first + offset) % addresses.len();
             let address = &addresses[index];
             let server = address.text.clone();
-            match self.try_one(address, &call).await {
+            match self.try_one(address, &call, headers).await {
                 Attempt::Answered(status, body) if status.is_success() => {
                     self.preferred.store(index, Ordering::Relaxed);
                     return Ok(Answer { server, body });
@@ -237,11 +246,14 @@ impl Servers {
         request.body(Full::new(body)).map_err(|error| error.to_string())
     }
 
-    async fn try_one(&self, server: &Address, call: &Call<'_>) -> Attempt {
-        let request = match self.request(server, call) {
+    async fn try_one(&self, server: &Address, call: &Call<'_>, headers: &[(&'static str, HeaderValue)]) -> Attempt {
+        let mut request = match self.request(server, call) {
             Ok(request) => request,
             Err(reason) => return Attempt::NotSent(reason),
         };
+        for (name, value) in headers {
+            request.headers_mut().insert(*name, value.clone());
+        }
         let exchange = async {
             let response = match self.http.request(request).await {
                 Ok(response) => response,

@@ -2,6 +2,7 @@
 
 mod access;
 mod commands;
+mod config_files;
 mod configs;
 mod eureka;
 mod log_levels;

@@ -66,10 +66,12 @@ pub enum ConfigCommand {
         #[command(flatten)]
         waiting: WaitArgs,
     },
-    /// Print each change of a content, until you press Ctrl-C
+    /// Print each change of a content, or keep a file equal to it, until you press Ctrl-C
     Watch {
         #[command(flatten)]
         name: Name,
+        #[command(flatten)]
+        file: FileArgs,
         #[command(flatten)]
         masking: MaskArgs,
     },
@@ -204,6 +206,19 @@ pub(super) struct Audience {
     /// To clients with these labels, such as 'zone=a,b&&env=test'
     #[arg(long, value_name = "RULE", help_heading = GRAY)]
     pub(super) labels: Option<String>,
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct FileArgs {
+    /// Keep this file equal to the content that clients at this address get
+    #[arg(long, value_name = "FILE")]
+    pub(super) out: Option<PathBuf>,
+    /// A command for the shell, which runs after each change of the file. If it fails, the previous file comes back
+    #[arg(long, value_name = "COMMAND", requires = "out")]
+    pub(super) exec: Option<String>,
+    /// Log in as this user, and again when the token expires. The password is asked for, or read from standard input
+    #[arg(long, requires = "out")]
+    pub(super) user: Option<String>,
 }
 
 #[derive(Clone, Debug, Args)]

@@ -2,6 +2,7 @@
 
 mod command;
 mod delivery;
+mod file;
 mod import;
 mod lists;
 mod publish;
@@ -46,7 +47,14 @@ pub(crate) async fn run(
             masking,
             waiting,
         } => versions::rollback(&target(name)?, version, masking, waiting, output).await,
-        C::Watch { name, masking } => versions::watch(&target(name)?, masking, output).await,
+        C::Watch {
+            name,
+            mut file,
+            masking,
+        } => match file.out.take() {
+            Some(path) => file::watch(&target(name)?.key, &path, file, connection).await,
+            None => versions::watch(&target(name)?, masking, output).await,
+        },
         C::Status { name } => delivery::status(&target(name)?, output).await,
         C::Rollout { name, percent, waiting } => publish::rollout(&target(name)?, percent, waiting, output).await,
         C::Promote(it) => publish::promote(&target(it.name)?, it.gray, it.waiting, output).await,

@@ -1,0 +1,253 @@
+//! `muster config watch --out`: keeps a file equal to a configuration.
+//!
+//! The servers hear of a new content only when the file is replaced and the command has succeeded. So `--wait` waits for both.
+
+use super::command::FileArgs;
+use crate::connection::Connection;
+use crate::output::{note, sentence};
+use crate::{password, time_of_day};
+use anyhow::{Context, ensure};
+use muster_model::ConfigKey;
+use muster_runtime::Clock;
+use muster_sdk::{Client, Error};
+use std::convert::Infallible;
+use std::fs;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+const LONG_POLL: Duration = Duration::from_secs(30);
+/// The pause after a failure. A server counts a client that does not have its version for 5 s after its last request.
+const PAUSE: Duration = Duration::from_secs(1);
+/// The pause before a content that has failed is tried again doubles up to this.
+const RETRY_MAX: Duration = Duration::from_secs(60);
+
+struct Watcher<'a> {
+    key: &'a ConfigKey,
+    file: OutputFile,
+    /// The content that the program has.
+    copy: Option<String>,
+    failed: Option<FailedContent>,
+    is_following: bool,
+    trouble: String,
+}
+
+struct FailedContent {
+    content: String,
+    pause: Duration,
+    retry_at: Instant,
+}
+
+/// Runs until the servers refuse it.
+pub(super) async fn watch(
+    key: &ConfigKey,
+    path: &Path,
+    options: FileArgs,
+    connection: &Connection,
+) -> anyhow::Result<()> {
+    let file = OutputFile::new(path, options.exec)?;
+    let login = match options.user {
+        Some(user) => Some((user, password::read("Password")?)),
+        None => None,
+    };
+    let mut watcher = Watcher {
+        key,
+        copy: fs::read_to_string(&file.path).ok(),
+        file,
+        failed: None,
+        is_following: false,
+        trouble: String::new(),
+    };
+    let (mut client, mut needs_login, mut has_worked) = (connection.client()?, login.is_some(), false);
+    loop {
+        let result = match &login {
+            Some((user, password)) if needs_login => match client.login(user, password).await {
+                Ok(login) => {
+                    let token = Some(login.token);
+                    client = Connection {
+                        token,
+                        ..connection.clone()
+                    }
+                    .client()?;
+                    (needs_login, has_worked) = (false, false);
+                    continue;
+                }
+                Err(error) => Err(error),
+            },
+            _ => watcher.follow_once(&client).await,
+        };
+        match result {
+            Ok(()) => has_worked = true,
+            // The token has expired.
+            Err(error) if error.is_denied() && login.is_some() && has_worked && !needs_login => needs_login = true,
+            Err(
+                error @ Error::Refused {
+                    status: ..=428 | 430..=499,
+                    ..
+                },
+            ) => return Err(error.into()),
+            Err(error) => {
+                watcher.complain(error.to_string());
+                sleep(PAUSE).await;
+            }
+        }
+    }
+}
+
+impl Watcher<'_> {
+    /// Waits for a change, and applies it.
+    async fn follow_once(&mut self, client: &Client) -> Result<(), Error> {
+        let key = self.key;
+        // After the start or a failure, the user soon reads how things are.
+        let wait = if self.is_following { LONG_POLL } else { Duration::ZERO };
+        if client.listen_to_config(key, self.copy.as_deref(), wait).await? {
+            match client.served_content(key).await? {
+                // A server that contradicts itself must not be asked without a pause.
+                content if content == self.copy => sleep(PAUSE).await,
+                Some(content) => self.apply(content, client).await,
+                None => {
+                    self.copy = None;
+                    self.follows("is deleted, and the file stays");
+                }
+            }
+        } else if !self.is_following {
+            self.follows(match self.copy {
+                Some(_) => "is watched",
+                None => "does not exist yet",
+            });
+        }
+        Ok(())
+    }
+
+    async fn apply(&mut self, content: String, client: &Client) {
+        let before = self.failed.take().filter(|failed| failed.content == content);
+        if before.as_ref().is_some_and(|failed| Instant::now() < failed.retry_at) {
+            self.failed = before;
+            return sleep(PAUSE).await;
+        }
+        let (file, bytes) = (self.file.clone(), content.clone().into_bytes());
+        let result = tokio::select! {
+            result = muster_runtime::blocking(move || file.apply(&bytes)) => result.unwrap_or_else(|panic| Err(panic.into())),
+            never = self.keep_listening(client) => match never {},
+        };
+        match result {
+            Ok(()) => {
+                self.copy = Some(content);
+                self.follows(&format!("is written to {}", self.file.path.display()));
+            }
+            Err(error) => {
+                self.complain(sentence(&error));
+                let pause = before.map_or(PAUSE, |failed| RETRY_MAX.min(failed.pause * 2));
+                let retry_at = Instant::now() + pause;
+                self.failed = Some(FailedContent {
+                    content,
+                    pause,
+                    retry_at,
+                });
+            }
+        }
+    }
+
+    /// Stays a client with the old content while the command runs.
+    async fn keep_listening(&self, client: &Client) -> Infallible {
+        loop {
+            sleep(PAUSE).await;
+            // The next request that matters reports a failure.
+            let _ = client.listen_to_config(self.key, self.copy.as_deref(), LONG_POLL).await;
+        }
+    }
+
+    fn follows(&mut self, state: &str) {
+        say(&format!("{} {state}", self.key));
+        (self.is_following, self.failed, self.trouble) = (true, None, String::new());
+    }
+
+    /// Does not repeat itself.
+    fn complain(&mut self, trouble: String) {
+        if trouble != self.trouble {
+            say(&format!("{trouble}; trying again"));
+        }
+        (self.is_following, self.trouble) = (false, trouble);
+    }
+}
+
+fn say(text: &str) {
+    note(format!("{} {text}", time_of_day(Clock::system().wall_ms())));
+}
+
+/// The file, and the command that makes its program read it.
+#[derive(Clone)]
+struct OutputFile {
+    /// Absolute, and not a symbolic link.
+    path: PathBuf,
+    command: Option<String>,
+}
+
+impl OutputFile {
+    /// Fails if the file could never be replaced.
+    fn new(path: &Path, command: Option<String>) -> anyhow::Result<Self> {
+        let path = fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
+        ensure!(path.is_file() || !path.exists(), "{} is not a file", path.display());
+        let file = Self { path, command };
+        file.draft()
+            .with_context(|| format!("cannot write in the folder of {}", file.path.display()))?;
+        Ok(file)
+    }
+
+    /// If the command fails, the previous content comes back, so that the program can still be restarted.
+    fn apply(&self, content: &[u8]) -> anyhow::Result<()> {
+        let path = self.path.display();
+        let previous = match fs::read(&self.path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            read => Some(read.with_context(|| format!("cannot read {path}"))?),
+        };
+        self.replace(content)
+            .with_context(|| format!("cannot replace {path}"))?;
+        match (self.run_command(), previous) {
+            (Err(error), Some(previous)) if previous != content => {
+                let restored = self.replace(&previous);
+                restored.with_context(|| format!("{error}, and the previous content of {path} cannot be restored"))?;
+                Err(error.context(format!("{path} keeps its previous content")))
+            }
+            (result, _) => result,
+        }
+    }
+
+    /// Readers see the old content or the new one, also after a power failure. Only the owner can read a new file.
+    fn replace(&self, content: &[u8]) -> io::Result<()> {
+        let mut draft = self.draft()?;
+        draft.write_all(content)?;
+        if let Ok(old) = fs::metadata(&self.path) {
+            #[cfg(unix)]
+            {
+                use std::os::unix::fs::{MetadataExt, fchown};
+                fchown(&draft, Some(old.uid()), Some(old.gid()))?;
+            }
+            draft.as_file().set_permissions(old.permissions())?;
+        }
+        draft.as_file().sync_all()?;
+        draft.persist(&self.path)?;
+        Ok(())
+    }
+
+    fn draft(&self) -> io::Result<tempfile::NamedTempFile> {
+        let folder = self.path.parent().unwrap_or(&self.path);
+        tempfile::Builder::new().prefix(".muster-").tempfile_in(folder)
+    }
+
+    fn run_command(&self) -> anyhow::Result<()> {
+        let Some(command) = &self.command else {
+            return Ok(());
+        };
+        let [shell, option] = if cfg!(windows) { ["cmd", "/C"] } else { ["sh", "-c"] };
+        let status = Command::new(shell)
+            .args([option, command])
+            .stdin(Stdio::null())
+            .status();
+        let status = status.context("cannot start the command")?;
+        ensure!(status.success(), "the command has failed ({status})");
+        Ok(())
+    }
+}

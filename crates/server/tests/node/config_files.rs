@@ -1,0 +1,128 @@
+//! `muster config watch --out`.
+
+use crate::process::{Process, muster, said};
+use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::{Child, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+use std::time::Duration;
+
+/// Accepts every content but `bad`, and notes it.
+const RELOAD: &str = "! grep -q bad out && cat out >> loaded";
+
+struct Watcher {
+    child: Child,
+    lines: Receiver<String>,
+}
+
+impl Watcher {
+    fn start(node: &Process, folder: &Path, options: &[&str]) -> Self {
+        let mut watch = muster();
+        watch.args([
+            "config", "watch", "a", "--out", "out", "--exec", RELOAD, "--server", &node.http,
+        ]);
+        watch.args(options).current_dir(folder).env("HOME", folder);
+        let mut child = watch.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        // It may have ended already.
+        let _ = writeln!(child.stdin.take().unwrap(), "secret");
+        let (printed, (sender, lines)) = (BufReader::new(child.stderr.take().unwrap()), channel());
+        std::thread::spawn(move || {
+            printed
+                .lines()
+                .map_while(Result::ok)
+                .try_for_each(|line| sender.send(line))
+        });
+        Self { child, lines }
+    }
+
+    fn says(&self, part: &str) {
+        let mut said = Vec::new();
+        while let Ok(line) = self.lines.recv_timeout(Duration::from_secs(60)) {
+            if line.contains(part) {
+                return;
+            }
+            said.push(line);
+        }
+        panic!("{part:?} is not in {said:?}");
+    }
+}
+
+impl Drop for Watcher {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+/// Returns whether the command has succeeded, and all that it has printed.
+fn config(node: &Process, command: &str) -> (bool, String) {
+    let arguments: Vec<_> = ["config", "--server", &node.http]
+        .into_iter()
+        .chain(command.split(' '))
+        .collect();
+    let output = said(&arguments);
+    (
+        output.status.success(),
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap(),
+    )
+}
+
+#[test]
+fn a_watcher_counts_as_having_a_version_only_when_its_command_has_accepted_the_file() {
+    let (node, folder) = (Process::start(&[]), tempfile::tempdir().unwrap());
+    let read = |name| fs::read_to_string(folder.path().join(name)).unwrap();
+    let out = folder.path().join("out");
+    fs::write(&out, "0").unwrap();
+    fs::set_permissions(&out, fs::Permissions::from_mode(0o640)).unwrap();
+    assert!(config(&node, "set a --content 1").0);
+    let watcher = Watcher::start(&node, folder.path(), &[]);
+    watcher.says("is written to");
+
+    let (is_done, printed) = config(&node, "set a --content 2 --wait");
+    assert!(is_done && printed.contains("1 of 1 clients"), "{printed}");
+    assert_eq!(read("loaded"), "12");
+    // Longer than a server remembers a client that does not ask again.
+    let (is_done, printed) = config(&node, "set a --content bad --wait --timeout 7");
+    assert!(!is_done && printed.contains("0 of 1 clients"), "{printed}");
+    watcher.says("keeps its previous content");
+    assert!(config(&node, "set a --content 3 --percent 100 --wait").0);
+    assert_eq!(read("loaded"), "123");
+
+    assert!(config(&node, "delete a").0);
+    watcher.says("is deleted");
+    node.stop();
+    watcher.says("trying again");
+    assert_eq!(read("out"), "3");
+    assert_eq!(fs::metadata(&out).unwrap().permissions().mode() & 0o777, 0o640);
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 2, "no draft is left");
+}
+
+#[test]
+fn a_file_gets_its_previous_content_back_if_the_command_refuses_the_new_one() {
+    let (node, folder) = (Process::start(&[]), tempfile::tempdir().unwrap());
+    fs::write(folder.path().join("out"), "good").unwrap();
+    assert!(config(&node, "set a --content bad").0);
+    let watcher = Watcher::start(&node, folder.path(), &[]);
+    watcher.says("keeps its previous content");
+    // No further attempt follows when the watcher has lost its server.
+    node.stop();
+    watcher.says("127.0.0.1");
+    assert_eq!(fs::read_to_string(folder.path().join("out")).unwrap(), "good");
+}
+
+#[test]
+fn a_watcher_logs_in_as_its_user_and_ends_if_it_is_refused() {
+    let node = Process::start(&["--set".to_owned(), "access.mode=enforced".to_owned()]);
+    let folder = tempfile::tempdir().unwrap();
+    let mut anonymous = Watcher::start(&node, folder.path(), &[]);
+    anonymous.says("muster login");
+    assert_eq!(anonymous.child.wait().unwrap().code(), Some(1));
+
+    let form = "Content-Type: application/x-www-form-urlencoded\r\n";
+    let created = node.send("POST", "/nacos/v3/auth/user/admin", form, "password=secret");
+    assert!(created.starts_with("HTTP/1.1 200"), "{created}");
+    Watcher::start(&node, folder.path(), &["--user", "nacos"]).says("does not exist yet");
+    assert!(!folder.path().join("out").exists());
+}
