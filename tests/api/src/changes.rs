@@ -300,6 +300,42 @@ async fn a_stream_shows_only_what_its_client_may_read_and_a_node_has_room_for_64
 }
 
 #[tokio::test]
+async fn a_stream_of_configurations_shows_the_writes_that_its_client_may_read_without_their_contents() {
+    let rig = Rig::enforced().await;
+    let admin = rig.admin_token().await;
+    let reader = rig.token_of("ann", &[("public:g:config/orders", "r")]).await;
+    let login = format!("Authorization: Bearer {reader}\r\n");
+    let mut stream = open(&rig, "kinds=config", &login).await;
+    let mut of_instances = open(&rig, "", &format!("Authorization: Bearer {admin}\r\n")).await;
+    for stream in [&mut stream, &mut of_instances] {
+        assert!(read_until(stream, "\r\n\r\n").await.contains(" 200 "));
+    }
+    for id in ["ledger", "orders"] {
+        let publish = format!("/v1/cs/configs?dataId={id}&group=g&content=hush");
+        rig.call_by(admin, "POST", &publish, "").await.is(200, "true");
+    }
+    let read = read_until(&mut stream, "}\n\n").await;
+    for part in [
+        "event: config_published",
+        r#""name":"orders""#,
+        r#""version":1"#,
+        r#""by":"nacos""#,
+    ] {
+        assert!(read.contains(part), "{read}");
+    }
+    assert!(!read.contains("ledger") && !read.contains("hush"), "{read}");
+    rig.register("svc", "10.0.0.1:80", Kind::Ephemeral).await;
+    assert!(!read_until(&mut of_instances, "10.0.0.1:80").await.contains("config"));
+    read_until(
+        &mut open(&rig, "kinds=instance,config&since=1", &login).await,
+        "config_published",
+    )
+    .await;
+    let refused = read_until(&mut open(&rig, "kinds=user", &login).await, "kinds must be").await;
+    assert!(refused.contains(" 400 "), "{refused}");
+}
+
+#[tokio::test]
 async fn a_stream_ends_when_its_client_may_not_read_any_more() {
     let rig = Rig::enforced().await;
     let admin = rig.admin_token().await;

@@ -10,6 +10,7 @@ use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use muster_model::Kind;
 use muster_naming::NamePattern;
+use muster_operations::events::Kinds;
 use muster_operations::webhook::Webhook;
 use muster_runtime::TaskKind;
 use muster_transport::memory::Network;
@@ -90,6 +91,30 @@ async fn next(posted: &mut UnboundedReceiver<Posted>) -> Vec<String> {
     events
         .map(|event| format!("{} {}", text(event, "event"), text(event, "name")))
         .collect()
+}
+
+#[tokio::test]
+async fn only_a_webhook_that_wants_them_gets_the_changes_of_configurations() {
+    for (kind, expected) in [("instance", "joined svc"), ("config", "config_published a")] {
+        let rig = Rig::open().await;
+        let (url, mut posted) = server(&rig, &[]).await;
+        let mut webhook = webhook(&url, "", &[]);
+        webhook.kinds = Kinds::parse([kind]).unwrap();
+        rig.register("svc", "10.0.0.1:80", Kind::Ephemeral).await;
+        let published = rig.call("POST", "/v1/cs/configs?dataId=a&group=g&content=x").await;
+        published.is(200, "true");
+        start(webhook, &rig);
+        assert_eq!(next(&mut posted).await, [expected]);
+        rig.call("DELETE", "/v1/ns/instance?serviceName=svc&ip=10.0.0.1&port=80")
+            .await;
+        rig.call("DELETE", "/v1/cs/configs?dataId=a&group=g").await;
+        let last = if kind == "config" {
+            "config_removed a"
+        } else {
+            "left svc"
+        };
+        assert_eq!(next(&mut posted).await, [last]);
+    }
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! The changes of instances as server-sent events.
+//! The changes of instances and configurations as server-sent events.
 
 use crate::changes::{Filter, query};
 use crate::extract::Scope;
@@ -7,6 +7,7 @@ use axum::extract::State;
 use bytes::Bytes;
 use futures_util::stream;
 use hyper::StatusCode;
+use muster_config::{Changes, Store};
 use muster_http::code::Code;
 use muster_http::endpoint::{Answer, Endpoint, READ};
 use muster_http::extract::{Caller, Params, RawParams};
@@ -17,8 +18,12 @@ use muster_http::routes::Routes;
 use muster_http::stage::ServerState;
 use muster_model::NamespaceId;
 use muster_naming::{ChangeStream, Context, Naming, RequestedChange};
+use muster_operations::events::{Kinds, config_event, next_writes};
 use muster_operations::recent_changes::{self, Change, Query};
 use muster_runtime::Permit;
+use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,7 +33,7 @@ pub(crate) fn routes() -> Routes<Admin> {
         Endpoint::get("/v3/admin/muster/events", READ, follow)
             .named(
                 "admin_events",
-                "Sends the changes of instances as server-sent events, as they happen",
+                "Sends the changes of instances or configurations as server-sent events, as they happen",
             )
             .answers(Answer::Events),
     )
@@ -37,9 +42,18 @@ pub(crate) fn routes() -> Routes<Admin> {
 /// After this time without an event, a comment is sent. So proxies keep the connection, and the node notices a dead client.
 const QUIET_MAX: Duration = Duration::from_secs(15);
 
+#[derive(Deserialize, JsonSchema)]
+struct WantedKinds {
+    /// instance, config, or both with a comma; instance if absent
+    kinds: Option<String>,
+}
+
 /// Sends the changes that one client wants and may read.
 struct Follower {
-    changes: ChangeStream,
+    /// `None` if the client wants no changes of instances.
+    changes: Option<ChangeStream>,
+    writes: Option<Changes>,
+    configs: Store,
     query: Query,
     namespace: NamespaceId,
     naming: Naming,
@@ -54,10 +68,12 @@ async fn follow(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     form: RawParams,
-
     scope: Scope,
     Params(filter): Params<Filter>,
+    Params(WantedKinds { kinds }): Params<WantedKinds>,
 ) -> Result<Reply, Failure> {
+    let kinds = kinds.map_or(Ok(Kinds::DEFAULT), |kinds| Kinds::parse(kinds.split(',')));
+    let kinds = kinds.map_err(|why| Refusal::Text(format!("kinds {why}")))?;
     let query = query(&admin.naming, &caller, &form, &scope, &filter)?;
     let refused = |text: &str| Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text);
     if admin.server.stopping.has_begun() {
@@ -67,8 +83,15 @@ async fn follow(
         HTTP_REFUSED.with_label_values(&["event_streams"]).inc();
         refused("this node has reached its limit of event streams, for all or for your address")
     })?;
+    let prefix = match &scope.group {
+        Some(group) => format!("{}/{group}/", scope.namespace),
+        None => format!("{}/", scope.namespace),
+    };
+    let since_ms = Some(query.since_ms).filter(|since_ms| *since_ms > 0);
     let follower = Follower {
-        changes: admin.naming.watch_changes(query.since_ms > 0),
+        changes: kinds.instance.then(|| admin.naming.watch_changes(since_ms.is_some())),
+        writes: kinds.config.then(|| admin.configs.watch_changes(prefix, since_ms)),
+        configs: admin.configs.clone(),
         query,
         namespace: scope.namespace,
         naming: admin.naming.clone(),
@@ -113,10 +136,18 @@ impl Follower {
         let quiet = tokio::time::sleep(QUIET_MAX);
         tokio::pin!(quiet);
         loop {
-            let changes = tokio::select! {
+            let next_changes = async { Some(self.changes.as_mut()?.next().await) };
+            let next = async {
+                // Not biased, so that neither kind holds up the other.
+                tokio::select! {
+                    Some(changes) = next_changes => (changes, Vec::new()),
+                    writes = next_writes(self.writes.as_mut()) => (Ok(Vec::new()), writes),
+                }
+            };
+            let next = tokio::select! {
                 biased;
                 () = self.server.stopping.begun() => return Err("the node is stopping"),
-                changes = self.changes.next() => Some(changes),
+                next = next => Some(next),
                 () = &mut quiet => None,
             };
             if self.naming.is_behind() {
@@ -127,18 +158,22 @@ impl Follower {
             if !self.naming.visible(&self.context).contains_namespace(&self.namespace) {
                 return Err("the client may not read these changes any more");
             }
-            let Some(changes) = changes else {
+            let Some((changes, writes)) = next else {
                 return Ok(Bytes::from_static(b":\n\n"));
             };
             let changes = changes.map_err(|_| "changes were missed, because the client reads too slowly")?;
             let is_old = |(change, _): &RequestedChange| change.stamp.millis() < self.opened_ms;
-            let events = if changes.first().is_some_and(is_old) {
+            let mut events = if changes.first().is_some_and(is_old) {
                 let source = self.context.source;
                 let events = self.server.listings.in_turn(source, || self.events(changes)).await;
                 events.map_err(|_| "the node is busy with long lists")?
             } else {
                 self.events(changes)
             };
+            for write in writes.iter().filter(|(key, _)| self.configs.shows(&self.context, key)) {
+                let data = config_event(write);
+                events += &event(data["event"].as_str().unwrap_or_default(), &data);
+            }
             if !events.is_empty() {
                 return Ok(events.into());
             }

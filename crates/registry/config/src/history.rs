@@ -29,7 +29,7 @@ pub struct Version {
 }
 
 /// Returns all versions of a configuration, newest first.
-fn versions(table: &KeyValues, name: &str) -> Vec<Version> {
+pub(crate) fn versions(table: &KeyValues, name: &str) -> Vec<Version> {
     let earlier = table.config_history(name).into_iter().map(|stored| (stored, false));
     let current = table.gray_configs(name).into_iter().chain(table.config(name));
     // After a snapshot was restored, the history can contain the current version, too.

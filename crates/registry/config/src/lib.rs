@@ -16,6 +16,7 @@
 
 mod barriers;
 mod cache;
+mod changes;
 mod current;
 mod digest;
 mod entry;
@@ -39,6 +40,7 @@ mod writes;
 mod tests;
 
 pub use barriers::Barrier;
+pub use changes::Changes;
 pub use current::{Current, ServedVersion};
 pub use entry::{Content, Entry};
 pub use error::Error;

@@ -1,5 +1,6 @@
 //! Tests of the store with the real replicated state, without Raft.
 
+mod changes;
 mod going_back;
 
 use crate::cache;

@@ -14,6 +14,7 @@ pub mod config_listeners;
 pub mod drain_reports;
 pub mod drains;
 mod error;
+pub mod events;
 pub mod failed_checks;
 pub mod last_hour;
 pub mod latest_edits;

@@ -1,4 +1,4 @@
-//! Posts the changes of instances to a server of the operator.
+//! Posts the changes of instances and configurations to a server of the operator.
 //!
 //! Every node knows all changes. One of them posts: of those that serve clients, the one with the lowest id. If it cannot connect to the
 //! server, the others post for it. If it is connected and gets no answer, the same node repeats the changes at first: the server may have
@@ -8,6 +8,7 @@
 //!
 //! There is no queue. The changes that wait are in the history of the node, which drops the oldest ones when it is full.
 
+use crate::events::{Kinds, config_event, next_writes};
 use crate::metrics::WEBHOOK_EVENTS;
 use crate::operations::Operations;
 use crate::recent_changes::{Change, event};
@@ -16,6 +17,7 @@ use http_body_util::Full;
 use hyper::header::CONTENT_TYPE;
 use hyper::{Request, StatusCode, Uri};
 use hyper_util::client::legacy::connect::capture_connection;
+use muster_config::Store;
 use muster_model::{InstanceChange, MemberId};
 use muster_naming::{NamePattern, Naming, RequestedChange};
 use muster_outbound::{Client, FileError, Options};
@@ -79,6 +81,7 @@ pub struct Webhook {
     server: Arc<Server>,
     services: NamePattern,
     events: Vec<String>,
+    pub kinds: Kinds,
     /// The member that has reached the server last.
     reached_by: Option<MemberId>,
     /// The requests in a row that this member has sent without an answer.
@@ -125,6 +128,7 @@ impl Webhook {
             server: Arc::new(server),
             services,
             events,
+            kinds: Kinds::DEFAULT,
             reached_by: None,
             unanswered: 0,
             pause: PAUSE,
@@ -140,39 +144,50 @@ impl Webhook {
             let server = server.clone();
             async move { server.post(body).await.map_err(HandlerError::Failed) }
         });
-        let posting = async move { self.run(&naming, &clock, Some(&*peers)).await };
+        let configs = operations.parts.configs.clone();
+        let posting = async move { self.run(&naming, &configs, &clock, Some(&*peers)).await };
         tasks.spawn_until_shutdown("webhook", TaskKind::Contained, posting);
     }
 
-    async fn run(mut self, naming: &Naming, clock: &Clock, peers: Option<&dyn Transport>) {
+    async fn run(mut self, naming: &Naming, configs: &Store, clock: &Clock, peers: Option<&dyn Transport>) {
         loop {
             if naming.membership().view().is_first_serving() {
-                self.post_changes(naming, clock, peers).await;
+                self.post_changes(naming, configs, clock, peers).await;
             }
             tokio::time::sleep(CHECK_EVERY).await;
         }
     }
 
     /// Posts the changes of the last seconds and all further ones, until another node takes over.
-    async fn post_changes(&mut self, naming: &Naming, clock: &Clock, peers: Option<&dyn Transport>) {
+    async fn post_changes(&mut self, naming: &Naming, configs: &Store, clock: &Clock, peers: Option<&dyn Transport>) {
         let repeated_from_ms = || clock.wall_ms().saturating_sub(REPEATED_MS);
         let mut since_ms = repeated_from_ms();
         let mut changes = naming.watch_changes(true);
+        let mut writes = self
+            .kinds
+            .config
+            .then(|| configs.watch_changes(String::new(), Some(since_ms)));
         while naming.membership().view().is_first_serving() {
-            match tokio::time::timeout(CHECK_EVERY, changes.next()).await {
-                Ok(Ok(mut found)) => {
+            let found = tokio::select! {
+                found = changes.next(), if self.kinds.instance => found,
+                written = next_writes(writes.as_mut()) => {
+                    self.deliver_events(written.iter().map(config_event).collect(), naming, peers).await;
+                    continue;
+                }
+                () = tokio::time::sleep(CHECK_EVERY) => continue,
+            };
+            match found {
+                Ok(mut found) => {
                     // The clock was ahead if it shows less now. New changes must not count as old ones then.
                     since_ms = since_ms.min(repeated_from_ms());
                     found.retain(|(change, _)| change.stamp.millis() >= since_ms && self.wants(change));
                     self.deliver(found, naming, peers).await;
                 }
-                Ok(Err(_)) => {
+                Err(_) => {
                     let lost = changes.resume();
                     WEBHOOK_EVENTS.with_label_values(&["lost"]).inc_by(lost);
                     tracing::warn!(lost, "the webhook was too slow: the oldest changes were not sent");
                 }
-                // Nothing has changed.
-                Err(_) => {}
             }
         }
     }
@@ -184,14 +199,18 @@ impl Webhook {
 
     /// Posts changes until the server takes or refuses them, or until another node takes over.
     pub async fn deliver(&mut self, changes: Vec<RequestedChange>, naming: &Naming, peers: Option<&dyn Transport>) {
-        if changes.is_empty() {
-            return;
-        }
-        let count = changes.len() as u64;
         let changes = changes
             .into_iter()
             .map(|(change, request)| Change::new(change, request));
-        let events: Vec<Value> = changes.map(|change| event(&change)).collect();
+        self.deliver_events(changes.map(|change| event(&change)).collect(), naming, peers)
+            .await;
+    }
+
+    async fn deliver_events(&mut self, events: Vec<Value>, naming: &Naming, peers: Option<&dyn Transport>) {
+        if events.is_empty() {
+            return;
+        }
+        let count = events.len() as u64;
         let body = Bytes::from(json!({ "events": events }).to_string());
         let (mut pause, mut failures) = (self.pause, 0);
         let status = loop {

@@ -6,6 +6,7 @@ use super::member_list::GRPC_PORT_OFFSET;
 use super::tree::{RaftSync, Settings};
 use muster_model::{InstanceEvent, MemberId, Networks, PEER_PORT_OFFSET};
 use muster_naming::NamePattern;
+use muster_operations::events::Kinds;
 use muster_telemetry::CollectorUrl;
 use std::fmt;
 use std::net::SocketAddr;
@@ -314,6 +315,9 @@ impl Settings {
         if let Err(error) = NamePattern::parse(&self.webhook.services) {
             wrong.refuse_if(true, "webhook.services", &error.to_string());
         }
+        if let Err(why) = Kinds::parse(self.webhook.kinds.iter().map(String::as_str)) {
+            wrong.refuse_if(true, "webhook.kinds", why);
+        }
         let events = InstanceEvent::ALL.map(InstanceEvent::as_str);
         wrong.refuse_if(
             !self
@@ -447,6 +451,10 @@ mod tests {
             ["webhook.events"]
         );
         assert_eq!(refused(|s| s.webhook.events = vec!["Left".to_owned()]), [""; 0]);
+        assert_eq!(
+            refused(|s| s.webhook.kinds = vec!["user".to_owned()]),
+            ["webhook.kinds"]
+        );
         assert_eq!(refused(|s| s.log.filter = "a=b=c".to_owned()), ["log.filter"]);
         let collector = |s: &mut Settings| s.tracing.zipkin = Some("zipkin:9411".to_owned());
         assert_eq!(refused(collector), ["tracing.zipkin"]);

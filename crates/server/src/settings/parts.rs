@@ -8,6 +8,7 @@ use muster_auth::{Mode, TokenSecret};
 use muster_model::{Member, MemberId, Networks, PEER_PORT_OFFSET};
 use muster_naming::{NamePattern, ProbeTargets};
 use muster_net::tls::Tls;
+use muster_operations::events::Kinds;
 use muster_operations::webhook::Webhook;
 use muster_runtime::SourceShare;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -230,7 +231,10 @@ impl Settings {
             given.events.iter().map(|event| event.to_ascii_lowercase()).collect(),
         );
         let webhook = Webhook::new(url.trim(), key, services, events, given.authority.as_deref());
-        webhook.map(Some).with_context(named)
+        let mut webhook = webhook.with_context(named)?;
+        let kinds = Kinds::parse(given.kinds.iter().map(String::as_str));
+        webhook.kinds = kinds.map_err(anyhow::Error::msg).context("webhook.kinds")?;
+        Ok(Some(webhook))
     }
 
     fn source_share(&self) -> SourceShare {

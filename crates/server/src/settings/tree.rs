@@ -373,7 +373,7 @@ section! {
 }
 
 section! {
-    /// A server of yours that gets the changes of instances. See [events](events.md#webhook). Use the same on all nodes.
+    /// A server of yours that gets the changes of instances and configurations. See [events](events.md#webhook). Use the same on all nodes.
     WebhookSettings {
         /// A file with the URL of the server, such as `https://hooks.example/muster`. It is in a file because such a URL is often a
         /// secret. Unset: nothing is sent.
@@ -382,10 +382,12 @@ section! {
         authority: Option<PathBuf> = None,
         /// A file with a key that signs the requests.
         key_file: Option<PathBuf> = None,
+        /// Whose changes are sent: `instance`, `config`, or both.
+        kinds: Vec<String> = vec!["instance".to_owned()],
         /// The services whose changes are sent: a regular expression that matches a part of `NAMESPACE/GROUP/SERVICE`, such as
         /// `^public/`. Empty: all.
         services: String = String::new(),
-        /// The events that are sent, such as `joined`, `left`, `healthy` and `unhealthy`. Empty: all.
+        /// The events of instances that are sent, such as `joined`, `left`, `healthy` and `unhealthy`. Empty: all.
         events: Vec<String> = Vec::new(),
     }
 }
