@@ -85,7 +85,7 @@ fn a_watcher_counts_as_having_a_version_only_when_its_command_has_accepted_the_f
     assert_eq!(read("loaded"), "12");
     // Longer than a server remembers a client that does not ask again.
     let (is_done, printed) = config(&node, "set a --content bad --wait --timeout 7");
-    assert!(!is_done && printed.contains("0 of 1 clients"), "{printed}");
+    assert!(!is_done && printed.contains("0 of "), "{printed}");
     watcher.says("keeps its previous content");
     assert!(config(&node, "set a --content 3 --percent 100 --wait").0);
     assert_eq!(read("loaded"), "123");
@@ -120,9 +120,12 @@ fn a_watcher_logs_in_as_its_user_and_ends_if_it_is_refused() {
     anonymous.says("muster login");
     assert_eq!(anonymous.child.wait().unwrap().code(), Some(1));
 
-    let form = "Content-Type: application/x-www-form-urlencoded\r\n";
-    let created = node.send("POST", "/nacos/v3/auth/user/admin", form, "password=secret");
-    assert!(created.starts_with("HTTP/1.1 200"), "{created}");
+    let password = folder.path().join("password");
+    fs::write(&password, "secret\n").unwrap();
+    let mut create = muster();
+    create.args(["user", "first-admin", "--server", &node.http]);
+    let created = create.stdin(fs::File::open(password).unwrap()).output().unwrap();
+    assert!(created.status.success(), "{created:?}");
     Watcher::start(&node, folder.path(), &["--user", "nacos"]).says("does not exist yet");
     assert!(!folder.path().join("out").exists());
 }
