@@ -123,16 +123,11 @@ async fn finish(cluster: &mut Cluster, old: &Program, new: &Program) -> anyhow::
         Ok(())
     })
     .await?;
-    // A program that knows the newest level can still go back.
-    if old.has_level_3() {
-        replace(cluster, 3, old, FLAGS).await?;
-    } else {
-        cluster.stop(3).await?;
-        old.install(cluster.node_mut(3), FLAGS);
-        cluster.start(3)?;
-        let ended = cluster.node_mut(3).ended(WITHIN).await?;
-        ensure!(!ended.success(), "the old program accepts the data folder");
-    }
+    cluster.stop(3).await?;
+    old.install(cluster.node_mut(3), FLAGS);
+    cluster.start(3)?;
+    let ended = cluster.node_mut(3).ended(WITHIN).await?;
+    ensure!(!ended.success(), "the old program accepts the data folder");
     replace(cluster, 3, new, FLAGS).await
 }
 

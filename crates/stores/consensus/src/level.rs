@@ -14,8 +14,10 @@ impl Level {
     pub const SECOND: Self = Self(2);
     /// From this level on, a member reports its level, and stops at an entry that it does not understand.
     pub const THIRD: Self = Self(3);
+    /// Version 0.3.0.
+    pub const FOURTH: Self = Self(4);
     /// The level of this binary.
-    pub const NEWEST: Self = Self::THIRD;
+    pub const NEWEST: Self = Self::FOURTH;
 
     /// Reads a field of a message. It is 0 if the sender does not report its level.
     pub(crate) fn reported(number: u32) -> Option<Self> {
