@@ -6,10 +6,11 @@ use crate::sealed::{SealKey, is_sealed};
 use anyhow::{Context, bail};
 use clap::Subcommand;
 use muster_cli::{Connection, Format, past_time};
-use muster_persistent::{Difference, SavedState, Summary};
+use muster_persistent::{ConfigChange, Difference, SavedState, Summary};
 use muster_runtime::Clock;
 use muster_runtime::system;
 use muster_sdk::answers::Restored;
+use std::collections::HashSet;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
@@ -43,14 +44,14 @@ pub enum SnapshotCommand {
         #[arg(long, value_name = "FILE")]
         key: Option<PathBuf>,
     },
-    /// Write a saved file into a new, empty cluster of any size
+    /// Write a saved file into a new cluster of any size. If that would replace data, it lists the data and writes nothing
     Restore {
         /// The saved file
         file: PathBuf,
         /// The key, if the file is encrypted
         #[arg(long, value_name = "FILE")]
         key: Option<PathBuf>,
-        /// Also if the cluster has services. Those of the same name are replaced, and the others stay
+        /// Replace what has the same name, and keep the rest. A replaced configuration moves into its history
         #[arg(long)]
         overwrite: bool,
         /// Add only the services, instances, namespaces and configurations that the cluster lacks, and replace nothing
@@ -101,16 +102,25 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
             only_missing,
         } => {
             let mut saved = read_file(&file, key.as_deref())?;
-            if only_missing {
+            let client = connection.client()?;
+            let restored = if only_missing {
                 saved = saved.missing_in(&state_of(connection).await?);
-            }
-            let overwrite = overwrite || only_missing;
-            let restored = connection.client()?.restore(saved.write()?.into(), overwrite).await?;
+                client.restore_missing(saved.write()?.into()).await?
+            } else if overwrite {
+                // Afterwards the login may have ended.
+                let grays = remaining_grays(&saved, &state_of(connection).await?);
+                let restored = client.restore(saved.write()?.into(), true).await?;
+                grays.iter().try_for_each(|line| writeln!(io::stderr(), "{line}"))?;
+                restored
+            } else {
+                client.restore(saved.write()?.into(), false).await?
+            };
             if format == Format::Json {
                 return print_json(&restored);
             }
             if only_missing {
-                let (instances, records) = (restored.instances, restored.records.values().sum::<u64>());
+                let current = restored.records.iter().filter(|(kind, _)| *kind != "config-history");
+                let (instances, records) = (restored.instances, current.map(|(_, count)| count).sum::<u64>());
                 let added =
                     format!("added {instances} persistent instances and {records} configurations or namespaces");
                 return Ok(writeln!(io::stdout(), "{added}")?);
@@ -130,6 +140,21 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
 
 async fn state_of(connection: &Connection) -> anyhow::Result<SavedState> {
     read(connection.client()?.snapshot(true).await?.to_vec(), None)
+}
+
+/// Returns a warning for each gray version of `cluster` that keeps a main content of `saved` from some clients.
+fn remaining_grays(saved: &SavedState, cluster: &SavedState) -> Vec<String> {
+    let restored: HashSet<_> = saved
+        .config_changes()
+        .map(|it| (it.name, it.gray.map(|gray| gray.name)))
+        .collect();
+    let warning = |ConfigChange { name, gray, .. }| {
+        let gray = gray?.name;
+        let stays = restored.contains(&(name.clone(), None)) && !restored.contains(&(name.clone(), Some(gray.clone())));
+        let (name, gray) = (name.escape_debug(), gray.escape_debug());
+        stays.then(|| format!("the clients of the gray version {gray} of {name} keep it until `muster config end`"))
+    };
+    cluster.config_changes().filter_map(warning).collect()
 }
 
 fn print_differences(differences: &[Difference], format: Format) -> anyhow::Result<()> {

@@ -16,7 +16,7 @@ use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_http::routes::Routes;
-use muster_naming::{Error, SavedState, Summary};
+use muster_naming::{Error, RestorePolicy, SavedState, Summary};
 use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -33,7 +33,8 @@ pub(crate) fn routes() -> Routes<Admin> {
                     "Returns a snapshot of the replicated state, with users and passwords",
                 )
                 .answers(Answer::Binary)
-                .fails_with(&[403, 504]),
+                .fails_with(&[403, 504])
+                .within(SNAPSHOT_WAIT),
         )
         .route(
             Endpoint::post("/v3/admin/muster/snapshot", ADMIN_WRITE, restore)
@@ -43,19 +44,37 @@ pub(crate) fn routes() -> Routes<Admin> {
                 )
                 .reads(BodyKind::LongBytes)
                 .fails_with(&[403, 409, 504])
-                .within(RESTORE_WAIT),
+                .within(SNAPSHOT_WAIT),
         )
 }
 
 #[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 struct Restore {
-    /// also if the cluster has services; those of the same name are replaced
+    /// also if the cluster is not empty; what has the same name is replaced
     #[serde(default)]
     overwrite: bool,
+    /// add only what the cluster lacks, without accounts and switches; this takes precedence over `overwrite`
+    #[serde(default)]
+    only_missing: bool,
 }
 
-/// Some 40,000 writes per second reach a majority. This is enough for ten million.
-const RESTORE_WAIT: Duration = Duration::from_secs(300);
+impl Restore {
+    fn policy(&self) -> RestorePolicy {
+        match (self.only_missing, self.overwrite) {
+            (true, _) => RestorePolicy::Skip,
+            (false, true) => RestorePolicy::Overwrite,
+            (false, false) => RestorePolicy::Refuse,
+        }
+    }
+}
+
+/// Some 40,000 writes per second reach a majority. This is enough to restore ten million. A save needs time too, because its
+/// thread has a low priority.
+const SNAPSHOT_WAIT: Duration = Duration::from_secs(300);
+
+/// How long a save waits for a leader.
+const LEADER_WAIT: Duration = Duration::from_secs(15);
 
 /// How long a request waits for the snapshot of another one.
 const TURN_WAIT: Duration = Duration::from_secs(2);
@@ -79,18 +98,21 @@ async fn save(
     Params(freshness): Params<Freshness>,
 ) -> Result<Reply, Failure> {
     let (newest, mut context) = (freshness.is_strong(), caller.context.clone());
+    context.deadline = context.received + LEADER_WAIT;
     let saved = admin.naming.saved_state(&context, newest).await?;
     if saved.has_accounts() {
         context.caller = caller.admin_only(&admin.auth, "save snapshot").await?;
     }
     let turn = turn(&admin).await?;
     let mut change = admin.naming.audit(&context, "save snapshot", "");
-    let written = muster_runtime::background(move || saved.write()).await;
-    let bytes = written
+    // The work keeps the turn, also if its client leaves.
+    let write = move || saved.write().map(|bytes| Sending { bytes, _turn: turn });
+    let sending = muster_runtime::background(write)
+        .await
         .map_err(|error| Error::Internal(error.to_string()))?
         .map_err(|error| Error::Internal(format!("cannot write the snapshot: {error}")))?;
     change.done();
-    Ok(Reply::binary(Bytes::from_owner(Sending { bytes, _turn: turn })))
+    Ok(Reply::binary(Bytes::from_owner(sending)))
 }
 
 async fn turn(admin: &Admin) -> Result<OwnedSemaphorePermit, Failure> {
@@ -105,7 +127,7 @@ async fn restore(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
 
-    Params(Restore { overwrite }): Params<Restore>,
+    Params(restore): Params<Restore>,
     body: Bytes,
 ) -> Result<Json<Restored>, Failure> {
     let mut context = caller.context.clone();
@@ -116,14 +138,20 @@ async fn restore(
     }
     let _turn = turn(&admin).await?;
     let read = muster_runtime::background(move || SavedState::read(&body)).await;
-    let saved = read
+    let mut saved = read
         .map_err(|error| Error::Internal(error.to_string()))?
         .map_err(|error| Refusal::Text(format!("the body is no usable snapshot: {error}")))?;
     if !has_accounts && saved.has_accounts() {
         context.caller = caller.admin_only(&admin.auth, "restore snapshot").await?;
     }
     let mut change = admin.naming.audit(&context, "restore snapshot", "");
-    admin.naming.restore_state(&context, &saved, overwrite).await?;
+    let policy = restore.policy();
+    if policy == RestorePolicy::Skip {
+        let cluster = admin.naming.saved_state(&context, true).await?;
+        saved = muster_runtime::long_work(|| saved.missing_in(&cluster));
+    }
+    let signature = admin.configs.prepare_restore(&context, &saved, policy)?;
+    admin.naming.restore_state(&context, &saved, policy, &signature).await?;
     change.done();
     tracing::warn!(by = %context.caller.principal, "a snapshot was restored into the cluster");
     Ok(Json(summary(saved.summary())))

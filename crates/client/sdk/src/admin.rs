@@ -180,10 +180,25 @@ impl Client {
     /// # Errors
     /// [`Error::Refused`] with status 409 if the cluster is not empty.
     pub async fn restore(&self, snapshot: Bytes, overwrite: bool) -> Result<Restored, Error> {
+        self.restore_with(snapshot, &[("overwrite", overwrite.to_string())])
+            .await
+    }
+
+    /// Adds what the cluster lacks of a snapshot, except accounts and switches. A node before version 0.3.0 treats the call as
+    /// [`restore`](Self::restore) with `overwrite`, so send it only what is missing.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn restore_missing(&self, snapshot: Bytes) -> Result<Restored, Error> {
+        let parameters = ["onlyMissing", "overwrite"].map(|name| (name, true.to_string()));
+        self.restore_with(snapshot, &parameters).await
+    }
+
+    async fn restore_with(&self, snapshot: Bytes, parameters: &[(&'static str, String)]) -> Result<Restored, Error> {
         let call = Call {
             method: Method::POST,
             path: SNAPSHOT,
-            parameters: &[("overwrite", overwrite.to_string())],
+            parameters,
             secrets: &[],
             content: snapshot,
             repeat: Repeat::IfNotDone,

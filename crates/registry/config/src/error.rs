@@ -2,7 +2,7 @@
 
 use muster_access::Denied;
 use muster_consensus::ProposeError;
-use muster_persistent::{Rejection, WriteError};
+use muster_persistent::{GRAYS_MAX, Rejection, WriteError};
 
 /// Why a request failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -36,6 +36,7 @@ impl From<WriteError> for Error {
             WriteError::Propose(error) => Error::Consensus(error),
             WriteError::Rejected(Rejection::ConditionFailed) => Error::Changed,
             WriteError::Rejected(full @ Rejection::TableFull) => Error::Full(full.to_string()),
+            WriteError::Rejected(Rejection::TooManyGrays) => Error::TooManyGrays { max: GRAYS_MAX },
             WriteError::Rejected(other) => Error::Internal(other.to_string()),
         }
     }

@@ -32,7 +32,7 @@ pub struct Version {
 fn versions(table: &KeyValues, name: &str) -> Vec<Version> {
     let earlier = table.config_history(name).into_iter().map(|stored| (stored, false));
     let current = table.gray_configs(name).into_iter().chain(table.config(name));
-    // After a snapshot was restored, the history can contain the current version, too.
+    // After version 0.2.0 has restored a snapshot, the history can contain the current version, too.
     let by_number: BTreeMap<u64, (StoredConfig, bool)> = earlier
         .chain(current.map(|stored| (stored, true)))
         .map(|version| (version.0.record.version, version))

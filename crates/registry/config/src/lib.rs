@@ -27,6 +27,7 @@ mod import;
 mod listener;
 mod listeners;
 mod metrics;
+mod restore;
 mod rules;
 mod search;
 mod store;

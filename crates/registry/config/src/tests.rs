@@ -1,6 +1,7 @@
 //! Tests of the store with the real replicated state, without Raft.
 
 mod going_back;
+mod model;
 
 use crate::cache;
 use crate::{Client, Effect, Error, Expect, Gray, Limits, Listener, Operation, Policy, ROLLOUT, Rule, Search, Store};
@@ -12,6 +13,7 @@ use muster_model::{
     Principal,
 };
 use muster_naming::testing::{Auditor, Parts, Testbed};
+use muster_persistent::{RestorePolicy, SavedState};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -44,6 +46,15 @@ impl Rig {
 
     async fn remove(&self, id: &str) -> Result<(), Error> {
         self.store.remove(&self.bed.context(), &key(id)).await
+    }
+
+    async fn restore(&self, context: &Context, saved: &SavedState, policy: RestorePolicy) -> Result<(), String> {
+        let signature = self
+            .store
+            .prepare_restore(context, saved, policy)
+            .map_err(|error| error.to_string())?;
+        let restored = self.bed.naming.restore_state(context, saved, policy, &signature).await;
+        restored.map_err(|error| error.to_string())
     }
 
     fn content(&self, id: &str) -> Option<String> {
@@ -508,13 +519,8 @@ async fn a_backup_has_history_gray_versions_and_the_longest_content() {
         .publish_gray(&context, &a, &Gray::rollout(5), &draft("g"), Expect::Any)
         .await
         .unwrap();
-    let saved = muster_persistent::SavedState::read(&rig.bed.persistent.saved().write().unwrap()).unwrap();
-    other
-        .bed
-        .persistent
-        .restore(&saved, other.bed.context().deadline)
-        .await
-        .unwrap();
+    let saved = SavedState::read(&rig.bed.persistent.saved().write().unwrap()).unwrap();
+    other.restore(&context, &saved, RestorePolicy::Refuse).await.unwrap();
     let history = other.store.history(&context, &a).unwrap();
     let rows: Vec<_> = history
         .iter()

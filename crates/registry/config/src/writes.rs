@@ -6,11 +6,9 @@ use crate::store::resource;
 use crate::{Entry, Error, Gray, Rule, Store, gray, rules};
 use muster_access::Context;
 use muster_model::{ConfigDraft, ConfigKey, Principal};
-use muster_persistent::{ConfigChange, ConfigExpect, ConfigWrite, GrayRecord, KeyValues};
+use muster_persistent::{ConfigChange, ConfigExpect, ConfigWrite, GRAYS_MAX, GrayRecord, KeyValues};
 use prost::Message;
 
-/// Most gray versions of one configuration, as in Nacos.
-const GRAYS_MAX: usize = 10;
 /// Most changes in one command, and their largest size unless there is only one. Other writes wait while it is applied.
 const BATCH_CHANGES_MAX: usize = 500;
 const BATCH_BYTES_MAX: usize = 1 << 20;
@@ -333,7 +331,7 @@ fn no_gray(key: &ConfigKey) -> Error {
 }
 
 /// The name in the history. Only a caller who has not logged in can choose it.
-fn author_of(principal: &Principal, claimed: Option<&str>) -> String {
+pub(crate) fn author_of(principal: &Principal, claimed: Option<&str>) -> String {
     let name = match principal {
         Principal::Anonymous => claimed.unwrap_or_default().to_owned(),
         Principal::Bearer(bearer) => author_of(&bearer.subject, None),

@@ -3,7 +3,7 @@
 use muster_access::Denied;
 use muster_consensus::ProposeError;
 use muster_model::{ClusterName, InstanceKey, Kind, NamespaceId, ServiceKey, TimingsError};
-use muster_persistent::{Rejection, WriteError};
+use muster_persistent::{Conflicts, Rejection, WriteError};
 
 /// Why a request failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -31,9 +31,12 @@ pub enum Error {
     InstanceNotFound { service: ServiceKey, key: InstanceKey },
     #[error("instance {key} of {service} is a copy: its client uses Nacos, so change it there")]
     Copy { service: ServiceKey, key: InstanceKey },
-    /// A snapshot is only restored into an empty cluster.
-    #[error("the cluster already has {services} services")]
-    NotEmpty { services: usize },
+    /// A restore would replace data, and its caller has not allowed that.
+    #[error(
+        "{0}. --only-missing adds what the cluster lacks. --overwrite also replaces the rest: save a snapshot first, because only \
+         configurations have a history"
+    )]
+    NotEmpty(Conflicts),
     /// The health cannot be set by hand, because a health checker sets it.
     #[error("health check of {service} cluster {cluster} is still working")]
     CheckerWorks { service: ServiceKey, cluster: ClusterName },
@@ -64,7 +67,7 @@ impl From<Rejection> for Error {
             Rejection::ServiceNotFound(service) => Error::ServiceNotFound(service),
             Rejection::ServiceNotEmpty(service) => Error::ServiceNotEmpty(service),
             Rejection::InstanceNotFound { service, key } => Error::InstanceNotFound { service, key },
-            full @ Rejection::TableFull => Error::Full(full.to_string()),
+            full @ (Rejection::TableFull | Rejection::TooManyGrays) => Error::Full(full.to_string()),
             other @ (Rejection::ConditionFailed | Rejection::UnknownCommand(_)) => Error::Internal(other.to_string()),
         }
     }

@@ -1,7 +1,7 @@
 //! Saving and restoring the replicated state, for administrators.
 
 use crate::{Context, Error, Naming};
-use muster_persistent::SavedState;
+use muster_persistent::{ConfigWrite, RestoreError, RestorePolicy, SavedState};
 
 impl Naming {
     /// Returns the replicated state of this node, with users and passwords. With `newest`, first applies every write that was
@@ -17,21 +17,27 @@ impl Naming {
         Ok(self.persistent().saved())
     }
 
-    /// Writes a saved state into the cluster. What has the same name is replaced. Unless `overwrite` is set, the cluster must
-    /// have no service with a persistent instance or with settings.
+    /// Writes a saved state into the cluster, as [`muster_persistent::Persistent::restore`] does.
     ///
     /// # Errors
-    /// [`Error::Denied`], [`Error::NotEmpty`], [`Error::Consensus`]. After the last one, the call can be repeated with
-    /// `overwrite`.
-    pub async fn restore_state(&self, context: &Context, saved: &SavedState, overwrite: bool) -> Result<(), Error> {
+    /// [`Error::Denied`], [`Error::NotEmpty`], [`Error::Consensus`]. After the last one, the call can be repeated with another
+    /// policy than [`RestorePolicy::Refuse`].
+    pub async fn restore_state(
+        &self,
+        context: &Context,
+        saved: &SavedState,
+        policy: RestorePolicy,
+        signature: &ConfigWrite,
+    ) -> Result<(), Error> {
         self.check_administration(context)?;
-        self.read_barrier(context).await?;
-        let services = self.persistent().services().len();
-        if services > 0 && !overwrite {
-            return Err(Error::NotEmpty { services });
-        }
-        self.persistent().restore(saved, context.deadline).await?;
+        let restored = self
+            .persistent()
+            .restore(saved, policy, signature, context.deadline)
+            .await;
         self.refresh_switches();
-        Ok(())
+        restored.map_err(|error| match error {
+            RestoreError::Refused(conflicts) => Error::NotEmpty(conflicts),
+            RestoreError::Write(error) => error.into(),
+        })
     }
 }

@@ -5,8 +5,8 @@
 
 use crate::key_values::Transaction;
 use crate::proto::{
-    CommandRecord, ConfigRestore, ConfigWrite, CreateServiceRecord, DeregisterRecord, EditRecord, RegisterRecord,
-    SetClusterRecord, SetSwitchRecord, UpdateServiceRecord, command_record::Action as ActionRecord,
+    CommandRecord, ConfigCopy, ConfigRestore, ConfigWrite, CreateServiceRecord, DeregisterRecord, EditRecord,
+    RegisterRecord, SetClusterRecord, SetSwitchRecord, UpdateServiceRecord, command_record::Action as ActionRecord,
 };
 use crate::record::{DecodeError, EditorRecord, ServiceKeyRecord, label_selector, metadata, pairs, present, selector};
 use bytes::Bytes;
@@ -63,7 +63,11 @@ pub(crate) enum Action {
     SetSwitch(String, Option<String>),
     Transact(Transaction),
     Configure(ConfigWrite),
+    /// Only version 0.2.0 proposes it.
     RestoreConfigs(ConfigRestore),
+    CopyConfigs(ConfigCopy),
+    /// Is rejected if the action would replace an instance, settings or a switch.
+    KeepExisting(Box<Action>),
 }
 
 impl Action {
@@ -77,7 +81,12 @@ impl Action {
             | Action::UpdateService { service, .. }
             | Action::DeleteService(service)
             | Action::SetCluster(service, _, _) => Some(service),
-            Action::SetSwitch(..) | Action::Transact(_) | Action::Configure(_) | Action::RestoreConfigs(_) => None,
+            Action::KeepExisting(action) => action.service(),
+            Action::SetSwitch(..)
+            | Action::Transact(_)
+            | Action::Configure(_)
+            | Action::RestoreConfigs(_)
+            | Action::CopyConfigs(_) => None,
         }
     }
 }
@@ -91,6 +100,7 @@ impl Command {
             stamp: self.stamp.0,
             format: if level > Level::SECOND { level.0 } else { FORMAT },
             trace: self.trace.clone(),
+            keeps_existing: matches!(self.action, Action::KeepExisting(_)),
             action: Some(ActionRecord::from(&self.action)),
         };
         record.encode_to_vec().into()
@@ -102,7 +112,10 @@ impl Command {
         if !is_known(record.format) {
             return Err(unknown(record.format));
         }
-        let action = Action::try_from(present(record.action, "action that this version knows")?)?;
+        let mut action = Action::try_from(present(record.action, "action that this version knows")?)?;
+        if record.keeps_existing {
+            action = Action::KeepExisting(Box::new(action));
+        }
         if action.level() > Level::NEWEST {
             return Err(unknown(action.level().0));
         }
@@ -178,6 +191,8 @@ impl From<&Action> for ActionRecord {
             Action::Transact(transaction) => Self::Transact(transaction.into()),
             Action::Configure(write) => Self::Configure(write.clone()),
             Action::RestoreConfigs(restore) => Self::RestoreConfigs(restore.clone()),
+            Action::CopyConfigs(copy) => Self::CopyConfigs(copy.clone()),
+            Action::KeepExisting(action) => Self::from(&**action),
         }
     }
 }
@@ -220,6 +235,7 @@ impl TryFrom<ActionRecord> for Action {
             ActionRecord::Transact(it) => Self::Transact(it.try_into()?),
             ActionRecord::Configure(it) => Self::Configure(it),
             ActionRecord::RestoreConfigs(it) => Self::RestoreConfigs(it),
+            ActionRecord::CopyConfigs(it) => Self::CopyConfigs(it),
         })
     }
 }

@@ -4,18 +4,27 @@
 //! config/NAME                  the main content          NAME is namespace/group/id
 //! config-gray/NAME/GRAY        a gray version
 //! config-history/NAME/NUMBER   a version that was replaced or removed, or the record of a removal
+//! config-number/SLOT           the highest number that the history has dropped, of all names with this hash
 //! ```
 //! A write moves the value that it replaces into the history. So no content is stored twice.
 
 use crate::key_values::{CONFIGS, GRAYS, HISTORY, KeyValue, KeyValues, NotWritten};
-use crate::proto::{ConfigChange, ConfigPut, ConfigRecord, ConfigWrite, config_change::Expect};
+use crate::proto::{ConfigChange, ConfigCopy, ConfigPut, ConfigRecord, ConfigWrite, config_change::Expect};
+use muster_consensus::Level;
 use prost::Message;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Most rows in the history of one configuration. All members must use the same limit.
 const ROWS_MAX: usize = 100;
 /// One configuration gets at most this part of the budget, so that a program that writes often does not displace all others.
 const SHARES: u64 = 8;
+/// Most gray versions of one configuration, as in Nacos. All members must use the same limit.
+pub const GRAYS_MAX: usize = 10;
+/// The start of the keys that keep a number from being used again. From feature level 4.
+pub(crate) const NUMBERS: &str = "config-number/";
+/// Names share this many of those keys, so removed configurations do not fill the memory. Names that share one may skip numbers.
+const NUMBER_SLOTS: u32 = 1 << 16;
 
 /// A version of a configuration.
 #[derive(Clone, PartialEq, Debug)]
@@ -27,7 +36,7 @@ pub struct StoredConfig {
 }
 
 impl StoredConfig {
-    fn decode(stored: &KeyValue) -> Option<Self> {
+    pub(crate) fn decode(stored: &KeyValue) -> Option<Self> {
         let mut record = ConfigRecord::decode(stored.value.clone()).ok()?;
         // Records of level 2 have no number.
         record.version = record.version.max(1);
@@ -80,8 +89,18 @@ pub fn config_name(key: &str) -> Option<&str> {
     key.strip_prefix(CONFIGS).or_else(of_gray)
 }
 
-fn history_key(name: &str, version: u64) -> String {
+pub(crate) fn history_key(name: &str, version: u64) -> String {
     format!("{HISTORY}{name}/{version:012}")
+}
+
+/// Returns the name and the number in a key of the history.
+pub(crate) fn split_history_key(key: &str) -> Option<(&str, u64)> {
+    let (name, number) = key.strip_prefix(HISTORY)?.rsplit_once('/')?;
+    Some((name, number.parse().ok()?))
+}
+
+fn number_key(name: &str) -> String {
+    format!("{NUMBERS}{}", crc32fast::hash(name.as_bytes()) % NUMBER_SLOTS)
 }
 
 impl KeyValues {
@@ -128,6 +147,34 @@ impl KeyValues {
         self.starting_with(CONFIGS).chain(self.starting_with(GRAYS))
     }
 
+    /// Returns the highest number of the stored versions of a configuration. `None` if there is none, not even in the history.
+    pub(crate) fn last_stored_number(&self, name: &str) -> Option<u64> {
+        let archived = self.last_in(&format!("{HISTORY}{name}")).and_then(StoredConfig::decode);
+        let current = self.gray_configs(name).into_iter().chain(self.config(name));
+        current.chain(archived).map(|stored| stored.record.version).max()
+    }
+
+    /// Returns the number above which a configuration has used none.
+    pub(crate) fn last_number(&self, name: &str) -> u64 {
+        let dropped = self.get(&number_key(name));
+        let dropped = dropped.and_then(|held| str::from_utf8(&held.value).ok()?.parse().ok());
+        self.last_stored_number(name).max(dropped).unwrap_or(0)
+    }
+
+    /// Whether `changes` add a gray version to a configuration that has no room for it.
+    pub fn exceeds_grays(&self, changes: &[ConfigChange]) -> bool {
+        let added = changes.iter().filter(|it| it.gray.is_some() && it.put.is_some());
+        let added: BTreeSet<_> = added
+            .map(ConfigChange::key)
+            .filter(|key| self.get(key).is_none())
+            .collect();
+        added.iter().filter_map(|key| config_name(key)).any(|name| {
+            let prefix = format!("{GRAYS}{name}/");
+            let new = added.range(prefix.clone()..).take_while(|key| key.starts_with(&prefix));
+            self.starting_with(&prefix).count() + new.count() > GRAYS_MAX
+        })
+    }
+
     fn held(&self, change: &ConfigChange) -> Option<StoredConfig> {
         StoredConfig::decode(self.get(&change.key())?)
     }
@@ -165,21 +212,55 @@ impl KeyValues {
     }
 
     /// Applies all changes of a write, or none. Returns the keys that it has changed.
-    pub(crate) fn configure(&mut self, write: &ConfigWrite, index: u64) -> Result<Vec<Arc<str>>, NotWritten> {
+    pub(crate) fn configure(
+        &mut self,
+        write: &ConfigWrite,
+        index: u64,
+        level: Level,
+    ) -> Result<Vec<Arc<str>>, NotWritten> {
         if !write.changes.iter().all(|change| self.allows(change)) {
             return Err(NotWritten::ConditionFailed);
+        }
+        if level >= Level::FOURTH && self.exceeds_grays(&write.changes) {
+            return Err(NotWritten::TooManyGrays);
         }
         let mut writer = Writer {
             table: self,
             write,
             index,
+            level,
             changed: Vec::new(),
         };
         write.changes.iter().for_each(|change| writer.apply(change));
-        if !writer.changed.is_empty() {
-            writer.prune_all();
+        Ok(writer.finish())
+    }
+
+    /// Adds the records of `copy` whose keys are free. Returns the keys that it has changed.
+    pub(crate) fn copy_configs(&mut self, copy: ConfigCopy, index: u64) -> Result<Vec<Arc<str>>, NotWritten> {
+        if copy
+            .last_numbers
+            .iter()
+            .any(|(name, last)| self.last_number(name) != *last)
+        {
+            return Err(NotWritten::ConditionFailed);
         }
-        Ok(writer.changed)
+        let write = ConfigWrite {
+            history_bytes_max: copy.history_bytes_max,
+            ..ConfigWrite::default()
+        };
+        let mut writer = Writer {
+            table: self,
+            write: &write,
+            index,
+            level: Level::FOURTH,
+            changed: Vec::new(),
+        };
+        for record in copy.records {
+            if writer.table.get(&record.key).is_none() {
+                writer.put(record.key, record.value);
+            }
+        }
+        Ok(writer.finish())
     }
 }
 
@@ -205,6 +286,7 @@ struct Writer<'a> {
     table: &'a mut KeyValues,
     write: &'a ConfigWrite,
     index: u64,
+    level: Level,
     changed: Vec<Arc<str>>,
 }
 
@@ -249,12 +331,8 @@ impl Writer<'_> {
 
     /// Signs a record, and gives it the next number of its configuration.
     fn numbered(&self, name: &str, record: ConfigRecord) -> ConfigRecord {
-        let archived = self.table.last_in(&format!("{HISTORY}{name}"));
-        let archived = archived.and_then(StoredConfig::decode);
-        let current = self.table.gray_configs(name).into_iter().chain(self.table.config(name));
-        let last = current.chain(archived).map(|stored| stored.record.version).max();
         self.write.signed(ConfigRecord {
-            version: last.unwrap_or(0).saturating_add(1),
+            version: self.table.last_number(name).saturating_add(1),
             ..record
         })
     }
@@ -291,13 +369,21 @@ impl Writer<'_> {
         dropped.into_iter().for_each(|key| self.remove(key));
     }
 
-    /// Drops the oldest rows of all configurations until the rest fits into the budget.
-    fn prune_all(&mut self) {
-        while self.table.history_bytes() > self.write.history_bytes_max
+    /// Drops the oldest rows of all configurations until the rest fits into the budget. Returns the keys that have changed.
+    fn finish(mut self) -> Vec<Arc<str>> {
+        while !self.changed.is_empty()
+            && self.table.history_bytes() > self.write.history_bytes_max
             && let Some(key) = self.table.oldest_in_history()
         {
-            self.remove(key);
+            self.remove(Arc::clone(&key));
+            if self.level >= Level::FOURTH
+                && let Some((name, number)) = split_history_key(&key)
+                && number > self.table.last_number(name)
+            {
+                self.put(number_key(name), number.to_string().into());
+            }
         }
+        self.changed
     }
 
     fn put(&mut self, key: String, value: bytes::Bytes) {

@@ -19,6 +19,8 @@ pub enum Rejection {
     ConditionFailed,
     #[error("the key-value table is full")]
     TableFull,
+    #[error("the configuration has too many gray versions")]
+    TooManyGrays,
     /// The command or its answer is not valid, for example because a key is too long.
     #[error("unknown command: {0}")]
     UnknownCommand(String),

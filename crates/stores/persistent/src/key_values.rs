@@ -93,6 +93,7 @@ impl Transaction {
 pub(crate) enum NotWritten {
     ConditionFailed,
     TableFull,
+    TooManyGrays,
 }
 
 /// The table. Clones share all entries that have not changed.

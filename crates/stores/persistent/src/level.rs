@@ -28,6 +28,8 @@ impl Action {
                 second_if(has_selector(settings))
             }
             Action::Configure(_) | Action::RestoreConfigs(_) => Level::THIRD,
+            Action::CopyConfigs(_) => Level::FOURTH,
+            Action::KeepExisting(action) => action.level().max(Level::FOURTH),
             Action::Transact(transaction) => {
                 let of_level = transaction.writes.iter().filter(|write| write.key == KEY);
                 let raised = of_level.filter_map(|write| parse(write.value.as_ref()?));

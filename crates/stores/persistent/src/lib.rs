@@ -20,6 +20,7 @@ mod checkpoint;
 mod command;
 mod config_writes;
 mod configs;
+mod conflicts;
 mod dirty;
 mod errors;
 mod fate;
@@ -34,9 +35,11 @@ mod outcome;
 mod proposer;
 mod proto;
 mod record;
+mod restore;
 mod retry;
 mod rules;
 mod saved;
+mod saved_configs;
 mod saved_diff;
 mod service;
 mod snapshot;
@@ -51,7 +54,8 @@ mod window;
 #[cfg(test)]
 mod tests;
 
-pub use configs::{StoredConfig, config_name};
+pub use configs::{GRAYS_MAX, StoredConfig, config_name};
+pub use conflicts::Conflicts;
 pub use errors::{Lagged, Rejection, WriteError};
 pub use handle::{Config, Persistent};
 pub use instances::Instances;
@@ -59,6 +63,7 @@ pub use key_values::{Condition, KEY_BYTES_MAX, KeyValue, KeyValues, Transaction,
 pub use proto::{
     ConfigChange, ConfigPut, ConfigRecord, ConfigWrite, GrayRecord, config_change::Expect as ConfigExpect,
 };
+pub use restore::{RestoreError, RestorePolicy};
 pub use saved::{SavedState, Summary};
 pub use saved_diff::Difference;
 pub use service::PersistentService;

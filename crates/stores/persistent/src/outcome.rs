@@ -19,10 +19,12 @@ pub(crate) enum Outcome {
     InstanceNotFound = 6,
     ConditionFailed = 7,
     TableFull = 8,
+    /// From feature level 4.
+    TooManyGrays = 9,
 }
 
 impl Outcome {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
         Self::Changed,
         Self::Unchanged,
         Self::ServiceExists,
@@ -31,6 +33,7 @@ impl Outcome {
         Self::InstanceNotFound,
         Self::ConditionFailed,
         Self::TableFull,
+        Self::TooManyGrays,
     ];
 
     pub(crate) fn to_number(self) -> u32 {
@@ -110,6 +113,7 @@ impl Response {
             },
             Outcome::ConditionFailed => Rejection::ConditionFailed,
             Outcome::TableFull => Rejection::TableFull,
+            Outcome::TooManyGrays => Rejection::TooManyGrays,
         };
         Err(rejection.into())
     }

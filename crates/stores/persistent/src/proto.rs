@@ -116,9 +116,12 @@ pub struct CommandRecord {
     pub format: u32,
     #[prost(string, optional, tag = "5")]
     pub trace: ::core::option::Option<::prost::alloc::string::String>,
+    /// Rejects the action if it would replace an instance, settings or a switch. From feature level 4.
+    #[prost(bool, tag = "6")]
+    pub keeps_existing: bool,
     #[prost(
         oneof = "command_record::Action",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21"
     )]
     pub action: ::core::option::Option<command_record::Action>,
 }
@@ -148,6 +151,8 @@ pub mod command_record {
         Configure(super::ConfigWrite),
         #[prost(message, tag = "20")]
         RestoreConfigs(super::ConfigRestore),
+        #[prost(message, tag = "21")]
+        CopyConfigs(super::ConfigCopy),
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -453,9 +458,20 @@ pub struct ConfigPut {
     #[prost(string, optional, tag = "10")]
     pub data_key: ::core::option::Option<::prost::alloc::string::String>,
 }
-/// Records of configurations from a saved state that level 2 cannot hold.
+/// Records of configurations from a saved state, as version 0.2.0 restores them. They replace what has the same key.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ConfigRestore {
     #[prost(message, repeated, tag = "1")]
     pub records: ::prost::alloc::vec::Vec<KeyValueRecord>,
+}
+/// Records of configurations from a saved state. A key that exists keeps its value. From feature level 4.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ConfigCopy {
+    #[prost(message, repeated, tag = "1")]
+    pub records: ::prost::alloc::vec::Vec<KeyValueRecord>,
+    /// Nothing is written unless each of these configurations has this as its last number.
+    #[prost(btree_map = "string, uint64", tag = "2")]
+    pub last_numbers: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, u64>,
+    #[prost(uint64, tag = "3")]
+    pub history_bytes_max: u64,
 }

@@ -130,8 +130,44 @@ impl ReplicatedState {
                 let counts_configs = level::recorded(&self.key_values) < Level::THIRD;
                 written(self.key_values.apply(transaction, index, counts_configs), touched)
             }
-            Action::Configure(write) => written(self.key_values.configure(&write, index), touched),
+            Action::Configure(write) => {
+                let level = level::recorded(&self.key_values);
+                written(self.key_values.configure(&write, index, level), touched)
+            }
             Action::RestoreConfigs(restore) => written(Ok(self.key_values.restore(restore.records, index)), touched),
+            Action::CopyConfigs(copy) => written(self.key_values.copy_configs(copy, index), touched),
+            Action::KeepExisting(action) if self.is_replaced_by(&action) => Outcome::ConditionFailed,
+            Action::KeepExisting(action) => self.apply_action(index, *action, touched),
+        }
+    }
+
+    /// Whether `action` would replace an instance, a switch, or settings that are not the default.
+    fn is_replaced_by(&self, action: &Action) -> bool {
+        let held = action.service().and_then(|service| self.service(service));
+        let replaces_cluster = |name: &ClusterName, new: &ClusterSettings| {
+            let held = held.and_then(|it| it.settings.clusters.get(name));
+            held.is_some_and(|held| held != new)
+        };
+        let without_clusters = |settings: &ServiceSettings| ServiceSettings {
+            clusters: BTreeMap::new(),
+            ..settings.clone()
+        };
+        match action {
+            Action::Register(_, instance) => {
+                let held = held.and_then(|it| it.instances.get(&instance.key));
+                held.is_some_and(|held| **held != *instance)
+            }
+            Action::CreateService(_, settings) | Action::UpdateService { settings, .. } => {
+                let own = held.map(|it| without_clusters(&it.settings));
+                own.is_some_and(|own| own != ServiceSettings::default() && own != without_clusters(settings))
+                    || settings.clusters.iter().any(|(name, new)| replaces_cluster(name, new))
+            }
+            Action::SetCluster(_, name, new) => replaces_cluster(name, new),
+            Action::SetSwitch(entry, value) => self
+                .switches
+                .get(entry)
+                .is_some_and(|held| Some(held) != value.as_ref()),
+            _ => false,
         }
     }
 
@@ -293,5 +329,6 @@ fn written(keys: Result<Vec<Arc<str>>, NotWritten>, touched: &mut BatchChanges) 
         }
         Err(NotWritten::ConditionFailed) => Outcome::ConditionFailed,
         Err(NotWritten::TableFull) => Outcome::TableFull,
+        Err(NotWritten::TooManyGrays) => Outcome::TooManyGrays,
     }
 }

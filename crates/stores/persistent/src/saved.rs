@@ -1,29 +1,19 @@
-//! Snapshots that operators save, and how they are restored into a cluster.
-//!
-//! A saved state has the format of [`snapshot`], compressed with gzip. It is restored with ordinary commands, so the cluster
-//! can have any number of members, and each of them writes the commands to its log.
+//! Snapshots that operators save. A saved state has the format of [`snapshot`], compressed with gzip.
 
-use crate::command::Action;
-use crate::key_values::{CONFIGS, GRAYS, HISTORY, KeyValue, KeyValueRecord, KeyValues, Transaction, Write};
-use crate::proto::{ConfigRecord, ConfigRestore};
+use crate::configs::NUMBERS;
 use crate::state::ReplicatedState;
-use crate::{Persistent, PersistentService, Rejection, WriteError, level, snapshot};
+use crate::{Persistent, level, snapshot};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use futures_util::future::join_all;
-use muster_model::{ServiceKey, Stamp};
-use prost::Message;
+use muster_model::Stamp;
 use std::collections::BTreeMap;
 use std::io::{self, BufReader, Read};
-use std::time::Instant;
 
 /// The largest decompressed state that is read, in bytes. Enough for ten million instances.
 const STATE_BYTES_MAX: u64 = 4 << 30;
-/// Number of commands that wait for their answer at the same time.
-const COMMANDS_AT_ONCE: usize = 512;
-/// A transaction of this size gets no further value, in bytes.
-const TRANSACTION_BYTES: usize = 256 * 1024;
+/// The start of the keys of access control.
+pub(crate) const ACCOUNTS: &str = "auth/";
 
 /// The replicated state at one position of the log: services, persistent instances, switches, and the records of other crates,
 /// such as users and configurations.
@@ -43,12 +33,15 @@ pub struct Summary {
 }
 
 impl SavedState {
-    fn of(mut state: ReplicatedState) -> Self {
+    pub(crate) fn of(mut state: ReplicatedState) -> Self {
         // The level belongs to the cluster that the state comes from, not to the one that it is restored into.
         state.key_values.remove(level::KEY);
-        // So does a link with Nacos. A second cluster with the same link would write its configurations to Nacos, too.
-        let of_link = state.key_values.starting_with("link/").map(|(key, _)| key.clone());
-        for key in of_link.collect::<Vec<_>>() {
+        // So do the numbers that it has used up, and a link with Nacos. A second cluster with the same link would write its
+        // configurations to Nacos, too.
+        let own = [NUMBERS, "link/"]
+            .into_iter()
+            .flat_map(|start| state.key_values.starting_with(start));
+        for key in own.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
             state.key_values.remove(&key);
         }
         Self(state)
@@ -78,7 +71,7 @@ impl SavedState {
 
     /// Whether it contains records of access control, such as the passwords of users and the keys that sign tokens.
     pub fn has_accounts(&self) -> bool {
-        self.0.key_values.starting_with("auth/").next().is_some()
+        self.0.key_values.starting_with(ACCOUNTS).next().is_some()
     }
 
     pub fn summary(&self) -> Summary {
@@ -97,7 +90,7 @@ impl SavedState {
 }
 
 fn kind_of(key: &str) -> String {
-    let parts = if key.starts_with("auth/") { 2 } else { 1 };
+    let parts = if key.starts_with(ACCOUNTS) { 2 } else { 1 };
     key.split('/').take(parts).collect::<Vec<_>>().join("/")
 }
 
@@ -106,99 +99,4 @@ impl Persistent {
     pub fn saved(&self) -> SavedState {
         SavedState::of(self.store().state())
     }
-
-    /// Writes everything that `saved` contains. Replaces what has the same name, and keeps everything else. After an error, a
-    /// part of it may be written. The call can be repeated.
-    ///
-    /// # Errors
-    /// [`WriteError`].
-    pub async fn restore(&self, saved: &SavedState, deadline: Instant) -> Result<(), WriteError> {
-        let SavedState(state) = saved;
-        let services = state.sorted();
-        let created = services.iter().filter(|(_, service)| service.created);
-        let create = created.map(|(key, service)| {
-            let settings = (*service.settings).clone();
-            Action::CreateService((*key).clone(), settings)
-        });
-        self.write_all(create.collect(), deadline).await?;
-        // Those that existed before still have their own settings.
-        let settings = services.iter().flat_map(|(key, service)| settings_of(key, service));
-        self.write_all(settings.collect(), deadline).await?;
-        let instances = services.iter().flat_map(|(key, service)| {
-            let instances = service.instances.values();
-            instances.map(|instance| Action::Register((*key).clone(), (**instance).clone()))
-        });
-        self.write_all(instances.collect(), deadline).await?;
-        let switches = state.switches.iter();
-        let switches = switches.map(|(entry, value)| Action::SetSwitch(entry.clone(), Some(value.clone())));
-        self.write_all(switches.collect(), deadline).await?;
-        self.write_all(records(&state.key_values), deadline).await
-    }
-
-    /// Writes actions that do not depend on each other. It is not an error if a service already exists.
-    async fn write_all(&self, actions: Vec<Action>, deadline: Instant) -> Result<(), WriteError> {
-        let mut actions = actions.into_iter();
-        while actions.len() > 0 {
-            let batch = actions.by_ref().take(COMMANDS_AT_ONCE);
-            let written: Vec<_> = batch.map(|action| self.write(action, deadline)).collect();
-            for answer in join_all(written).await {
-                match answer {
-                    Ok(_) | Err(WriteError::Rejected(Rejection::ServiceExists(_))) => {}
-                    Err(error) => return Err(error),
-                }
-            }
-        }
-        Ok(())
-    }
-}
-
-fn settings_of(key: &ServiceKey, service: &PersistentService) -> Vec<Action> {
-    let update = Action::UpdateService {
-        service: key.clone(),
-        settings: (*service.settings).clone(),
-        or_create: true,
-    };
-    let clusters = service.settings.clusters.iter();
-    let clusters = clusters.map(|(name, settings)| Action::SetCluster(key.clone(), name.clone(), settings.clone()));
-    std::iter::once(update).chain(clusters).collect()
-}
-
-/// Returns the commands that write a table. They need feature level 3 only for records of that level.
-fn records(values: &KeyValues) -> Vec<Action> {
-    let (third, second): (Vec<_>, Vec<_>) = values
-        .starting_with("")
-        .partition(|(key, value)| is_of_level_3(key, value));
-    let transaction = |records: Vec<KeyValueRecord>| {
-        let writes = records.into_iter().map(|record| Write {
-            key: record.key,
-            value: Some(record.value),
-        });
-        Action::Transact(Transaction {
-            conditions: Vec::new(),
-            writes: writes.collect(),
-        })
-    };
-    let restore = |records| Action::RestoreConfigs(ConfigRestore { records });
-    let transactions = batches(second).into_iter().map(transaction);
-    transactions.chain(batches(third).into_iter().map(restore)).collect()
-}
-
-fn is_of_level_3(key: &str, stored: &KeyValue) -> bool {
-    let is_numbered = || ConfigRecord::decode(stored.value.clone()).is_ok_and(|record| record.version > 0);
-    key.starts_with(GRAYS) || key.starts_with(HISTORY) || (key.starts_with(CONFIGS) && is_numbered())
-}
-
-fn batches(records: Vec<(&std::sync::Arc<str>, &KeyValue)>) -> Vec<Vec<KeyValueRecord>> {
-    let (mut batches, mut bytes) = (Vec::<Vec<_>>::new(), TRANSACTION_BYTES);
-    for (key, value) in records {
-        if bytes >= TRANSACTION_BYTES {
-            batches.push(Vec::new());
-            bytes = 0;
-        }
-        bytes += key.len() + value.value.len();
-        if let Some(batch) = batches.last_mut() {
-            batch.push(KeyValueRecord::new(key, value));
-        }
-    }
-    batches
 }

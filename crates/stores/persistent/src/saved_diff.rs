@@ -1,5 +1,7 @@
 //! Compares two saved states, so that an operator can get writes back that only one of them has.
 
+use crate::saved::ACCOUNTS;
+use crate::saved_configs::SavedVersion;
 use crate::state::ReplicatedState;
 use crate::{PersistentService, SavedState};
 use std::sync::Arc;
@@ -38,11 +40,12 @@ impl SavedState {
             add("switch", entry, other.switches.get(entry).map(|held| held == value));
         }
         for (key, record) in own.key_values.starting_with("") {
-            add(
-                "record",
-                key,
-                other.key_values.get(key).map(|held| held.value == record.value),
-            );
+            let held = other.key_values.get(key);
+            let is_equal = match SavedVersion::read(key, record) {
+                Some(version) => version.is_in(&other.key_values),
+                None => held.map(|held| held.value == record.value),
+            };
+            add("record", key, is_equal);
         }
         found
     }
@@ -72,7 +75,11 @@ impl SavedState {
             }
         }
         for (key, record) in own.key_values.starting_with("") {
-            if !key.starts_with("auth/") && other.key_values.get(key).is_none() {
+            let is_missing = match SavedVersion::read(key, record) {
+                Some(version) => version.is_in(&other.key_values).is_none(),
+                None => other.key_values.get(key).is_none(),
+            };
+            if is_missing && !key.starts_with(ACCOUNTS) {
                 missing.key_values.insert(key.clone(), record.clone());
             }
         }

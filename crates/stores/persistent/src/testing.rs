@@ -37,6 +37,8 @@ struct Log {
     is_leaderless: bool,
     /// The members of a cluster that is being upgraded. Without them, the cluster has the newest level.
     members: Option<Vec<MemberLevel>>,
+    /// How often each of the next proposals yields to other tasks first.
+    yields: VecDeque<u8>,
 }
 
 /// How a proposal fails.
@@ -93,6 +95,11 @@ impl InstantGroup {
     /// Makes this a cluster that is being upgraded, whose members know these levels.
     pub fn set_members(&self, members: Vec<MemberLevel>) {
         self.log.lock().members = Some(members);
+    }
+
+    /// Lets each of the next proposals yield so many times before it is committed, so that concurrent writes overtake each other.
+    pub fn delay_proposals(&self, yields: impl IntoIterator<Item = u8>) {
+        self.log.lock().yields = yields.into_iter().collect();
     }
 
     /// Commits a registration as another member would. This member applies it at the next read barrier or write.
@@ -155,14 +162,8 @@ impl InstantGroup {
             response,
         }
     }
-}
 
-impl Proposer for InstantGroup {
-    fn has_leader(&self) -> bool {
-        !self.log.lock().is_leaderless
-    }
-
-    fn propose(&self, command: Bytes, _deadline: Instant) -> ProposalFuture<'_, Committed, FailedProposal> {
+    fn answer(&self, command: Bytes) -> Result<Committed, FailedProposal> {
         let waited = Duration::from_millis(1);
         let mut log = self.log.lock();
         let term = Some(1 + log.elections);
@@ -189,9 +190,26 @@ impl Proposer for InstantGroup {
                 Err(ProposeError::OutcomeUnknown { waited })
             }
         };
-        Box::pin(std::future::ready(
-            outcome.map_err(|error| FailedProposal { error, term }),
-        ))
+        outcome.map_err(|error| FailedProposal { error, term })
+    }
+}
+
+impl Proposer for InstantGroup {
+    fn has_leader(&self) -> bool {
+        !self.log.lock().is_leaderless
+    }
+
+    fn propose(&self, command: Bytes, _deadline: Instant) -> ProposalFuture<'_, Committed, FailedProposal> {
+        let yields = self.log.lock().yields.pop_front();
+        match yields {
+            None => Box::pin(std::future::ready(self.answer(command))),
+            Some(yields) => Box::pin(async move {
+                for _ in 0..yields {
+                    tokio::task::yield_now().await;
+                }
+                self.answer(command)
+            }),
+        }
     }
 
     fn member_levels(&self, _deadline: Instant) -> ProposalFuture<'_, Vec<MemberLevel>> {

@@ -5,5 +5,6 @@ mod frozen_bytes;
 mod levels;
 mod model;
 mod on_disk;
+mod restores;
 mod rules;
 mod writes;

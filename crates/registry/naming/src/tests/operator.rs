@@ -1,8 +1,9 @@
 use super::{info, listed, subscription};
 use crate::testing::{Testbed, instance, service};
-use crate::{Error, Switches};
+use crate::{Error, RestorePolicy, Switches};
 use muster_consensus::ProposeError;
 use muster_model::Kind;
+use muster_persistent::ConfigWrite;
 use std::time::Duration;
 
 #[tokio::test(start_paused = true)]
@@ -13,7 +14,10 @@ async fn the_switches_of_a_backup_are_in_effect_when_it_is_restored() {
         .await
         .unwrap();
     let saved = old.naming.saved_state(&old.context(), true).await.unwrap();
-    new.naming.restore_state(&new.context(), &saved, false).await.unwrap();
+    new.naming
+        .restore_state(&new.context(), &saved, RestorePolicy::Refuse, &ConfigWrite::default())
+        .await
+        .unwrap();
     assert_eq!(new.naming.switches().check_times, 5);
 }
 

@@ -102,7 +102,9 @@ impl Model {
             }
             Action::SetSwitch(entry, Some(value)) => drop(self.switches.insert(entry, value)),
             Action::SetSwitch(entry, None) => drop(self.switches.remove(&entry)),
-            Action::Configure(_) | Action::RestoreConfigs(_) => unreachable!("they are not generated"),
+            Action::Configure(_) | Action::RestoreConfigs(_) | Action::CopyConfigs(_) | Action::KeepExisting(_) => {
+                unreachable!("they are not generated")
+            }
             Action::Transact(Transaction { conditions, writes }) => {
                 // All generated conditions require that the key does not exist.
                 if conditions.iter().all(|it| !self.key_values.contains_key(&it.key)) {

@@ -1,7 +1,10 @@
 use super::fixture::{Heard, hybrid, instance, key, open, service};
 use crate::testing::{Failure, InstantGroup};
 use crate::window::CAPACITY;
-use crate::{Config, KeysChanged, Persistent, Rejection, SavedState, Transaction, WriteError};
+use crate::{
+    Config, ConfigWrite, KeysChanged, Persistent, Rejection, RestoreError, RestorePolicy, SavedState, Transaction,
+    WriteError,
+};
 use bytes::Bytes;
 use muster_consensus::{ProposeError, StateMachine};
 use muster_model::{ChangeId, ServiceSettings};
@@ -9,6 +12,14 @@ use muster_runtime::{Shutdown, Tasks};
 use muster_storage::SledTables;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+pub(super) async fn restore(into: &Persistent, saved: &SavedState, policy: RestorePolicy) -> Result<(), RestoreError> {
+    let signature = ConfigWrite {
+        history_bytes_max: 64 << 20,
+        ..ConfigWrite::default()
+    };
+    into.restore(saved, policy, &signature, in_seconds(5)).await
+}
 
 pub(super) fn in_seconds(seconds: u64) -> Instant {
     tokio::time::Instant::now().into_std() + Duration::from_secs(seconds)
@@ -84,10 +95,10 @@ async fn a_saved_state_is_restored_completely_also_after_an_interruption() {
 
     let (_dir, after, group) = group([]);
     group.refuse_with(Some(ProposeError::Stopped("for a test".to_owned())));
-    assert!(after.restore(&saved, deadline).await.is_err());
+    assert!(restore(&after, &saved, RestorePolicy::Refuse).await.is_err());
     group.refuse_with(None);
-    for _ in 0..2 {
-        after.restore(&saved, deadline).await.unwrap();
+    for policy in [RestorePolicy::Refuse, RestorePolicy::Overwrite] {
+        restore(&after, &saved, policy).await.unwrap();
         for service in [&a, &b] {
             assert_eq!(after.service(service), before.service(service));
         }

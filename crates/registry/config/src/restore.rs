@@ -1,0 +1,51 @@
+//! Checks the configurations of a saved state before it is restored.
+
+use crate::writes::author_of;
+use crate::{Error, Store};
+use muster_access::Context;
+use muster_persistent::{ConfigChange, ConfigWrite, GRAYS_MAX, RestorePolicy, SavedState};
+use muster_runtime::long_work;
+use prost::Message;
+
+impl Store {
+    /// Checks that the store has room for the configurations of `saved`. Returns the signature of the versions that a restore
+    /// publishes. The restore checks the permission.
+    ///
+    /// # Errors
+    /// [`Error::Full`], [`Error::TooManyGrays`].
+    pub fn prepare_restore(
+        &self,
+        context: &Context,
+        saved: &SavedState,
+        policy: RestorePolicy,
+    ) -> Result<ConfigWrite, Error> {
+        long_work(|| self.check_saved(saved, policy))?;
+        Ok(ConfigWrite {
+            author: author_of(&context.caller.principal, None),
+            source: context.source.to_string(),
+            at_ms: self.clock().wall_ms(),
+            history_bytes_max: self.limits().history_bytes_max as u64,
+            ..ConfigWrite::default()
+        })
+    }
+
+    fn check_saved(&self, saved: &SavedState, policy: RestorePolicy) -> Result<(), Error> {
+        let table = self.persistent().table();
+        let is_written =
+            |change: &ConfigChange| policy == RestorePolicy::Overwrite || table.get(&change.key()).is_none();
+        let mut changes: Vec<_> = saved.config_changes().filter(is_written).collect();
+        let sized = |change: &ConfigChange| {
+            let key = change.key();
+            let bytes = key.len() + table.changed_record(change)?.encoded_len();
+            Some((key, bytes))
+        };
+        let sizes: Vec<_> = changes.iter().filter_map(sized).collect();
+        self.usage().lock().check(&sizes, self.limits())?;
+        // Below feature level 4, concurrent writes can exceed the limit. A backup of such a configuration must fit into a new cluster.
+        changes.retain(|change| !table.gray_configs(&change.name).is_empty());
+        match table.exceeds_grays(&changes) {
+            true => Err(Error::TooManyGrays { max: GRAYS_MAX }),
+            false => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! Restores into a cluster that has data, or gets it meanwhile.
+
+use super::fixture::{command, instance, service};
+use super::writes::{group, in_seconds, restore};
+use crate::command::{Action, Command};
+use crate::proto::{ConfigCopy, KeyValueRecord};
+use crate::{ConfigChange, ConfigPut, ConfigWrite, Persistent, RestorePolicy, Transaction, Write, WriteError};
+use muster_consensus::{Level, MemberLevel};
+use muster_model::{ClusterName, ClusterSettings, Instance, MemberId, ServiceSettings};
+
+fn put(key: &str, value: &str) -> Action {
+    let (key, value) = (key.to_owned(), Some(value.to_owned().into()));
+    Action::Transact(Transaction {
+        conditions: Vec::new(),
+        writes: vec![Write { key, value }],
+    })
+}
+
+fn publish(content: &str) -> Action {
+    let put = ConfigPut {
+        content: content.to_owned().into(),
+        md5: content.len().to_string(),
+        ..ConfigPut::default()
+    };
+    let change = ConfigChange {
+        name: "n/g/a".to_owned(),
+        put: Some(put),
+        ..ConfigChange::default()
+    };
+    Action::Configure(ConfigWrite {
+        changes: vec![change],
+        history_bytes_max: 1 << 30,
+        ..ConfigWrite::default()
+    })
+}
+
+/// A write for each kind of data, with its name in a refusal.
+fn each_kind(value: u8) -> [(Action, &'static str); 7] {
+    let text = value.to_string();
+    let metadata = || [("k".to_owned(), text.clone())].into_iter().collect();
+    let settings = ServiceSettings {
+        metadata: metadata(),
+        ..ServiceSettings::default()
+    };
+    let cluster = ClusterSettings {
+        metadata: metadata(),
+        ..ClusterSettings::default()
+    };
+    let instance = Instance {
+        metadata: metadata(),
+        ..instance(1)
+    };
+    [
+        (publish(&text), "1 configuration (n/g/a)"),
+        (put("namespace/dev", &text), "1 namespace (dev)"),
+        (put("auth/user/ann", &text), "1 user (ann)"),
+        (
+            Action::SetSwitch("check".to_owned(), Some(text.clone())),
+            "1 switch (check)",
+        ),
+        (Action::CreateService(service("a"), settings), "1 service ("),
+        (
+            Action::SetCluster(service("a"), ClusterName::default_cluster(), cluster),
+            "1 service (",
+        ),
+        (Action::Register(service("a"), instance), "1 instance ("),
+    ]
+}
+
+async fn write(into: &Persistent, actions: impl IntoIterator<Item = Action>) {
+    for action in actions {
+        into.write(action, in_seconds(5)).await.unwrap();
+    }
+}
+
+async fn saved_after(actions: impl IntoIterator<Item = Action>) -> crate::SavedState {
+    let (_dir, persistent, _group) = group([]);
+    write(&persistent, actions).await;
+    persistent.saved()
+}
+
+#[tokio::test]
+async fn a_restore_that_would_replace_any_kind_of_data_names_it_and_writes_nothing() {
+    let saved = saved_after(each_kind(1).map(|(action, _)| action)).await;
+    for (action, name) in each_kind(2) {
+        let (_dir, cluster, group) = group([]);
+        write(&cluster, [put("auth/role/other", "1"), action]).await;
+        let error = restore(&cluster, &saved, RestorePolicy::Refuse).await.unwrap_err();
+        assert!(error.to_string().contains(&format!("would replace {name}")), "{error}");
+        assert_eq!(group.applied_index(), 2);
+        restore(&cluster, &saved, RestorePolicy::Overwrite).await.unwrap();
+        assert_eq!(saved.differences(&cluster.saved()), []);
+    }
+}
+
+#[tokio::test]
+async fn a_write_between_the_check_and_the_restore_is_not_replaced() {
+    for policy in [RestorePolicy::Refuse, RestorePolicy::Skip] {
+        for ((old, _), (new, name)) in each_kind(1).into_iter().zip(each_kind(2)) {
+            let (saved, expected) = (saved_after([old]).await, saved_after([new.clone()]).await);
+            let (_dir, cluster, group) = group([]);
+            // A restore proposes the settings of a service and those of its cluster together.
+            let proposals = if matches!(new, Action::SetCluster(..)) { 2 } else { 1 };
+            group.delay_proposals(vec![2; proposals]);
+            let racing = write(&cluster, [put("auth/role/other", "1"), new]);
+            let (restored, ()) = tokio::join!(biased; restore(&cluster, &saved, policy), racing);
+            assert_eq!(expected.differences(&cluster.saved()), [], "{name}");
+            match restored {
+                Ok(()) => assert_eq!(policy, RestorePolicy::Skip, "{name}"),
+                Err(error) => assert!(
+                    policy == RestorePolicy::Refuse && error.to_string().contains(name),
+                    "{error}"
+                ),
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_removed_user_does_not_come_back_unasked() {
+    let saved = saved_after([put("auth/user/ann", "1"), put("auth/user/bob", "1")]).await;
+    let (_dir, cluster, _group) = group([]);
+    write(&cluster, [put("auth/user/ann", "1"), put("namespace/dev", "1")]).await;
+    let error = restore(&cluster, &saved, RestorePolicy::Refuse).await.unwrap_err();
+    assert!(error.to_string().ends_with("would bring back 1 user (bob)"), "{error}");
+}
+
+#[tokio::test]
+async fn a_history_of_several_commands_is_copied_whole_while_somebody_publishes() {
+    let content = |number: usize| "x".repeat(600_000 + number);
+    let saved = saved_after((1..=6).map(|number| publish(&content(number)))).await;
+    let (_dir, cluster, group) = group([]);
+    group.delay_proposals([0, 2]);
+    let racing = write(&cluster, [publish(&content(7))]);
+    let (restored, ()) = tokio::join!(biased; restore(&cluster, &saved, RestorePolicy::Skip), racing);
+    restored.unwrap();
+    let table = cluster.table();
+    let all = table.config_history("n/g/a").into_iter().chain(table.config("n/g/a"));
+    let all: Vec<_> = all
+        .map(|it| (it.record.version, it.record.content.len() as u64 - 600_000))
+        .collect();
+    assert_eq!(all, Vec::from_iter((1..=7).zip(1..=7)));
+}
+
+#[tokio::test]
+async fn a_member_of_level_3_gets_no_part_of_a_restore() {
+    let saved = saved_after(each_kind(1).map(|(action, _)| action)).await;
+    let (_dir, cluster, group) = group([]);
+    let (id, level) = (MemberId(2), Some(Level::THIRD));
+    group.set_members(vec![MemberLevel { id, level }]);
+    let error = restore(&cluster, &saved, RestorePolicy::Overwrite).await.unwrap_err();
+    assert!(error.to_string().contains("upgrade member 2"), "{error}");
+    assert_eq!(group.applied_index(), 0);
+}
+
+#[tokio::test]
+async fn a_number_outlasts_the_history_only_from_level_4_on() -> Result<(), WriteError> {
+    let (_dir, cluster, group) = group([]);
+    let (id, level) = (MemberId(1), Some(Level::FOURTH));
+    group.set_members(vec![MemberLevel { id, level }]);
+    let Action::Configure(mut removal) = publish("") else {
+        unreachable!()
+    };
+    (removal.changes[0].put, removal.history_bytes_max) = (None, 0);
+    for (level, next) in [(Level::THIRD, 1), (Level::FOURTH, 3)] {
+        cluster.require(level, in_seconds(5)).await?;
+        write(
+            &cluster,
+            [publish("a"), Action::Configure(removal.clone()), publish("a")],
+        )
+        .await;
+        assert_eq!(cluster.table().config("n/g/a").unwrap().record.version, next);
+    }
+    Ok(())
+}
+
+#[test]
+fn the_encoding_of_the_commands_of_a_restore_has_not_changed() {
+    let copy = ConfigCopy {
+        records: vec![KeyValueRecord {
+            key: "k".to_owned(),
+            value: "v".into(),
+            revision: 0,
+        }],
+        last_numbers: [("n".to_owned(), 7)].into(),
+        history_bytes_max: 9,
+    };
+    let keep = Action::KeepExisting(Box::new(Action::SetSwitch("s".to_owned(), None)));
+    let frozen = include_str!("../../fixtures/commands-v4.hex").lines();
+    for (index, action) in [Action::CopyConfigs(copy), keep].into_iter().enumerate() {
+        let command = command(1, action);
+        assert_eq!(
+            Some(&*super::frozen_bytes::hex(&command.encode())),
+            frozen.clone().nth(index)
+        );
+        assert_eq!(Command::decode(&command.encode()).unwrap(), command);
+    }
+}
