@@ -646,3 +646,26 @@ fn removing_an_instance_or_member_that_does_not_exist_fails() {
         assert!(said.contains(expected), "{command}: {said}");
     }
 }
+
+#[test]
+fn a_backup_replaces_the_first_administrator_of_a_new_cluster_but_no_changed_password() {
+    let (old, new) = (start("enforced"), start("enforced"));
+    let (first, second) = (Operator::of(&old), Operator::of(&new));
+    let backup = first.home.path().join("backup");
+    let [save, restore] = ["save", "restore"].map(|verb| format!("snapshot {verb} {}", backup.display()));
+    for (admin, command, password, code, expected) in [
+        (&first, "user first-admin", "secret", 0, ""),
+        (&first, "login nacos", "secret", 0, ""),
+        (&first, &save, "", 0, ""),
+        (&first, "user password nacos", "changed", 0, ""),
+        (&first, "login nacos", "changed", 0, ""),
+        (&first, &restore, "", 1, "1 password (nacos)"),
+        (&second, "user first-admin", "temporary", 0, ""),
+        (&second, "login nacos", "temporary", 0, ""),
+        (&second, &restore, "", 0, "1 users with their passwords"),
+        (&second, "login nacos", "secret", 0, ""),
+    ] {
+        let (ended, said) = admin.runs_with(command, password);
+        assert!(ended == Some(code) && said.contains(expected), "{command}: {said}");
+    }
+}

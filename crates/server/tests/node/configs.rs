@@ -4,7 +4,7 @@ use crate::process::{Process, muster};
 use std::fs;
 
 /// Runs a command in the data folder of the node. Returns all that it has printed.
-fn run(node: &Process, command: &str, succeeds: bool) -> String {
+pub(crate) fn run(node: &Process, command: &str, succeeds: bool) -> String {
     let mut muster = muster();
     muster.args(command.split(' ')).args(["--server", &node.http]);
     muster.current_dir(node.data_dir()).env("VISUAL", "sh editor.sh");
@@ -14,7 +14,7 @@ fn run(node: &Process, command: &str, succeeds: bool) -> String {
     printed
 }
 
-fn expect(node: &Process, steps: &[(&str, bool, &str)]) {
+pub(crate) fn expect(node: &Process, steps: &[(&str, bool, &str)]) {
     for (command, succeeds, part) in steps {
         let printed = run(node, command, *succeeds);
         assert!(printed.contains(part), "{command}: {printed}");

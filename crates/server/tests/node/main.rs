@@ -11,4 +11,5 @@ mod papers;
 mod process;
 mod reload;
 mod settings;
+mod snapshots;
 mod tls;
