@@ -12,4 +12,5 @@ mod papers;
 mod process;
 mod reload;
 mod settings;
+mod snapshots;
 mod tls;
