@@ -62,7 +62,7 @@ impl From<muster_config::Error> for Failure {
         use muster_config::Error;
         let detailed = |status, code| Failure::detailed(status, code, error.to_string());
         match error {
-            Error::Changed => detailed(StatusCode::CONFLICT, Code::ResourceConflict),
+            Error::Changed | Error::NotMerged(_) => detailed(StatusCode::CONFLICT, Code::ResourceConflict),
             Error::NotFound(_) => detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound),
             Error::TooManyGrays { .. } => detailed(StatusCode::BAD_REQUEST, Code::TooManyGrays),
             Error::Invalid(_) => detailed(StatusCode::BAD_REQUEST, Code::ParameterIllegal),

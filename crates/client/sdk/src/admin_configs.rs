@@ -5,8 +5,9 @@ use crate::error::Error;
 use crate::servers::{Answer, Call, Repeat};
 use hyper::Method;
 use muster_admin_model::configs::{
-    ConfigChanged, ConfigCounts, ConfigDelivery, ConfigHistory, ConfigItem, ConfigPage, ConfigValue, ConfigVersion,
-    GrayRelease, ImportPlan, ImportPolicy, ServedConfig,
+    AnnotatedHistory, ConfigChanged, ConfigCounts, ConfigDelivery, ConfigHistory, ConfigItem, ConfigListing,
+    ConfigPage, ConfigPublication, ConfigValue, ConfigVersion, GrayRelease, ImportPlan, ImportPolicy, ImportReport,
+    ServedConfig, VersionDelivery,
 };
 use muster_model::{ConfigKey, NamespaceId};
 use serde_json::json;
@@ -42,6 +43,26 @@ pub struct ConfigFilter {
     pub with_contents: bool,
 }
 
+/// What a [`ConfigWriter`] says about its writes. Servers before version 0.3.0 ignore it.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct ConfigWriteOptions {
+    /// One line for the history.
+    pub note: String,
+    /// Also ends the gray versions whose clients would not get a publication.
+    pub end_gray: bool,
+    /// Allows plain text to replace a cipher text.
+    pub plain_text: bool,
+    /// Promotes a gray version as it is if it cannot be merged with the main content.
+    pub force: bool,
+}
+
+/// Writes configurations with options. [`Client::config_writer`] returns it.
+pub struct ConfigWriter<'c> {
+    client: &'c Client,
+    options: Parameters,
+}
+
 fn named(key: &ConfigKey, more: impl IntoIterator<Item = (&'static str, String)>) -> Parameters {
     let key = [
         ("namespaceId", key.namespace.to_string()),
@@ -59,6 +80,18 @@ impl Client {
         filter: &ConfigFilter,
         offset: usize,
     ) -> Result<ConfigPage, Error> {
+        let ConfigListing { total, configs, .. } = self.config_listing(namespace, filter, offset).await?;
+        let configs = configs.into_iter().map(|listed| listed.main).collect();
+        Ok(ConfigPage { total, configs })
+    }
+
+    /// As [`Client::config_page`], with the gray versions of each configuration.
+    pub async fn config_listing(
+        &self,
+        namespace: &NamespaceId,
+        filter: &ConfigFilter,
+        offset: usize,
+    ) -> Result<ConfigListing, Error> {
         let parameters = [
             ("namespaceId", namespace.to_string()),
             ("groupName", filter.group.clone()),
@@ -88,6 +121,11 @@ impl Client {
         self.get(HISTORY, &named(key, [])).await?.json()
     }
 
+    /// As [`Client::config_history`], with notes, promotions and rollbacks.
+    pub async fn annotated_config_history(&self, key: &ConfigKey) -> Result<AnnotatedHistory, Error> {
+        self.get(HISTORY, &named(key, [])).await?.json()
+    }
+
     /// Returns one version of a configuration.
     pub async fn config_version(&self, key: &ConfigKey, version: u64) -> Result<ConfigVersion, Error> {
         self.get(VERSION, &named(key, [("version", version.to_string())]))
@@ -102,6 +140,35 @@ impl Client {
             .json()
     }
 
+    /// As [`Client::config_delivery`], and says who gets the main content, or the gray version with this name.
+    pub async fn version_delivery(
+        &self,
+        key: &ConfigKey,
+        gray: Option<&str>,
+        count: usize,
+    ) -> Result<VersionDelivery, Error> {
+        let mut parameters = named(key, [("count", count.to_string())]);
+        parameters.extend(gray.map(|name| ("grayName", name.to_owned())));
+        self.get(CLIENTS, &parameters).await?.json()
+    }
+
+    /// Returns a writer whose writes have these options, and whose results say which clients do not get them.
+    pub fn config_writer(&self, options: &ConfigWriteOptions) -> ConfigWriter<'_> {
+        let flags = [
+            ("endGray", options.end_gray),
+            ("plainText", options.plain_text),
+            ("force", options.force),
+        ];
+        let flags = flags.into_iter().filter(|(_, is_set)| *is_set);
+        let note = (!options.note.is_empty()).then(|| ("note", options.note.clone()));
+        let options = flags.map(|(name, _)| (name, "true".to_owned())).chain(note).collect();
+        ConfigWriter { client: self, options }
+    }
+
+    fn plain_writer(&self) -> ConfigWriter<'_> {
+        self.config_writer(&ConfigWriteOptions::default())
+    }
+
     /// Publishes the main content or a gray version, if the present one has this revision. 0 stands for none.
     pub async fn publish_config(
         &self,
@@ -110,47 +177,35 @@ impl Client {
         gray: Option<&GrayRelease>,
         revision: u64,
     ) -> Result<ConfigChanged, Error> {
-        let mut parameters = named(key, [("revision", revision.to_string())]);
-        if let Some(GrayRelease { name, rule, expression }) = gray.cloned() {
-            parameters.extend([("grayName", name), ("rule", rule), ("expression", expression)]);
-        }
-        let answer = self.upload(Method::PUT, CONFIG, &parameters, json!(value), Repeat::IfNotDone);
-        answer.await?.json()
+        self.plain_writer()
+            .publish(key, value, gray, revision)
+            .await
+            .map(changed)
     }
 
     /// Publishes an earlier version again, if the main content has this revision. 0 stands for none.
     pub async fn roll_back_config(&self, key: &ConfigKey, version: u64, revision: u64) -> Result<ConfigChanged, Error> {
-        let parameters = named(
-            key,
-            [("version", version.to_string()), ("revision", revision.to_string())],
-        );
-        self.change_config(Method::POST, ROLLBACK, parameters).await
+        self.plain_writer().roll_back(key, version, revision).await.map(changed)
     }
 
     /// Changes the share of the clients that get the rollout of a configuration.
     pub async fn set_rollout(&self, key: &ConfigKey, percent: u8) -> Result<ConfigChanged, Error> {
-        self.change_config(Method::PUT, ROLLOUT, named(key, [("percent", percent.to_string())]))
-            .await
+        self.plain_writer().set_rollout(key, percent).await
     }
 
-    /// Makes a gray version the main content.
+    /// Merges a gray version into the main content, and ends it.
     pub async fn promote_gray(&self, key: &ConfigKey, name: &str) -> Result<ConfigChanged, Error> {
-        self.change_config(Method::POST, PROMOTE, named(key, [("grayName", name.to_owned())]))
-            .await
+        self.plain_writer().promote(key, name).await.map(changed)
     }
 
     /// Ends a gray version.
     pub async fn end_gray(&self, key: &ConfigKey, name: &str) -> Result<ConfigChanged, Error> {
-        self.change_config(Method::DELETE, GRAY, named(key, [("grayName", name.to_owned())]))
-            .await
+        self.plain_writer().end_gray(key, name).await
     }
 
     /// Removes a configuration with its gray versions.
     pub async fn remove_config(&self, key: &ConfigKey) -> Result<(), Error> {
-        let parameters = named(key, []);
-        self.call(Method::DELETE, NACOS_CONFIG, &parameters, Repeat::IfNotDone)
-            .await
-            .map(drop)
+        self.plain_writer().remove(key).await
     }
 
     /// Checks up to 1,000 configurations, and writes them unless one is refused or this is a dry run.
@@ -160,33 +215,102 @@ impl Client {
         policy: ImportPolicy,
         dry_run: bool,
     ) -> Result<ImportPlan, Error> {
-        let policy = json!(policy).as_str().unwrap_or_default().to_owned();
-        let parameters = [("policy", policy), ("dryRun", dry_run.to_string())];
-        let answer = self.upload(Method::POST, IMPORT, &parameters, json!(items), Repeat::Harmless);
+        let steps = self.plain_writer().import(items, policy, dry_run).await?.steps;
+        Ok(ImportPlan { steps })
+    }
+}
+
+fn changed(ConfigPublication { changed, .. }: ConfigPublication) -> ConfigChanged {
+    ConfigChanged { changed }
+}
+
+impl ConfigWriter<'_> {
+    /// As [`Client::publish_config`].
+    pub async fn publish(
+        &self,
+        key: &ConfigKey,
+        value: &ConfigValue,
+        gray: Option<&GrayRelease>,
+        revision: u64,
+    ) -> Result<ConfigPublication, Error> {
+        let mut parameters = named(key, [("revision", revision.to_string())]);
+        if let Some(GrayRelease { name, rule, expression }) = gray.cloned() {
+            parameters.extend([("grayName", name), ("rule", rule), ("expression", expression)]);
+        }
+        let answer = self.upload(Method::PUT, CONFIG, parameters, json!(value), Repeat::IfNotDone);
         answer.await?.json()
     }
 
-    async fn change_config(&self, method: Method, path: &str, parameters: Parameters) -> Result<ConfigChanged, Error> {
-        self.call(method, path, &parameters, Repeat::IfNotDone).await?.json()
+    /// As [`Client::roll_back_config`].
+    pub async fn roll_back(&self, key: &ConfigKey, version: u64, revision: u64) -> Result<ConfigPublication, Error> {
+        let parameters = named(
+            key,
+            [("version", version.to_string()), ("revision", revision.to_string())],
+        );
+        self.change(Method::POST, ROLLBACK, parameters).await?.json()
+    }
+
+    /// As [`Client::set_rollout`].
+    pub async fn set_rollout(&self, key: &ConfigKey, percent: u8) -> Result<ConfigChanged, Error> {
+        let parameters = named(key, [("percent", percent.to_string())]);
+        self.change(Method::PUT, ROLLOUT, parameters).await?.json()
+    }
+
+    /// As [`Client::promote_gray`]. A conflict with the main content is refused with status 409.
+    pub async fn promote(&self, key: &ConfigKey, name: &str) -> Result<ConfigPublication, Error> {
+        let parameters = named(key, [("grayName", name.to_owned())]);
+        self.change(Method::POST, PROMOTE, parameters).await?.json()
+    }
+
+    /// As [`Client::end_gray`].
+    pub async fn end_gray(&self, key: &ConfigKey, name: &str) -> Result<ConfigChanged, Error> {
+        let parameters = named(key, [("grayName", name.to_owned())]);
+        self.change(Method::DELETE, GRAY, parameters).await?.json()
+    }
+
+    /// As [`Client::remove_config`].
+    pub async fn remove(&self, key: &ConfigKey) -> Result<(), Error> {
+        // Servers before version 0.3.0 have only the route of Nacos.
+        let path = if self.options.is_empty() { NACOS_CONFIG } else { CONFIG };
+        self.change(Method::DELETE, path, named(key, [])).await.map(drop)
+    }
+
+    /// As [`Client::import_configs`].
+    pub async fn import(
+        &self,
+        items: &[ConfigItem],
+        policy: ImportPolicy,
+        dry_run: bool,
+    ) -> Result<ImportReport, Error> {
+        let policy = json!(policy).as_str().unwrap_or_default().to_owned();
+        let parameters = vec![("policy", policy), ("dryRun", dry_run.to_string())];
+        let answer = self.upload(Method::POST, IMPORT, parameters, json!(items), Repeat::Harmless);
+        answer.await?.json()
+    }
+
+    async fn change(&self, method: Method, path: &str, mut parameters: Parameters) -> Result<Answer, Error> {
+        parameters.extend_from_slice(&self.options);
+        self.client.call(method, path, &parameters, Repeat::IfNotDone).await
     }
 
     async fn upload(
         &self,
         method: Method,
         path: &str,
-        parameters: &[(&str, String)],
+        mut parameters: Parameters,
         body: serde_json::Value,
         repeat: Repeat,
     ) -> Result<Answer, Error> {
+        parameters.extend_from_slice(&self.options);
         let call = Call {
             method,
             path,
-            parameters,
+            parameters: &parameters,
             secrets: &[],
             content: body.to_string().into(),
             repeat,
             timeout: UPLOAD_TIMEOUT,
         };
-        self.servers.call(call).await
+        self.client.servers.call(call).await
     }
 }

@@ -94,7 +94,7 @@ pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};
 
 pub use admin::{InstanceChange, MemberChange};
-pub use admin_configs::ConfigFilter;
+pub use admin_configs::{ConfigFilter, ConfigWriteOptions, ConfigWriter};
 pub use beat::BeatEvent;
 pub use changes::ChangeEvents;
 pub use client::Client;

@@ -194,6 +194,149 @@ pub enum ImportEffect {
     Invalid,
 }
 
+/// The result of a publication. Servers before version 0.3.0 send only `changed`.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct ConfigPublication {
+    /// False if everything was as requested already.
+    pub changed: bool,
+    /// That of the published content.
+    #[serde(default)]
+    pub md5: String,
+    /// Whether a promotion has kept changes of the main content.
+    #[serde(default)]
+    pub merged: bool,
+    /// The gray versions whose clients do not get it.
+    #[serde(default)]
+    pub overridden_by: Vec<GrayRelease>,
+}
+
+/// A page of configurations with their gray versions.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct ConfigListing {
+    pub total: u64,
+    /// Sorted by group and id.
+    pub configs: Vec<ListedConfig>,
+}
+
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct ListedConfig {
+    #[serde(flatten)]
+    pub main: ConfigVersion,
+    /// Its gray versions, in the order in which their rules are tried.
+    #[serde(default)]
+    pub grays: Vec<GrayRelease>,
+}
+
+impl ListedConfig {
+    pub fn new(main: ConfigVersion, grays: Vec<GrayRelease>) -> Self {
+        Self { main, grays }
+    }
+}
+
+/// The writes of a configuration with their notes.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct AnnotatedHistory {
+    /// False until the cluster has feature level 3.
+    pub is_kept: bool,
+    /// The newest first, without contents.
+    pub writes: Vec<AnnotatedWrite>,
+}
+
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct AnnotatedWrite {
+    #[serde(flatten)]
+    pub write: ConfigWrite,
+    /// Empty if there is none.
+    #[serde(default)]
+    pub note: String,
+    /// The name of the gray version that it has made the main content.
+    pub promoted: Option<String>,
+    /// The number of the version that it has published again.
+    pub rolled_back_to: Option<u64>,
+    /// For a current gray version, the number of the main content with which it began.
+    pub base: Option<u64>,
+}
+
+impl From<ConfigWrite> for AnnotatedWrite {
+    fn from(write: ConfigWrite) -> Self {
+        Self {
+            write,
+            note: String::new(),
+            promoted: None,
+            rolled_back_to: None,
+            base: None,
+        }
+    }
+}
+
+/// Which clients have one version of a configuration, and why others do not get it.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct VersionDelivery {
+    #[serde(flatten)]
+    pub delivery: ConfigDelivery,
+    /// That of the version, or empty if it does not exist. Servers before version 0.3.0 leave it out.
+    pub md5: Option<String>,
+    /// The number of clients that have its content.
+    #[serde(default)]
+    pub having: u64,
+    /// The gray versions with another content whose rules are tried first.
+    #[serde(default)]
+    pub overrides: Vec<GrayOverride>,
+}
+
+impl From<ConfigDelivery> for VersionDelivery {
+    fn from(delivery: ConfigDelivery) -> Self {
+        Self {
+            delivery,
+            md5: None,
+            having: 0,
+            overrides: Vec::new(),
+        }
+    }
+}
+
+/// A gray version that keeps clients from another version.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct GrayOverride {
+    pub gray: GrayRelease,
+    /// The number of these clients that listen.
+    pub total: u64,
+    /// The first of them, each as address and application.
+    pub clients: Vec<String>,
+}
+
+impl GrayOverride {
+    pub fn new(gray: GrayRelease, total: u64, clients: Vec<String>) -> Self {
+        Self { gray, total, clients }
+    }
+}
+
+/// The plan of an import, with the gray versions that keep clients from it.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct ImportReport {
+    /// One for each configuration, in the order of the request. Nothing is written if one is a conflict or invalid.
+    pub steps: Vec<ImportStep>,
+    /// For each key, the gray versions that it has before the import. Their clients get the import only if they are ended.
+    #[serde(default)]
+    pub grays: BTreeMap<String, Vec<GrayRelease>>,
+}
+
 impl From<muster_model::ConfigDraft> for ConfigValue {
     fn from(draft: muster_model::ConfigDraft) -> Self {
         Self {

@@ -3,13 +3,14 @@
 //! - [`read`] and [`read_folder`] turn Nacos's zip exports, SQL dumps and folders into a [`Bundle`], within [`Limits`].
 //!   [`write_zip`] and [`write_folder`] write what they read.
 //! - [`check_syntax`] finds the first mistake in a content.
-//! - [`diff`] compares two contents, and [`mask`] hides their secrets.
+//! - [`diff`] compares two contents, and [`mask`] hides their secrets. [`merge`] combines two changes of a content.
 
 mod archive;
 mod bundle;
 mod difference;
 mod dump;
 mod folder;
+mod merge;
 mod metadata;
 mod secrets;
 mod syntax;
@@ -18,6 +19,7 @@ pub use archive::{ZipFormat, read_zip, write_zip};
 pub use bundle::{Bundle, Error, Item, Limits, Namespace, Skipped};
 pub use difference::{Change, Diff, Line, Secrets, diff};
 pub use folder::{read_folder, write_folder};
+pub use merge::{MergeError, merge, merge_value};
 pub use secrets::mask;
 pub use syntax::{SyntaxError, check_syntax, format_of};
 

@@ -66,6 +66,25 @@ impl Current {
         self.entries().filter(|entry| entry.gray.is_some()).cloned().collect()
     }
 
+    /// Returns the main content, or the gray version with this name.
+    pub fn version(&self, gray: Option<&str>) -> Option<&Entry> {
+        let mut all = self.entries();
+        all.find(|entry| entry.gray.as_ref().map(|gray| &*gray.name) == gray)
+    }
+
+    /// Returns the gray versions that are tried before `gray`, or before the main content. Their clients do not get that version.
+    pub fn overriding(&self, gray: Option<&Gray>) -> Vec<Entry> {
+        let is_first = |other: &Gray| gray.is_none_or(|gray| other.name != gray.name && other.order() < gray.order());
+        let first = self.entries().filter(|entry| entry.gray.as_ref().is_some_and(is_first));
+        first.cloned().collect()
+    }
+
+    /// Whether `version` is meant for `client`, who may still get one that comes first.
+    pub fn is_for(&self, version: &Entry, client: &Client) -> bool {
+        let gray = version.gray.as_ref();
+        gray.is_none_or(|gray| gray.rule.matches(&self.0.name, client))
+    }
+
     /// Returns the version that a client gets. `client` is called only if there are gray versions.
     pub fn served_to<C: Borrow<Client>>(&self, client: impl FnOnce() -> C) -> Option<&ServedVersion> {
         let client = LazyCell::new(client);

@@ -4,7 +4,7 @@ use crate::digest::digest;
 use crate::gray::{BETA, Gray};
 use bytes::Bytes;
 use muster_model::ConfigDraft;
-use muster_persistent::{ConfigPut, StoredConfig};
+use muster_persistent::{ConfigAnnotation, ConfigBase, ConfigPut, StoredConfig};
 use std::fmt;
 use std::ops::Deref;
 
@@ -47,6 +47,26 @@ impl fmt::Debug for Content {
     }
 }
 
+/// The action that has made a version. Below feature level 4, it is always [`Cause::Published`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Cause {
+    Published,
+    /// With the name of the gray version.
+    Promoted(String),
+    /// With the number of the version that was published again.
+    RolledBack(u64),
+}
+
+impl Cause {
+    fn of(annotation: &ConfigAnnotation) -> Self {
+        match (&*annotation.promoted, annotation.rolled_back_to) {
+            ("", 0) => Self::Published,
+            ("", number) => Self::RolledBack(number),
+            (name, _) => Self::Promoted(name.to_owned()),
+        }
+    }
+}
+
 /// A version of a configuration: the main content, a gray version, or one of the history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Entry {
@@ -81,10 +101,18 @@ pub struct Entry {
     pub creator_source: String,
     /// `None` for the main content.
     pub gray: Option<Gray>,
+    /// What the author has said about this write. It may be empty.
+    pub note: String,
+    pub cause: Cause,
+    /// The number of the version that it has replaced, or 0.
+    pub(crate) replaces: u64,
+    /// Gray versions have it if they were written at feature level 4.
+    pub(crate) base: Option<ConfigBase>,
 }
 
 impl Entry {
     pub(crate) fn new(name: &str, StoredConfig { record, revision }: StoredConfig) -> Self {
+        let annotation = record.annotation.unwrap_or_default();
         Self {
             id: id_of(name),
             version: record.version,
@@ -106,6 +134,10 @@ impl Entry {
             creator: record.creator,
             creator_source: record.creator_source,
             gray: record.gray.map(Gray::from),
+            cause: Cause::of(&annotation),
+            note: annotation.note,
+            replaces: record.replaces,
+            base: annotation.base,
         }
     }
 

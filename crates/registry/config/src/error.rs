@@ -10,6 +10,8 @@ pub enum Error {
     /// The configuration is not the one that the caller wants to replace.
     #[error("the configuration has changed")]
     Changed,
+    #[error("nothing is promoted, because {0}")]
+    NotMerged(MergeObstacle),
     /// There is no such version.
     #[error("{0}")]
     NotFound(String),
@@ -28,6 +30,24 @@ pub enum Error {
     Consensus(#[from] ProposeError),
     #[error("{0}")]
     Internal(String),
+}
+
+/// Why a gray version cannot be merged with the main content. It quotes no content.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum MergeObstacle {
+    /// With the first line of the main content that both have changed.
+    #[error("the main content and the gray version have conflicting changes, first at line {0}")]
+    Conflict(usize),
+    #[error("the main content and the gray version have conflicting changes of the {0}")]
+    Detail(&'static str),
+    #[error("the main content may have changed, and the history no longer shows what the gray version began with")]
+    BaseUnknown,
+    #[error("the main content has changed, and cipher texts cannot be merged")]
+    Encrypted,
+    #[error("the main content has changed, and a content has too many lines to be merged")]
+    TooLong,
+    #[error("the main content has changed, and merging it with the gray version gives no valid content")]
+    InvalidResult,
 }
 
 impl From<WriteError> for Error {

@@ -2,7 +2,7 @@
 
 use crate::store::{reading, resource};
 use crate::writes::Change;
-use crate::{Entry, Error, Expect, Publication, Store};
+use crate::{Cause, Entry, Error, Expect, Publication, Store};
 use muster_access::Context;
 use muster_model::{ConfigKey, NamespaceId, Resource};
 use muster_persistent::{KeyValues, StoredConfig};
@@ -29,7 +29,7 @@ pub struct Version {
 }
 
 /// Returns all versions of a configuration, newest first.
-fn versions(table: &KeyValues, name: &str) -> Vec<Version> {
+pub(crate) fn versions(table: &KeyValues, name: &str) -> Vec<Version> {
     let earlier = table.config_history(name).into_iter().map(|stored| (stored, false));
     let current = table.gray_configs(name).into_iter().chain(table.config(name));
     // After a snapshot was restored, the history can contain the current version, too.
@@ -137,9 +137,11 @@ impl Store {
                 "the history of {key} has lost what version {number} has removed"
             ))
         };
-        let draft = entry.ok_or_else(pruned)?.draft();
+        let entry = entry.ok_or_else(pruned)?;
+        let draft = entry.draft();
         self.check_draft(context, key, &draft)?;
-        let change = Change::new("roll back configuration", key, Some(&draft), expect);
-        self.write_published(context, &draft, vec![change]).await
+        let change = Change::new("roll back configuration", key, Some(&draft), expect)
+            .caused_by(Cause::RolledBack(entry.version));
+        self.write_published(context, &draft, None, change).await
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::store::{reading, resource};
 use crate::writes::Change;
-use crate::{Entry, Error, Expect, Store};
+use crate::{Entry, Error, Expect, Gray, Store};
 use muster_access::Context;
 use muster_model::{ConfigDraft, ConfigKey};
 use muster_runtime::long_work;
@@ -39,6 +39,10 @@ pub struct Step {
     pub effect: Effect,
     /// The stored configuration, if there is one and the caller may read it.
     pub before: Option<Entry>,
+    /// The gray versions whose clients do not get the item, unless the options end them. Empty if the caller may not read them.
+    pub overridden_by: Vec<Gray>,
+    /// Whether the item replaces a cipher text by plain text. It is invalid then, unless the options allow that.
+    pub replaces_cipher_text: bool,
 }
 
 /// What an import does, in the order of its items.
@@ -112,6 +116,7 @@ impl Store {
             Policy::Overwrite => Expect::Any,
             Policy::Abort | Policy::Skip => Expect::Absent,
         };
+        let ends_grays = self.options().is_some_and(|options| options.ends_grays);
         let (mut steps, mut changes) = (Vec::new(), Vec::new());
         for (index, (key, draft)) in items.iter().enumerate() {
             let change = Change::new("import configuration", key, Some(draft), expect.clone());
@@ -125,13 +130,34 @@ impl Store {
                 (_, Policy::Skip) => Effect::Skip,
                 (_, Policy::Overwrite) => Effect::Update,
             };
-            let before = held.filter(|_| visible.shows(resource(key)));
-            let before = before.map(|held| Entry::new(&change.stored.name, held));
+            let replaces_cipher_text = effect == Effect::Update && self.drops_encryption(&change);
+            let effect = match replaces_cipher_text.then(|| self.check_cipher_text(&change)) {
+                Some(Err(error)) => Effect::Invalid(error.to_string()),
+                _ => effect,
+            };
+            let is_published = matches!(effect, Effect::Create | Effect::Update | Effect::Unchanged);
+            let has_grays = !table.gray_configs(&change.stored.name).is_empty();
+            let overridden_by = match is_published && has_grays {
+                true => self.overriding(context, key, None),
+                false => Vec::new(),
+            };
             if matches!(effect, Effect::Create | Effect::Update) {
                 changes.push(change);
+            } else if let Some(held) = held.as_ref().filter(|_| is_published && ends_grays && has_grays) {
+                // It changes nothing itself, but the ends of the gray versions go with it.
+                let expect = Expect::Revision(held.revision);
+                changes.push(Change::new("import configuration", key, Some(draft), expect));
             }
+            let before = held.filter(|_| visible.shows(resource(key)));
+            let before = before.map(|held| Entry::new(&key.to_string(), held));
             let key = key.clone();
-            steps.push(Step { key, effect, before });
+            steps.push(Step {
+                key,
+                effect,
+                before,
+                overridden_by,
+                replaces_cipher_text,
+            });
         }
         self.check_room(&changes)?;
         Ok((Plan { steps }, changes))

@@ -9,6 +9,7 @@
 //! ```
 //! - [`Store`] is the handle. It checks all permissions, and records all changes in the audit. The APIs do neither.
 //! - [`Gray`] says which clients get a version instead of the main content.
+//! - [`Promotion`] merges a gray version with the main content.
 //! - [`Listener`] tells one client which of its configurations have changed. It does not lead a client back to an older content.
 //!
 //! The limits on number and size are checked by the member that receives a request, against its own state. Members that
@@ -16,6 +17,7 @@
 
 mod barriers;
 mod cache;
+mod cipher_text;
 mod current;
 mod digest;
 mod entry;
@@ -27,6 +29,8 @@ mod import;
 mod listener;
 mod listeners;
 mod metrics;
+mod options;
+mod promotion;
 mod rules;
 mod search;
 mod store;
@@ -40,14 +44,16 @@ mod tests;
 
 pub use barriers::Barrier;
 pub use current::{Current, ServedVersion};
-pub use entry::{Content, Entry};
-pub use error::Error;
+pub use entry::{Cause, Content, Entry};
+pub use error::{Error, MergeObstacle};
 pub use existence::KeyEvents;
 pub use gray::{BETA, Client, Gray, Labels, ROLLOUT, Rule};
 pub use history::{Operation, Version};
 pub use import::{Effect, Plan, Policy, Step};
 pub use listener::Listener;
 pub use listeners::ListenerInfo;
+pub use options::{NOTE_CHARS_MAX, WriteOptions};
+pub use promotion::Promotion;
 pub use search::{Page, Search};
 pub use store::Store;
 pub use usage::Limits;

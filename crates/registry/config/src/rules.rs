@@ -12,7 +12,7 @@ const TAGS_MAX: usize = 5;
 /// As in Nacos.
 const TAG_CHARS_MAX: usize = 64;
 /// For `usage` and `effect`, as in Nacos.
-const NOTE_CHARS_MAX: usize = 32;
+const REMARK_CHARS_MAX: usize = 32;
 /// As in Nacos.
 const SCHEMA_CHARS_MAX: usize = 32_768;
 /// The length of Nacos's column.
@@ -50,8 +50,8 @@ pub(crate) fn check(draft: &ConfigDraft, content_bytes_max: usize) -> Result<(),
     }
     check_length("the description", draft.description.as_deref(), DESCRIPTION_CHARS_MAX)?;
     check_length("the name of the application", draft.app.as_deref(), APP_CHARS_MAX)?;
-    check_length("the use", draft.usage.as_deref(), NOTE_CHARS_MAX)?;
-    check_length("the effect", draft.effect.as_deref(), NOTE_CHARS_MAX)?;
+    check_length("the use", draft.usage.as_deref(), REMARK_CHARS_MAX)?;
+    check_length("the effect", draft.effect.as_deref(), REMARK_CHARS_MAX)?;
     check_length("the schema", draft.schema.as_deref(), SCHEMA_CHARS_MAX)?;
     let data_key = draft.data_key.as_deref();
     check_length("the encrypted data key", data_key, DATA_KEY_CHARS_MAX)?;

@@ -5,6 +5,7 @@ use crate::cache::Cache;
 use crate::current::Current;
 use crate::listeners::Listeners;
 use crate::metrics::{self, CONFIG_HISTORY_BYTES};
+use crate::options::WriteOptions;
 use crate::usage::Usage;
 use crate::{Client, Entry, Error, Limits};
 use muster_access::{Context, Rights};
@@ -40,6 +41,7 @@ pub(crate) fn reading(context: &Context) -> Cow<'_, Context> {
 #[derive(Clone)]
 pub struct Store {
     inner: Arc<Inner>,
+    options: Option<Arc<WriteOptions>>,
 }
 
 struct Inner {
@@ -69,7 +71,10 @@ impl Store {
             barriers: Barriers::default(),
             cache: Cache::default(),
         };
-        let store = Self { inner: Arc::new(inner) };
+        let store = Self {
+            inner: Arc::new(inner),
+            options: None,
+        };
         store.read_all();
         let following = store.clone();
         tasks.spawn_until_shutdown("config changes", TaskKind::Critical, async move {
@@ -86,6 +91,21 @@ impl Store {
             inner.barriers.run(&inner.persistent, &inner.clock).await;
         });
         store
+    }
+
+    /// Returns a handle for the writes of an operator. Other handles write as Nacos does: they also replace cipher texts.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] for a note that breaks a rule.
+    pub fn with_options(&self, options: WriteOptions) -> Result<Self, Error> {
+        Ok(Self {
+            inner: Arc::clone(&self.inner),
+            options: Some(Arc::new(options.checked()?)),
+        })
+    }
+
+    pub(crate) fn options(&self) -> Option<&WriteOptions> {
+        self.options.as_deref()
     }
 
     /// Requests a read barrier, for a client that may know more than this node.

@@ -1,6 +1,7 @@
 //! Tests of the store with the real replicated state, without Raft.
 
 mod going_back;
+mod publishing;
 
 use crate::cache;
 use crate::{Client, Effect, Error, Expect, Gray, Limits, Listener, Operation, Policy, ROLLOUT, Rule, Search, Store};
@@ -564,9 +565,10 @@ async fn a_gray_version_is_not_promoted_ended_or_widened_after_somebody_changed_
         store.grays(&context, &a).unwrap().remove(0)
     };
     rig.publish("a", "seen", None).await.unwrap();
-    let main = Expect::Revision(store.query(&context, &a).unwrap().unwrap().revision);
-    let (seen, unseen) = (gray("seen gray").await, gray("unseen gray").await);
-    let promoted = store.promote_over(&context, &a, &seen, main.clone()).await;
+    let seen = gray("seen gray").await;
+    let promotion = store.promotion(&context, &a, ROLLOUT).unwrap();
+    let unseen = gray("unseen gray").await;
+    let promoted = store.promote_as(&context, &a, &promotion).await;
     assert!(matches!(promoted, Err(Error::Changed)));
     assert!(matches!(
         store.end_gray_if(&context, &a, &seen).await,
@@ -574,8 +576,9 @@ async fn a_gray_version_is_not_promoted_ended_or_widened_after_somebody_changed_
     ));
     let widened = store.set_rule_of(&context, &a, &seen, Rule::Share(100)).await;
     assert!(matches!(widened, Err(Error::Changed)));
+    let promotion = store.promotion(&context, &a, ROLLOUT).unwrap();
     rig.publish("a", "unseen", None).await.unwrap();
-    let promoted = store.promote_over(&context, &a, &unseen, main).await;
+    let promoted = store.promote_as(&context, &a, &promotion).await;
     assert!(matches!(promoted, Err(Error::Changed)));
     assert_eq!(rig.content("a").as_deref(), Some("unseen"));
     assert_eq!(store.grays(&context, &a).unwrap()[0].revision, unseen.revision);

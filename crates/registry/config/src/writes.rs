@@ -3,7 +3,7 @@
 
 use crate::entry::put_of;
 use crate::store::resource;
-use crate::{Entry, Error, Gray, Rule, Store, gray, rules};
+use crate::{Cause, Entry, Error, Gray, Rule, Store, cipher_text, gray, rules};
 use muster_access::Context;
 use muster_model::{ConfigDraft, ConfigKey, Principal};
 use muster_persistent::{ConfigChange, ConfigExpect, ConfigWrite, GrayRecord, KeyValues};
@@ -28,12 +28,23 @@ pub enum Expect {
     Revision(u64),
 }
 
+impl Expect {
+    /// Expects the version that the caller has read, or that there is still none.
+    pub fn unchanged(read: Option<&Entry>) -> Self {
+        read.map_or(Self::Absent, |entry| Self::Revision(entry.revision))
+    }
+}
+
 /// The result of a publication.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Publication {
     /// False if content and details were stored already.
     pub changed: bool,
     pub md5: String,
+    /// Whether a promotion has combined the gray version with changes of the main content.
+    pub is_merged: bool,
+    /// The gray versions whose clients do not get it. Empty if the caller may not read them.
+    pub overridden_by: Vec<Gray>,
 }
 
 /// A change of one version, with its name in the audit.
@@ -55,6 +66,7 @@ impl<'k> Change<'k> {
             name: key.to_string(),
             gray: None,
             put: draft.map(put_of),
+            annotation: None,
             expect: match expect {
                 Expect::Any => None,
                 Expect::Absent => Some(ConfigExpect::Absent(true)),
@@ -71,7 +83,23 @@ impl<'k> Change<'k> {
 
     fn of_gray(mut self, gray: GrayRecord) -> Self {
         self.stored.gray = Some(gray);
+        // Only a write with an annotation records the base of a gray version.
+        self.stored.annotation.get_or_insert_default();
         self
+    }
+
+    pub(crate) fn caused_by(mut self, cause: Cause) -> Self {
+        let annotation = self.stored.annotation.get_or_insert_default();
+        match cause {
+            Cause::Published => {}
+            Cause::Promoted(name) => annotation.promoted = name,
+            Cause::RolledBack(number) => annotation.rolled_back_to = number,
+        }
+        self
+    }
+
+    fn gray(&self) -> Option<Gray> {
+        self.stored.gray.clone().map(Gray::from)
     }
 
     /// The size of the record that it stores, with its key. `None` if it stores none.
@@ -94,7 +122,7 @@ impl Store {
     ) -> Result<Publication, Error> {
         self.check_draft(context, key, draft)?;
         let change = Change::new("publish configuration", key, Some(draft), expect);
-        self.write_published(context, draft, vec![change]).await
+        self.write_published(context, draft, None, change).await
     }
 
     /// Removes a configuration with its gray versions. It need not exist.
@@ -102,17 +130,17 @@ impl Store {
     /// # Errors
     /// [`Error::Denied`], [`Error::Consensus`].
     pub async fn remove(&self, context: &Context, key: &ConfigKey) -> Result<(), Error> {
-        self.remove_if(context, key, Expect::Any).await
+        self.remove_if(context, key, Expect::Any).await.map(drop)
     }
 
-    /// As [`Store::remove`], if the main content is as expected.
+    /// As [`Store::remove`], if the main content is as expected. Returns whether there was anything to remove.
     ///
     /// # Errors
     /// Also [`Error::Changed`].
-    pub async fn remove_if(&self, context: &Context, key: &ConfigKey, expect: Expect) -> Result<(), Error> {
+    pub async fn remove_if(&self, context: &Context, key: &ConfigKey, expect: Expect) -> Result<bool, Error> {
         self.check_write(context, key)?;
         let change = Change::new("remove configuration", key, None, expect);
-        self.write(context, None, vec![change]).await.map(drop)
+        self.write(context, None, vec![change]).await
     }
 
     /// Removes several configurations. Removes none if the caller may not remove all.
@@ -145,7 +173,7 @@ impl Store {
             return Err(Error::TooManyGrays { max: GRAYS_MAX });
         }
         let change = Change::new("publish gray configuration", key, Some(draft), expect).of_gray(gray.record()?);
-        self.write_published(context, draft, vec![change]).await
+        self.write_published(context, draft, None, change).await
     }
 
     /// Replaces the rule of a gray version, for example to enlarge the share of a rollout.
@@ -175,31 +203,6 @@ impl Store {
         self.write(context, None, vec![change]).await.map(drop)
     }
 
-    /// Makes a gray version the main content and ends it, in one write. So no client gets the old content in between.
-    ///
-    /// # Errors
-    /// [`Error`], including [`Error::NotFound`].
-    pub async fn promote(&self, context: &Context, key: &ConfigKey, name: &str) -> Result<Publication, Error> {
-        let entry = self.gray_to_change(context, key, name).await?;
-        self.promote_over(context, key, &entry, Expect::Any).await
-    }
-
-    /// As [`Store::promote`], if the gray version is still `entry` and the main content is as expected.
-    ///
-    /// # Errors
-    /// Also [`Error::Changed`].
-    pub async fn promote_over(
-        &self,
-        context: &Context,
-        key: &ConfigKey,
-        entry: &Entry,
-        main: Expect,
-    ) -> Result<Publication, Error> {
-        let (draft, end) = (entry.draft(), self.end_of(context, key, entry)?);
-        let publish = Change::new("promote gray configuration", key, Some(&draft), main);
-        self.write_published(context, &draft, vec![end, publish]).await
-    }
-
     /// As [`Store::end_gray`], if the gray version is still `entry`.
     ///
     /// # Errors
@@ -210,7 +213,7 @@ impl Store {
             .map(drop)
     }
 
-    fn end_of<'k>(&self, context: &Context, key: &'k ConfigKey, entry: &Entry) -> Result<Change<'k>, Error> {
+    pub(crate) fn end_of<'k>(&self, context: &Context, key: &'k ConfigKey, entry: &Entry) -> Result<Change<'k>, Error> {
         let gray = gray::named(&self.gray_of(context, key, entry)?.name)?;
         Ok(Change::new("end gray configuration", key, None, Expect::Revision(entry.revision)).of_gray(gray))
     }
@@ -230,7 +233,7 @@ impl Store {
         self.write(context, None, vec![end]).await
     }
 
-    async fn gray_to_change(&self, context: &Context, key: &ConfigKey, name: &str) -> Result<Entry, Error> {
+    pub(crate) async fn gray_to_change(&self, context: &Context, key: &ConfigKey, name: &str) -> Result<Entry, Error> {
         self.check_write(context, key)?;
         self.persistent().read_barrier(context.deadline).await?;
         let mut grays = self.read_current(key).grays().into_iter();
@@ -260,17 +263,31 @@ impl Store {
         Ok(!sizes.is_empty())
     }
 
-    /// Writes changes, of which the last one publishes `draft`.
-    pub(crate) async fn write_published(
+    /// Writes `change`, which publishes `draft`, together with the `end` of a gray version.
+    pub(crate) async fn write_published<'k>(
         &self,
         context: &Context,
         draft: &ConfigDraft,
-        changes: Vec<Change<'_>>,
+        end: Option<Change<'k>>,
+        change: Change<'k>,
     ) -> Result<Publication, Error> {
-        let put = changes.last().and_then(|change| change.stored.put.as_ref());
-        let md5 = put.map(|put| put.md5.clone()).unwrap_or_default();
+        let (key, gray) = (change.key, change.gray());
+        let md5 = change
+            .stored
+            .put
+            .as_ref()
+            .map(|put| put.md5.clone())
+            .unwrap_or_default();
+        let changes = end.into_iter().chain([change]).collect();
         let changed = self.write(context, draft.author.as_deref(), changes).await?;
-        Ok(Publication { changed, md5 })
+        // Applications publish often, and do not ask.
+        let overridden_by = self.options().map(|_| self.overriding(context, key, gray.as_ref()));
+        Ok(Publication {
+            changed,
+            md5,
+            is_merged: false,
+            overridden_by: overridden_by.unwrap_or_default(),
+        })
     }
 
     /// Writes changes in as many commands as they need. After an error, some of them may be written.
@@ -296,8 +313,83 @@ impl Store {
         Ok(())
     }
 
+    /// Returns the changes with their note, and with the ends of gray versions that the options ask for.
+    async fn apply_options<'k>(
+        &self,
+        context: &Context,
+        mut changes: Vec<Change<'k>>,
+    ) -> Result<Vec<Change<'k>>, Error> {
+        let Some(options) = self.options() else {
+            return Ok(changes);
+        };
+        self.persistent().read_barrier(context.deadline).await?;
+        let mut ends = Vec::new();
+        for change in changes.iter().filter(|change| change.stored.put.is_some()) {
+            self.check_cipher_text(change)?;
+            if options.ends_grays {
+                for entry in self.read_current(change.key).overriding(change.gray().as_ref()) {
+                    ends.push(self.end_of(context, change.key, &entry)?);
+                }
+            }
+        }
+        // An end that the caller has asked for keeps its own condition, and the second one then changes nothing.
+        changes.splice(..0, ends);
+        for change in changes.iter_mut().filter(|_| !options.note.is_empty()) {
+            let annotation = change.stored.annotation.get_or_insert_default();
+            annotation.note.clone_from(&options.note);
+        }
+        Ok(changes)
+    }
+
+    /// Refuses to replace a cipher text by plain text, if the options do not allow it.
+    pub(crate) fn check_cipher_text(&self, change: &Change<'_>) -> Result<(), Error> {
+        match self.options().is_some_and(|options| !options.allows_plain_text) && self.drops_encryption(change) {
+            true => Err(Error::Invalid(format!(
+                "{} is encrypted, and this would replace it by plain text; --plain-text or plainText=true allows that",
+                change.key
+            ))),
+            false => Ok(()),
+        }
+    }
+
+    pub(crate) fn drops_encryption(&self, change: &Change<'_>) -> bool {
+        let (current, gray) = (self.read_current(change.key), change.stored.gray.as_ref());
+        // The clients of a new gray version have the main content so far.
+        let old = current.version(gray.map(|gray| &*gray.name)).or(current.version(None));
+        let new = self.persistent().table().changed_record(&change.stored);
+        old.zip(new)
+            .is_some_and(|(old, new)| cipher_text::is_dropped(change.key, old, &new.content, &new.data_key))
+    }
+
+    /// Whether publishing `draft` as the main content or as `gray` replaces a cipher text by plain text.
+    ///
+    /// # Errors
+    /// [`Error::Denied`], [`Error::Invalid`].
+    pub fn replaces_cipher_text(
+        &self,
+        context: &Context,
+        key: &ConfigKey,
+        gray: Option<&Gray>,
+        draft: &ConfigDraft,
+    ) -> Result<bool, Error> {
+        self.check_read(context, resource(key))?;
+        let mut change = Change::new("", key, Some(draft), Expect::Any);
+        change.stored.gray = gray.map(Gray::record).transpose()?;
+        Ok(self.drops_encryption(&change))
+    }
+
+    /// Returns the gray versions that are tried before `gray` or the main content, if the caller may read them.
+    pub(crate) fn overriding(&self, context: &Context, key: &ConfigKey, gray: Option<&Gray>) -> Vec<Gray> {
+        let first = self.read_current(key).overriding(gray).into_iter();
+        first
+            .filter(|_| self.shows(context, key))
+            .filter_map(|entry| entry.gray)
+            .collect()
+    }
+
     /// Writes changes in one command, and returns whether anything has changed. The caller has checked the permissions.
     async fn write(&self, context: &Context, author: Option<&str>, changes: Vec<Change<'_>>) -> Result<bool, Error> {
+        let changes = self.apply_options(context, changes).await?;
         let stores = self.check_room(&changes)?;
         let audit = |(name, key): &(&'static str, &ConfigKey)| self.rights().audit(context, name, resource(key));
         let audited: Vec<_> = changes.iter().map(|change| (change.audited_as, change.key)).collect();
@@ -328,7 +420,7 @@ impl Store {
     }
 }
 
-fn no_gray(key: &ConfigKey) -> Error {
+pub(crate) fn no_gray(key: &ConfigKey) -> Error {
     Error::NotFound(format!("configuration {key} has no gray version of this name"))
 }
 

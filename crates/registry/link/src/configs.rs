@@ -89,7 +89,7 @@ async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, E
                 .map_or(Expect::Absent, |entry| Expect::Revision(entry.revision));
             let written = match &draft {
                 Some(draft) => store.publish(&context, key, draft, expect).await.map(drop),
-                None => store.remove_if(&context, key, expect).await,
+                None => store.remove_if(&context, key, expect).await.map(drop),
             };
             written.map_err(Error::failed)?;
             metrics::written(Side::Muster);

@@ -3,7 +3,7 @@
 use crate::ask_members::ask_members;
 use crate::operations::Operations;
 use crate::proto::{ConfigListener, ConfigListenersQuery, ConfigListenersResponse};
-use muster_config::{Client, Error, Store};
+use muster_config::{Client, Current, Entry, Error, Gray, Store};
 use muster_model::{ConfigKey, MemberId};
 use muster_naming::{Context, Naming};
 use muster_runtime::long_work;
@@ -47,6 +47,26 @@ impl Delivery {
     /// Whether all clients are known to have it.
     pub fn is_complete(&self) -> bool {
         self.unreachable.is_empty() && self.current() == self.clients.len()
+    }
+
+    /// Returns the gray versions that are tried before `version`, each with the clients that it keeps from that content.
+    pub fn overrides(&self, current: &Current, version: &Entry) -> Vec<(Gray, Vec<&Client>)> {
+        let with_clients = |entry: Entry| {
+            let gray = entry.gray.filter(|_| entry.md5 != version.md5)?;
+            let own = self.clients.iter().filter(|it| it.gray.as_ref() == Some(&gray.name));
+            let kept = own
+                .map(|it| &it.client)
+                .filter(|client| current.is_for(version, client))
+                .collect();
+            Some((gray, kept))
+        };
+        let first = current.overriding(version.gray.as_ref());
+        first.into_iter().filter_map(with_clients).collect()
+    }
+
+    /// The number of clients that have the content of `version`.
+    pub fn having(&self, version: &Entry) -> usize {
+        self.clients.iter().filter(|client| client.md5 == version.md5).count()
     }
 }
 

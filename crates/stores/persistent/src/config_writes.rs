@@ -15,12 +15,13 @@ const LEVEL_2_CONTENT_BYTES_MAX: usize = 1_000_000;
 impl ConfigChange {
     /// Whether the second release cannot serve the result.
     fn needs_level_3(&self) -> bool {
-        self.put.as_ref().is_some_and(|put| {
-            self.gray.is_some()
-                || !self.name.is_ascii()
-                || put.content.len() > LEVEL_2_CONTENT_BYTES_MAX
-                || put.data_key.as_ref().is_some_and(|key| !key.is_empty())
-        })
+        self.annotation.is_some()
+            || self.put.as_ref().is_some_and(|put| {
+                self.gray.is_some()
+                    || !self.name.is_ascii()
+                    || put.content.len() > LEVEL_2_CONTENT_BYTES_MAX
+                    || put.data_key.as_ref().is_some_and(|key| !key.is_empty())
+            })
     }
 
     /// Returns the change without the details that the second release ignores.
@@ -47,11 +48,16 @@ impl Persistent {
     }
 
     /// Applies all changes of `write`, or none. Returns whether anything has changed. It raises the feature level to 3 only for
-    /// a configuration that the second release cannot serve.
+    /// a configuration that the second release cannot serve, and to 4 only for a note. Below level 4 it drops other annotations.
     ///
     /// # Errors
     /// [`WriteError`], including [`Rejection::ConditionFailed`].
-    pub async fn configure(&self, write: ConfigWrite, deadline: Instant) -> Result<bool, WriteError> {
+    pub async fn configure(&self, mut write: ConfigWrite, deadline: Instant) -> Result<bool, WriteError> {
+        if self.certain_level() < Level::FOURTH {
+            for change in &mut write.changes {
+                change.annotation.take_if(|annotation| annotation.note.is_empty());
+            }
+        }
         let needs_level_3 = write.changes.iter().any(ConfigChange::needs_level_3);
         while !needs_level_3 && !self.keeps_config_history() {
             // Boxed, because it is rare, and would enlarge the future of every write.

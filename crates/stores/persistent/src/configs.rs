@@ -8,7 +8,9 @@
 //! A write moves the value that it replaces into the history. So no content is stored twice.
 
 use crate::key_values::{CONFIGS, GRAYS, HISTORY, KeyValue, KeyValues, NotWritten};
-use crate::proto::{ConfigChange, ConfigPut, ConfigRecord, ConfigWrite, config_change::Expect};
+use crate::proto::{
+    ConfigAnnotation, ConfigBase, ConfigChange, ConfigPut, ConfigRecord, ConfigWrite, config_change::Expect,
+};
 use prost::Message;
 use std::sync::Arc;
 
@@ -43,6 +45,11 @@ impl ConfigChange {
             Some(gray) => format!("{GRAYS}{}/{}", self.name, gray.name),
             None => format!("{CONFIGS}{}", self.name),
         }
+    }
+
+    fn annotation_with(&self, base: Option<ConfigBase>) -> Option<ConfigAnnotation> {
+        let annotation = self.annotation.clone()?;
+        Some(ConfigAnnotation { base, ..annotation })
     }
 }
 
@@ -148,10 +155,16 @@ impl KeyValues {
         let Some(StoredConfig { record: held, .. }) = self.held(change) else {
             // A new gray version starts with the details of the main content.
             let main = change.gray.as_ref().and_then(|_| self.config(&change.name));
+            let main = main.map(|main| main.record).unwrap_or_default();
+            let base = change.gray.as_ref().map(|_| ConfigBase {
+                version: main.version,
+                md5: main.md5.clone(),
+            });
             return Some(ConfigRecord {
                 gray: change.gray.clone(),
                 replaces: 0,
-                ..put.over(main.map(|main| main.record).unwrap_or_default())
+                annotation: change.annotation_with(base),
+                ..put.over(main)
             });
         };
         let record = ConfigRecord {
@@ -160,6 +173,7 @@ impl KeyValues {
         };
         (record != held).then_some(ConfigRecord {
             replaces: held.version,
+            annotation: change.annotation_with(held.annotation.and_then(|held| held.base)),
             ..record
         })
     }
@@ -220,16 +234,17 @@ impl Writer<'_> {
             if change.gray.is_none() {
                 let prefix = format!("{GRAYS}{name}/");
                 let grays: Vec<_> = self.table.starting_with(&prefix).map(|(key, _)| key.clone()).collect();
-                grays.iter().for_each(|key| self.remove_version(name, key));
+                grays.iter().for_each(|key| self.remove_version(change, key));
             }
-            self.remove_version(name, &change.key());
+            self.remove_version(change, &change.key());
         }
         if self.changed.len() > changed_before {
             self.prune(name);
         }
     }
 
-    fn remove_version(&mut self, name: &str, key: &str) {
+    fn remove_version(&mut self, change: &ConfigChange, key: &str) {
+        let name = &change.name;
         let Some(StoredConfig { record: held, .. }) = self.archive(name, key) else {
             return;
         };
@@ -240,6 +255,7 @@ impl Writer<'_> {
             format: held.format,
             app: held.app,
             gray: held.gray,
+            annotation: change.annotation_with(None),
             ..ConfigRecord::default()
         };
         let removal = self.numbered(name, removal);

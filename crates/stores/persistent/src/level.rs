@@ -27,6 +27,7 @@ impl Action {
             Action::CreateService(_, settings) | Action::UpdateService { settings, .. } => {
                 second_if(has_selector(settings))
             }
+            Action::Configure(write) if write.changes.iter().any(|change| change.annotation.is_some()) => Level::FOURTH,
             Action::Configure(_) | Action::RestoreConfigs(_) => Level::THIRD,
             Action::Transact(transaction) => {
                 let of_level = transaction.writes.iter().filter(|write| write.key == KEY);

@@ -57,7 +57,8 @@ pub use handle::{Config, Persistent};
 pub use instances::Instances;
 pub use key_values::{Condition, KEY_BYTES_MAX, KeyValue, KeyValues, Transaction, VALUE_BYTES_MAX, Write};
 pub use proto::{
-    ConfigChange, ConfigPut, ConfigRecord, ConfigWrite, GrayRecord, config_change::Expect as ConfigExpect,
+    ConfigAnnotation, ConfigBase, ConfigChange, ConfigPut, ConfigRecord, ConfigWrite, GrayRecord,
+    config_change::Expect as ConfigExpect,
 };
 pub use saved::{SavedState, Summary};
 pub use saved_diff::Difference;

@@ -372,6 +372,32 @@ pub struct ConfigRecord {
     /// It records a removal, and has no content.
     #[prost(bool, tag = "20")]
     pub removed: bool,
+    /// From feature level 4. A write without one drops that of the version that it replaces, as older binaries do.
+    #[prost(message, optional, tag = "21")]
+    pub annotation: ::core::option::Option<ConfigAnnotation>,
+}
+/// Why a version was written, and what it was made from.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigAnnotation {
+    #[prost(string, tag = "1")]
+    pub note: ::prost::alloc::string::String,
+    /// The name of the gray version that it has made the main content.
+    #[prost(string, tag = "2")]
+    pub promoted: ::prost::alloc::string::String,
+    /// The number of the version that it has published again.
+    #[prost(uint64, tag = "3")]
+    pub rolled_back_to: u64,
+    /// Only in the record of a gray version.
+    #[prost(message, optional, tag = "4")]
+    pub base: ::core::option::Option<ConfigBase>,
+}
+/// The main content at the start of a gray release. Both fields are empty if there was none.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigBase {
+    #[prost(uint64, tag = "1")]
+    pub version: u64,
+    #[prost(string, tag = "2")]
+    pub md5: ::prost::alloc::string::String,
 }
 /// Which clients get a gray version. The crate `config` reads the rule.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -413,6 +439,9 @@ pub struct ConfigChange {
     /// Absent for a removal. The gray versions are removed with the main content.
     #[prost(message, optional, tag = "3")]
     pub put: ::core::option::Option<ConfigPut>,
+    /// Needs feature level 4.
+    #[prost(message, optional, tag = "7")]
+    pub annotation: ::core::option::Option<ConfigAnnotation>,
     #[prost(oneof = "config_change::Expect", tags = "4, 5, 6")]
     pub expect: ::core::option::Option<config_change::Expect>,
 }

@@ -55,6 +55,11 @@ pub(crate) fn routes() -> Routes<Admin> {
                 .fails_with(&[409, 504]),
         )
         .route(
+            Endpoint::delete("/v3/admin/muster/config", WRITE, writes::remove)
+                .named("admin_config_remove", "Deletes a configuration with its gray versions")
+                .fails_with(&[504]),
+        )
+        .route(
             Endpoint::get("/v3/admin/muster/config/history", READ, reads::history)
                 .named("admin_config_history", "Lists the writes of a configuration"),
         )
@@ -89,7 +94,10 @@ pub(crate) fn routes() -> Routes<Admin> {
         )
         .route(
             Endpoint::post("/v3/admin/muster/config/gray/promote", WRITE, writes::promote)
-                .named("admin_config_promote", "Makes a gray version the main content")
+                .named(
+                    "admin_config_promote",
+                    "Merges a gray version into the main content, and ends it",
+                )
                 .fails_with(&[404, 409, 504]),
         )
         .route(

@@ -6,10 +6,11 @@ use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
 use muster_admin_model::configs::{
-    BATCH_MAX, ConfigClient, ConfigCounts, ConfigDelivery, ConfigHistory, ConfigOperation, ConfigPage, ConfigValue,
-    ConfigVersion, ConfigWrite, GrayRelease, ServedConfig,
+    AnnotatedHistory, AnnotatedWrite, BATCH_MAX, ConfigClient, ConfigCounts, ConfigDelivery, ConfigListing,
+    ConfigOperation, ConfigValue, ConfigVersion, ConfigWrite, GrayOverride, GrayRelease, ListedConfig, ServedConfig,
+    VersionDelivery,
 };
-use muster_config::{Entry, Operation, Search, Version};
+use muster_config::{Cause, Client, Entry, Gray, Operation, Search, Store, Version};
 use muster_http::extract::{Caller, Params, RawParams};
 use muster_http::failure::Failure;
 use muster_model::{ConfigKey, Resource};
@@ -23,6 +24,8 @@ use std::sync::Arc;
 const PAGE_BYTES: usize = 4 << 20;
 /// The length of the longest group.
 const GROUP_CHARS_MAX: usize = 128;
+/// The clients that are named for each gray version.
+const NAMED_MAX: usize = 5;
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "camelCase")]
@@ -53,7 +56,7 @@ pub(crate) async fn list(
     caller: Caller,
     form: RawParams,
     Params(filter): Params<Filter>,
-) -> Result<Json<ConfigPage>, Failure> {
+) -> Result<Json<ConfigListing>, Failure> {
     let search = Search {
         group: filter.group_name.unwrap_or_default(),
         id: filter.data_id.unwrap_or_default(),
@@ -67,20 +70,20 @@ pub(crate) async fn list(
     }
     let count = filter.count.unwrap_or(BATCH_MAX).min(BATCH_MAX);
     let page = admin.configs.search(&caller, &search, filter.offset, count)?;
-    let (mut configs, mut bytes) = (Vec::new(), 0);
+    let (mut listing, mut bytes) = (ConfigListing::default(), 0);
+    listing.total = page.total as u64;
     for (key, entry) in &page.entries {
         let version = version_of(key, entry, filter.contents);
-        bytes += version.value.content.len();
-        configs.push(version);
+        let grays = admin.configs.grays(&caller, key)?;
+        let grays: Vec<_> = grays.iter().flat_map(|entry| &entry.gray).map(release_of).collect();
+        bytes += version.value.content.len() + grays.iter().map(|gray| gray.expression.len()).sum::<usize>();
+        listing.configs.push(ListedConfig::new(version, grays));
         // Clients overlap their pages by one configuration, so one alone would not get them further.
-        if bytes >= PAGE_BYTES && configs.len() > 1 {
+        if bytes >= PAGE_BYTES && listing.configs.len() > 1 {
             break;
         }
     }
-    Ok(Json(ConfigPage {
-        total: page.total as u64,
-        configs,
-    }))
+    Ok(Json(listing))
 }
 
 pub(crate) async fn counts(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<ConfigCounts>, Failure> {
@@ -109,7 +112,7 @@ pub(crate) async fn history(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Key(key): Key,
-) -> Result<Json<ConfigHistory>, Failure> {
+) -> Result<Json<AnnotatedHistory>, Failure> {
     let store = &admin.configs;
     let write = |version: &Version| ConfigWrite {
         operation: match version.operation {
@@ -120,10 +123,22 @@ pub(crate) async fn history(
         is_current: version.is_current,
         written: version_of(&key, &version.entry, false),
     };
-    Ok(Json(ConfigHistory {
-        is_kept: store.keeps_history(),
-        writes: store.history(&caller, &key)?.iter().map(write).collect(),
-    }))
+    let (versions, mut history) = (store.history(&caller, &key)?, AnnotatedHistory::default());
+    history.is_kept = store.keeps_history();
+    for version in &versions {
+        let mut write = AnnotatedWrite::from(write(version));
+        write.note.clone_from(&version.entry.note);
+        match &version.entry.cause {
+            Cause::Published => {}
+            Cause::Promoted(name) => write.promoted = Some(name.clone()),
+            Cause::RolledBack(number) => write.rolled_back_to = Some(*number),
+        }
+        if version.is_current {
+            write.base = Store::base_version(&versions, &version.entry);
+        }
+        history.writes.push(write);
+    }
+    Ok(Json(history))
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -143,18 +158,28 @@ pub(crate) async fn version(
 }
 
 #[derive(Deserialize, JsonSchema)]
-pub(crate) struct Count {
+#[serde(rename_all = "camelCase")]
+pub(crate) struct ClientsQuery {
     /// the most clients to name, 1000 at most
     count: Option<usize>,
+    /// the gray version that md5, having and overrides are about; the main content if absent
+    gray_name: Option<String>,
 }
 
 pub(crate) async fn clients(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Key(key): Key,
-    Params(Count { count }): Params<Count>,
-) -> Result<Json<ConfigDelivery>, Failure> {
+    Params(ClientsQuery { count, gray_name }): Params<ClientsQuery>,
+) -> Result<Json<VersionDelivery>, Failure> {
     let found = config_listeners::of_config(&admin.operations, &admin.naming, &admin.configs, &caller, &key).await?;
+    let versions = admin.configs.current(&caller, &key)?;
+    let version = versions.version(gray_name.as_deref());
+    let having = version.map_or(0, |version| found.having(version));
+    let overrides = version
+        .into_iter()
+        .flat_map(|version| found.overrides(&versions, version));
+    let overrides = overrides.map(override_of).collect();
     let (total, current) = (found.clients.len() as u64, found.current() as u64);
     let named = found
         .clients
@@ -169,12 +194,29 @@ pub(crate) async fn clients(
         gray: listening.gray,
     });
     let unreachable = found.unreachable.into_iter();
-    Ok(Json(ConfigDelivery {
+    let mut delivery = VersionDelivery::from(ConfigDelivery {
         total,
         current,
         clients: clients.collect(),
         unreachable: unreachable.map(|(id, reason)| (id.to_string(), reason)).collect(),
-    }))
+    });
+    delivery.md5 = Some(version.map(|version| version.md5.clone()).unwrap_or_default());
+    (delivery.having, delivery.overrides) = (having as u64, overrides);
+    Ok(Json(delivery))
+}
+
+fn override_of((gray, clients): (Gray, Vec<&Client>)) -> GrayOverride {
+    let name = |client: &&Client| format!("{} {}", client.address, client.app).trim_end().to_owned();
+    let names = clients.iter().take(NAMED_MAX).map(name).collect();
+    GrayOverride::new(release_of(&gray), clients.len() as u64, names)
+}
+
+pub(super) fn release_of(gray: &Gray) -> GrayRelease {
+    GrayRelease {
+        name: gray.name.clone(),
+        rule: gray.rule.kind().to_owned(),
+        expression: gray.rule.expression(),
+    }
 }
 
 fn version_of(key: &ConfigKey, entry: &Entry, with_content: bool) -> ConfigVersion {
@@ -188,11 +230,7 @@ fn version_of(key: &ConfigKey, entry: &Entry, with_content: bool) -> ConfigVersi
         bytes: entry.content.len() as u64,
         modified_ms: entry.modified_ms,
         author: entry.author.clone(),
-        gray: entry.gray.as_ref().map(|gray| GrayRelease {
-            name: gray.name.clone(),
-            rule: gray.rule.kind().to_owned(),
-            expression: gray.rule.expression(),
-        }),
+        gray: entry.gray.as_ref().map(release_of),
         value: ConfigValue {
             content: if with_content {
                 entry.content.to_string()

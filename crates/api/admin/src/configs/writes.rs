@@ -1,15 +1,16 @@
 //! Publishing, rollback, gray releases and imports.
 
 use super::extract::{Key, parse_body, parse_key};
-use super::reads::Number;
+use super::reads::{Number, release_of};
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
 use bytes::Bytes;
 use muster_admin_model::configs::{
-    BATCH_MAX, ConfigChanged, ConfigItem, ConfigValue, ImportEffect, ImportPlan, ImportPolicy, ImportStep,
+    BATCH_MAX, ConfigChanged, ConfigItem, ConfigPublication, ConfigValue, ImportEffect, ImportPolicy, ImportReport,
+    ImportStep,
 };
-use muster_config::{Effect, Expect, Gray, Policy, ROLLOUT, Rule, Step};
+use muster_config::{Effect, Expect, Gray, Policy, Publication, ROLLOUT, Rule, Step, Store, WriteOptions};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_model::Resource;
@@ -22,6 +23,49 @@ type ChangeResponse = Result<Json<ConfigChanged>, Failure>;
 
 fn changed(changed: bool) -> ChangeResponse {
     Ok(Json(ConfigChanged { changed }))
+}
+
+type PublishResponse = Result<Json<ConfigPublication>, Failure>;
+
+fn published(publication: Publication) -> PublishResponse {
+    let mut response = ConfigPublication::default();
+    (response.changed, response.merged) = (publication.changed, publication.is_merged);
+    response.overridden_by = publication.overridden_by.iter().map(release_of).collect();
+    response.md5 = publication.md5;
+    Ok(Json(response))
+}
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct Note {
+    /// one line for the history, 256 characters at most
+    note: String,
+}
+
+impl Note {
+    fn store(self, admin: &Admin, options: impl Into<WriteOptions>) -> Result<Store, Failure> {
+        let Self { note } = self;
+        Ok(admin.configs.with_options(WriteOptions { note, ..options.into() })?)
+    }
+}
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Consent {
+    /// also end the gray versions whose clients would not get it
+    end_gray: bool,
+    /// allow plain text to replace a cipher text
+    plain_text: bool,
+}
+
+impl From<Consent> for WriteOptions {
+    fn from(consent: Consent) -> Self {
+        Self {
+            ends_grays: consent.end_gray,
+            allows_plain_text: consent.plain_text,
+            ..Self::default()
+        }
+    }
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -71,22 +115,34 @@ impl Audience {
     }
 }
 
+#[allow(clippy::too_many_arguments, reason = "each is an extractor")]
 pub(crate) async fn publish(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Key(key): Key,
     Params(condition): Params<Condition>,
     Params(audience): Params<Audience>,
+    Params(note): Params<Note>,
+    Params(consent): Params<Consent>,
     body: Bytes,
-) -> ChangeResponse {
+) -> PublishResponse {
     admin.naming.check_write(&caller, Resource::Anything)?;
     let draft = parse_body::<ConfigValue>(&body, r#"{"content": "a: 1", "format": "yaml"}"#)?.into();
-    let (store, context, expect) = (&admin.configs, &caller, condition.into());
-    let published = match audience.gray()? {
+    let (store, context, expect) = (note.store(&admin, consent)?, &caller, condition.into());
+    published(match audience.gray()? {
         Some(gray) => store.publish_gray(context, &key, &gray, &draft, expect).await?,
         None => store.publish(context, &key, &draft, expect).await?,
-    };
-    changed(published.changed)
+    })
+}
+
+pub(crate) async fn remove(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Key(key): Key,
+    Params(note): Params<Note>,
+) -> ChangeResponse {
+    let store = note.store(&admin, Consent::default())?;
+    changed(store.remove_if(&caller, &key, Expect::Any).await?)
 }
 
 pub(crate) async fn rollback(
@@ -95,9 +151,11 @@ pub(crate) async fn rollback(
     Key(key): Key,
     Params(Number { version }): Params<Number>,
     Params(condition): Params<Condition>,
-) -> ChangeResponse {
-    let published = admin.configs.rollback(&caller, &key, version, condition.into()).await?;
-    changed(published.changed)
+    Params(note): Params<Note>,
+    Params(consent): Params<Consent>,
+) -> PublishResponse {
+    let store = note.store(&admin, consent)?;
+    published(store.rollback(&caller, &key, version, condition.into()).await?)
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -111,9 +169,11 @@ pub(crate) async fn set_share(
     caller: Caller,
     Key(key): Key,
     Params(Share { percent }): Params<Share>,
+    Params(note): Params<Note>,
 ) -> ChangeResponse {
     let rule = Rule::parse("share", &percent.to_string())?;
-    admin.configs.set_rule(&caller, &key, ROLLOUT, rule).await?;
+    let store = note.store(&admin, Consent::default())?;
+    store.set_rule(&caller, &key, ROLLOUT, rule).await?;
     changed(true)
 }
 
@@ -124,14 +184,28 @@ pub(crate) struct GrayParams {
     gray_name: String,
 }
 
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct Force {
+    /// if it cannot be merged, replace the main content by the gray version as it is
+    force: bool,
+}
+
 pub(crate) async fn promote(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Key(key): Key,
     Params(named): Params<GrayParams>,
-) -> ChangeResponse {
-    admin.configs.promote(&caller, &key, &named.gray_name).await?;
-    changed(true)
+    Params(Force { force }): Params<Force>,
+    Params(note): Params<Note>,
+    Params(consent): Params<Consent>,
+) -> PublishResponse {
+    let options = WriteOptions {
+        forces_promotion: force,
+        ..consent.into()
+    };
+    let store = note.store(&admin, options)?;
+    published(store.promote(&caller, &key, &named.gray_name).await?)
 }
 
 pub(crate) async fn end_gray(
@@ -139,8 +213,10 @@ pub(crate) async fn end_gray(
     caller: Caller,
     Key(key): Key,
     Params(named): Params<GrayParams>,
+    Params(note): Params<Note>,
 ) -> ChangeResponse {
-    changed(admin.configs.end_gray(&caller, &key, &named.gray_name).await?)
+    let store = note.store(&admin, Consent::default())?;
+    changed(store.end_gray(&caller, &key, &named.gray_name).await?)
 }
 
 #[derive(Default, Deserialize, JsonSchema)]
@@ -156,8 +232,10 @@ pub(crate) async fn import(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Params(import): Params<Import>,
+    Params(note): Params<Note>,
+    Params(consent): Params<Consent>,
     body: Bytes,
-) -> Result<Json<ImportPlan>, Failure> {
+) -> Result<Json<ImportReport>, Failure> {
     admin.naming.check_write(&caller, Resource::Anything)?;
     let shape = r#"[{"namespace": "public", "group": "G", "id": "a.yml", "value": {"content": "a: 1"}}]"#;
     let items: Vec<ConfigItem> = parse_body(&body, shape)?;
@@ -171,13 +249,20 @@ pub(crate) async fn import(
         ImportPolicy::Skip => Policy::Skip,
         ImportPolicy::Overwrite => Policy::Overwrite,
     };
+    let store = note.store(&admin, consent)?;
     let plan = match import.dry_run {
-        true => admin.configs.plan(&caller, &items, policy).await?,
-        false => admin.configs.import(&caller, &items, policy).await?,
+        true => store.plan(&caller, &items, policy).await?,
+        false => store.import(&caller, &items, policy).await?,
     };
-    Ok(Json(ImportPlan {
-        steps: plan.steps.into_iter().map(step_of).collect(),
-    }))
+    let mut report = ImportReport::default();
+    for step in plan.steps {
+        if !step.overridden_by.is_empty() {
+            let grays = step.overridden_by.iter().map(release_of).collect();
+            report.grays.insert(step.key.to_string(), grays);
+        }
+        report.steps.push(step_of(step));
+    }
+    Ok(Json(report))
 }
 
 fn step_of(step: Step) -> ImportStep {

@@ -1,8 +1,10 @@
 //! The questions before a rollback, a change of a gray release, and a deletion, and their answers.
 
 use super::difference::{difference, draft_of, reveal_button};
+use super::options::{SideEffects, WriteParams};
 use super::parts::{ConfigParams, audience, frame, gray_named, key_fields, link_in, link_to, page, rule_kinds};
 use super::selection::{selected_keys, selector};
+use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::format::hidden_fields;
 use crate::html::notice::FormError;
@@ -11,8 +13,8 @@ use crate::request::failure::{form_error, show_again};
 use crate::request::visit::{Visit, see_other};
 use crate::service::key::namespace;
 use hyper::StatusCode;
-use maud::html;
-use muster_config::{Entry, Expect, Operation, Rule};
+use maud::{Markup, html};
+use muster_config::{Entry, Error, Expect, Operation, Promotion, Rule};
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -52,32 +54,53 @@ struct Question {
     main: Option<Entry>,
     /// The old version or the gray one.
     other: Entry,
+    promotion: Option<Promotion>,
+    effects: SideEffects,
+    options: WriteParams,
 }
 
 impl Question {
-    fn read(call: &Visit, key: ConfigKey, params: ActionParams) -> Result<Self, Failure> {
+    fn read(call: &Visit, key: ConfigKey, params: ActionParams, options: WriteParams) -> Result<Self, Failure> {
         let store = &call.configs;
-        let other = match params.act {
-            Action::Rollback => {
+        let promotion = (params.act == Action::Promote).then(|| store.promotion(&call.context, &key, &params.gray));
+        let promotion = promotion.transpose()?;
+        let other = match (params.act, &promotion) {
+            (_, Some(promotion)) => promotion.gray.clone(),
+            (Action::Rollback, _) => {
                 let version = long_work(|| store.version(&call.context, &key, params.version))?;
                 let is_removal = version.operation == Operation::Removed;
                 version.before.filter(|_| is_removal).unwrap_or(version.entry)
             }
-            Action::Promote | Action::End | Action::Rule => gray_named(call, &key, &params.gray)?,
+            _ => gray_named(call, &key, &params.gray)?,
         };
-        let main = store.query(&call.context, &key)?;
+        let main = match &promotion {
+            Some(promotion) => promotion.main.clone(),
+            None => store.query(&call.context, &key)?,
+        };
+        let effects = match (params.act, &promotion) {
+            (_, Some(promotion)) => SideEffects::of(call, &key, None, &promotion.draft)?.without(&params.gray),
+            (Action::Rollback, _) => SideEffects::of(call, &key, None, &other.draft())?,
+            _ => SideEffects::default(),
+        };
         Ok(Self {
             key,
             params,
             main,
             other,
+            promotion,
+            effects,
+            options,
         })
     }
 
     fn digest(&self) -> String {
         short_id(
             'b',
-            &(self.main.as_ref().map(|main| main.revision), self.other.revision),
+            &(
+                self.main.as_ref().map(|main| main.revision),
+                self.other.revision,
+                self.effects.revisions(),
+            ),
         )
     }
 
@@ -86,16 +109,13 @@ impl Question {
     }
 
     async fn carry_out(&self, call: &Visit) -> Result<(), Failure> {
-        let (store, context, key) = (&call.configs, &call.context, &self.key);
-        let main = self
-            .main
-            .as_ref()
-            .map_or(Expect::Absent, |main| Expect::Revision(main.revision));
-        match self.params.act {
-            Action::Rollback => drop(store.rollback(context, key, self.params.version, main).await?),
-            Action::Promote => drop(store.promote_over(context, key, &self.other, main).await?),
-            Action::End => store.end_gray_if(context, key, &self.other).await?,
-            Action::Rule => {
+        let (store, context, key) = (self.options.store(call)?, &call.context, &self.key);
+        let main = Expect::unchanged(self.main.as_ref());
+        match (self.params.act, &self.promotion) {
+            (_, Some(promotion)) => drop(store.promote_as(context, key, promotion).await?),
+            (Action::Rollback, _) => drop(store.rollback(context, key, self.params.version, main).await?),
+            (Action::End, _) => store.end_gray_if(context, key, &self.other).await?,
+            _ => {
                 let rule = Rule::parse(
                     self.rule().map_or("", Rule::kind),
                     self.params.rule.as_deref().unwrap_or_default(),
@@ -104,6 +124,24 @@ impl Question {
             }
         }
         Ok(())
+    }
+
+    /// Why a promotion must be forced, with what each side has changed.
+    fn conflict(&self, texts: Texts, reveal: Option<&Markup>, has_error: bool) -> Option<Markup> {
+        let promotion = self.promotion.as_ref()?;
+        let reason = Error::NotMerged(promotion.obstacle.clone()?).to_string();
+        let sides = [
+            (texts.main_changes(), promotion.main.as_ref()),
+            (texts.gray_changes(), Some(&promotion.gray)),
+        ];
+        Some(html! {
+            @if !has_error { (FormError::Failed(reason).note(texts)) }
+            @if let Some(base) = &promotion.base { @for (title, side) in sides {
+                h3 { (title) }
+                (difference(texts, &base.draft(), &draft_of(side), reveal))
+            } }
+            (self.options.force_field(texts))
+        })
     }
 
     fn render(&self, call: &Visit, refused: Option<&FormError>) -> Reply {
@@ -132,13 +170,20 @@ impl Question {
                 "promote",
                 format!("{} · {id}", texts.promote()),
                 texts.promote(),
-                texts.promote_is(),
+                match self.promotion.as_ref().is_some_and(Promotion::is_merged) {
+                    true => texts.merge_is(),
+                    false => texts.promote_is(),
+                },
             ),
             Action::End => ("end", of_gray(texts.gray()), texts.end_gray(), texts.end_gray_is()),
             Action::Rule => ("rule", of_gray(texts.gray()), texts.save(), ""),
         };
         let reveal = reveal_button(texts, params.secrets);
-        let (main, other) = (draft_of(self.main.as_ref()), self.other.draft());
+        let other = self
+            .promotion
+            .as_ref()
+            .map_or_else(|| self.other.draft(), |it| it.draft.clone());
+        let main = draft_of(self.main.as_ref());
         let (old, new) = if params.act == Action::End {
             (other, main)
         } else {
@@ -153,9 +198,11 @@ impl Question {
                     @for (kind, _, hint) in rule_kinds(texts) { @if kind == rule.kind() { small { (hint) } } }
                 }
             } @else {
-                p { (effect) }
+                @if let Some(conflict) = self.conflict(texts, reveal.as_ref(), refused.is_some()) { (conflict) } @else { p { (effect) } }
                 (difference(texts, &old, &new, reveal.as_ref()))
             }
+            (self.effects.render(texts, &self.key, &self.options))
+            (self.options.note_field(texts))
         };
         let confirm =
             html! { button.main name="seen" value=(self.digest()) autofocus[params.act != Action::Rule] { (word) } };
@@ -176,7 +223,7 @@ pub(crate) async fn ask(
     Params(names): Params<ConfigParams>,
     Params(params): Params<ActionParams>,
 ) -> Result<Reply, Failure> {
-    Ok(Question::read(&call, names.key()?, params)?.render(&call, None))
+    Ok(Question::read(&call, names.key()?, params, WriteParams::default())?.render(&call, None))
 }
 
 /// Does what the visitor has confirmed. If a version has changed since then, the question comes again.
@@ -184,8 +231,9 @@ pub(crate) async fn answer(
     call: Visit,
     Params(names): Params<ConfigParams>,
     Params(params): Params<ActionParams>,
+    Params(options): Params<WriteParams>,
 ) -> Result<Reply, Failure> {
-    let question = Question::read(&call, names.key()?, params)?;
+    let question = Question::read(&call, names.key()?, params, options)?;
     let (status, refused) = match &question.params.seen {
         None => return Ok(question.render(&call, None)),
         Some(seen) if *seen != question.digest() => (StatusCode::CONFLICT, FormError::Outdated),
@@ -198,10 +246,10 @@ pub(crate) async fn answer(
 }
 
 pub(crate) async fn ask_delete(call: Visit) -> Result<Reply, Failure> {
-    deletion(&call, None)
+    deletion(&call, &WriteParams::default(), None)
 }
 
-fn deletion(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
+fn deletion(call: &Visit, options: &WriteParams, refused: Option<&FormError>) -> Result<Reply, Failure> {
     let (namespace, frame) = (namespace(&call.form)?, frame(call));
     let (texts, keys) = (frame.texts(), selected_keys(call, &namespace)?);
     let title = match &*keys {
@@ -216,6 +264,7 @@ fn deletion(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure>
         ul.facts { @for key in &keys {
             li { input type="hidden" name="key" value=(selector(key)); b.long { (key.id) } span.long.dim { (key.group) } }
         } }
+        (options.note_field(texts))
     };
     let confirm = html! { button.main.bad { (texts.delete()) } };
     Ok(page(question(
@@ -229,13 +278,13 @@ fn deletion(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure>
     )))
 }
 
-pub(crate) async fn delete(call: Visit) -> Result<Reply, Failure> {
+pub(crate) async fn delete(call: Visit, Params(options): Params<WriteParams>) -> Result<Reply, Failure> {
     let namespace = namespace(&call.form)?;
     call.naming
         .check_write(&call.context, Resource::Namespace(&namespace))?;
     let keys = selected_keys(&call, &namespace)?;
-    match call.configs.remove_all(&call.context, &keys).await {
+    match options.store(&call)?.remove_all(&call.context, &keys).await {
         Ok(()) => Ok(see_other(&link_in("configs", &namespace, &[]))),
-        Err(error) => show_again(error, |refused| deletion(&call, Some(&refused))),
+        Err(error) => show_again(error, |refused| deletion(&call, &options, Some(&refused))),
     }
 }

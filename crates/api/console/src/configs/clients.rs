@@ -12,10 +12,10 @@ use muster_operations::config_listeners::{Delivery, ListenerStatus};
 const NAMED_MAX: usize = 5;
 const ROWS_MAX: usize = 500;
 
-/// "38 of 40 clients have this version", with the names of the others.
-pub(super) fn summary(texts: Texts, delivery: &Delivery) -> Markup {
+/// "38 of 40 clients have this version", with the names of the others. `kept` clients get another content from a gray release.
+pub(super) fn summary(texts: Texts, delivery: &Delivery, kept: usize) -> Markup {
     let (current, total) = (delivery.current(), delivery.clients.len());
-    let (tone, shape) = if delivery.is_complete() {
+    let (tone, shape) = if delivery.is_complete() && kept == 0 {
         ("well", "check")
     } else {
         ("warn", "degraded")
@@ -33,6 +33,7 @@ pub(super) fn summary(texts: Texts, delivery: &Delivery) -> Markup {
                 @if has_grays { (texts.clients_are_current(current, total)) } @else { (texts.clients_have(current, total)) }
             }
         }
+        @if kept > 0 { span.warn { (texts.clients_keep_gray(kept)) } }
         @if current < total { span { (texts.waiting_for()) " " (names.join(", ")) @if total - current > NAMED_MAX { ", …" } } }
         @for member in delivery.unreachable.keys() { span.warn { (texts.clients_silent(member.0)) } }
     }

@@ -2,6 +2,7 @@
 
 use super::difference::{difference, draft_of, reveal_button};
 use super::line_ends::restored;
+use super::options::{SideEffects, WriteParams};
 use super::parts::{
     ConfigParams, audience, author, code, editor_script, find_gray, frame, gray_named, link_in, link_to, page, path,
     rule_kinds,
@@ -49,6 +50,8 @@ pub(crate) struct EditorForm {
     /// The digest of the review that the visitor confirms.
     seen: Option<String>,
     secrets: bool,
+    #[serde(skip)]
+    options: WriteParams,
 }
 
 /// What publishing the form would do now.
@@ -60,6 +63,7 @@ struct Review {
     base: Option<Entry>,
     expect: Expect,
     mistake: Option<SyntaxError>,
+    effects: SideEffects,
 }
 
 impl EditorForm {
@@ -107,9 +111,7 @@ impl EditorForm {
             Some(gray) => find_gray(call, &key, &gray.name)?,
             None => main.clone(),
         };
-        let expect = replaced
-            .as_ref()
-            .map_or(Expect::Absent, |entry| Expect::Revision(entry.revision));
+        let expect = Expect::unchanged(replaced.as_ref());
         let base = replaced.or(main);
         let format = if self.format.is_empty() {
             format_of(key.id.as_str())
@@ -126,6 +128,7 @@ impl EditorForm {
         };
         let mistake = long_work(|| check_syntax(format, &draft.content)).err();
         Ok(Review {
+            effects: SideEffects::of(call, &key, gray.as_ref(), &draft)?,
             key,
             draft,
             gray,
@@ -168,6 +171,7 @@ impl EditorForm {
                 small.with-script { (texts.editor_keys()) }
                 div.fields {
                     @if self.basis.is_some() { (self.audience(texts)) }
+                    (self.options.note_field(texts))
                     div.acts.grows { a.btn href=(back) { (texts.cancel()) } button #check .main[review.is_none()] { (texts.review()) } }
                 }
                 div #review tabindex="-1" { (note) @if let Some(review) = review { (review.render(call, texts, self)) } }
@@ -236,6 +240,7 @@ impl Review {
             &(
                 &self.key,
                 self.revision(),
+                self.effects.revisions(),
                 gray,
                 content,
                 [format, description, app, tags],
@@ -243,8 +248,8 @@ impl Review {
         )
     }
 
-    async fn publish(&self, call: &Visit) -> Result<(), Failure> {
-        let (store, context, expect) = (&call.configs, &call.context, self.expect.clone());
+    async fn publish(&self, call: &Visit, options: &WriteParams) -> Result<(), Failure> {
+        let (store, context, expect) = (options.store(call)?, &call.context, self.expect.clone());
         match &self.gray {
             Some(gray) => {
                 store
@@ -272,7 +277,7 @@ impl Review {
             } @else if is_overtaken { p.note.ill role="alert" { (texts.deleted_meanwhile()) } }
             h2.part { (texts.your_changes()) @if let Some(gray) = &self.gray { " · " (audience(texts, &gray.rule)) } }
             @if let Some(it) = &self.mistake { p.note.ill role="alert" { (texts.syntax_error(it.line, it.column, &it.message)) } }
-            @if self.base.as_ref().is_some_and(|base| !base.data_key.is_empty()) { p.note.warn { (texts.is_encrypted()) } }
+            (self.effects.render(texts, &self.key, &typed.options))
             (difference(texts, &base, &self.draft, reveal.as_ref()))
             div.acts.first {
                 button.main .bad[is_risky] name="seen" value=(self.digest()) { (if is_risky { texts.publish_anyway() } else { texts.publish() }) }
@@ -304,8 +309,10 @@ pub(crate) async fn send(
     call: Visit,
     Params(names): Params<ConfigParams>,
     Params(mut typed): Params<EditorForm>,
+    Params(options): Params<WriteParams>,
 ) -> Result<Reply, Failure> {
     call.naming.check_write(&call.context, Resource::Anything)?;
+    typed.options = options;
     typed.content = call.form.verbatim("content").unwrap_or_default().to_owned();
     let texts = frame(&call).texts();
     let failed = |failure: &Failure| {
@@ -322,7 +329,7 @@ pub(crate) async fn send(
                 html! { p.note.warn role="alert" { (texts.review_again()) } },
             ),
         ),
-        (Ok(review), Some(_)) => match review.publish(&call).await {
+        (Ok(review), Some(_)) => match review.publish(&call, &typed.options).await {
             Ok(()) => return Ok(see_other(&link_to("config", &review.key, &[]))),
             // Again, because somebody else may have been faster.
             Err(failure) => (typed.review(&call, &names).ok(), failed(&failure)),

@@ -4,7 +4,7 @@ use super::parts::{audience, author, key_fields, link_to, nothing};
 use crate::html::Texts;
 use crate::html::format::{age, or_dash};
 use maud::{Markup, html};
-use muster_config::{Operation, Version};
+use muster_config::{Cause, Operation, Version};
 use muster_model::ConfigKey;
 
 /// The table of all versions, in which two can be chosen for a comparison.
@@ -21,6 +21,11 @@ pub(super) fn table(texts: Texts, key: &ConfigKey, versions: &[Version], may_wri
             Operation::Removed if entry.gray.is_some() => (texts.end_gray(), texts.roll_back()),
             Operation::Removed => (texts.removed(), texts.restore()),
         };
+        let operation = match entry.cause {
+            Cause::Published => operation.to_owned(),
+            Cause::Promoted(_) => texts.promoted().to_owned(),
+            Cause::RolledBack(number) => texts.rolled_back_to(number),
+        };
         let is_main = version.is_current && entry.gray.is_none() && version.operation != Operation::Removed;
         let has_content = version.operation != Operation::Removed || (entry.gray.is_none() && version.before.is_some());
         html! {
@@ -31,6 +36,7 @@ pub(super) fn table(texts: Texts, key: &ConfigKey, versions: &[Version], may_wri
                 th scope="row" {
                     a.name href=(link_to("config-diff", key, &[("to", &number)])) { (name) }
                     @if is_main { " " small.well { (texts.is_current()) } }
+                    @if !entry.note.is_empty() { div.long.dim { (entry.note) } }
                 }
                 td.mid { (operation) @if let Some(gray) = &entry.gray { " " small { (texts.gray()) " · " (audience(texts, &gray.rule)) } } }
                 td.wide { (or_dash(texts, author(entry))) }

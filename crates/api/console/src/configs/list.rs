@@ -1,6 +1,6 @@
 //! The list of the configurations of a namespace, and of those that were deleted.
 
-use super::parts::{author, frame, link_in, link_to, may_write, namespaces, nothing, page};
+use super::parts::{audience, author, frame, link_in, link_to, may_write, namespaces, nothing, page};
 use super::selection::{ConfigSearch, selector};
 use crate::html::Texts;
 use crate::html::bars::short_id;
@@ -152,6 +152,7 @@ impl List<'_> {
 
     fn row(&self, key: &ConfigKey, entry: &Entry) -> Markup {
         let (texts, is_deleted) = (self.texts, self.query.deleted);
+        let grays = self.call.configs.grays(&self.call.context, key);
         let restore = || {
             link_to(
                 "config-act",
@@ -166,6 +167,9 @@ impl List<'_> {
                 } }
                 th scope="row" {
                     a.name href=(link_to("config", key, &[])) { (key.id) } " " small { (entry.description) }
+                    @for gray in grays.iter().flatten().filter_map(|entry| entry.gray.as_ref()) {
+                        " " span.badge.warn title=(audience(texts, &gray.rule)) { (texts.gray()) }
+                    }
                     div.slim.dim { (key.group) }
                     @if let Some((number, line)) = self.excerpt(&entry.content) { div { code { span.dim { (number) " " } (line) } } }
                 }

@@ -12,6 +12,7 @@ mod history;
 mod line_ends;
 mod list;
 mod one;
+mod options;
 pub(crate) mod parts;
 pub(crate) mod routes;
 mod selection;

@@ -46,6 +46,12 @@ pub(crate) async fn show(
     let (frame, may_write, now_ms) = (frame(&call), may_write(&call, key), call.server.clock.wall_ms());
     let texts = frame.texts();
     let clients = delivery.as_ref().map_or(&[][..], |delivery| &delivery.clients);
+    let current = store.current(context, key)?;
+    let overrides = delivery
+        .iter()
+        .zip(&entry)
+        .flat_map(|(delivery, main)| delivery.overrides(&current, main));
+    let kept = overrides.map(|(_, clients)| clients.len()).sum();
     let (tab, body) = match (&*query.tab, &entry) {
         ("clients", _) => ("clients", clients::table(texts, clients)),
         ("history", _) | (_, None) => {
@@ -72,7 +78,7 @@ pub(crate) async fn show(
         (head(texts, key, entry.is_some(), may_write))
         p.sum #delivery role="status" {
             @if entry.is_none() { span.badge.ill { (texts.config_is_gone()) } }
-            @match &delivery { Some(delivery) => (clients::summary(texts, delivery)), None => span.warn { (texts.listeners_unknown()) } }
+            @match &delivery { Some(delivery) => (clients::summary(texts, delivery, kept)), None => span.warn { (texts.listeners_unknown()) } }
         }
         div #grays { @for version in &grays { (gray(texts, key, version, delivery.as_ref(), may_write)) } }
         nav.tabs #tabs aria-label=(texts.config()) {
@@ -105,6 +111,7 @@ fn content(texts: Texts, entry: &Entry, reveal: Option<Markup>, now_ms: u64) -> 
         None => entry.content.to_string(),
     };
     let facts = [
+        (texts.write_note(), &entry.note),
         (texts.description(), &entry.description),
         (texts.application(), &entry.app),
         (texts.tags(), &entry.tags),

@@ -27,6 +27,10 @@ texts! {
     listeners "Clients" "监听查询"
     config_is_gone "This configuration does not exist." "该配置不存在。"
     is_encrypted "A client has encrypted this content. What you publish here is not encrypted." "该内容已由客户端加密。在此发布的内容不会加密。"
+    allow_plain_text "Replace the cipher text by plain text" "用明文替换密文"
+    write_note "Note for the history" "变更说明"
+    grays_come_first "The clients of these gray releases do not get what you publish:" "以下灰度发布的客户端不会收到本次发布的内容："
+    end_grays_too "End these gray releases" "同时停止这些灰度"
     editor_keys "Ctrl+F searches. To leave the editor with the keyboard, press Esc, then Tab." "Ctrl+F 查找。先按 Esc 再按 Tab 可离开编辑器。"
     editor_phrases "{}" r#"{"Find":"查找","Replace":"替换","next":"下一个","previous":"上一个","all":"全部","match case":"区分大小写","regexp":"正则表达式","by word":"全字匹配","replace":"替换","replace all":"全部替换","close":"关闭","Go to line":"跳转到行","go":"跳转"}"#
 
@@ -55,6 +59,7 @@ texts! {
 
     created "created" "新建"
     updated "changed" "更新"
+    promoted "promoted" "全量发布"
     removed "deleted" "删除"
     is_current "current" "当前"
     older "From" "旧"
@@ -68,6 +73,10 @@ texts! {
     gray "Gray release" "灰度发布"
     promote "Publish to all" "全量发布"
     promote_is "All clients get this version, and the gray release ends." "所有客户端都将使用该版本，灰度随之结束。"
+    merge_is "The main version has changed since the gray release began. All clients get the changes of both, and the gray release ends." "灰度开始后正式版本有变更。所有客户端都将使用合并后的内容，灰度随之结束。"
+    main_changes "Changes of the main version" "正式版本的变更"
+    gray_changes "Changes of the gray release" "灰度版本的变更"
+    force_promotion "Replace the main version by the gray release as it is" "用灰度版本直接覆盖正式版本"
     end_gray "End" "停止灰度"
     end_gray_is "Its clients return to the main version." "灰度客户端将恢复使用正式版本。"
     change_rule "Change clients" "调整范围"
@@ -109,6 +118,8 @@ sentences! {
     version_number(version: u64) "Version {version}" "版本 {version}"
     clients_have(some: usize, total: usize) "{some} of {total} clients have this version" "{total} 个客户端中有 {some} 个已获取此版本"
     clients_are_current(some: usize, total: usize) "{some} of {total} clients have their version" "{total} 个客户端中有 {some} 个已获取对应版本"
+    clients_keep_gray(count: usize) "{count} get a gray release instead" "{count} 个客户端使用灰度版本"
+    rolled_back_to(version: u64) "rolled back to {version}" "回滚到版本 {version}"
     clients_silent(member: u64) "Node {member} did not answer: its clients are missing." "节点 {member} 没有响应：缺少它的客户端。"
     share_of_clients(percent: &str) "{percent} % of the clients" "{percent}% 的客户端"
     tag_of_clients(tag: &str) "tag {tag}" "Tag {tag}"

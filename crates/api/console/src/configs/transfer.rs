@@ -1,6 +1,7 @@
 //! Exports, imports and clones configurations. An import and a clone show their plan before they write.
 
 use super::difference::{difference, draft_of, reveal_button};
+use super::options::WriteParams;
 use super::parts::{frame, link_in, namespaces, page, path};
 use super::selection::{selected, selected_keys, selector};
 use crate::html::Texts;
@@ -45,6 +46,8 @@ pub(crate) struct TransferParams {
     /// The digest of the plan that the visitor confirms.
     seen: Option<String>,
     secrets: bool,
+    #[serde(skip)]
+    options: WriteParams,
 }
 
 /// What is to be written.
@@ -87,7 +90,13 @@ pub(crate) async fn ask_import(call: Visit, Params(target): Params<TransferParam
     target.render(&call, Source::File, &html! {})
 }
 
-pub(crate) async fn import(call: Visit, Params(target): Params<TransferParams>, file: Bytes) -> Result<Reply, Failure> {
+pub(crate) async fn import(
+    call: Visit,
+    Params(target): Params<TransferParams>,
+    Params(options): Params<WriteParams>,
+    file: Bytes,
+) -> Result<Reply, Failure> {
+    let target = TransferParams { options, ..target };
     target.send(&call, Source::File, &file).await
 }
 
@@ -95,7 +104,12 @@ pub(crate) async fn ask_clone(call: Visit, Params(target): Params<TransferParams
     target.render(&call, Source::Namespace, &html! {})
 }
 
-pub(crate) async fn clone(call: Visit, Params(target): Params<TransferParams>) -> Result<Reply, Failure> {
+pub(crate) async fn clone(
+    call: Visit,
+    Params(target): Params<TransferParams>,
+    Params(options): Params<WriteParams>,
+) -> Result<Reply, Failure> {
+    let target = TransferParams { options, ..target };
     target.send(&call, Source::Namespace, &[]).await
 }
 
@@ -157,7 +171,7 @@ impl TransferParams {
     }
 
     async fn plan_or_write(&self, call: &Visit, source: Source, file: &[u8]) -> Result<Reply, Failure> {
-        let (store, context, listings) = (&call.configs, &call.context, &call.server.listings);
+        let (store, context, listings) = (self.options.store(call)?, &call.context, &call.server.listings);
         // One at a time, because a small file can unpack to many megabytes.
         let _turn = listings.turn_to_ask(call.context.source).await?;
         let batch = long_work(|| {
@@ -241,6 +255,7 @@ impl TransferParams {
                         option value="false" { (texts.keep_it()) }
                         option value="true" selected[self.overwrite] { (texts.overwrite_it()) }
                     } }
+                    (self.options.note_field(texts))
                 }
                 div.acts { a.btn href=(link_in("configs", &own, &[])) { (texts.cancel()) } button #check .main[review.0.is_empty()] { (texts.preview()) } }
                 div #review tabindex="-1" { (review) }
@@ -263,6 +278,11 @@ impl TransferParams {
             place < DIFFERENCES_MAX && bytes <= COMPARED_BYTES_MAX && step.effect != Effect::Unchanged
         };
         let names: Vec<_> = batch.namespaces.iter().map(|namespace| &*namespace.name).collect();
+        let grays = plan
+            .steps
+            .iter()
+            .flat_map(|step| step.overridden_by.iter().map(|gray| (&step.key, gray)));
+        let grays: Vec<_> = grays.collect();
         let left_out = rows.len().saturating_sub(ROWS_MAX) + batch.skipped.len().saturating_sub(ROWS_MAX);
         html! {
             @if self.seen.is_some() { p.note.warn role="alert" { (texts.review_again()) } }
@@ -286,9 +306,11 @@ impl TransferParams {
                 } }
             }
             @if left_out > 0 { p.centre.dim { (texts.left_out(&grouped(left_out))) } }
+            (self.options.gray_warning(texts, &grays))
+            (self.options.cipher_warning(texts, plan.steps.iter().any(|step| step.replaces_cipher_text)))
             div.acts.first.wraps {
                 @if plan.is_refused() { p.ill role="alert" { (texts.some_invalid()) } }
-                @else if !plan.steps.iter().any(writes) { p.dim { (texts.nothing_to_write()) } }
+                @else if !plan.steps.iter().any(writes) && grays.is_empty() { p.dim { (texts.nothing_to_write()) } }
                 @else if source == Source::File { small.no-script { (texts.file_again()) } button.main name="seen" value=(digest) { (texts.import()) } }
                 @else { button.main name="seen" value=(digest) { (texts.clone_verb()) } }
             }

@@ -4,6 +4,20 @@ use super::Texts;
 
 /// Parts of the server's sentences, and what they mean in Chinese. The first one that fits counts.
 const REASONS: &[(&str, &str)] = &[
+    // Configurations
+    ("have conflicting changes", "正式版本与灰度版本的变更有冲突，未发布"),
+    (
+        "what the gray version began with",
+        "历史中已没有灰度所基于的版本，无法合并，未发布",
+    ),
+    ("cipher texts cannot be merged", "正式版本已变更，密文无法合并，未发布"),
+    (
+        "too many lines to be merged",
+        "正式版本已变更，内容行数过多，无法合并，未发布",
+    ),
+    ("gives no valid content", "正式版本已变更，合并后的内容无效，未发布"),
+    ("would replace it by plain text", "该配置已加密，需要确认才能用明文替换"),
+    ("the note must be one line", "变更说明只能有一行，且不能过长"),
     // The link with Nacos
     (
         "its client uses Nacos",

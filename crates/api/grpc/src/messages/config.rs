@@ -90,7 +90,7 @@ impl From<Error> for Failure {
             Error::Denied(error) => Failure::Naming(error.into()),
             Error::Consensus(error) => Failure::Naming(error.into()),
             Error::Internal(text) => Failure::Naming(muster_naming::Error::Internal(text)),
-            Error::Changed => Failure::Typed(CONFLICT, error.to_string()),
+            Error::Changed | Error::NotMerged(_) => Failure::Typed(CONFLICT, error.to_string()),
             Error::NotFound(text) => Failure::Typed(NOT_FOUND, text),
             Error::Invalid(_) | Error::TooManyGrays { .. } => Failure::Typed(BAD_REQUEST, error.to_string()),
             Error::Full(text) => Failure::full(&text),

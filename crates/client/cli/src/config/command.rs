@@ -1,6 +1,7 @@
 //! The command line of `muster config`. The doc comments are the help texts.
 
 use clap::{Args, Subcommand, ValueEnum};
+use muster_sdk::ConfigWriteOptions;
 use std::path::PathBuf;
 
 #[derive(Clone, Debug, Subcommand)]
@@ -64,6 +65,8 @@ pub enum ConfigCommand {
         #[command(flatten)]
         masking: MaskArgs,
         #[command(flatten)]
+        writing: WriteArgs,
+        #[command(flatten)]
         waiting: WaitArgs,
     },
     /// Print each change of a content, until you press Ctrl-C
@@ -86,16 +89,35 @@ pub enum ConfigCommand {
         #[arg(value_parser = clap::value_parser!(u8).range(0..=100))]
         percent: u8,
         #[command(flatten)]
+        note: NoteArgs,
+        #[command(flatten)]
         waiting: WaitArgs,
     },
-    /// Give a rollout or another gray version to all clients
-    Promote(GrayVersion),
+    /// Give a rollout or another gray version to all clients, merged with what has changed in the main content since it began
+    Promote {
+        #[command(flatten)]
+        version: GrayVersion,
+        /// If they cannot be merged, replace the main content by the gray version as it is
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        masking: MaskArgs,
+        #[command(flatten)]
+        writing: WriteArgs,
+    },
     /// End a rollout or another gray version, so that its clients get the main content again
-    End(GrayVersion),
+    End {
+        #[command(flatten)]
+        version: GrayVersion,
+        #[command(flatten)]
+        note: NoteArgs,
+    },
     /// Delete a configuration with its gray versions. `rollback` restores it
     Delete {
         #[command(flatten)]
         name: Name,
+        #[command(flatten)]
+        note: NoteArgs,
     },
     /// Import a zip export of Nacos, an SQL dump of its database, or a folder. Checks everything before it writes
     Import {
@@ -179,12 +201,49 @@ pub struct PublishArgs {
     #[command(flatten)]
     pub(super) masking: MaskArgs,
     #[command(flatten)]
+    pub(super) writing: WriteArgs,
+    #[command(flatten)]
     pub(super) waiting: WaitArgs,
     /// The name of the version for --labels
     #[arg(long, value_name = "NAME", requires = "labels", help_heading = GRAY)]
     pub(super) gray_name: Option<String>,
     #[command(flatten)]
     pub(super) audience: Audience,
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct NoteArgs {
+    /// One line for the history, such as the reason of the change
+    #[arg(long, value_name = "TEXT")]
+    note: Option<String>,
+}
+
+impl NoteArgs {
+    pub(super) fn options(&self) -> ConfigWriteOptions {
+        let mut options = ConfigWriteOptions::default();
+        options.note = self.note.clone().unwrap_or_default();
+        options
+    }
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct WriteArgs {
+    #[command(flatten)]
+    note: NoteArgs,
+    /// Also end the gray versions whose clients would not get it
+    #[arg(long)]
+    pub(super) end_gray: bool,
+    /// Allow plain text to replace a cipher text and its key
+    #[arg(long)]
+    pub(super) plain_text: bool,
+}
+
+impl WriteArgs {
+    pub(super) fn options(&self) -> ConfigWriteOptions {
+        let mut options = self.note.options();
+        (options.end_gray, options.plain_text) = (self.end_gray, self.plain_text);
+        options
+    }
 }
 
 const GRAY: &str = "Publish only to some clients";
@@ -231,12 +290,15 @@ pub struct MaskArgs {
 
 #[derive(Clone, Copy, Debug, Args)]
 pub struct WaitArgs {
-    /// Return when all clients have their version, or name those that do not
+    /// Return when all clients that it is meant for have it, or name those that do not
     #[arg(long)]
     pub(super) wait: bool,
     /// How long to wait, in seconds
     #[arg(long, default_value_t = 60, requires = "wait")]
     pub(super) timeout: u32,
+    /// Do not fail because clients keep a gray version
+    #[arg(long, requires = "wait")]
+    pub(super) keep_gray: bool,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -249,7 +311,7 @@ pub struct GrayVersion {
     pub(super) waiting: WaitArgs,
 }
 
-#[derive(Clone, Copy, Debug, Args)]
+#[derive(Clone, Debug, Args)]
 pub struct ImportArgs {
     /// What to do with configurations that exist and differ
     #[arg(long, value_enum, default_value_t, ignore_case = true)]
@@ -259,6 +321,8 @@ pub struct ImportArgs {
     pub(super) dry_run: bool,
     #[command(flatten)]
     pub(super) masking: MaskArgs,
+    #[command(flatten)]
+    pub(super) writing: WriteArgs,
 }
 
 #[derive(Clone, Copy, Debug, Default, ValueEnum)]

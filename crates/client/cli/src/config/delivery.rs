@@ -1,11 +1,12 @@
 //! Which clients have their version of a configuration.
 
 use super::command::WaitArgs;
-use super::target::Target;
+use super::target::{Target, described, end_command};
 use crate::Format;
 use crate::output::{Output, Table, note, or_dash, yes_or_no};
 use anyhow::{bail, ensure};
-use muster_sdk::configs::{BATCH_MAX, ConfigDelivery};
+use muster_model::ConfigKey;
+use muster_sdk::configs::{BATCH_MAX, ConfigDelivery, ConfigPublication, GrayRelease, VersionDelivery};
 use serde::Serialize;
 use serde_json::json;
 use std::time::Duration;
@@ -22,8 +23,19 @@ pub(super) struct Outcome {
     #[serde(skip)]
     sentence: String,
     diff: String,
+    /// The gray versions whose clients do not get it.
+    overridden_by: Vec<GrayRelease>,
     /// Only after a wait.
-    delivery: Option<ConfigDelivery>,
+    delivery: Option<VersionDelivery>,
+    /// The version that clients are to get. `None` if the write has published none.
+    #[serde(skip)]
+    version: Option<PublishedVersion>,
+}
+
+struct PublishedVersion {
+    gray: Option<String>,
+    /// Empty if it is unknown.
+    md5: String,
 }
 
 impl Outcome {
@@ -32,8 +44,28 @@ impl Outcome {
             changed,
             sentence,
             diff,
+            overridden_by: Vec::new(),
             delivery: None,
+            version: None,
         }
+    }
+
+    /// The outcome of publishing the main content or a gray version.
+    pub(super) fn of(publication: ConfigPublication, gray: Option<&str>, sentence: String, diff: String) -> Self {
+        if publication.md5.is_empty() {
+            note(
+                "a server before version 0.3.0 has answered: it keeps no note, merges nothing, and neither ends nor names gray versions",
+            );
+        }
+        let mut outcome = Self::new(publication.changed, sentence, diff).about(gray, publication.md5);
+        outcome.overridden_by = publication.overridden_by;
+        outcome
+    }
+
+    pub(super) fn about(mut self, gray: Option<&str>, md5: String) -> Self {
+        let gray = gray.map(str::to_owned);
+        self.version = Some(PublishedVersion { gray, md5 });
+        self
     }
 }
 
@@ -47,33 +79,105 @@ pub(super) async fn finish(
     if output.format == Format::Table {
         output.line(&outcome.sentence)?;
     }
-    let give_up = Instant::now() + Duration::from_secs(waiting.timeout.into());
-    while waiting.wait && outcome.delivery.is_none() {
-        let is_last = Instant::now() >= give_up;
-        match target.client.config_delivery(&target.key, NAMED_MAX).await {
-            Ok(delivery) if is_last || is_complete(&delivery) => outcome.delivery = Some(delivery),
-            Err(error) if is_last || error.is_denied() => bail!("it is written, but its clients are unknown: {error}"),
-            _ => sleep(ASK_EVERY).await,
-        }
+    let (key, version) = (&target.key, outcome.version.take());
+    let gray = version.as_ref().and_then(|version| version.gray.as_deref());
+    if !waiting.wait {
+        note_overrides(target, gray, &outcome.overridden_by).await;
+        return output.show(&outcome, |_, _| Ok(()));
     }
-    output.show(&outcome, |outcome, output| match &outcome.delivery {
-        Some(delivery) => Ok(output.line(&summary(delivery))?),
-        None => Ok(()),
-    })?;
-    let Some(delivery) = outcome.delivery.filter(|it| !is_complete(it)) else {
-        return Ok(());
+    let mut found = wait(target, gray, waiting).await?;
+    if version.is_none() {
+        found.overrides.clear();
+    }
+    outcome.delivery = Some(found.clone());
+    let (delivery, kept) = (&found.delivery, found.overrides.iter().map(|it| it.total).sum::<u64>());
+    let published = version.as_ref().map(|it| &it.md5).filter(|md5| !md5.is_empty());
+    let is_replaced = published.zip(found.md5.as_ref()).is_some_and(|(own, now)| own != now);
+    let sentence = match gray {
+        _ if is_replaced => "somebody else has changed it meanwhile".to_owned(),
+        _ if kept > 0 => format!("{} of {} clients have it", found.having, delivery.total),
+        Some(name) if delivery.total > 0 => format!("{}, {} the content of {name}", summary(delivery), found.having),
+        _ => summary(delivery),
     };
+    output.show(&outcome, |_, output| Ok(output.line(&sentence)?))?;
+    note_kept(key, gray, &found);
     for client in delivery.clients.iter().filter(|it| !it.is_current) {
         note(format!(
             "outdated: {} {} ({}) on member {}",
             client.address, client.app, client.agent, client.member
         ));
     }
-    note_unreachable(&delivery);
-    bail!(
+    note_unreachable(delivery);
+    ensure!(
+        !is_replaced,
+        "it is written, but replaced before all clients have confirmed it"
+    );
+    ensure!(
+        is_complete(delivery),
         "it is written, but not confirmed by all clients after {} s",
         waiting.timeout
-    )
+    );
+    ensure!(
+        kept == 0 || waiting.keep_gray,
+        "it is written, but {kept} of {} clients keep a gray version (--end-gray ends it, --keep-gray accepts that)",
+        delivery.total
+    );
+    Ok(())
+}
+
+/// Returns when all clients have the version that the rules give them, or when the time is over.
+async fn wait(target: &Target<'_>, gray: Option<&str>, waiting: WaitArgs) -> anyhow::Result<VersionDelivery> {
+    let give_up = Instant::now() + Duration::from_secs(waiting.timeout.into());
+    loop {
+        let is_last = Instant::now() >= give_up;
+        match target.client.version_delivery(&target.key, gray, NAMED_MAX).await {
+            Ok(found) if is_last || is_complete(&found.delivery) => return Ok(found),
+            Err(error) if is_last || error.is_denied() => bail!("it is written, but its clients are unknown: {error}"),
+            _ => sleep(ASK_EVERY).await,
+        }
+    }
+}
+
+/// Says which clients do not get a publication because of `grays`.
+async fn note_overrides(target: &Target<'_>, gray: Option<&str>, grays: &[GrayRelease]) {
+    if grays.is_empty() {
+        return;
+    }
+    match target.client.version_delivery(&target.key, gray, 0).await {
+        Ok(found) => note_kept(&target.key, gray, &found),
+        Err(_) => note_grays(&target.key, grays),
+    }
+}
+
+fn note_kept(key: &ConfigKey, gray: Option<&str>, found: &VersionDelivery) {
+    // Gray versions for different clients are no obstacle to each other.
+    for it in found.overrides.iter().filter(|it| it.total > 0 || gray.is_none()) {
+        let more = if it.total > it.clients.len() as u64 {
+            ", ..."
+        } else {
+            ""
+        };
+        let clients = match it.total {
+            0 => "no client listens to it now".to_owned(),
+            total => format!("{total} of {}: {}{more}", found.delivery.total, it.clients.join(", ")),
+        };
+        note(format!(
+            "the clients of the gray version {} do not get it ({clients}); `{}` ends it",
+            described(&it.gray),
+            end_command(key, &it.gray)
+        ));
+    }
+}
+
+/// As [`note_kept`], without asking for the clients.
+pub(super) fn note_grays(key: &ConfigKey, grays: &[GrayRelease]) {
+    for gray in grays {
+        note(format!(
+            "the clients of the gray version {} do not get {key}; --end-gray or `{}` ends it",
+            described(gray),
+            end_command(key, gray)
+        ));
+    }
 }
 
 fn is_complete(delivery: &ConfigDelivery) -> bool {

@@ -1,14 +1,15 @@
 //! `muster config import` and `clone`: the servers check all configurations, and only then the first one is written.
 
 use super::command::{ImportArgs, Policy};
+use super::delivery::note_grays;
 use super::target::{content_of, show_diff};
 use crate::Format;
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
 use muster_config_files::{Bundle, Limits, Namespace, check_syntax, read_folder};
 use muster_model::{ConfigKey, NamespaceId};
-use muster_sdk::Client;
-use muster_sdk::configs::{BATCH_MAX, ConfigItem, ImportEffect, ImportPolicy, ImportStep};
+use muster_sdk::configs::{BATCH_MAX, ConfigItem, ImportEffect, ImportPolicy, ImportReport, ImportStep};
+use muster_sdk::{Client, ConfigWriter};
 use muster_text::Source;
 use serde_json::json;
 use std::path::Path;
@@ -68,16 +69,32 @@ pub(super) async fn run(
         .map(|it| ConfigItem::new(&it.key(namespace), it.draft.into()));
     let items: Vec<_> = items.collect();
     let namespaces = lacking(bundle.namespaces, client).await?;
-    let mut steps = send(&items, policy, true, client).await?;
+    let writer = client.config_writer(&options.writing.options());
+    let ImportReport { mut steps, grays, .. } = send(&items, policy, true, &writer).await?;
+    let ends_grays = options.writing.end_gray && !grays.is_empty();
     let is_written = !options.dry_run && !steps.iter().any(is_refused);
     if is_written {
         for it in &namespaces {
             let saved = client.save_namespace(it.id.as_str(), &it.name, &it.description).await;
             saved.with_context(|| format!("cannot create the namespace {}", it.id))?;
         }
-        if count(&steps, ImportEffect::Create) + count(&steps, ImportEffect::Update) > 0 {
-            let written = send(&items, policy, false, client).await;
-            steps = written.context("the import is incomplete; run it again to continue")?;
+        if count(&steps, ImportEffect::Create) + count(&steps, ImportEffect::Update) > 0 || ends_grays {
+            let written = send(&items, policy, false, &writer).await;
+            steps = written
+                .context("the import is incomplete; run it again to continue")?
+                .steps;
+        }
+    }
+    for (key, grays) in grays
+        .iter()
+        .filter_map(|(name, grays)| Some((ConfigKey::from_name(name)?, grays)))
+    {
+        let verb = if is_written { "ended" } else { "would end" };
+        match ends_grays {
+            true => grays
+                .iter()
+                .for_each(|gray| note(format!("{verb} the gray version {} of {key}", gray.name))),
+            false => note_grays(&key, grays),
         }
     }
     let namespaces: Vec<_> = namespaces.iter().map(|it| it.id.as_str()).collect();
@@ -88,12 +105,12 @@ pub(super) async fn run(
             .map(|it| json!({ "name": it.name, "reason": it.reason }));
         let left_out: Vec<_> = left_out.collect();
         output
-            .json(&json!({ "written": is_written, "namespaces": namespaces, "steps": steps, "left_out": left_out }))?;
+            .json(&json!({ "written": is_written, "namespaces": namespaces, "steps": steps, "left_out": left_out, "grays": grays }))?;
     } else {
         namespaces
             .iter()
             .try_for_each(|id| output.line(&format!("create    namespace {id}")))?;
-        print_steps(&items, &steps, options, client, output).await?;
+        print_steps(&items, &steps, &options, client, output).await?;
         output.line(&summary(&steps, is_written))?;
     }
     match (
@@ -126,9 +143,9 @@ async fn send(
     mut items: &[ConfigItem],
     policy: ImportPolicy,
     dry_run: bool,
-    client: &Client,
-) -> anyhow::Result<Vec<ImportStep>> {
-    let mut steps = Vec::new();
+    writer: &ConfigWriter<'_>,
+) -> anyhow::Result<ImportReport> {
+    let mut report = ImportReport::default();
     while !items.is_empty() {
         let mut bytes = 0;
         let fitting = items.iter().take(BATCH_MAX).take_while(|item| {
@@ -136,22 +153,23 @@ async fn send(
             bytes <= BATCH_BYTES
         });
         let (batch, rest) = items.split_at(fitting.count().max(1));
-        let plan = client.import_configs(batch, policy, dry_run).await;
+        let plan = writer.import(batch, policy, dry_run).await;
         let plan = plan.with_context(|| format!("at {}/{}", batch[0].group, batch[0].id))?;
         if let Some(step) = plan.steps.iter().find(|step| !dry_run && is_refused(step)) {
             bail!("somebody else has just changed {}", step.key);
         }
-        steps.extend(plan.steps);
+        report.steps.extend(plan.steps);
+        report.grays.extend(plan.grays);
         items = rest;
     }
-    Ok(steps)
+    Ok(report)
 }
 
 /// Prints what is not unchanged. A dry run also shows the differences.
 async fn print_steps(
     items: &[ConfigItem],
     steps: &[ImportStep],
-    options: ImportArgs,
+    options: &ImportArgs,
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {

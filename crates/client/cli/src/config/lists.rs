@@ -1,6 +1,7 @@
 //! The commands that read many configurations.
 
 use super::command::Selection;
+use super::target::described;
 use crate::clock_face::past_time;
 use crate::connection::Connection;
 use crate::output::{Output, Table, note, or_dash};
@@ -8,7 +9,7 @@ use anyhow::{Context, bail, ensure};
 use muster_config_files::{Bundle, Item, Namespace, ZipFormat, write_folder, write_zip};
 use muster_model::{ConfigKey, NamespaceId};
 use muster_runtime::Clock;
-use muster_sdk::configs::{ConfigItem, ConfigVersion};
+use muster_sdk::configs::{ConfigItem, ConfigVersion, ListedConfig};
 use muster_sdk::{Client, ConfigFilter};
 use std::io::Write;
 use std::path::Path;
@@ -22,12 +23,17 @@ pub(crate) async fn all_of(
     filter: &ConfigFilter,
     client: &Client,
 ) -> anyhow::Result<Vec<ConfigVersion>> {
-    let (mut all, mut restarts) = (Vec::<ConfigVersion>::new(), 0);
+    let all = listed(namespace, filter, client).await?;
+    Ok(all.into_iter().map(|listed| listed.main).collect())
+}
+
+async fn listed(namespace: &NamespaceId, filter: &ConfigFilter, client: &Client) -> anyhow::Result<Vec<ListedConfig>> {
+    let (mut all, mut restarts) = (Vec::<ListedConfig>::new(), 0);
     loop {
         // A page begins with the last configuration of the one before. That shows whether the offsets have moved.
         let last = all.pop();
-        let page = client.config_page(namespace, filter, all.len()).await?;
-        let name = |it: &ConfigVersion| (it.group.clone(), it.id.clone());
+        let page = client.config_listing(namespace, filter, all.len()).await?;
+        let name = |it: &ListedConfig| (it.main.group.clone(), it.main.id.clone());
         if last.is_some() && last.as_ref().map(name) != page.configs.first().map(name) {
             ensure!(
                 restarts < RESTARTS_MAX,
@@ -73,10 +79,11 @@ pub(super) async fn list(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    let found = all_of(&connection.namespace, &filter_of(selection, connection, false), client).await?;
+    let found = listed(&connection.namespace, &filter_of(selection, connection, false), client).await?;
     output.show(&found, |found, output| {
-        let mut table = Table::new(&["GROUP", "ID", "TYPE", "VERSION", "BYTES", "CHANGED", "APP"]);
-        for it in found {
+        let mut table = Table::new(&["GROUP", "ID", "TYPE", "VERSION", "BYTES", "CHANGED", "APP", "GRAY"]);
+        for ListedConfig { main: it, grays, .. } in found {
+            let grays = grays.iter().map(described).collect::<Vec<_>>().join(", ");
             table.row(vec![
                 it.group.clone(),
                 it.id.clone(),
@@ -85,6 +92,7 @@ pub(super) async fn list(
                 it.bytes.to_string(),
                 past_time(it.modified_ms, Clock::system().wall_ms()),
                 or_dash(it.value.app.as_ref().filter(|app| !app.is_empty())),
+                or_dash(Some(grays).filter(|grays| !grays.is_empty())),
             ]);
         }
         output.table(&table)

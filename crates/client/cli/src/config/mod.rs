@@ -2,6 +2,7 @@
 
 mod command;
 mod delivery;
+mod gray;
 mod import;
 mod lists;
 mod publish;
@@ -44,14 +45,29 @@ pub(crate) async fn run(
             name,
             version,
             masking,
+            writing,
             waiting,
-        } => versions::rollback(&target(name)?, version, masking, waiting, output).await,
+        } => versions::rollback(&target(name)?, version, masking, &writing, waiting, output).await,
         C::Watch { name, masking } => versions::watch(&target(name)?, masking, output).await,
         C::Status { name } => delivery::status(&target(name)?, output).await,
-        C::Rollout { name, percent, waiting } => publish::rollout(&target(name)?, percent, waiting, output).await,
-        C::Promote(it) => publish::promote(&target(it.name)?, it.gray, it.waiting, output).await,
-        C::End(it) => publish::end(&target(it.name)?, it.gray, it.waiting, output).await,
-        C::Delete { name } => publish::delete(&target(name)?, output).await,
+        C::Rollout {
+            name,
+            percent,
+            note,
+            waiting,
+        } => gray::rollout(&target(name)?, percent, &note, waiting, output).await,
+        C::Promote {
+            version: it,
+            force,
+            masking,
+            writing,
+        } => {
+            let mut options = writing.options();
+            options.force = force;
+            gray::promote(&target(it.name)?, it.gray, &options, masking, it.waiting, output).await
+        }
+        C::End { version: it, note } => gray::end(&target(it.name)?, it.gray, &note, it.waiting, output).await,
+        C::Delete { name, note } => publish::delete(&target(name)?, &note, output).await,
         C::Import {
             source,
             no_check,

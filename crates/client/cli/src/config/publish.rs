@@ -1,8 +1,8 @@
 //! The commands that change one configuration.
 
-use super::command::{PublishArgs, WaitArgs};
-use super::delivery::{Outcome, finish};
-use super::target::{Target, content_of, read_content, show_diff};
+use super::command::{NoteArgs, PublishArgs};
+use super::delivery::{Outcome, finish, note_grays};
+use super::target::{Target, content_of, described, name_of, read_content, show_diff};
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
 use muster_config_files::{check_syntax, format_of};
@@ -21,11 +21,18 @@ struct Change<'a> {
     /// That of the version that is replaced, or 0.
     revision: u64,
     format: String,
+    /// The gray versions whose clients do not get a new main content.
+    overriding: Vec<GrayRelease>,
 }
 
 impl<'a> Change<'a> {
     async fn begin(target: &'a Target<'a>, options: &'a PublishArgs) -> anyhow::Result<Self> {
         let (served, gray) = (target.client.config(&target.key, true).await?, gray_of(options));
+        let overriding = served
+            .grays
+            .iter()
+            .filter(|_| gray.is_none() && !options.writing.end_gray);
+        let overriding = overriding.filter_map(|it| it.gray.clone()).collect();
         let replaced = match &gray {
             Some(gray) => served.grays.into_iter().find(|it| name_of(it) == gray.name),
             None => served.main.clone(),
@@ -43,6 +50,7 @@ impl<'a> Change<'a> {
             gray,
             base,
             revision,
+            overriding,
         })
     }
 
@@ -57,20 +65,42 @@ impl<'a> Change<'a> {
         checked.with_context(|| format!("the content is not valid {format} (--no-check publishes it anyway)"))
     }
 
-    /// Shows the difference, and publishes if `is_wanted` agrees.
-    async fn publish(
-        &self,
-        content: String,
-        is_wanted: impl Fn() -> bool,
-        output: &mut Output,
-    ) -> anyhow::Result<Outcome> {
+    /// A promotion takes the main content at the start of a gray version as its base. So that must be the one that was edited.
+    async fn check_base(&self) -> anyhow::Result<()> {
+        if self.gray.is_some() && self.revision == 0 {
+            let main = self.target.client.config(&self.target.key, true).await?.main;
+            let [now, begun] = [&main, &self.base].map(|it| it.as_ref().map(|it| it.revision));
+            ensure!(
+                now == begun,
+                "nothing is published; somebody else has changed {}",
+                self.target.key
+            );
+        }
+        Ok(())
+    }
+
+    /// Shows the difference, and publishes. If it `asks`, the user must agree first.
+    async fn publish(&self, content: String, asks: bool, output: &mut Output) -> anyhow::Result<Outcome> {
         let Self { target, options, .. } = self;
         self.check(&content)?;
         let diff = show_diff(content_of(self.base.as_ref()), &content, options.masking, output)?;
         if options.dry_run {
+            note_grays(&target.key, &self.overriding);
+            let data_key = self.base.as_ref().and_then(|base| base.value.data_key.as_ref());
+            if data_key.is_some_and(|key| !key.is_empty()) && !diff.is_empty() && !options.writing.plain_text {
+                note(format!("{} is encrypted, so plain text needs --plain-text", target.key));
+            }
             return Ok(Outcome::new(false, "dry run: nothing is published".to_owned(), diff));
         }
-        ensure!(diff.is_empty() || is_wanted(), "nothing is published");
+        ensure!(diff.is_empty() || !asks || agrees("Publish?"), "nothing is published");
+        let mut writing = options.writing.options();
+        if asks && !diff.is_empty() && !self.overriding.is_empty() {
+            let names = self.overriding.iter().map(described).collect::<Vec<_>>().join(", ");
+            writing.end_gray = agrees(&format!(
+                "The clients of these gray versions do not get it: {names}. End them?"
+            ));
+        }
+        self.check_base().await?;
         let value = ConfigValue {
             content,
             format: Some(self.format.clone()),
@@ -79,16 +109,16 @@ impl<'a> Change<'a> {
             tags: options.tags.clone(),
             ..ConfigValue::default()
         };
-        let published = target
-            .client
-            .publish_config(&target.key, &value, self.gray.as_ref(), self.revision);
-        let changed = published.await.map_err(|error| target.refused(error))?.changed;
-        let sentence = match (changed, &self.gray) {
+        let writer = target.client.config_writer(&writing);
+        let published = writer.publish(&target.key, &value, self.gray.as_ref(), self.revision);
+        let published = published.await.map_err(|error| target.refused(error))?;
+        let sentence = match (published.changed, &self.gray) {
             (false, _) => format!("{} is unchanged", target.key),
             (true, None) => format!("published {}", target.key),
             (true, Some(gray)) => format!("published the gray version {} of {}", gray.name, target.key),
         };
-        Ok(Outcome::new(changed, sentence, diff))
+        let gray = self.gray.as_ref().map(|gray| &*gray.name);
+        Ok(Outcome::of(published, gray, sentence, diff))
     }
 
     async fn finish(&self, outcome: Outcome, output: &mut Output) -> anyhow::Result<()> {
@@ -112,17 +142,13 @@ fn gray_of(options: &PublishArgs) -> Option<GrayRelease> {
         audience
             .client_tag
             .as_ref()
-            .map(|it| release(&format!("tag_{it}"), "tag", it)),
+            .map(|it| release(&format!("tag_{}", it.trim()), "tag", it)),
         audience
             .labels
             .as_ref()
             .map(|it| release(name.unwrap_or("labels"), "labels", it)),
     ];
     releases.into_iter().flatten().next()
-}
-
-fn name_of(version: &ConfigVersion) -> &str {
-    version.gray.as_ref().map_or("", |gray| &gray.name)
 }
 
 pub(super) async fn set(
@@ -132,7 +158,7 @@ pub(super) async fn set(
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let change = Change::begin(target, options).await?;
-    let outcome = change.publish(content, || true, output).await?;
+    let outcome = change.publish(content, false, output).await?;
     change.finish(outcome, output).await
 }
 
@@ -158,7 +184,7 @@ pub(super) async fn edit(
         }
     };
     let is_edited = content != before;
-    match change.publish(content, || !asks || agrees("Publish?"), output).await {
+    match change.publish(content, asks, output).await {
         Ok(outcome) => change.finish(outcome, output).await,
         Err(error) if is_edited => {
             note(format!("your text is in {}", file.keep()?.1.display()));
@@ -189,56 +215,9 @@ fn agrees(question: &str) -> bool {
     io::stdin().read_line(&mut answer).is_ok() && answer.trim_start().starts_with(['y', 'Y'])
 }
 
-pub(super) async fn rollout(
-    target: &Target<'_>,
-    percent: u8,
-    waiting: WaitArgs,
-    output: &mut Output,
-) -> anyhow::Result<()> {
-    target.client.set_rollout(&target.key, percent).await?;
-    let sentence = format!("{percent} % of the clients of {} get the rollout", target.key);
-    finish(target, Outcome::new(true, sentence, String::new()), waiting, output).await
-}
-
-pub(super) async fn promote(
-    target: &Target<'_>,
-    name: Option<String>,
-    waiting: WaitArgs,
-    output: &mut Output,
-) -> anyhow::Result<()> {
-    let name = choose_gray(target, name).await?;
-    target.client.promote_gray(&target.key, &name).await?;
-    let sentence = format!("the gray version {name} is the main content of {}", target.key);
-    finish(target, Outcome::new(true, sentence, String::new()), waiting, output).await
-}
-
-pub(super) async fn end(
-    target: &Target<'_>,
-    name: Option<String>,
-    waiting: WaitArgs,
-    output: &mut Output,
-) -> anyhow::Result<()> {
-    let name = choose_gray(target, name).await?;
-    let changed = target.client.end_gray(&target.key, &name).await?.changed;
-    let sentence = format!("ended the gray version {name} of {}", target.key);
-    finish(target, Outcome::new(changed, sentence, String::new()), waiting, output).await
-}
-
-/// Returns the name of the gray version that the user means.
-async fn choose_gray(target: &Target<'_>, name: Option<String>) -> anyhow::Result<String> {
-    let grays = target.client.config(&target.key, true).await?.grays;
-    let names: Vec<_> = grays.iter().map(name_of).collect();
-    match (name, &names[..]) {
-        (Some(name), _) if names.contains(&&*name) => Ok(name),
-        (None, [only]) => Ok((*only).to_owned()),
-        (_, []) => bail!("{} has no gray version", target.key),
-        _ => bail!("name one of the gray versions of {}: {}", target.key, names.join(", ")),
-    }
-}
-
-pub(super) async fn delete(target: &Target<'_>, output: &mut Output) -> anyhow::Result<()> {
+pub(super) async fn delete(target: &Target<'_>, note: &NoteArgs, output: &mut Output) -> anyhow::Result<()> {
     let served = target.client.config(&target.key, true).await?;
     ensure!(served.main.is_some() || !served.grays.is_empty(), target.missing());
-    target.client.remove_config(&target.key).await?;
+    target.client.config_writer(&note.options()).remove(&target.key).await?;
     output.done(&format!("deleted {}", target.key))
 }

@@ -7,7 +7,7 @@ use crate::output::Output;
 use anyhow::{Context, anyhow};
 use muster_config_files::{Secrets, diff};
 use muster_model::{ConfigKey, GroupName};
-use muster_sdk::configs::ConfigVersion;
+use muster_sdk::configs::{ConfigVersion, GrayRelease};
 use muster_sdk::{Client, Error};
 use muster_text::Source;
 use std::path::Path;
@@ -64,6 +64,22 @@ pub(super) fn read_content(file: &Path) -> anyhow::Result<String> {
 
 pub(super) fn content_of(version: Option<&ConfigVersion>) -> &str {
     version.map_or("", |version| &version.value.content)
+}
+
+/// The name of a gray version. Empty for the main content.
+pub(super) fn name_of(version: &ConfigVersion) -> &str {
+    version.gray.as_ref().map_or("", |gray| &gray.name)
+}
+
+/// The name of a gray version, and the clients that it selects.
+pub(super) fn described(GrayRelease { name, rule, expression }: &GrayRelease) -> String {
+    format!("{name} ({expression}{})", if rule == "share" { " %" } else { "" })
+}
+
+/// Returns the command that ends a gray version.
+pub(super) fn end_command(key: &ConfigKey, gray: &GrayRelease) -> String {
+    let ConfigKey { namespace, group, id } = key;
+    format!("muster config end {group}/{id} {} --namespace {namespace}", gray.name)
 }
 
 /// Returns the difference in the unified format. Prints it, unless the output is JSON.

@@ -1,6 +1,6 @@
 //! The commands about the versions of one configuration.
 
-use super::command::{MaskArgs, Sides, WaitArgs};
+use super::command::{MaskArgs, Sides, WaitArgs, WriteArgs};
 use super::delivery::{Outcome, finish};
 use super::target::{Target, content_of, read_content, show_diff};
 use crate::Format;
@@ -10,7 +10,7 @@ use anyhow::{Context, ensure};
 use muster_model::NamespaceId;
 use muster_runtime::Clock;
 use muster_sdk::Error;
-use muster_sdk::configs::{ConfigHistory, ConfigOperation};
+use muster_sdk::configs::{AnnotatedWrite, ConfigHistory, ConfigOperation};
 use serde_json::json;
 use std::time::Duration;
 
@@ -25,28 +25,37 @@ pub(super) async fn get(target: &Target<'_>, number: Option<u64>, output: &mut O
 }
 
 pub(super) async fn history(target: &Target<'_>, output: &mut Output) -> anyhow::Result<()> {
-    let history = target.client.config_history(&target.key).await?;
+    let history = target.client.annotated_config_history(&target.key).await?;
     if !history.is_kept {
         note(NO_HISTORY);
     }
     ensure!(!history.writes.is_empty(), target.missing());
     output.show(&history, |history, output| {
-        let mut table = Table::new(&["VERSION", "TIME", "CHANGE", "GRAY", "AUTHOR", "TYPE", "BYTES"]);
-        for write in &history.writes {
-            let it = &write.written;
+        let mut table = Table::new(&["VERSION", "TIME", "CHANGE", "GRAY", "AUTHOR", "TYPE", "BYTES", "NOTE"]);
+        for annotated in &history.writes {
+            let (write, it) = (&annotated.write, &annotated.write.written);
             let current = if write.is_current { " (current)" } else { "" };
             table.row(vec![
                 format!("{}{current}", it.version),
                 past_time(it.modified_ms, Clock::system().wall_ms()),
-                format!("{:?}", write.operation).to_lowercase(),
+                change_of(annotated),
                 or_dash(it.gray.as_ref().map(|gray| &gray.name)),
                 or_dash(Some(&it.author).filter(|author| !author.is_empty())),
                 or_dash(it.value.format.as_ref()),
                 it.bytes.to_string(),
+                annotated.note.clone(),
             ]);
         }
         output.table(&table)
     })
+}
+
+fn change_of(it: &AnnotatedWrite) -> String {
+    match (&it.promoted, it.rolled_back_to) {
+        (Some(name), _) => format!("promoted {name}"),
+        (_, Some(number)) => format!("rolled back to {number}"),
+        _ => format!("{:?}", it.write.operation).to_lowercase(),
+    }
 }
 
 /// Returns the number of the main content that the write `number`, or the last write, has replaced or removed.
@@ -91,6 +100,7 @@ pub(super) async fn rollback(
     target: &Target<'_>,
     number: Option<u64>,
     masking: MaskArgs,
+    writing: &WriteArgs,
     waiting: WaitArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
@@ -101,8 +111,9 @@ pub(super) async fn rollback(
     let number = number.or(version_before(&history, None));
     let number = number.with_context(|| format!("{key} has no earlier version"))?;
     let revision = present.as_ref().map_or(0, |it| it.revision);
-    let rolled_back = client.roll_back_config(key, number, revision).await;
-    let changed = rolled_back.map_err(|error| target.refused(error))?.changed;
+    let writer = client.config_writer(&writing.options());
+    let rolled_back = writer.roll_back(key, number, revision).await;
+    let rolled_back = rolled_back.map_err(|error| target.refused(error))?;
     let restored = client.config(key, true).await?.main;
     let diff = show_diff(
         content_of(present.as_ref()),
@@ -110,11 +121,11 @@ pub(super) async fn rollback(
         masking,
         output,
     )?;
-    let sentence = match changed {
+    let sentence = match rolled_back.changed {
         true => format!("published version {number} of {key} again"),
         false => format!("{key} is equal to version {number} already"),
     };
-    finish(target, Outcome::new(changed, sentence, diff), waiting, output).await
+    finish(target, Outcome::of(rolled_back, None, sentence, diff), waiting, output).await
 }
 
 /// Asks repeatedly, because a listener would count as a client of the configuration.

@@ -213,3 +213,37 @@ async fn a_plain_configuration_keeps_level_2_and_gets_a_history_after_the_upgrad
     let history = persistent.table().config_history("n/g/a");
     assert_eq!((history.len(), &*history[0].record.md5), (1, "two"));
 }
+
+#[tokio::test]
+async fn an_annotation_is_dropped_below_level_4_unless_it_has_a_note() {
+    let (_dir, persistent, group) = upgrading(&[4, 3, 3]);
+    persistent.require(Level::THIRD, in_seconds(5)).await.unwrap();
+    let publish = async |content: &str, note: &str| {
+        let change = crate::ConfigChange {
+            name: "n/g/a".to_owned(),
+            put: Some(crate::ConfigPut {
+                md5: content.to_owned(),
+                ..Default::default()
+            }),
+            annotation: Some(crate::ConfigAnnotation {
+                note: note.to_owned(),
+                rolled_back_to: 1,
+                ..Default::default()
+            }),
+            ..Default::default()
+        };
+        let write = crate::ConfigWrite {
+            changes: vec![change],
+            ..Default::default()
+        };
+        persistent.configure(write, in_seconds(5)).await.ok()?;
+        let stored = persistent.table().config("n/g/a")?;
+        Some((stored.record.annotation.is_some(), persistent.store().level()))
+    };
+    assert_eq!(publish("one", "").await, Some((false, Level::THIRD)));
+    assert_eq!(publish("two", "why").await, None);
+    group.set_members(members(&[4, 4, 4]));
+    assert_eq!(publish("two", "").await, Some((false, Level::THIRD)));
+    assert_eq!(publish("three", "why").await, Some((true, Level::FOURTH)));
+    assert_eq!(publish("four", "").await, Some((true, Level::FOURTH)));
+}

@@ -1,0 +1,101 @@
+//! The fields that all forms that publish share: the note, and the consent to what a publication also does.
+
+use super::parts::audience;
+use crate::html::Texts;
+use crate::request::visit::Visit;
+use maud::{Markup, html};
+use muster_config::{Gray, NOTE_CHARS_MAX, Store, WriteOptions};
+use muster_http::failure::Failure;
+use muster_model::{ConfigDraft, ConfigKey};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+/// The gray releases that a form names.
+const NAMED_MAX: usize = 50;
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct WriteParams {
+    note: String,
+    end_gray: bool,
+    plain_text: bool,
+    force: bool,
+}
+
+impl WriteParams {
+    /// Returns the store that writes with these options.
+    pub(super) fn store(&self, call: &Visit) -> Result<Store, Failure> {
+        Ok(call.configs.with_options(WriteOptions {
+            note: self.note.clone(),
+            ends_grays: self.end_gray,
+            allows_plain_text: self.plain_text,
+            forces_promotion: self.force,
+        })?)
+    }
+
+    pub(super) fn note_field(&self, texts: Texts) -> Markup {
+        html! { label { b { (texts.write_note()) } input name="note" value=(self.note) maxlength=(NOTE_CHARS_MAX) autocomplete="off"; } }
+    }
+
+    /// Names the gray releases whose clients do not get a publication, and offers to end them.
+    pub(super) fn gray_warning(&self, texts: Texts, grays: &[(&ConfigKey, &Gray)]) -> Markup {
+        html! { @if !grays.is_empty() {
+            p.note.warn { (texts.grays_come_first()) }
+            ul.facts {
+                @for (key, gray) in grays.iter().take(NAMED_MAX) { li { b.long { (key.id) } span.long { (audience(texts, &gray.rule)) } } }
+                @if grays.len() > NAMED_MAX { li { (texts.left_out(&(grays.len() - NAMED_MAX).to_string())) } }
+            }
+            (checkbox("end_gray", self.end_gray, texts.end_grays_too()))
+        } }
+    }
+
+    pub(super) fn cipher_warning(&self, texts: Texts, replaces_cipher_text: bool) -> Markup {
+        html! { @if replaces_cipher_text {
+            p.note.warn { (texts.is_encrypted()) }
+            (checkbox("plain_text", self.plain_text, texts.allow_plain_text()))
+        } }
+    }
+
+    pub(super) fn force_field(&self, texts: Texts) -> Markup {
+        checkbox("force", self.force, texts.force_promotion())
+    }
+}
+
+fn checkbox(name: &str, is_checked: bool, label: &str) -> Markup {
+    html! { div.choices { label { input type="checkbox" name=(name) value="true" checked[is_checked]; (label) } } }
+}
+
+/// What a publication does besides its difference.
+#[derive(Default)]
+pub(super) struct SideEffects {
+    /// The gray releases that come first, each with its revision.
+    grays: Vec<(Gray, u64)>,
+    replaces_cipher_text: bool,
+}
+
+impl SideEffects {
+    /// Those of publishing `draft` as the main content or as `gray`.
+    pub(super) fn of(call: &Visit, key: &ConfigKey, gray: Option<&Gray>, draft: &ConfigDraft) -> Result<Self, Failure> {
+        let first = call.configs.current(&call.context, key)?.overriding(gray).into_iter();
+        Ok(Self {
+            grays: first.filter_map(|entry| Some((entry.gray?, entry.revision))).collect(),
+            replaces_cipher_text: call.configs.replaces_cipher_text(&call.context, key, gray, draft)?,
+        })
+    }
+
+    /// Leaves out a gray release that the publication ends anyway.
+    pub(super) fn without(mut self, name: &str) -> Self {
+        self.grays.retain(|(gray, _)| gray.name != name);
+        self
+    }
+
+    /// For the digest of a review, so that no gray release is ended or overlooked that the visitor has not seen.
+    pub(super) fn revisions(&self) -> Vec<u64> {
+        self.grays.iter().map(|(_, revision)| *revision).collect()
+    }
+
+    pub(super) fn render(&self, texts: Texts, key: &ConfigKey, params: &WriteParams) -> Markup {
+        let grays: Vec<_> = self.grays.iter().map(|(gray, _)| (key, gray)).collect();
+        html! { (params.gray_warning(texts, &grays)) (params.cipher_warning(texts, self.replaces_cipher_text)) }
+    }
+}

@@ -1,0 +1,124 @@
+//! The commands that widen, promote and end a gray version.
+
+use super::command::{MaskArgs, NoteArgs, WaitArgs};
+use super::delivery::{Outcome, finish};
+use super::target::{Target, content_of, name_of, show_diff};
+use crate::Format;
+use crate::output::Output;
+use anyhow::{anyhow, bail};
+use muster_sdk::configs::ConfigVersion;
+use muster_sdk::{ConfigWriteOptions, Error};
+use serde_json::json;
+
+pub(super) async fn rollout(
+    target: &Target<'_>,
+    percent: u8,
+    note: &NoteArgs,
+    waiting: WaitArgs,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let writer = target.client.config_writer(&note.options());
+    writer.set_rollout(&target.key, percent).await?;
+    let sentence = format!("{percent} % of the clients of {} get the rollout", target.key);
+    let outcome = Outcome::new(true, sentence, String::new()).about(Some("rollout"), String::new());
+    finish(target, outcome, waiting, output).await
+}
+
+pub(super) async fn promote(
+    target: &Target<'_>,
+    name: Option<String>,
+    options: &ConfigWriteOptions,
+    masking: MaskArgs,
+    waiting: WaitArgs,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let Target { key, client } = target;
+    let (gray, main) = choose(target, name).await?;
+    let name = name_of(&gray);
+    let promoted = match client.config_writer(options).promote(key, name).await {
+        Err(Error::Refused {
+            status: 409, message, ..
+        }) if message.contains("nothing is promoted") => {
+            show_conflict(target, &gray, content_of(main.as_ref()), masking, output).await?;
+            return Err(anyhow!(
+                "{message}; --force replaces the main content by the gray version as it is"
+            ));
+        }
+        promoted => promoted.map_err(|error| target.refused(error))?,
+    };
+    let now = client.config(key, true).await?.main;
+    let diff = show_diff(content_of(main.as_ref()), content_of(now.as_ref()), masking, output)?;
+    let sentence = match promoted.merged {
+        true => format!("merged the gray version {name} with the newer changes of the main content of {key}"),
+        false => format!("the gray version {name} is the main content of {key}"),
+    };
+    finish(target, Outcome::of(promoted, None, sentence, diff), waiting, output).await
+}
+
+/// Shows what each side has changed, if the history has their base, and what `--force` would do.
+async fn show_conflict(
+    target: &Target<'_>,
+    gray: &ConfigVersion,
+    main: &str,
+    masking: MaskArgs,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let writes = target.client.annotated_config_history(&target.key).await?.writes;
+    let write = writes.iter().find(|it| it.write.written.version == gray.version);
+    let base = match write.and_then(|it| it.base) {
+        Some(number) => Some(target.version(Some(number)).await?),
+        None => None,
+    };
+    let (gray, mut parts, mut document) = (&*gray.value.content, Vec::new(), json!({ "changed": false }));
+    if let Some(ConfigVersion { version, value, .. }) = &base {
+        parts.push((
+            "main_diff",
+            format!("the main content since version {version}:"),
+            &*value.content,
+            main,
+        ));
+        parts.push((
+            "gray_diff",
+            format!("the gray version since version {version}:"),
+            &*value.content,
+            gray,
+        ));
+    }
+    parts.push(("force_diff", "what --force would change:".to_owned(), main, gray));
+    for (field, title, old, new) in parts {
+        if output.format == Format::Table {
+            output.line(&title)?;
+        }
+        document[field] = show_diff(old, new, masking, output)?.into();
+    }
+    output.show(&document, |_, _| Ok(()))
+}
+
+pub(super) async fn end(
+    target: &Target<'_>,
+    name: Option<String>,
+    note: &NoteArgs,
+    waiting: WaitArgs,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let (gray, _) = choose(target, name).await?;
+    let (name, writer) = (name_of(&gray), target.client.config_writer(&note.options()));
+    let changed = writer.end_gray(&target.key, name).await?.changed;
+    let sentence = format!("ended the gray version {name} of {}", target.key);
+    finish(target, Outcome::new(changed, sentence, String::new()), waiting, output).await
+}
+
+/// Returns the gray version that the user means, and the main content.
+async fn choose(target: &Target<'_>, name: Option<String>) -> anyhow::Result<(ConfigVersion, Option<ConfigVersion>)> {
+    let served = target.client.config(&target.key, true).await?;
+    let names: Vec<_> = served.grays.iter().map(name_of).collect();
+    let place = match &name {
+        Some(name) => names.iter().position(|it| it == name),
+        None => (names.len() == 1).then_some(0),
+    };
+    match place {
+        Some(place) => Ok((served.grays[place].clone(), served.main)),
+        None if names.is_empty() => bail!("{} has no gray version", target.key),
+        None => bail!("name one of the gray versions of {}: {}", target.key, names.join(", ")),
+    }
+}

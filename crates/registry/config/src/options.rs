@@ -1,0 +1,30 @@
+//! What an operator can say about a write.
+
+use crate::Error;
+
+/// The longest note.
+pub const NOTE_CHARS_MAX: usize = 256;
+
+/// The options of [`Store::with_options`](crate::Store::with_options).
+#[derive(Clone, Debug, Default)]
+pub struct WriteOptions {
+    /// One line for the history. It needs feature level 4.
+    pub note: String,
+    /// Ends the gray versions whose clients would not get a publication, in the same write.
+    pub ends_grays: bool,
+    /// Allows to replace a cipher text by plain text.
+    pub allows_plain_text: bool,
+    /// Promotes a gray version as it is if it cannot be merged.
+    pub forces_promotion: bool,
+}
+
+impl WriteOptions {
+    pub(crate) fn checked(self) -> Result<Self, Error> {
+        let note = self.note.trim().to_owned();
+        if note.chars().count() > NOTE_CHARS_MAX || note.contains(char::is_control) {
+            let rule = format!("the note must be one line of at most {NOTE_CHARS_MAX} characters");
+            return Err(Error::Invalid(rule));
+        }
+        Ok(Self { note, ..self })
+    }
+}

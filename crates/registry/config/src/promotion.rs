@@ -1,0 +1,194 @@
+//! Makes a gray version the main content, and keeps what has changed in the main content since the gray release began.
+
+use crate::cipher_text::is_encrypted;
+use crate::history::versions;
+use crate::store::resource;
+use crate::writes::{Change, no_gray};
+use crate::{Cause, Entry, Error, Expect, MergeObstacle, Publication, Store, Version, rules};
+use muster_access::Context;
+use muster_config_files::{MergeError, check_syntax, format_of, merge, merge_value};
+use muster_model::{ConfigDraft, ConfigKey};
+use muster_runtime::long_work;
+
+/// What promoting a gray version does.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Promotion {
+    pub gray: Entry,
+    pub main: Option<Entry>,
+    /// The main content at the start of the gray release. `None` if there was none, or if it is unknown.
+    pub base: Option<Entry>,
+    /// The new main content. With an obstacle, it is the gray version as it is.
+    pub draft: ConfigDraft,
+    /// If there is one, the promotion must be forced.
+    pub obstacle: Option<MergeObstacle>,
+}
+
+impl Promotion {
+    /// Whether the result has changes that the gray version lacks.
+    pub fn is_merged(&self) -> bool {
+        self.draft != self.gray.draft()
+    }
+}
+
+/// Returns the main content at the start of the gray release, or `None` if there was none.
+fn base_of<'h>(history: &'h [Version], gray: &'h Entry) -> Result<Option<&'h Entry>, MergeObstacle> {
+    let entries = || history.iter().map(|version| &version.entry);
+    if let Some(base) = &gray.base {
+        // A restore can change the numbers, so the content decides.
+        let found = entries().filter(|entry| entry.gray.is_none() && entry.md5 == base.md5);
+        let found = found.min_by_key(|entry| entry.version != base.version);
+        return match base.version {
+            0 => Ok(None),
+            _ => found.map(Some).ok_or(MergeObstacle::BaseUnknown),
+        };
+    }
+    // Without a record of the base, the history must be complete back to the start.
+    let replaced = |entry: &Entry| match entry.replaces {
+        0 => Ok(None),
+        number => {
+            let found = entries().find(|it| it.version == number && number < entry.version);
+            found.map(Some).ok_or(MergeObstacle::BaseUnknown)
+        }
+    };
+    let mut first = gray;
+    while let Some(earlier) = replaced(first)? {
+        first = earlier;
+    }
+    let main = history.iter().find(|it| it.is_current && it.entry.gray.is_none());
+    let mut base = main.map(|main| &main.entry);
+    while let Some(later) = base.filter(|base| base.version > first.version) {
+        base = replaced(later)?;
+    }
+    // After a restore, the order of the numbers need not be that of the writes.
+    match base.is_some_and(|base| base.modified_ms > gray.created_ms) {
+        true => Err(MergeObstacle::BaseUnknown),
+        false => Ok(base),
+    }
+}
+
+fn merged(key: &ConfigKey, base: Option<&Entry>, main: &Entry, gray: &Entry) -> Result<ConfigDraft, MergeObstacle> {
+    let detail = |name, of: fn(&Entry) -> &str| {
+        let value = merge_value(base.map_or("", of), of(main), of(gray));
+        value.map(|it| Some(it.to_owned())).ok_or(MergeObstacle::Detail(name))
+    };
+    let format = detail("type", |it| &it.format)?;
+    // A data key belongs to its content.
+    let whole = |entry: &Entry| (entry.content.clone(), entry.data_key.clone());
+    let (content, data_key) = match merge_value(base.map(whole).unwrap_or_default(), whole(main), whole(gray)) {
+        Some((content, data_key)) => (content.to_string(), data_key),
+        None if base.into_iter().chain([main, gray]).any(|it| is_encrypted(key, it)) => {
+            return Err(MergeObstacle::Encrypted);
+        }
+        None => {
+            // Clients that publish without a type get `text`, and applications go by the extension.
+            let format = format.as_deref().filter(|format| *format != "text");
+            let format = format.unwrap_or(format_of(key.id.as_str()));
+            let base = base.map_or("", |base| &base.content);
+            (merged_lines(format, base, &main.content, &gray.content)?, String::new())
+        }
+    };
+    Ok(ConfigDraft {
+        content,
+        format,
+        app: detail("application", |it| &it.app)?,
+        description: detail("description", |it| &it.description)?,
+        tags: detail("tags", |it| &it.tags)?,
+        usage: detail("use", |it| &it.usage)?,
+        effect: detail("effect", |it| &it.effect)?,
+        schema: detail("schema", |it| &it.schema)?,
+        data_key: Some(data_key),
+        author: None,
+    })
+}
+
+/// No client has tried the result. So it must not have a mistake that the merge has made, such as a key that both have added.
+fn merged_lines(format: &str, base: &str, main: &str, gray: &str) -> Result<String, MergeObstacle> {
+    let content = merge(base, main, gray).map_err(|error| match error {
+        MergeError::Conflict(line) => MergeObstacle::Conflict(line),
+        MergeError::TooLong => MergeObstacle::TooLong,
+    })?;
+    let is_valid = |content: &str| check_syntax(format, content).is_ok();
+    match is_valid(&content) || !is_valid(main) || !is_valid(gray) {
+        true => Ok(content),
+        false => Err(MergeObstacle::InvalidResult),
+    }
+}
+
+impl Store {
+    /// Returns what [`Store::promote`] would do now. Writes nothing.
+    ///
+    /// # Errors
+    /// [`Error::Denied`], [`Error::NotFound`].
+    pub fn promotion(&self, context: &Context, key: &ConfigKey, name: &str) -> Result<Promotion, Error> {
+        self.check_read(context, resource(key))?;
+        long_work(|| self.plan_promotion(key, name))
+    }
+
+    fn plan_promotion(&self, key: &ConfigKey, name: &str) -> Result<Promotion, Error> {
+        let history = versions(&self.persistent().table(), &key.to_string());
+        let current = || history.iter().filter(|it| it.is_current).map(|it| &it.entry);
+        let gray = current().find(|it| it.is_gray(name)).ok_or_else(|| no_gray(key))?;
+        let (main, base) = (current().find(|it| it.gray.is_none()), base_of(&history, gray));
+        let draft = match main.filter(|main| main.draft() != gray.draft()) {
+            None => Ok(gray.draft()),
+            Some(main) => base.clone().and_then(|base| merged(key, base, main, gray)),
+        };
+        let draft = draft.and_then(|draft| match rules::check(&draft, self.limits().content_bytes_max) {
+            Err(_) if draft != gray.draft() => Err(MergeObstacle::InvalidResult),
+            _ => Ok(draft),
+        });
+        Ok(Promotion {
+            gray: gray.clone(),
+            main: main.cloned(),
+            base: base.ok().flatten().cloned(),
+            obstacle: draft.as_ref().err().cloned(),
+            draft: draft.unwrap_or_else(|_| gray.draft()),
+        })
+    }
+
+    /// Returns the number of the main content with which a gray version began, if `history` has it.
+    pub fn base_version(history: &[Version], gray: &Entry) -> Option<u64> {
+        gray.gray.as_ref()?;
+        base_of(history, gray).ok()?.map(|base| base.version)
+    }
+
+    /// Merges a gray version into the main content and ends it, in one write. So no client gets the old content in between.
+    ///
+    /// # Errors
+    /// [`Error`], including [`Error::NotFound`] and [`Error::NotMerged`].
+    pub async fn promote(&self, context: &Context, key: &ConfigKey, name: &str) -> Result<Publication, Error> {
+        self.gray_to_change(context, key, name).await?;
+        let promotion = long_work(|| self.plan_promotion(key, name))?;
+        self.promote_as(context, key, &promotion).await
+    }
+
+    /// As [`Store::promote`], if the gray version and the main content are still those of `promotion`.
+    ///
+    /// # Errors
+    /// Also [`Error::Changed`].
+    pub async fn promote_as(
+        &self,
+        context: &Context,
+        key: &ConfigKey,
+        promotion: &Promotion,
+    ) -> Result<Publication, Error> {
+        let Promotion { gray, main, draft, .. } = promotion;
+        let end = self.end_of(context, key, gray)?;
+        let is_forced = self.options().is_some_and(|options| options.forces_promotion);
+        if let Some(obstacle) = promotion.obstacle.clone().filter(|_| !is_forced) {
+            return Err(Error::NotMerged(obstacle));
+        }
+        let name = gray.gray.as_ref().map(|gray| gray.name.clone()).unwrap_or_default();
+        let publish = Change::new(
+            "promote gray configuration",
+            key,
+            Some(draft),
+            Expect::unchanged(main.as_ref()),
+        );
+        let published = self.write_published(context, draft, Some(end), publish.caused_by(Cause::Promoted(name)));
+        Ok(Publication {
+            is_merged: promotion.is_merged(),
+            ..published.await?
+        })
+    }
+}
