@@ -167,3 +167,57 @@ async fn visitors_see_and_change_only_the_configurations_that_they_may() {
     .await;
     assert_eq!(refused.status, 403);
 }
+
+#[tokio::test]
+async fn a_promotion_shows_its_conflict_and_is_forced_only_on_request() {
+    let rig = Rig::open().await;
+    for form in [
+        "content=pool10",
+        "content=pool20&kind=share&rule=10",
+        "content=pool99&note=%3Cpeak%3E",
+    ] {
+        confirm(&rig, "edit-config", OWN, &format!("id=a&{form}")).await;
+    }
+    assert!(body(&rig, "configs", "").await.contains("Gray release"));
+    let form = "id=a&act=promote&gray=rollout";
+    let review = post(&rig, "config-act", OWN, form).await;
+    for part in ["conflicting changes", "pool10", "name=\"force\""] {
+        assert!(review.body.contains(part), "{part}: {}", review.body);
+    }
+    let refused = post(&rig, "config-act", OWN, &format!("{form}&seen={}", seen(&review))).await;
+    assert_eq!(refused.status, 409);
+    confirm(&rig, "config-act", OWN, &format!("{form}&force=true")).await;
+    confirm(&rig, "config-act", OWN, "id=a&act=rollback&version=3").await;
+    let history = body(&rig, "config?id=a&tab=history", "").await;
+    for part in ["&lt;peak&gt;", "promoted", "rolled back to 3"] {
+        assert!(history.contains(part), "{part}: {history}");
+    }
+}
+
+#[tokio::test]
+async fn each_form_that_publishes_warns_of_gray_releases_and_cipher_texts() {
+    let rig = Rig::open().await;
+    let config = "/v1/cs/configs?dataId=a&group=DEFAULT_GROUP";
+    confirm(&rig, "edit-config", OWN, "id=a&content=plain").await;
+    confirm(&rig, "edit-config", OWN, "ns=dev&id=a&content=plain").await;
+    for (page, form) in [
+        ("edit-config", "id=a&content=plain"),
+        ("config-act", "id=a&act=rollback&version=1"),
+        ("clone-configs", "ns=dev&into=public&overwrite=true"),
+    ] {
+        for more in ["", "&tag=blue"] {
+            let encrypted = format!("{config}&content=cipher&encryptedDataKey=key{more}");
+            rig.call("POST", &encrypted).await.is(200, "true");
+        }
+        let review = post(&rig, page, OWN, form).await;
+        for part in ["tag blue", "name=\"end_gray\"", "name=\"plain_text\""] {
+            assert!(review.body.contains(part), "{part}: {}", review.body);
+        }
+        let allowed = post(&rig, page, OWN, &format!("{form}&plain_text=true")).await;
+        post(&rig, page, OWN, &format!("{form}&seen={}", seen(&allowed))).await;
+        rig.call("GET", config).await.is(200, "cipher");
+        confirm(&rig, page, OWN, &format!("{form}&plain_text=true&end_gray=true")).await;
+        rig.call("GET", config).await.is(200, "plain");
+        assert!(!body(&rig, "configs", "").await.contains("Gray release"), "{page}");
+    }
+}

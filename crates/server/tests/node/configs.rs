@@ -130,3 +130,122 @@ fn an_export_in_format_2_is_imported_and_written_again_with_selectors_and_config
     );
     assert_eq!(run(&node, "export", true), export);
 }
+
+#[test]
+fn a_promotion_merges_or_shows_the_conflict_and_the_history_says_what_happened() {
+    let node = Process::start(&[]);
+    expect(
+        &node,
+        &[
+            ("config set a --content pool=10\nwait=1 --note first", true, "published"),
+            ("config set a --content pool=10\nwait=2 --percent 10", true, "gray"),
+            ("config list", true, "rollout (10 %)"),
+            (
+                "config set a --content pool=99\nwait=1",
+                true,
+                "`muster config end DEFAULT_GROUP/a rollout",
+            ),
+            ("config promote a", true, " pool=99\n-wait=1\n+wait=2\nmerged"),
+            ("config set a --content pool=1\nwait=2 --percent 10", true, "gray"),
+            ("config set a --content pool=2\nwait=2", true, "published"),
+            (
+                "config promote a",
+                false,
+                "the gray version since version 5:\n@@ -1,2 +1,2 @@\n-pool=99\n+pool=1",
+            ),
+            ("config get a", true, "pool=2"),
+            ("config promote a --force", true, "-pool=2\n+pool=1"),
+            ("config rollback a 3 --note too-slow", true, "+pool=99"),
+            ("config delete a --note unused", true, "deleted"),
+            ("config set a --content x --note two\nlines", false, "one line"),
+        ],
+    );
+    let history = run(&node, "config history a", true);
+    for parts in [
+        ["created", "first"],
+        ["promoted rollout", ""],
+        ["rolled back to 3", "too-slow"],
+        ["removed", "unused"],
+    ] {
+        let has_row = history.lines().any(|row| parts.iter().all(|part| row.contains(part)));
+        assert!(has_row, "{parts:?}: {history}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_wait_fails_while_a_client_keeps_a_gray_version() {
+    let node = Process::start(&[]);
+    run(&node, "config set a --content good", true);
+    let naming = muster_sdk::Naming::new([&node.http]).unwrap();
+    let _watch = naming.configs().watch("a").await.unwrap();
+    expect(
+        &node,
+        &[
+            (
+                "config set a --content bad --percent 100 --wait",
+                true,
+                "1 the content of rollout",
+            ),
+            ("config rollback a 1 --wait", false, "0 of 1 clients have it"),
+            (
+                "config rollback a 1",
+                true,
+                "rollout (100 %) do not get it (1 of 1: 127.0.0.1",
+            ),
+            (
+                "config set a --content good --dry-run",
+                true,
+                "rollout (100 %) do not get",
+            ),
+            (
+                "config set a --content good --wait --keep-gray",
+                true,
+                "0 of 1 clients have it",
+            ),
+            ("config set b --content good", true, "published"),
+            ("config export git a", true, "exported"),
+            ("config import git", true, "rollout (100 %) do not get"),
+            (
+                "config set a --content beta --beta 127.0.0.1 --wait",
+                true,
+                "1 the content of beta",
+            ),
+            ("config rollout a 100 --wait", false, "beta (127.0.0.1) do not get it"),
+            (
+                "config promote a rollout --wait",
+                false,
+                "1 of 1 clients keep a gray version",
+            ),
+            (
+                "config rollback a 1 --wait --end-gray",
+                true,
+                "1 of 1 clients have their version",
+            ),
+            ("config set a --content bad --percent 100", true, "published"),
+            ("config import git --end-gray", true, "ended the gray version rollout"),
+            ("config end a", false, "no gray version"),
+        ],
+    );
+}
+
+#[test]
+fn a_cipher_text_is_replaced_by_plain_text_only_on_request() {
+    let node = Process::start(&[]);
+    let dump = "INSERT INTO config_info (data_id, group_id, content, encrypted_data_key) VALUES ('cipher-x','G','c2VjcmV0','key');";
+    fs::write(node.data_dir().join("dump.sql"), dump).unwrap();
+    expect(
+        &node,
+        &[
+            ("config import dump.sql", true, "1 created"),
+            ("config set G/cipher-x --content plain", false, "--plain-text"),
+            ("config set H/cipher-x --content plain", true, "published"),
+            (
+                "config clone H/* --to-group G --policy overwrite",
+                false,
+                "is encrypted",
+            ),
+            ("config get G/cipher-x", true, "c2VjcmV0"),
+            ("config set G/cipher-x --content plain --plain-text", true, "published"),
+        ],
+    );
+}
