@@ -919,6 +919,20 @@ test('an export is imported into another namespace after a preview', async t => 
   await row(tab, 'gateway.json').waitFor()
 })
 
+test('a chosen namespace stays chosen, also if the preview offers others before it', async t => {
+  const publish = tenant => send(0, `/v1/cs/configs?tenant=${tenant}&group=G&dataId=of-${tenant}&content=1`)
+  for (const tenant of ['x-dev', 'x-prod', 'x-test']) await publish(tenant)
+  const tab = await open(t, 'clone-configs?ns=x-dev&key=G/of-x-dev'), into = tab.getByLabel('Into namespace')
+  await into.selectOption('x-test')
+  await publish('x-new')
+  await press(tab, 'Preview')
+  await tab.locator('.plan li', { hasText: 'x-test / G' }).waitFor()
+  assert.equal(await into.inputValue(), 'x-test')
+  await press(tab, 'Clone')
+  await tab.getByText('Configurations written: 1').waitFor()
+  await row(tab, 'of-x-test').waitFor()
+})
+
 test('bookmarks of configurations in the console of Nacos lead to the right pages', async t => {
   const tab = await open(t, 'sign-in')
   const follow = bookmark => tab.goto(page(`../#/${bookmark}`), { waitUntil: 'commit' })

@@ -33,9 +33,12 @@ if (!AbortSignal.any) throw Error('This browser is too old for the script.') // 
 
 // Make a like b, touching only what differs: focus, typed text, selection and scroll position stay.
 const idOf = node => node?.getAttribute?.('id') // A field that is called `id` hides the property of its form.
+const preset = select => (select.querySelector('[selected]') ?? select.options[0])?.value
 function morph(a, b) {
   if (a.isEqualNode(b)) return
   if (a.nodeType !== 1 || a.nodeName !== b.nodeName || idOf(a) !== idOf(b)) return a.replaceWith(b)
+  // A browser remembers the chosen option, which can get another value below.
+  const choice = a.nodeName === 'SELECT' ? preset(a) === preset(b) ? a.value : preset(b) : null
   for (const { name } of [...a.attributes]) if (!b.hasAttribute(name) && name !== 'open') a.removeAttribute(name)
   for (const { name, value } of b.attributes) if (a.getAttribute(name) !== value) a.setAttribute(name, value)
   const ids = new Map([...a.children].map(c => [idOf(c), c]))
@@ -48,6 +51,7 @@ function morph(a, b) {
     morph(old, kid)
   }
   while (at) { const next = at.nextSibling; at.remove(); at = next }
+  if (choice != null && a.value !== choice) a.value = [...a.options].some(it => it.value === choice) ? choice : preset(a)
 }
 
 // Rows stay where they are while somebody points at them. Returns whether others would be there now.

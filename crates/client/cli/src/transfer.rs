@@ -6,6 +6,7 @@ use crate::lines::{FORMAT, Line, Lines, lines_of};
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
 use futures_util::stream::{self, StreamExt};
+use muster_config_files::Skipped;
 use muster_model::{NamespaceId, ServiceKey};
 use muster_sdk::answers::ServiceDetail;
 use muster_sdk::configs::{ConfigItem, ImportEffect, ImportPolicy};
@@ -120,6 +121,12 @@ pub(crate) async fn import(
 ) -> anyhow::Result<()> {
     let input = muster_text::open(file.map_or(Source::StandardInput, Source::argument))?;
     let lines = Lines::new(input).filter(|(number, line)| *number >= from || line.is_err());
+    let lines = lines.filter(|(number, line)| {
+        let Ok(Line::Config(item)) = line else { return true };
+        let skipped = Skipped::for_name(&item.group, &item.id);
+        let report = |it: Skipped| note(format!("line {number}: left out {}: {}", it.name, it.reason));
+        skipped.map(report).is_none()
+    });
     if dry_run {
         return preview(lines, client, output).await;
     }

@@ -2,6 +2,7 @@
 
 use crate::bundle::{Bundle, Collector, Error, Item, Limits, text_of};
 use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
+use crate::paths::{decoded, in_zip};
 use std::fmt::Display;
 use std::io::{Cursor, Read, Write};
 use zip::write::SimpleFileOptions;
@@ -32,6 +33,7 @@ pub fn read_zip(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
     };
     let mut collector = Collector::default();
     for (path, bytes) in entries {
+        let path = decoded(&path);
         match (path.split_once('/').filter(|(_, id)| !id.contains('/')), text_of(bytes)) {
             (None, _) => collector.skip(&path, "the path is not GROUP/ID"),
             _ if format == ZipFormat::New && !metadata.listed.contains_key(&path) => {
@@ -105,7 +107,7 @@ pub fn write_zip(items: &[Item], format: ZipFormat) -> Result<Vec<u8>, Error> {
     };
     let contents = items
         .iter()
-        .map(|item| (item.path(false), item.draft.content.as_bytes()));
+        .map(|item| (in_zip(&item.path(false)), item.draft.content.as_bytes()));
     let metadata = (!metadata.is_empty()).then(|| (name.to_owned(), metadata.as_bytes()));
     pack(contents.chain(metadata)).map_err(|error| Error::Unwritable(format!("the zip cannot be written: {error}")))
 }
@@ -239,5 +241,15 @@ mod tests {
             let result = read(&zip(&[("G/a", "x"), (NEW_FILE, list)]));
             assert!(matches!(result, Err(Error::Metadata(_))), "{list}");
         }
+    }
+
+    #[test]
+    fn no_entry_leads_out_of_the_folder_and_such_a_name_stops_no_import() {
+        let items = [item("..", "text", None, None), item("a", "text", None, None)];
+        let file = write_zip(&items, ZipFormat::New).unwrap();
+        assert_eq!(unpack(&file, Limits::UPLOAD).unwrap()[0].0, "G/%2E%2E");
+        let bundle = read(&file).unwrap();
+        assert_eq!(bundle.items, items[1..]);
+        assert_eq!(bundle.skipped, [crate::Skipped::for_name("G", "..").unwrap()]);
     }
 }

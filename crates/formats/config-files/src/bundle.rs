@@ -1,7 +1,9 @@
 //! What a file or a folder contains.
 
 use muster_model::{ConfigDraft, ConfigId, ConfigKey, GroupName, NamespaceId};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+const SAME_KEY: &str = "another entry has the same key, and is used instead";
 
 /// The configurations of a file or a folder. No key occurs twice.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -59,6 +61,53 @@ pub enum Error {
     Empty,
     #[error("{0}")]
     Unwritable(String),
+}
+
+impl Bundle {
+    /// Adds a configuration, or leaves it out if [no node accepts its name](Skipped::for_name).
+    pub fn push(&mut self, item: Item) {
+        match Skipped::for_name(item.group.as_str(), item.id.as_str()) {
+            Some(skipped) => self.skipped.push(skipped),
+            None => self.items.push(item),
+        }
+    }
+
+    /// Moves the items of `public`, and those without a namespace, to `target`. The others stay in their namespaces.
+    ///
+    /// If the source has the same group and id in `target`, that item wins.
+    pub fn place(&mut self, target: &NamespaceId) {
+        let is_there = |item: &Item| item.namespace.as_ref() == Some(target);
+        let there = self.items.iter().filter(|item| is_there(item));
+        let taken: BTreeSet<_> = there.map(|item| item.path(false)).collect();
+        self.items.retain_mut(|item| {
+            if is_there(item) || item.namespace.as_ref().is_some_and(|it| *it != NamespaceId::public()) {
+                return true;
+            }
+            let is_taken = taken.contains(&item.path(false));
+            if is_taken {
+                self.skipped.push(Skipped::new(&item.path(true), SAME_KEY));
+            }
+            item.namespace = Some(target.clone());
+            !is_taken
+        });
+    }
+}
+
+impl Skipped {
+    fn new(name: &str, reason: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            reason: reason.to_owned(),
+        }
+    }
+
+    /// Returns why a configuration is left out whose group or id is `.` or `..`. Nodes serve and export those that they have stored,
+    /// but accept no new ones.
+    pub fn for_name(group: &str, id: &str) -> Option<Self> {
+        let reason = "group and id of a configuration must not be . or ..; publish it under another name";
+        let has_dots = [group, id].iter().any(|name| matches!(*name, "." | ".."));
+        has_dots.then(|| Self::new(&format!("{group}/{id}"), reason))
+    }
 }
 
 impl Item {
@@ -139,7 +188,7 @@ impl Collector {
                 let differs = earlier.draft.content != item.draft.content;
                 *earlier = item;
                 if differs {
-                    self.skip(&path, "another entry has the same key, and is used instead");
+                    self.skip(&path, SAME_KEY);
                 }
             }
         }
@@ -162,10 +211,7 @@ impl Collector {
     }
 
     pub(crate) fn skip(&mut self, name: &str, reason: &str) {
-        self.bundle.skipped.push(Skipped {
-            name: name.to_owned(),
-            reason: reason.to_owned(),
-        });
+        self.bundle.skipped.push(Skipped::new(name, reason));
     }
 
     pub(crate) fn finish(mut self) -> Result<Bundle, Error> {
@@ -184,6 +230,9 @@ fn parse(namespace: Option<&str>, group: &str, id: &str, draft: ConfigDraft) -> 
     }
     let namespace = namespace.unwrap_or_default();
     let key = ConfigKey::parse(namespace, group, id).map_err(|error| error.to_string())?;
+    if let Some(skipped) = Skipped::for_name(key.group.as_str(), key.id.as_str()) {
+        return Err(skipped.reason);
+    }
     Ok(Item {
         namespace: (!namespace.is_empty()).then_some(key.namespace),
         group: key.group,
@@ -204,4 +253,50 @@ pub(crate) fn text_of(bytes: Vec<u8>) -> Result<String, String> {
 fn decode(bytes: &[u8]) -> Result<String, String> {
     let decoded = muster_text::decode(bytes).map_err(|error| error.to_string())?;
     Ok(decoded.text.into_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The keys and contents after the placing, and the names of what is left out. Each content is the namespace in the source.
+    fn placed(keys: &[(&str, &str)], target: &str) -> (Vec<String>, Vec<String>) {
+        let mut collector = Collector::default();
+        for (namespace, id) in keys {
+            let draft = ConfigDraft {
+                content: format!("'{namespace}'"),
+                ..ConfigDraft::default()
+            };
+            collector.add(Some(namespace), "G", id, draft);
+        }
+        let mut bundle = collector.finish().unwrap();
+        bundle.place(&NamespaceId::parse(target).unwrap());
+        let shown = |item: &Item| format!("{} {}", item.path(true), item.draft.content);
+        let skipped = bundle.skipped.into_iter().map(|it| it.name).collect();
+        (bundle.items.iter().map(shown).collect(), skipped)
+    }
+
+    #[test]
+    fn the_default_namespace_moves_to_the_target_and_no_key_occurs_twice() {
+        let keys = [
+            ("", "a"),
+            ("public", "b"),
+            ("dev", "b"),
+            ("trial", "c"),
+            ("public", "c"),
+        ];
+        let (items, skipped) = placed(&keys, "trial");
+        assert_eq!(
+            items,
+            [
+                "trial/G/a ''",
+                "trial/G/b 'public'",
+                "dev/G/b 'dev'",
+                "trial/G/c 'trial'"
+            ]
+        );
+        assert_eq!(skipped, ["public/G/c"]);
+        let (items, skipped) = placed(&keys, "public");
+        assert_eq!((items.len(), skipped.len()), (5, 0));
+    }
 }

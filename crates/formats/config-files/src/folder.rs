@@ -5,6 +5,7 @@
 
 use crate::bundle::{Bundle, Collector, Error, Limits, text_of};
 use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
+use crate::paths::{decoded, in_folder};
 use muster_model::GroupName;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -18,8 +19,7 @@ pub fn read_folder(folder: &Path, limits: Limits) -> Result<Bundle, Error> {
     let mut metadata = read_metadata(folder)?;
     let mut paths = Vec::new();
     walk(folder, "", limits, &mut paths)?;
-    let listed = metadata.listed.keys().filter(|path| is_inside(path));
-    paths.extend(listed.filter(|path| folder.join(path).is_file()).cloned());
+    paths.extend(listed_files(&metadata).filter(|path| folder.join(path).is_file()));
     let paths = BTreeSet::from_iter(paths);
 
     let mut collector = Collector::default();
@@ -30,7 +30,8 @@ pub fn read_folder(folder: &Path, limits: Limits) -> Result<Bundle, Error> {
     let has_namespaces = !metadata.namespaces.is_empty();
     let is_flat = !has_namespaces && !paths.iter().any(|path| path.contains('/'));
     let (default_group, mut bytes) = (GroupName::default_group(), 0);
-    for path in &paths {
+    for written in &paths {
+        let path = &decoded(written);
         let (namespace, group, id) = match path.split('/').collect::<Vec<_>>()[..] {
             [id] if is_flat => (None, default_group.as_str(), id),
             [group, id] if !has_namespaces => (None, group, id),
@@ -41,7 +42,7 @@ pub fn read_folder(folder: &Path, limits: Limits) -> Result<Bundle, Error> {
                 continue;
             }
         };
-        let file = folder.join(path);
+        let file = folder.join(written);
         bytes += fs::metadata(&file).map_err(unreadable(&file))?.len();
         limits.check(0, bytes)?;
         match text_of(fs::read(&file).map_err(unreadable(&file))?) {
@@ -82,21 +83,13 @@ fn walk(folder: &Path, prefix: &str, limits: Limits, paths: &mut Vec<String>) ->
     Ok(())
 }
 
-/// Whether a path stays below its folder. Names such as `..` are valid for groups and ids.
-fn is_inside(path: &str) -> bool {
-    let is_plain =
-        |part: &str| !["", ".", "..", ".git"].contains(&part) && (!cfg!(windows) || is_plain_on_windows(part));
-    path.split('/').all(is_plain)
-}
-
-/// On Windows, a colon names a drive or a hidden stream, the end of a name loses its dots, and some names are devices.
-fn is_plain_on_windows(name: &str) -> bool {
-    let stem = name.split('.').next().unwrap_or_default().to_ascii_uppercase();
-    let is_device = matches!(
-        stem.as_bytes(),
-        b"CON" | b"PRN" | b"AUX" | b"NUL" | [b'C', b'O', b'M', b'0'..=b'9'] | [b'L', b'P', b'T', b'0'..=b'9']
-    );
-    !is_device && !name.contains([':', '\\']) && !name.ends_with(['.', ' '])
+/// Returns the paths of the files that the metadata lists.
+fn listed_files(metadata: &Metadata) -> impl Iterator<Item = String> {
+    let complete = metadata
+        .listed
+        .keys()
+        .filter(|path| !path.split('/').any(str::is_empty));
+    complete.map(|path| in_folder(path))
 }
 
 /// Returns the same text for all paths of one file. The usual file systems of Windows and macOS ignore case.
@@ -117,22 +110,19 @@ fn unreadable(path: &Path) -> impl Fn(io::Error) -> Error + '_ {
 /// Files that an earlier export has listed and that the bundle lacks are removed. Other files stay.
 ///
 /// # Errors
-/// Fails if a name cannot be that of a file, or if the folder cannot be written.
+/// Fails if two names are those of one file, or if the folder cannot be written.
 pub fn write_folder(folder: &Path, bundle: &Bundle) -> Result<(), Error> {
     let paths = bundle.items.iter().map(|item| item.path(!bundle.namespaces.is_empty()));
-    let paths: Vec<_> = paths.collect();
+    let paths: Vec<_> = paths.map(|path| in_folder(&path)).collect();
     let mut files = BTreeSet::new();
     for path in &paths {
-        if !is_inside(path) {
-            return Err(Error::Unwritable(format!("{path} cannot be the path of a file")));
-        }
         if !files.insert(file_of(path)) {
             return Err(Error::Unwritable(format!(
                 "{path} is the same file as another path: export a zip"
             )));
         }
     }
-    let earlier = read_metadata(folder)?.listed;
+    let earlier = read_metadata(folder)?;
     let failed = |file: &Path, error| Error::Unwritable(format!("cannot write {}: {error}", file.display()));
     let write = |path: &str, text: &str| {
         let file = folder.join(path);
@@ -144,9 +134,7 @@ pub fn write_folder(folder: &Path, bundle: &Bundle) -> Result<(), Error> {
     for (path, item) in paths.iter().zip(&bundle.items) {
         write(path, &item.draft.content)?;
     }
-    let obsolete = earlier
-        .keys()
-        .filter(|path| is_inside(path) && !files.contains(&file_of(path)));
+    let obsolete = listed_files(&earlier).filter(|path| !files.contains(&file_of(path)));
     for file in obsolete.map(|path| folder.join(path)).filter(|file| file.is_file()) {
         fs::remove_file(&file).map_err(|error| failed(&file, error))?;
     }
@@ -156,7 +144,8 @@ pub fn write_folder(folder: &Path, bundle: &Bundle) -> Result<(), Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use muster_model::ConfigDraft;
+    use crate::bundle::Item;
+    use muster_model::{ConfigDraft, ConfigKey};
 
     fn folder_with(files: &[&str]) -> tempfile::TempDir {
         let folder = tempfile::tempdir().unwrap();
@@ -215,20 +204,40 @@ mod tests {
     }
 
     #[test]
-    fn names_that_windows_takes_for_drives_streams_or_devices_are_not_plain_there() {
-        for name in ["C:", "a:b.yml", "..\\a", "a.", "nul", "Com1.yml"] {
-            assert!(!is_plain_on_windows(name), "{name}");
+    fn names_that_no_file_can_have_are_exported_inside_the_folder() {
+        let outer = folder_with(&[]);
+        let folder = outer.path().join("export");
+        let mut bundle = bundle_of(&[
+            ("dev", ".git", "config"),
+            ("dev", "G", ".metadata.yml"),
+            ("dev", "G", "a"),
+        ]);
+        let accepted = bundle.items.clone();
+        for (group, id) in [("..", "x"), ("G", ".."), (".", ".")] {
+            let key = ConfigKey::parse("dev", group, id).unwrap();
+            bundle.items.push(Item::new(key, accepted[0].draft.clone()));
         }
-        for name in ["a.yml", ".hidden", "common.yml", "console"] {
-            assert!(is_plain_on_windows(name), "{name}");
-        }
+        write_folder(&folder, &bundle).unwrap();
+        assert_eq!(fs::read_dir(outer.path()).unwrap().count(), 1);
+        assert!(folder.join("dev/%2E%2E/x").is_file() && !folder.join("dev/.git").exists());
+        let read = read_folder(&folder, Limits::LOCAL).unwrap();
+        assert!(read.items.len() == 3 && accepted.iter().all(|item| read.items.contains(item)));
+        let skipped: Vec<_> = read.skipped.iter().map(|it| &*it.name).collect();
+        assert_eq!(skipped, ["dev/./.", "dev/../x", "dev/G/.."]);
+
+        write_folder(&folder, &bundle_of(&[("dev", "G", "a")])).unwrap();
+        assert!(!folder.join("dev/%2E%2E/x").exists());
     }
 
     #[test]
-    fn nothing_is_written_outside_of_the_folder() {
-        let folder = folder_with(&[]);
-        let result = write_folder(&folder.path().join("a/b"), &bundle_of(&[("dev", "..", "x")]));
-        assert!(matches!(result, Err(Error::Unwritable(_))), "{result:?}");
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+    fn a_list_that_names_files_outside_of_the_folder_neither_reads_nor_removes_them() {
+        let outer = folder_with(&["other", "export/G/a"]);
+        let (folder, root) = (outer.path().join("export"), serde_json::json!(outer.path()));
+        let list = format!("metadata:\n- {{group: .., dataId: other}}\n- {{group: {root}, dataId: other}}");
+        fs::write(folder.join(NEW_FILE), list).unwrap();
+        let read = read_folder(&folder, Limits::LOCAL).unwrap();
+        assert_eq!((read.items.len(), read.skipped.len()), (1, 0));
+        write_folder(&folder, &read).unwrap();
+        assert!(outer.path().join("other").exists());
     }
 }

@@ -11,6 +11,7 @@ mod difference;
 mod dump;
 mod folder;
 mod metadata;
+mod paths;
 mod secrets;
 mod syntax;
 

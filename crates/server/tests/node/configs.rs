@@ -113,6 +113,45 @@ fn an_import_writes_all_or_nothing_and_a_second_one_changes_nothing() {
 }
 
 #[test]
+fn an_import_into_a_namespace_replaces_nothing_in_others_unasked() {
+    let node = Process::start(&[]);
+    let dump = "INSERT INTO config_info (data_id, group_id, tenant_id, content)\n\
+                VALUES ('a','G','public','dumped'), ('a','G','prod','dumped');";
+    fs::write(node.data_dir().join("dump.sql"), dump).unwrap();
+    let import = "config import dump.sql --namespace trial --policy overwrite";
+    expect(
+        &node,
+        &[
+            ("config set G/a --content live", true, "published"),
+            ("config set G/a --content live --namespace prod", true, "published"),
+            (import, false, "in other namespaces: prod;"),
+            ("config get G/a --namespace prod", true, "live"),
+            ("config get G/a --namespace trial", false, "there is no configuration"),
+            (&format!("{import} --all-namespaces"), true, "1 created, 1 updated"),
+            ("config get G/a --namespace trial", true, "dumped"),
+            ("config get G/a", true, "live"),
+        ],
+    );
+}
+
+#[test]
+fn an_id_that_is_no_longer_accepted_is_left_out_of_an_import() {
+    let (node, export) = (Process::start(&[]), include_str!("exports/format-2.jsonl"));
+    let line = export.lines().find(|line| line.contains(r#""content""#)).unwrap();
+    let mut dots: serde_json::Value = serde_json::from_str(line).unwrap();
+    dots["id"] = "..".into();
+    let export = export.replace(line, &format!("{dots}\n{line}"));
+    fs::write(node.data_dir().join("export"), export).unwrap();
+    for (command, result) in [
+        ("import export --dry-run", "configurations: 1 would be added"),
+        ("import export", "1 configurations"),
+    ] {
+        let printed = run(&node, command, true);
+        assert!(printed.contains("left out") && printed.contains(result), "{printed}");
+    }
+}
+
+#[test]
 fn an_export_in_format_2_is_imported_and_written_again_with_selectors_and_configurations() {
     let (node, export) = (Process::start(&[]), include_str!("exports/format-2.jsonl"));
     fs::write(node.data_dir().join("export"), export).unwrap();

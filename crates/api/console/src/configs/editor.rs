@@ -190,6 +190,7 @@ impl EditorForm {
                 label { b { (texts.format()) } select name="format" {
                     option value="" { (texts.by_name()) }
                     @for format in FORMATS { option selected[format == self.format] { (format) } }
+                    @if !self.format.is_empty() && !FORMATS.contains(&&*self.format) { option selected { (self.format) } }
                 } }
                 (line("description", texts.description(), &self.description))
                 (line("app", texts.application(), &self.app))

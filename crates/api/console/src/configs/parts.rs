@@ -90,6 +90,8 @@ pub(crate) fn namespaces(call: &Visit, chosen: &NamespaceId) -> Result<Vec<Names
         id,
         services,
     }));
+    // The order must not depend on the chosen one.
+    rows.sort_by_cached_key(|row| (row.id != NamespaceId::public().as_str(), row.id.clone()));
     Ok(rows)
 }
 

@@ -16,7 +16,7 @@ use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use maud::{Markup, html};
 use muster_config::{Effect, Plan, Policy, Step};
-use muster_config_files::{Item, Limits, Namespace, Skipped, ZipFormat, read, write_zip};
+use muster_config_files::{Bundle, Item, Limits, Namespace, Skipped, ZipFormat, read, write_zip};
 use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
@@ -48,12 +48,22 @@ pub(crate) struct TransferParams {
 }
 
 /// What is to be written.
-#[derive(Default)]
 struct Batch {
     items: Vec<(ConfigKey, ConfigDraft)>,
     /// The namespaces that get a name.
     namespaces: Vec<Namespace>,
     skipped: Vec<Skipped>,
+}
+
+impl From<Bundle> for Batch {
+    fn from(bundle: Bundle) -> Self {
+        let keyed = |item: Item| (item.key(&NamespaceId::public()), item.draft);
+        Self {
+            items: bundle.items.into_iter().map(keyed).collect(),
+            namespaces: bundle.namespaces,
+            skipped: bundle.skipped,
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -107,7 +117,7 @@ impl TransferParams {
         }
     }
 
-    fn uploaded(&self, call: &Visit, file: &[u8]) -> Result<Batch, Failure> {
+    fn uploaded(&self, call: &Visit, file: &[u8]) -> Result<Bundle, Failure> {
         let into = self.namespace(call)?;
         call.naming.check_write(&call.context, Resource::Namespace(&into))?;
         let mut bundle = read(file, Limits::UPLOAD).map_err(refusal)?;
@@ -118,31 +128,22 @@ impl TransferParams {
         bundle
             .namespaces
             .retain(|it| may_name && known.get(&it.id).is_none_or(|known| known.info.is_none()));
-        let place = |mut item: Item| {
-            item.namespace.take_if(|namespace| *namespace == NamespaceId::public());
-            (item.key(&into), item.draft)
-        };
-        Ok(Batch {
-            items: bundle.items.into_iter().map(place).collect(),
-            namespaces: bundle.namespaces,
-            skipped: bundle.skipped,
-        })
+        bundle.place(&into);
+        Ok(bundle)
     }
 
-    fn cloned(&self, call: &Visit) -> Result<Batch, Failure> {
-        let (into, mut batch) = (self.namespace(call)?, Batch::default());
+    fn cloned(&self, call: &Visit) -> Result<Bundle, Failure> {
+        let (into, mut bundle) = (self.namespace(call)?, Bundle::default());
         for (key, entry) in selected(call, &namespace(&call.form)?)? {
             let names = [
                 (self.group.trim(), key.group.as_str()),
                 (self.id.trim(), key.id.as_str()),
             ];
             let [group, id] = names.map(|(typed, own)| if typed.is_empty() { own } else { typed });
-            batch.items.push((
-                ConfigKey::parse(into.as_str(), group, id).map_err(Refusal::from)?,
-                entry.draft(),
-            ));
+            let key = ConfigKey::parse(into.as_str(), group, id).map_err(Refusal::from)?;
+            bundle.push(Item::new(key, entry.draft()));
         }
-        Ok(batch)
+        Ok(bundle)
     }
 
     /// Shows the plan, or writes the one that the visitor has confirmed.
@@ -167,6 +168,7 @@ impl TransferParams {
                 self.cloned(call)
             }
         })?;
+        let batch = Batch::from(batch);
         let policy = if self.overwrite {
             Policy::Overwrite
         } else {

@@ -104,6 +104,9 @@ pub enum ConfigCommand {
         /// Import a folder although its files have syntax errors
         #[arg(long)]
         no_check: bool,
+        /// With --namespace, also overwrite configurations in the other namespaces of a dump or folder
+        #[arg(long)]
+        all_namespaces: bool,
         #[command(flatten)]
         options: ImportArgs,
     },

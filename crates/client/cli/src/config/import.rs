@@ -11,13 +11,14 @@ use muster_sdk::Client;
 use muster_sdk::configs::{BATCH_MAX, ConfigItem, ImportEffect, ImportPolicy, ImportStep};
 use muster_text::Source;
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::path::Path;
 
 /// A request ends when its contents have reached this size.
 const BATCH_BYTES: usize = 2 << 20;
 
-/// Reads a file or a folder, and checks the syntax of its contents.
-pub(super) fn read(source: &Path, no_check: bool) -> anyhow::Result<Bundle> {
+/// Reads a file or a folder, and checks the syntax of its contents. What it has for the default namespace goes to `target`.
+pub(super) fn read(source: &Path, target: &NamespaceId, no_check: bool) -> anyhow::Result<Bundle> {
     let bundle = match source.is_dir() {
         true => read_folder(source, Limits::LOCAL),
         false => {
@@ -25,7 +26,8 @@ pub(super) fn read(source: &Path, no_check: bool) -> anyhow::Result<Bundle> {
             muster_config_files::read(&file, Limits::LOCAL)
         }
     };
-    let bundle = bundle.with_context(|| source.display().to_string())?;
+    let mut bundle = bundle.with_context(|| source.display().to_string())?;
+    bundle.place(target);
     let mut is_valid = true;
     for item in bundle.items.iter().filter(|_| !no_check) {
         let format = item.draft.format.as_deref().unwrap_or_default();
@@ -42,10 +44,10 @@ pub(super) fn read(source: &Path, no_check: bool) -> anyhow::Result<Bundle> {
     Ok(bundle)
 }
 
-/// Imports a bundle. Items without a namespace go to `namespace`.
+/// Imports a bundle. If the user has `named` a namespace, an import that would replace configurations in others is refused.
 pub(super) async fn run(
     bundle: Bundle,
-    namespace: &NamespaceId,
+    named: Option<&NamespaceId>,
     options: ImportArgs,
     client: &Client,
     output: &mut Output,
@@ -65,11 +67,12 @@ pub(super) async fn run(
     let items = bundle
         .items
         .into_iter()
-        .map(|it| ConfigItem::new(&it.key(namespace), it.draft.into()));
+        .map(|it| ConfigItem::new(&it.key(&NamespaceId::public()), it.draft.into()));
     let items: Vec<_> = items.collect();
     let namespaces = lacking(bundle.namespaces, client).await?;
     let mut steps = send(&items, policy, true, client).await?;
-    let is_written = !options.dry_run && !steps.iter().any(is_refused);
+    let elsewhere = named.map_or_else(BTreeSet::new, |named| replaced_outside(named, &items, &steps));
+    let is_written = !options.dry_run && elsewhere.is_empty() && !steps.iter().any(is_refused);
     if is_written {
         for it in &namespaces {
             let saved = client.save_namespace(it.id.as_str(), &it.name, &it.description).await;
@@ -96,6 +99,11 @@ pub(super) async fn run(
         print_steps(&items, &steps, options, client, output).await?;
         output.line(&summary(&steps, is_written))?;
     }
+    ensure!(
+        elsewhere.is_empty(),
+        "the source would also replace configurations in other namespaces: {}; add --all-namespaces to replace them",
+        Vec::from_iter(elsewhere).join(", ")
+    );
     match (
         count(&steps, ImportEffect::Invalid),
         count(&steps, ImportEffect::Conflict),
@@ -106,6 +114,16 @@ pub(super) async fn run(
         }
         (invalid, _) => bail!("{invalid} configurations are invalid"),
     }
+}
+
+/// Returns the namespaces besides `named` in which the steps replace a configuration.
+fn replaced_outside<'a>(named: &NamespaceId, items: &'a [ConfigItem], steps: &[ImportStep]) -> BTreeSet<&'a str> {
+    let replaced = items
+        .iter()
+        .zip(steps)
+        .filter(|(_, it)| it.effect == ImportEffect::Update);
+    let namespaces = replaced.map(|(item, _)| &*item.namespace);
+    namespaces.filter(|it| *it != named.as_str()).collect()
 }
 
 /// Returns the namespaces that nobody has created in the cluster.

@@ -176,8 +176,8 @@ pub(super) async fn copies(
             "several groups have {}; choose one with --group",
             it.id
         );
-        bundle.items.push(Item::new(key, it.value.into()));
+        bundle.push(Item::new(key, it.value.into()));
     }
-    ensure!(!bundle.items.is_empty(), "there is no configuration to copy");
+    ensure!(!keys.is_empty(), "there is no configuration to copy");
     Ok(bundle)
 }

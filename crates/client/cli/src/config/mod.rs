@@ -14,6 +14,7 @@ pub(crate) use lists::{all_of, item_of};
 use crate::connection::Connection;
 use crate::output::Output;
 use command::Name;
+use muster_model::NamespaceId;
 use muster_sdk::Client;
 use target::Target;
 
@@ -55,10 +56,12 @@ pub(crate) async fn run(
         C::Import {
             source,
             no_check,
+            all_namespaces,
             options,
         } => {
-            let bundle = import::read(&source, no_check)?;
-            import::run(bundle, &connection.namespace, options, client, output).await
+            let bundle = import::read(&source, &connection.namespace, no_check)?;
+            let named = Some(&connection.namespace).filter(|it| !all_namespaces && **it != NamespaceId::public());
+            import::run(bundle, named, options, client, output).await
         }
         C::Export {
             target,
@@ -72,7 +75,7 @@ pub(crate) async fn run(
             options,
         } => {
             let bundle = lists::copies(selection, to_namespace, to_group, connection, client).await?;
-            import::run(bundle, &connection.namespace, options, client, output).await
+            import::run(bundle, None, options, client, output).await
         }
     }
 }
