@@ -8,8 +8,9 @@
 //! `README.md` explains the commands.
 
 pub mod corpus;
+pub mod files;
 mod input;
-mod memory;
+pub mod memory;
 pub mod mutations;
 pub mod seeds;
 mod targets;
@@ -72,6 +73,7 @@ targets! {
     traces: traces, 2 * KIB, MIB, 256, "the headers of a request that belongs to a trace, and Zipkin's spans";
     tables: tables, 4 * KIB, MIB, 256, "SQL dumps and CSV files, in any encoding";
     config_files: configs, 4 * KIB, 8 * MIB, KIB, "exports and dumps with configurations, syntax checks and differences";
+    large_files: configs, 512, 256 * MIB, 0, "patterns that are repeated to large files; memory and time are limited for each byte";
     settings: settings, 4 * KIB, 8 * MIB, KIB, "the settings file and the environment";
 }
 

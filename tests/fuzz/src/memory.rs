@@ -50,7 +50,7 @@ unsafe impl GlobalAlloc for Counting {
 }
 
 /// Runs a function and returns by how many bytes the memory of the whole process grew at its peak.
-pub(crate) fn peak_of(run: impl FnOnce()) -> usize {
+pub fn peak_of(run: impl FnOnce()) -> usize {
     let before = LIVE_BYTES.load(Ordering::Relaxed);
     PEAK_BYTES.store(before, Ordering::Relaxed);
     run();

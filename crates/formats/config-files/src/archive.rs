@@ -27,8 +27,8 @@ pub fn read_zip(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
         Some(text_of(entries.remove(position).1).map_err(Error::Metadata))
     };
     let (mut metadata, format) = match (take(NEW_FILE), take(OLD_FILE)) {
-        (Some(text), _) => (Metadata::parse_new(&text?)?, ZipFormat::New),
-        (None, Some(text)) => (Metadata::parse_old(&text?)?, ZipFormat::Old),
+        (Some(text), _) => (Metadata::parse_new(&text?, limits)?, ZipFormat::New),
+        (None, Some(text)) => (Metadata::parse_old(&text?, limits)?, ZipFormat::Old),
         (None, None) => (Metadata::default(), ZipFormat::Old),
     };
     let mut collector = Collector::default();
@@ -74,6 +74,7 @@ fn unpack(file: &[u8], limits: Limits) -> Result<Vec<(String, Vec<u8>)>, Error> 
         let allowed = (limits.bytes - unpacked) as u64 + 1;
         unpacked += entry.take(allowed).read_to_end(&mut bytes).map_err(damaged)?;
         limits.check(0, unpacked as u64)?;
+        bytes.shrink_to_fit();
         entries.push((path, bytes));
     }
     Ok(entries)
@@ -237,6 +238,11 @@ mod tests {
             "metadata: [",
             "- a",
             "a: [[[]]]",
+            "a: &a []",
+            &format!(
+                "metadata:\n- {{group: G, dataId: a}}\n#{}\n- {{group: G, dataId: b}}",
+                "x".repeat(40_000)
+            ),
         ] {
             let result = read(&zip(&[("G/a", "x"), (NEW_FILE, list)]));
             assert!(matches!(result, Err(Error::Metadata(_))), "{list}");

@@ -3,6 +3,8 @@
 use muster_model::{ConfigDraft, ConfigId, ConfigKey, GroupName, NamespaceId};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// More than any valid path has. Reports cut longer ones.
+const PATH_CHARS_MAX: usize = 512;
 const SAME_KEY: &str = "another entry has the same key, and is used instead";
 
 /// The configurations of a file or a folder. No key occurs twice.
@@ -96,7 +98,7 @@ impl Bundle {
 impl Skipped {
     fn new(name: &str, reason: &str) -> Self {
         Self {
-            name: name.to_owned(),
+            name: name.chars().take(PATH_CHARS_MAX).collect(),
             reason: reason.to_owned(),
         }
     }

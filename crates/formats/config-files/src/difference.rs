@@ -1,11 +1,17 @@
 //! The lines in which two contents differ.
 
 use crate::secrets::mask;
-use similar::{ChangeTag, TextDiff};
-use std::fmt;
+use similar::{DiffOp, DiffTag, TextDiff};
+use std::borrow::Cow;
+use std::collections::VecDeque;
+use std::str::SplitInclusive;
 use std::time::Duration;
 
 const CONTEXT_LINES: usize = 3;
+/// Browsers need seconds for longer tables.
+const LINES_MAX: usize = 5_000;
+/// If more lines than half of this are added or removed in one place, the result is correct, but can be longer than necessary.
+const WINDOW_LINES: usize = 50_000;
 /// After this time the result is still correct, but longer than necessary.
 const SEARCH_TIME: Duration = Duration::from_millis(200);
 
@@ -15,12 +21,14 @@ pub enum Secrets {
     Shown,
 }
 
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Diff {
     /// Changed lines with their context. Empty if the contents are equal.
     pub hunks: Vec<Vec<Line>>,
     /// Whether a secret is hidden in one of the lines.
     pub has_masks: bool,
+    /// The number of lines behind those in `hunks`.
+    pub left_out: usize,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -40,66 +48,169 @@ pub enum Change {
     Added,
 }
 
-/// Compares two contents. Secrets are masked after the comparison, so a changed secret shows as a changed line.
+/// Compares two contents, and returns the first 5,000 lines of the difference.
+///
+/// Secrets are masked after the comparison, so a changed secret shows as a changed line.
 pub fn diff(old: &str, new: &str, secrets: Secrets) -> Diff {
-    let shown = [old, new].map(|content| match secrets {
-        Secrets::Masked => mask(content),
-        Secrets::Shown => content.to_owned(),
-    });
-    let [old, new, old_shown, new_shown] =
-        [old, new, &shown[0], &shown[1]].map(|content| content.split_inclusive('\n').collect::<Vec<_>>());
-    let compared = TextDiff::configure().timeout(SEARCH_TIME).diff_slices(&old, &new);
-    let (mut hunks, mut has_masks) = (Vec::new(), false);
-    for operations in compared.grouped_ops(CONTEXT_LINES) {
-        let mut lines = Vec::new();
-        for change in operations.iter().flat_map(|it| compared.iter_changes(it)) {
-            let (old, new) = (change.old_index(), change.new_index());
-            // An unchanged line can be part of a secret in only one of the contents.
-            let mut texts = old
-                .map(|it| old_shown[it])
-                .into_iter()
-                .chain(new.map(|it| new_shown[it]));
-            let masked = texts.find(|text| *text != change.value());
-            has_masks |= masked.is_some();
-            lines.push(Line {
-                change: match change.tag() {
-                    ChangeTag::Equal => Change::Same,
-                    ChangeTag::Delete => Change::Removed,
-                    ChangeTag::Insert => Change::Added,
-                },
-                old: old.map(|index| index + 1),
-                new: new.map(|index| index + 1),
-                text: masked
-                    .unwrap_or(change.value())
-                    .trim_end_matches(['\r', '\n'])
-                    .to_owned(),
-            });
+    let (mut found, mut count) = (Diff::default(), 0);
+    compare(old, new, secrets, WINDOW_LINES, |line, begins_hunk| {
+        count += 1;
+        if count > LINES_MAX {
+            found.left_out += 1;
+            return;
         }
-        hunks.push(lines);
-    }
-    Diff { hunks, has_masks }
+        if begins_hunk {
+            found.hunks.push(Vec::new());
+        }
+        found.has_masks |= line.is_masked;
+        let hunk = found.hunks.last_mut().expect("the first line begins a hunk");
+        hunk.push(Line {
+            change: line.change,
+            old: line.old,
+            new: line.new,
+            text: line.text.to_owned(),
+        });
+    });
+    found
 }
 
-/// The unified format of `diff -u`, without the names of files.
-impl fmt::Display for Diff {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for lines in &self.hunks {
-            let range = |number: fn(&Line) -> Option<usize>| {
-                let first = lines.iter().find_map(number).unwrap_or_default();
-                format!("{first},{}", lines.iter().filter_map(number).count())
-            };
-            writeln!(f, "@@ -{} +{} @@", range(|line| line.old), range(|line| line.new))?;
-            for line in lines {
-                let sign = match line.change {
-                    Change::Same => ' ',
-                    Change::Removed => '-',
-                    Change::Added => '+',
-                };
-                writeln!(f, "{sign}{}", line.text)?;
-            }
+/// Returns the whole difference in the format of `diff -u`, without the names of files.
+pub fn unified_diff(old: &str, new: &str, secrets: Secrets) -> String {
+    let (mut text, mut hunk) = (String::new(), UnifiedHunk::default());
+    compare(old, new, secrets, WINDOW_LINES, |line, begins_hunk| {
+        if begins_hunk {
+            std::mem::take(&mut hunk).write(&mut text);
         }
-        Ok(())
+        hunk.push(line);
+    });
+    hunk.write(&mut text);
+    text
+}
+
+#[derive(Default)]
+struct UnifiedHunk {
+    /// The first number and the count of the old lines, and of the new ones.
+    ranges: [(Option<usize>, usize); 2],
+    lines: String,
+}
+
+impl UnifiedHunk {
+    fn push(&mut self, line: BorrowedLine<'_>) {
+        for ((first, count), number) in self.ranges.iter_mut().zip([line.old, line.new]) {
+            *first = first.or(number);
+            *count += usize::from(number.is_some());
+        }
+        let sign = match line.change {
+            Change::Same => " ",
+            Change::Removed => "-",
+            Change::Added => "+",
+        };
+        self.lines.extend([sign, line.text, "\n"]);
     }
+
+    fn write(self, text: &mut String) {
+        let [old, new] = self
+            .ranges
+            .map(|(first, count)| format!("{},{count}", first.unwrap_or_default()));
+        if !self.lines.is_empty() {
+            text.extend(["@@ -", &old, " +", &new, " @@\n", &self.lines]);
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+struct BorrowedLine<'a> {
+    change: Change,
+    old: Option<usize>,
+    new: Option<usize>,
+    text: &'a str,
+    is_masked: bool,
+}
+
+/// Visits the changed lines and their context. The flag says that a line begins a hunk.
+fn compare(old: &str, new: &str, secrets: Secrets, window: usize, mut visit: impl FnMut(BorrowedLine<'_>, bool)) {
+    let shown = [old, new].map(|content| match secrets {
+        Secrets::Masked => Cow::Owned(mask(content)),
+        Secrets::Shown => Cow::Borrowed(content),
+    });
+    let [mut old_lines, mut new_lines] =
+        [(old, &shown[0]), (new, &shown[1])].map(|(content, shown)| (1..).zip(lines(content).zip(lines(shown))));
+    // The unchanged lines that the next change gets as context, and the number of all since the last change.
+    let (mut context, mut unchanged) = (VecDeque::new(), usize::MAX);
+    align(old, new, window, |change| {
+        let old = (change != Change::Added).then(|| old_lines.next()).flatten();
+        let new = (change != Change::Removed).then(|| new_lines.next()).flatten();
+        // An unchanged line can be part of a secret in only one of the contents.
+        let mut texts = old.into_iter().chain(new).map(|(_, texts)| texts);
+        let masked = texts.clone().find(|(text, shown)| text != shown);
+        let (_, text) = masked.or(texts.next()).unwrap_or_default();
+        let line = BorrowedLine {
+            change,
+            old: old.map(|(number, _)| number),
+            new: new.map(|(number, _)| number),
+            text: text.trim_end_matches(['\r', '\n']),
+            is_masked: masked.is_some(),
+        };
+        if change != Change::Same {
+            let mut begins_hunk = std::mem::take(&mut unchanged) > 2 * CONTEXT_LINES;
+            for line in context.drain(..).chain([line]) {
+                visit(line, std::mem::take(&mut begins_hunk));
+            }
+            return;
+        }
+        unchanged = unchanged.saturating_add(1);
+        if unchanged <= CONTEXT_LINES {
+            return visit(line, false);
+        }
+        if context.len() == CONTEXT_LINES {
+            context.pop_front();
+        }
+        context.push_back(line);
+    });
+}
+
+/// Says for each line of both contents what has happened to it.
+///
+/// The search needs about 100 bytes for a line, so it looks at only `window` lines of each content at a time.
+fn align(old: &str, new: &str, window: usize, mut visit: impl FnMut(Change)) {
+    let (mut old, mut new) = (lines(old).peekable(), lines(new).peekable());
+    for round in 1.. {
+        while old.next_if(|line| new.peek() == Some(line)).is_some() {
+            new.next();
+            visit(Change::Same);
+        }
+        let [old_part, new_part] = [&old, &new].map(|rest| rest.clone().take(window).collect::<Vec<_>>());
+        if old_part.is_empty() && new_part.is_empty() {
+            return;
+        }
+        // Later rounds get less time, so that all together need about a second at most.
+        let compared = TextDiff::configure()
+            .timeout(SEARCH_TIME / round)
+            .diff_slices(&old_part, &new_part);
+        let mut operations = compared.ops();
+        if old_part.len().max(new_part.len()) == window {
+            // The lines behind the last match can have their partners outside of the window. Each round takes half a window or more.
+            let is_late = |it: &DiffOp| it.old_range().end.max(it.new_range().end) > window / 2;
+            let last = operations
+                .iter()
+                .rposition(|it| it.tag() == DiffTag::Equal && is_late(it));
+            operations = last.map_or(operations, |last| &operations[..=last]);
+        }
+        for (tag, old_range, new_range) in operations.iter().map(DiffOp::as_tag_tuple) {
+            let old_change = if tag == DiffTag::Equal {
+                Change::Same
+            } else {
+                Change::Removed
+            };
+            old.by_ref().take(old_range.len()).for_each(|_| visit(old_change));
+            let added = new.by_ref().take(new_range.len()).filter(|_| tag != DiffTag::Equal);
+            added.for_each(|_| visit(Change::Added));
+        }
+    }
+}
+
+fn lines(content: &str) -> SplitInclusive<'_, char> {
+    content.split_inclusive('\n')
 }
 
 #[cfg(test)]
@@ -108,18 +219,68 @@ mod tests {
 
     #[test]
     fn changes_have_three_lines_of_context() {
-        let found = diff("1\n2\n3\n4\n5\n", "1\n2\n3\n4\nfive\nsix\n", Secrets::Masked);
-        assert_eq!(found.to_string(), "@@ -2,4 +2,5 @@\n 2\n 3\n 4\n-5\n+five\n+six\n");
-        assert!(!found.has_masks);
-        assert!(diff("a", "a", Secrets::Masked).hunks.is_empty());
+        let found = unified_diff("1\n2\n3\n4\n5\n", "1\n2\n3\n4\nfive\nsix\n", Secrets::Masked);
+        assert_eq!(found, "@@ -2,4 +2,5 @@\n 2\n 3\n 4\n-5\n+five\n+six\n");
+        assert_eq!(diff("a", "a", Secrets::Masked), Diff::default());
+        let hunks = |gap: usize| {
+            let [old, new] = ["a", "b"].map(|it| format!("{it}\n{}{it}\n", "=\n".repeat(gap)));
+            Vec::from_iter(diff(&old, &new, Secrets::Shown).hunks.iter().map(Vec::len))
+        };
+        assert_eq!([hunks(6), hunks(7), hunks(20)], [&[10][..], &[5, 5], &[5, 5]]);
     }
 
     #[test]
     fn a_changed_secret_shows_as_changed_but_is_not_shown() {
         let (old, new) = ("token: a\npassword: b\n", "token: a\npassword: c\n");
-        let masked = diff(old, new, Secrets::Masked);
         let expected = "@@ -1,2 +1,2 @@\n token: ******\n-password: ******\n+password: ******\n";
-        assert_eq!((&*masked.to_string(), masked.has_masks), (expected, true));
-        assert!(diff(old, new, Secrets::Shown).to_string().ends_with("+password: c\n"));
+        assert_eq!(unified_diff(old, new, Secrets::Masked), expected);
+        assert!(diff(old, new, Secrets::Masked).has_masks && !diff(old, new, Secrets::Shown).has_masks);
+        assert!(unified_diff(old, new, Secrets::Shown).ends_with("+password: c\n"));
+    }
+
+    #[test]
+    fn a_long_difference_counts_the_lines_that_it_leaves_out() {
+        let found = diff("", &"a\n".repeat(LINES_MAX + 7), Secrets::Shown);
+        assert_eq!((found.hunks[0].len(), found.left_out), (LINES_MAX, 7));
+    }
+
+    #[test]
+    fn an_insertion_shifts_the_windows_without_further_changes() {
+        let old: String = (0..100).map(|number| format!("{number}\n")).collect();
+        let mut changes = Vec::new();
+        align(&old, &format!("a\nb\n{old}c\n"), 10, |it| changes.push(it));
+        changes.retain(|it| *it != Change::Same);
+        assert_eq!(changes, [Change::Added; 3]);
+    }
+
+    #[test]
+    fn the_difference_of_random_contents_turns_the_old_one_into_the_new_one() {
+        let mut state = 1_u64;
+        let mut below = |end: u64| {
+            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            (state >> 33) % end
+        };
+        for _ in 0..2_000 {
+            let [old, new] = [(); 2].map(|()| {
+                (0..below(40))
+                    .map(|_| format!("{}\n", below(9) / 4))
+                    .collect::<String>()
+            });
+            let (mut kept, mut added) = (Vec::from_iter(old.lines().map(|it| Some(it.to_owned()))), Vec::new());
+            compare(
+                &old,
+                &new,
+                Secrets::Shown,
+                1 + below(50) as usize,
+                |line, _| match line.change {
+                    Change::Same => assert_eq!(new.lines().nth(line.new.unwrap() - 1), Some(line.text)),
+                    Change::Removed => assert_eq!(kept[line.old.unwrap() - 1].take().unwrap(), line.text),
+                    Change::Added => added.push((line.new.unwrap() - 1, line.text.to_owned())),
+                },
+            );
+            let mut patched: Vec<_> = kept.into_iter().flatten().collect();
+            added.into_iter().for_each(|(index, text)| patched.insert(index, text));
+            assert_eq!(patched, Vec::from_iter(new.lines()), "{old:?}");
+        }
     }
 }

@@ -3,13 +3,17 @@
 use crate::bundle::{Bundle, Collector, Error, Limits};
 use crate::syntax::format_of;
 use muster_model::ConfigDraft;
-use muster_text::tables::{self, Problem, Row, Rows, Table};
+use muster_text::tables::{self, Options, Problem, Row, Rows, Table};
 use std::collections::BTreeMap;
 
 const CONFIGS: &str = "config_info";
 const TAGS: &str = "config_tags_relation";
 const NAMESPACES: &str = "tenant_info";
 const GRAY_TABLES: [&str; 3] = ["config_info_gray", "config_info_beta", "config_info_tag"];
+
+/// A row of [`CONFIGS`] has about 20 columns, and a tag has 7.
+const VALUES_PER_ENTRY: usize = 48;
+const WAY_OUT: &str = "correct or remove that statement, or load the file into a database and import a new dump of it";
 
 /// The order of the columns differs between versions, so a dump must name them.
 const fn table(name: &'static str, required: &'static [&'static str]) -> Table {
@@ -28,11 +32,15 @@ const TABLES: [Table; 3] = [
 
 pub(crate) fn read(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
     limits.check(0, file.len() as u64)?;
-    let rows = tables::read(file, &TABLES).map_err(|cause| Error::Unreadable(cause.to_string()))?;
+    let options = Options {
+        values_max: limits.entries.saturating_mul(VALUES_PER_ENTRY),
+        applies_changes: true,
+    };
+    let rows = tables::read_with(file, &TABLES, options).map_err(|cause| Error::Unreadable(cause.to_string()))?;
     limits.check(rows.of(CONFIGS).count() + rows.of(NAMESPACES).count(), 0)?;
     let collected = rows.problems.first().cloned().map_or_else(|| collect(&rows), Err);
     collected
-        .map_err(|problem| Error::Unreadable(problem.to_string()))?
+        .map_err(|problem| Error::Unreadable(format!("{problem}; {WAY_OUT}")))?
         .finish()
 }
 
@@ -112,5 +120,21 @@ mod tests {
         assert!(error.to_string().starts_with("line "), "{error}");
         let other = b"INSERT INTO users (username) VALUES ('a');";
         assert_eq!(read(other, Limits::UPLOAD), Err(Error::Empty));
+    }
+
+    #[test]
+    fn a_patch_is_applied_or_refused_with_its_line_and_the_way_out() {
+        let patched = |condition: &str| {
+            let set = "SET content = REPLACE(content, '1', '2'), md5 = MD5(content), gmt_modified = NOW()";
+            let dump = format!("{DUMP}\nUPDATE config_info {set} WHERE {condition};");
+            read(dump.as_bytes(), Limits::UPLOAD)
+        };
+        let bundle = patched("data_id = 'a.yml' AND tenant_id = 'dev'").unwrap();
+        assert_eq!(bundle.items[0].draft.content, "a: '2'\r\n");
+        let error = patched("id > 1").unwrap_err().to_string();
+        assert!(
+            error.starts_with("line 8: UPDATE") && error.ends_with(WAY_OUT),
+            "{error}"
+        );
     }
 }

@@ -16,7 +16,7 @@ use std::{fs, io};
 /// # Errors
 /// Fails if a file cannot be read, or if the folder exceeds the limits or is empty.
 pub fn read_folder(folder: &Path, limits: Limits) -> Result<Bundle, Error> {
-    let mut metadata = read_metadata(folder)?;
+    let mut metadata = read_metadata(folder, limits)?;
     let mut paths = Vec::new();
     walk(folder, "", limits, &mut paths)?;
     paths.extend(listed_files(&metadata).filter(|path| folder.join(path).is_file()));
@@ -53,15 +53,15 @@ pub fn read_folder(folder: &Path, limits: Limits) -> Result<Bundle, Error> {
     collector.finish()
 }
 
-fn read_metadata(folder: &Path) -> Result<Metadata, Error> {
+fn read_metadata(folder: &Path, limits: Limits) -> Result<Metadata, Error> {
     let text = |name: &str| {
         let file = Some(folder.join(name)).filter(|file| file.is_file())?;
         let bytes = fs::read(&file).map_err(unreadable(&file));
         Some(bytes.and_then(|bytes| text_of(bytes).map_err(Error::Metadata)))
     };
     match (text(NEW_FILE), text(OLD_FILE)) {
-        (Some(text), _) => Metadata::parse_new(&text?),
-        (None, Some(text)) => Metadata::parse_old(&text?),
+        (Some(text), _) => Metadata::parse_new(&text?, limits),
+        (None, Some(text)) => Metadata::parse_old(&text?, limits),
         (None, None) => Ok(Metadata::default()),
     }
 }
@@ -122,7 +122,7 @@ pub fn write_folder(folder: &Path, bundle: &Bundle) -> Result<(), Error> {
             )));
         }
     }
-    let earlier = read_metadata(folder)?;
+    let earlier = read_metadata(folder, Limits::LOCAL)?;
     let failed = |file: &Path, error| Error::Unwritable(format!("cannot write {}: {error}", file.display()));
     let write = |path: &str, text: &str| {
         let file = folder.join(path);

@@ -3,7 +3,7 @@
 //! - [`read`] and [`read_folder`] turn Nacos's zip exports, SQL dumps and folders into a [`Bundle`], within [`Limits`].
 //!   [`write_zip`] and [`write_folder`] write what they read.
 //! - [`check_syntax`] finds the first mistake in a content.
-//! - [`diff`] compares two contents, and [`mask`] hides their secrets.
+//! - [`diff`] and [`unified_diff`] compare two contents, and [`mask`] hides their secrets.
 
 mod archive;
 mod bundle;
@@ -17,7 +17,7 @@ mod syntax;
 
 pub use archive::{ZipFormat, read_zip, write_zip};
 pub use bundle::{Bundle, Error, Item, Limits, Namespace, Skipped};
-pub use difference::{Change, Diff, Line, Secrets, diff};
+pub use difference::{Change, Diff, Line, Secrets, diff, unified_diff};
 pub use folder::{read_folder, write_folder};
 pub use secrets::mask;
 pub use syntax::{SyntaxError, check_syntax, format_of};

@@ -1,10 +1,11 @@
 //! The files that describe the configurations of a zip or a folder.
 
-use crate::bundle::{Bundle, Error, Item};
+use crate::bundle::{Bundle, Error, Item, Limits};
 use crate::syntax::format_of;
 use muster_model::ConfigDraft;
+use std::cell::Cell;
 use std::collections::BTreeMap;
-use yaml_rust2::parser::{Event, Parser};
+use yaml_rust2::parser::{Event, Parser, Tag};
 use yaml_rust2::scanner::TScalarStyle;
 
 /// A YAML file with a list `metadata`. In a folder it can also have a list `namespaces`.
@@ -12,8 +13,26 @@ pub(crate) const NEW_FILE: &str = ".metadata.yml";
 /// Lines of `GROUP.name~ext.app=APP`.
 pub(crate) const OLD_FILE: &str = ".meta.yml";
 
+/// The most characters that the parser may read for one event. Inside brackets it keeps all tokens, with 100 bytes for each.
+const READ_AHEAD_MAX: usize = 32 << 10;
+/// The parser keeps all anchors, and no export has any.
+const NO_ANCHOR: usize = 0;
+/// Other fields are ignored.
+const FIELDS: [&str; 10] = [
+    "dataId",
+    "group",
+    "namespace",
+    "type",
+    "appName",
+    "desc",
+    "configTags",
+    "encryptedDataKey",
+    "id",
+    "name",
+];
+
 /// The fields of one element of a list.
-pub(crate) type Fields = BTreeMap<String, String>;
+pub(crate) type Fields = BTreeMap<&'static str, String>;
 
 #[derive(Default)]
 pub(crate) struct Metadata {
@@ -26,10 +45,11 @@ pub(crate) struct Metadata {
 }
 
 impl Metadata {
-    pub(crate) fn parse_new(text: &str) -> Result<Self, Error> {
-        let mut metadata = Self::default();
-        for (list, fields) in lists(text.trim_start_matches('\u{feff}')).map_err(Error::Metadata)? {
-            match (&*list, fields.get("group"), fields.get("dataId")) {
+    pub(crate) fn parse_new(text: &str, limits: Limits) -> Result<Self, Error> {
+        let (mut metadata, mut count) = (Self::default(), 0);
+        for_each_element(text.trim_start_matches('\u{feff}'), |list, fields| {
+            count += 1;
+            match (list, fields.get("group"), fields.get("dataId")) {
                 ("metadata", Some(group), Some(id)) => {
                     let namespace = fields.get("namespace").map(|it| format!("{it}/"));
                     let path = format!("{}{group}/{id}", namespace.unwrap_or_default());
@@ -39,17 +59,19 @@ impl Metadata {
                 ("namespaces", ..) => metadata.namespaces.push(fields),
                 _ => {}
             }
-        }
+            limits.check(count, 0)
+        })?;
         Ok(metadata)
     }
 
-    pub(crate) fn parse_old(text: &str) -> Result<Self, Error> {
+    pub(crate) fn parse_old(text: &str, limits: Limits) -> Result<Self, Error> {
         let mut metadata = Self::default();
         let lines = (1..).zip(text.trim_start_matches('\u{feff}').lines());
         for (number, line) in lines.filter(|(_, line)| !line.trim().is_empty()) {
             let invalid = || Error::Metadata(format!("line {number} of {OLD_FILE} has no ="));
             let (name, app) = line.split_once('=').ok_or_else(invalid)?;
             metadata.apps.insert(name.to_owned(), app.to_owned());
+            limits.check(metadata.apps.len(), 0)?;
         }
         Ok(metadata)
     }
@@ -69,33 +91,55 @@ impl Metadata {
     }
 }
 
-/// Returns the elements of the lists at the top of a YAML text, each with the name of its list.
+/// Visits the elements of the lists at the top of a YAML text, each with the name of its list.
 ///
 /// A tree would expand aliases, and would turn the id `007` into a number.
-fn lists(text: &str) -> Result<Vec<(String, Fields)>, String> {
-    let mut parser = Parser::new_from_str(text);
-    let (mut elements, mut depth) = (Vec::new(), 0);
-    let (mut list, mut fields, mut key) = (String::new(), Fields::new(), None);
+fn for_each_element(text: &str, mut visit: impl FnMut(&str, Fields) -> Result<(), Error>) -> Result<(), Error> {
+    let read_ahead = Cell::new(0);
+    let characters = text
+        .chars()
+        .take_while(|_| read_ahead.replace(read_ahead.get() + 1) < READ_AHEAD_MAX);
+    let mut parser = Parser::new(characters);
+    let (mut list, mut fields, mut key, mut depth, mut line) = (String::new(), Fields::new(), None, 0, 1);
     loop {
-        let (event, at) = parser.next_token().map_err(|error| error.to_string())?;
+        let next = parser.next_token();
+        if read_ahead.take() > READ_AHEAD_MAX {
+            return Err(Error::Metadata(format!("the entry at line {line} is too long")));
+        }
+        let (event, at) = next.map_err(|error| Error::Metadata(error.to_string()))?;
+        line = at.line();
         match (event, depth) {
-            (Event::StreamEnd, _) => return Ok(elements),
-            (Event::MappingStart(..), 0 | 2) | (Event::SequenceStart(..), 1) => depth += 1,
+            (Event::StreamEnd, _) => return Ok(()),
+            (Event::MappingStart(NO_ANCHOR, tag), 0 | 2) | (Event::SequenceStart(NO_ANCHOR, tag), 1)
+                if is_usual(tag.as_ref()) =>
+            {
+                depth += 1
+            }
             (Event::MappingEnd, 3) => {
-                elements.push((list.clone(), std::mem::take(&mut fields)));
+                visit(&list, std::mem::take(&mut fields))?;
                 depth -= 1;
             }
             (Event::MappingEnd | Event::SequenceEnd, _) => depth -= 1,
-            (Event::Scalar(name, ..), 1) => list = name,
-            (Event::Scalar(text, style, ..), 3) => match key.take() {
-                None => key = Some(text),
+            (Event::Scalar(name, _, NO_ANCHOR, None), 1) => list = name,
+            (Event::Scalar(text, style, NO_ANCHOR, tag), 3) if is_usual(tag.as_ref()) => match key.take() {
+                None => key = Some(FIELDS.into_iter().find(|name| *name == text)),
                 Some(_) if text.is_empty() || style == TScalarStyle::Plain && ["null", "~"].contains(&&*text) => {}
-                Some(key) => drop(fields.insert(key, text)),
+                // A copy, because the parser reserves more room than a short text needs.
+                Some(known) => fields.extend(known.map(|name| (name, text.as_str().to_owned()))),
             },
             (Event::StreamStart | Event::DocumentStart | Event::DocumentEnd, _) => {}
-            _ => return Err(format!("line {} is not part of a list named metadata", at.line())),
+            _ => {
+                return Err(Error::Metadata(format!(
+                    "line {line} is not part of a list named metadata"
+                )));
+            }
         }
     }
+}
+
+/// A text can define a long prefix for tags, which the parser copies for each use.
+fn is_usual(tag: Option<&Tag>) -> bool {
+    tag.is_none_or(|tag| tag.handle.len() <= "tag:yaml.org,2002:".len())
 }
 
 fn old_name(group: &str, id: &str) -> String {

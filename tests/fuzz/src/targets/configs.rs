@@ -1,11 +1,19 @@
 //! Files with configurations, and their contents.
 
+use crate::files::{expanded, zipped};
+use crate::memory::peak_of;
 use muster_config_files::{Limits, Secrets, ZipFormat, check_syntax, diff, mask, read, write_zip};
+use std::time::{Duration, Instant};
 
 const LIMITS: Limits = Limits {
     entries: 100,
     bytes: 1 << 20,
 };
+
+const LARGE_BYTES: usize = 128 << 10;
+/// Generous, because the counters of the fuzzer slow the code down.
+const TIME_PER_BYTE: Duration = Duration::from_micros(10);
+const FORMATS: [&str; 5] = ["yaml", "properties", "json", "xml", "toml"];
 
 /// No file or content causes a panic, what is imported can be exported, and masking keeps the lines.
 pub(crate) fn config_files(input: &[u8]) {
@@ -13,7 +21,7 @@ pub(crate) fn config_files(input: &[u8]) {
         write_zip(&[item], ZipFormat::New).expect("a configuration can be exported");
     }
     let text = String::from_utf8_lossy(input);
-    for format in ["yaml", "properties", "json", "xml", "toml"] {
+    for format in FORMATS {
         assert!(
             check_syntax(format, &text)
                 .err()
@@ -23,4 +31,32 @@ pub(crate) fn config_files(input: &[u8]) {
     let masked = mask(&text);
     assert_eq!(masked.matches('\n').count(), text.matches('\n').count());
     assert_eq!(diff(&text, &masked, Secrets::Masked).hunks.is_empty(), masked == text);
+}
+
+/// Every reader needs memory and time in proportion to its input.
+pub(crate) fn large_files(input: &[u8]) {
+    let text = expanded(&String::from_utf8_lossy(input), LARGE_BYTES);
+    let within = |reader: &str, bytes_per_byte, work: &dyn Fn()| check_cost(reader, text.len(), bytes_per_byte, work);
+    within("dump", 32, &|| drop(read(text.as_bytes(), LIMITS)));
+    for name in [".metadata.yml", ".meta.yml"] {
+        let file = zipped(name, &text);
+        within(name, 48, &|| drop(read(&file, LIMITS)));
+    }
+    for format in FORMATS {
+        within(format, 1_024, &|| drop(check_syntax(format, &text)));
+    }
+    within("mask", 32, &|| drop(mask(&text)));
+    let (old, new) = text.split_at_checked(text.len() / 2).unwrap_or((&text, ""));
+    within("difference", 128, &|| drop(diff(old, new, Secrets::Masked)));
+}
+
+/// Only the fuzzer checks the time, because tests must also pass on a busy machine.
+#[allow(clippy::disallowed_methods, reason = "the time is measured")]
+fn check_cost(reader: &str, bytes: usize, bytes_per_byte: usize, work: &dyn Fn()) {
+    let (begun, bytes) = (Instant::now(), bytes.max(LARGE_BYTES));
+    let peak = peak_of(work);
+    let time = begun.elapsed();
+    assert!(peak <= bytes * bytes_per_byte, "{reader}: {peak} bytes for {bytes}");
+    let is_slow = cfg!(feature = "engine") && time > TIME_PER_BYTE * bytes as u32;
+    assert!(!is_slow, "{reader}: {time:?} for {bytes} bytes");
 }

@@ -8,9 +8,6 @@ use muster_config_files::{Change, Line, Secrets, diff};
 use muster_model::ConfigDraft;
 use muster_runtime::long_work;
 
-/// Browsers need seconds for longer tables.
-const LINES_MAX: usize = 5_000;
-
 /// Returns the content and the details of a version. They are empty if there is none.
 pub(super) fn draft_of(entry: Option<&Entry>) -> ConfigDraft {
     entry.map(Entry::draft).unwrap_or_default()
@@ -36,7 +33,6 @@ pub(super) fn difference(texts: Texts, old: &ConfigDraft, new: &ConfigDraft, rev
         .filter_map(|(label, old, new)| Some((label, old.as_deref().unwrap_or_default(), new.as_deref()?)));
     let details: Vec<_> = details.filter(|(_, old, new)| old != new).collect();
     let lines = found.hunks.iter().flat_map(|hunk| hunk.iter().enumerate());
-    let left_out = lines.clone().count().saturating_sub(LINES_MAX);
     html! {
         div.card.diff {
             @for (label, old, new) in &details {
@@ -45,9 +41,9 @@ pub(super) fn difference(texts: Texts, old: &ConfigDraft, new: &ConfigDraft, rev
             @if found.hunks.is_empty() {
                 p.dim { @if details.is_empty() { (texts.no_difference()) } @else { (texts.same_content()) } }
             } @else {
-                table { tbody { @for (place, line) in lines.take(LINES_MAX) { (row(line, place == 0)) } } }
+                table { tbody { @for (place, line) in lines { (row(line, place == 0)) } } }
             }
-            @if left_out > 0 { p.warn { (texts.left_out(&grouped(left_out))) } }
+            @if found.left_out > 0 { p.warn { (texts.left_out(&grouped(found.left_out))) } }
             @if let Some(reveal) = reveal.filter(|_| found.has_masks) { p { span.dim { (texts.are_masked()) } " " (reveal) } }
         }
     }

@@ -1,6 +1,6 @@
 //! Reads CSV files.
 
-use super::rows::{Columns, Rows, Table, Value};
+use super::rows::{COLUMNS_MAX, Columns, Rows, Table, Value};
 use super::sql;
 use crate::encoding::LineCounter;
 use csv::{Reader, ReaderBuilder, StringRecord};
@@ -29,7 +29,7 @@ impl Header {
 
     fn parse(line: &str, separator: u8, tables: &[Table]) -> Option<Self> {
         let record = reader(line, separator).into_records().next()?.ok()?;
-        let mut columns: Vec<_> = record.iter().map(column_name).collect();
+        let mut columns: Vec<_> = record.iter().take(COLUMNS_MAX).map(column_name).collect();
         while columns.pop_if(|name| name.is_empty()).is_some() {}
         let fits = |table: &&Table| table.required.iter().all(|it| columns.iter().any(|name| name == it));
         let table = *tables.iter().rev().filter(fits).max_by_key(|it| it.required.len())?;
@@ -71,7 +71,10 @@ pub(super) fn read(text: &str, header: &Header, mut rows: Rows) -> Rows {
         } else if is_below_header && filled > 0 {
             let has_more = record.iter().skip(header.columns.len()).any(|it| is_filled(&it));
             let count = if has_more { record.len() } else { header.columns.len() };
-            let values = record.iter().take(count).map(|field| header.value(field));
+            let values = record
+                .iter()
+                .take(count.min(COLUMNS_MAX + 1))
+                .map(|field| header.value(field));
             rows.add(header.table.name, line, &header.columns, values.collect());
         } else if filled >= header.columns.len() {
             rows.report(line, "a row stands above the names of the columns");

@@ -4,12 +4,13 @@
 //! mysqldump, SQLyog, Navicat, DBeaver or pg_dump. CSV files can use commas, semicolons or tabs. Values keep their spaces and line ends.
 //! Whatever is not understood becomes a [`Problem`] with its line.
 
+mod changes;
 mod delimited;
 mod rows;
 mod sql;
 mod tokens;
 
-pub use rows::{Problem, Row, Rows, Table};
+pub use rows::{Options, Problem, Row, Rows, Table};
 
 use crate::{Cause, Decoded, Encoding, decode};
 
@@ -18,6 +19,14 @@ use crate::{Cause, Decoded, Encoding, decode};
 /// # Errors
 /// The bytes are no text, or neither a dump nor a CSV file of one of the tables.
 pub fn read(bytes: &[u8], tables: &[Table]) -> Result<Rows, Cause> {
+    read_with(bytes, tables, Options::default())
+}
+
+/// The same as [`read`], with options.
+///
+/// # Errors
+/// Those of [`read`].
+pub fn read_with(bytes: &[u8], tables: &[Table], options: Options) -> Result<Rows, Cause> {
     let Decoded { text, encoding } = match decode(bytes) {
         Ok(decoded) => decoded,
         // mysqldump writes binary columns as they are. They matter only in values that the caller asks for.
@@ -27,7 +36,7 @@ pub fn read(bytes: &[u8], tables: &[Table]) -> Result<Rows, Cause> {
             if !sql::has_insert(text) {
                 return Err(cause);
             }
-            let mut rows = sql::read(text, tables, Rows::new(Encoding::Utf8));
+            let mut rows = sql::read(text, tables, Rows::new(Encoding::Utf8, options));
             rows.rows.iter_mut().for_each(Row::refuse_replaced_bytes);
             return Ok(rows);
         }
@@ -36,7 +45,7 @@ pub fn read(bytes: &[u8], tables: &[Table]) -> Result<Rows, Cause> {
     if text.trim().is_empty() {
         return Err(Cause::Empty);
     }
-    let rows = Rows::new(encoding);
+    let rows = Rows::new(encoding, options);
     if sql::starts_with_statement(&text) {
         Ok(sql::read(&text, tables, rows))
     } else if let Some(header) = delimited::Header::find(&text, tables) {

@@ -9,6 +9,29 @@ const PROBLEMS_MAX: usize = 1_000;
 /// The most names in [`Rows::other_tables`].
 const OTHER_TABLES_MAX: usize = 1_000;
 
+/// The limit of MySQL. Other databases have fewer.
+pub(super) const COLUMNS_MAX: usize = 4_096;
+/// A row without values takes as much memory as this number of values.
+const VALUES_OF_A_ROW: usize = 4;
+
+/// How a file is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Options {
+    /// Reading stops with a problem after so many values. A value of one byte needs up to 64 bytes of memory.
+    pub values_max: usize,
+    /// Whether simple `UPDATE` and `DELETE` statements change the rows. Otherwise they are problems.
+    pub applies_changes: bool,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self {
+            values_max: usize::MAX,
+            applies_changes: false,
+        }
+    }
+}
+
 /// A table that the caller wants. All names are in lower case; files can use any case.
 #[derive(Clone, Copy, Debug)]
 pub struct Table {
@@ -31,12 +54,16 @@ pub struct Rows {
     /// The number of rows of each other table.
     pub other_tables: BTreeMap<String, usize>,
     pub encoding: Encoding,
+    pub(super) options: Options,
+    /// Counted against [`Options::values_max`].
+    values: usize,
 }
 
 impl Rows {
-    pub(super) fn new(encoding: Encoding) -> Self {
+    pub(super) fn new(encoding: Encoding, options: Options) -> Self {
         Self {
             encoding,
+            options,
             ..Self::default()
         }
     }
@@ -46,7 +73,10 @@ impl Rows {
         self.rows.iter().filter(move |row| row.table == table)
     }
 
-    pub(super) fn add(&mut self, table: &'static str, line: usize, columns: &Columns, values: Vec<Value>) {
+    pub(super) fn add(&mut self, table: &'static str, line: usize, columns: &Columns, mut values: Vec<Value>) {
+        if values.len() > COLUMNS_MAX {
+            return self.report(line, format!("a row has more than {COLUMNS_MAX} values"));
+        }
         if values.len() != columns.len() {
             let (values, columns) = (values.len(), columns.len());
             return self.report(
@@ -54,6 +84,8 @@ impl Rows {
                 format!("a row of {table} has {values} values for {columns} columns"),
             );
         }
+        self.count_values(line, values.len() + VALUES_OF_A_ROW);
+        values.shrink_to_fit();
         let columns = Arc::clone(columns);
         self.rows.push(Row {
             table,
@@ -61,6 +93,15 @@ impl Rows {
             columns,
             values,
         });
+    }
+
+    /// Counts values that are kept.
+    pub(super) fn count_values(&mut self, line: usize, count: usize) {
+        let (values_max, has_given_up) = (self.options.values_max, self.has_given_up());
+        self.values += count;
+        if self.values > values_max && !has_given_up {
+            self.report(line, format!("the file has more than {values_max} values"));
+        }
     }
 
     pub(super) fn count_other(&mut self, table: &str) {
@@ -81,7 +122,7 @@ impl Rows {
     }
 
     pub(super) fn has_given_up(&self) -> bool {
-        self.problems.len() > PROBLEMS_MAX
+        self.problems.len() > PROBLEMS_MAX || self.values > self.options.values_max
     }
 }
 
@@ -110,8 +151,8 @@ pub struct Row {
     pub table: &'static str,
     /// Where the row starts. The first line is 1.
     pub line: usize,
-    columns: Columns,
-    values: Vec<Value>,
+    pub(super) columns: Columns,
+    pub(super) values: Vec<Value>,
 }
 
 impl Row {
@@ -120,8 +161,7 @@ impl Row {
     /// # Errors
     /// The value is binary, or an expression such as `now()`.
     pub fn optional(&self, column: &str) -> Result<Option<&str>, Problem> {
-        let position = self.columns.iter().position(|name| name == column);
-        match position.map(|position| &self.values[position]) {
+        match self.position(column).map(|position| &self.values[position]) {
             None | Some(Value::Null) => Ok(None),
             Some(Value::Text(text)) => Ok(Some(text)),
             Some(Value::Expression) => Err(self.wrong(column, "is an expression, not a value")),
@@ -158,6 +198,10 @@ impl Row {
             line: self.line,
             message: message.into(),
         }
+    }
+
+    pub(super) fn position(&self, column: &str) -> Option<usize> {
+        self.columns.iter().position(|name| name == column)
     }
 
     fn wrong(&self, column: &str, what: &str) -> Problem {

@@ -1,7 +1,8 @@
-//! Reads the statements of a dump. It collects rows and executes nothing, so it reports statements that would change them.
+//! Reads the statements of a dump. It collects rows, and reports the statements that would change them and are not applied.
 
-use super::rows::{Columns, Rows, Table, Value};
-use super::tokens::{Escapes, Token, Tokens, unescape};
+use super::changes::{Budget, Change};
+use super::rows::{COLUMNS_MAX, Columns, Rows, Table, Value};
+use super::tokens::{Escapes, Failure, Token, Tokens, shortened, unescape};
 use std::collections::BTreeMap;
 
 const INSERTS: [&str; 2] = ["insert", "replace"];
@@ -52,12 +53,9 @@ const CONSTRAINTS: [&str; 9] = [
     "fulltext",
     "spatial",
 ];
-/// The longest name in MySQL. Reports cut longer ones.
-const NAME_CHARACTERS_MAX: usize = 64;
 const DELIMITER_BYTES_MAX: usize = 8;
 
-/// Why the rest of a statement is not understood.
-type Failure = &'static str;
+const TOO_WIDE: Failure = "a list has more columns than a table can have";
 
 pub(super) fn starts_with_statement(text: &str) -> bool {
     let tokens = Tokens::new(text);
@@ -84,6 +82,7 @@ pub(super) fn read(text: &str, tables: &[Table], rows: Rows) -> Rows {
         created: BTreeMap::new(),
         filled: BTreeMap::new(),
         is_at_statement: false,
+        budget: Budget::of(text),
     };
     while dump.tokens.token != Token::End && !dump.rows.has_given_up() {
         // The next round reports a text without an end.
@@ -109,6 +108,7 @@ struct Dump<'a> {
     filled: BTreeMap<&'static str, String>,
     /// Whether the last statement is read to its end.
     is_at_statement: bool,
+    budget: Budget,
 }
 
 /// The table that a statement names.
@@ -116,6 +116,12 @@ struct Target {
     database: String,
     name: String,
     wanted: Option<Table>,
+}
+
+impl Target {
+    fn is_outside_of(&self, database: &str) -> bool {
+        !database.is_empty() && !self.database.is_empty() && database != self.database
+    }
 }
 
 impl Dump<'_> {
@@ -132,7 +138,7 @@ impl Dump<'_> {
             first if first.is_any(&INSERTS) => self.insert()?,
             first if first.is("copy") => self.copy()?,
             first if first.is("create") => self.create()?,
-            first if first.is("use") => self.database = self.name()?,
+            first if first.is("use") => self.database = self.tokens.name()?,
             first if first.is("set") => self.set(),
             Token::Word(word) if Token::Word(word).is_any(&READ) => self.change(line, &word.to_ascii_uppercase()),
             Token::Delimiter => return self.next_statement(),
@@ -189,12 +195,17 @@ impl Dump<'_> {
         }
     }
 
-    /// Reports a statement that would change the rows or columns of a wanted table.
+    /// Applies or reports a statement that changes the rows or columns of a wanted table.
     fn change(&mut self, line: usize, verb: &str) {
         if verb == "LOAD" {
             return self.rows.report(line, "LOAD reads another file; give that file as CSV");
         }
-        let Some(table) = self.target().ok().and_then(|target| target.wanted) else {
+        let Ok(
+            target @ Target {
+                wanted: Some(table), ..
+            },
+        ) = self.target()
+        else {
             return;
         };
         if verb == "ALTER" {
@@ -206,11 +217,28 @@ impl Dump<'_> {
                 // Later rows have to name their columns.
                 self.created.insert(table.name, Columns::default());
             }
+        } else if self.rows.options.applies_changes && ["UPDATE", "DELETE"].contains(&verb) {
+            if let Err(failure) = self.apply(line, verb, &target) {
+                self.rows.are_in_doubt = true;
+                self.rows
+                    .report(line, format!("{verb} of {} cannot be applied: {failure}", table.name));
+            }
         } else if verb == "MERGE" || self.filled.contains_key(table.name) {
             let message = format!("{verb} changes {}, but only inserts are read", table.name);
             self.rows.are_in_doubt = true;
             self.rows.report(line, message);
         }
+    }
+
+    fn apply(&mut self, line: usize, verb: &str, target: &Target) -> Result<(), Failure> {
+        let Some((table, database)) = self.filled.get_key_value(&*target.name) else {
+            return Ok(());
+        };
+        if target.is_outside_of(database) {
+            return Err("it is for a second database");
+        }
+        let change = Change::parse(&mut self.tokens, verb == "UPDATE")?;
+        change.apply(table, line, &mut self.rows, &mut self.budget)
     }
 
     fn create(&mut self) -> Result<(), Failure> {
@@ -226,7 +254,10 @@ impl Dump<'_> {
         let mut columns = Vec::new();
         loop {
             if !self.tokens.token.is_any(&CONSTRAINTS) {
-                columns.push(self.name()?);
+                columns.push(self.tokens.name()?);
+            }
+            if columns.len() > COLUMNS_MAX {
+                return Err(TOO_WIDE);
             }
             self.skip_expression();
             if !self.tokens.takes_sign(',') {
@@ -241,6 +272,10 @@ impl Dump<'_> {
     fn insert(&mut self) -> Result<(), Failure> {
         let target = self.target()?;
         let columns = self.columns(&target)?;
+        // pg_dump writes it for tables with an identity column.
+        let _ = ["overriding", "system", "value"]
+            .iter()
+            .all(|word| self.tokens.takes(word));
         if !self.tokens.takes("values") && !self.tokens.takes("value") {
             return match target.wanted {
                 Some(_) => Err("only inserts with VALUES are read"),
@@ -277,7 +312,7 @@ impl Dump<'_> {
             if text.trim_end() == "\\." || self.rows.has_given_up() {
                 return Ok(());
             }
-            let values = text.split('\t').map(|written| match written {
+            let values = text.split('\t').take(COLUMNS_MAX + 1).map(|written| match written {
                 "\\N" => Value::Null,
                 _ => unescape(written, None, Escapes::Postgres),
             });
@@ -291,7 +326,7 @@ impl Dump<'_> {
             return self.rows.count_other(&target.name);
         };
         let first = self.filled.entry(name).or_insert_with(|| target.database.clone());
-        if !first.is_empty() && !target.database.is_empty() && *first != target.database {
+        if target.is_outside_of(first) {
             let message = format!("a second database has a table {name}; dump only one database");
             self.rows.are_in_doubt = true;
             self.rows.report(line, message);
@@ -306,7 +341,7 @@ impl Dump<'_> {
     /// Reads the list of columns. Without one, returns those of `CREATE TABLE`, or the usual ones.
     fn columns(&mut self, target: &Target) -> Result<Columns, Failure> {
         if self.tokens.token == Token::Sign('(') {
-            return Ok(self.list(Self::name)?.into());
+            return Ok(self.list(|dump| dump.tokens.name())?.into());
         }
         let usual = |table: Table| table.columns.iter().map(|&name| name.to_owned()).collect();
         let known = |table: Table| self.created.get(table.name).cloned().unwrap_or_else(|| usual(table));
@@ -318,9 +353,9 @@ impl Dump<'_> {
             self.tokens.advance();
         }
         let mut is_standard = matches!(self.tokens.token, Token::Quoted('"', _));
-        let (mut database, mut name) = (self.database.clone(), self.name()?);
+        let (mut database, mut name) = (self.database.clone(), self.tokens.name()?);
         while self.tokens.takes_sign('.') {
-            let qualifier = std::mem::replace(&mut name, self.name()?);
+            let qualifier = std::mem::replace(&mut name, self.tokens.name()?);
             // The default schemas of PostgreSQL and SQL Server.
             if matches!(qualifier.as_str(), "public" | "dbo") {
                 is_standard = true;
@@ -335,25 +370,14 @@ impl Dump<'_> {
         Ok(Target { database, name, wanted })
     }
 
-    fn name(&mut self) -> Result<String, Failure> {
-        let has_bracket = self.tokens.takes_sign('[');
-        let name = match &self.tokens.token {
-            Token::Word(name) => shortened(name),
-            Token::Quoted(_, name) => shortened(name),
-            _ => return Err("a name is missing"),
-        };
-        self.tokens.advance();
-        if has_bracket {
-            self.expect(']', "a bracket is missing")?;
-        }
-        Ok(name)
-    }
-
     fn list<T>(&mut self, item: impl Fn(&mut Self) -> Result<T, Failure>) -> Result<Vec<T>, Failure> {
         const INCOMPLETE: Failure = "a row or a list of columns is not complete; the rest of the statement is not read";
         self.expect('(', INCOMPLETE)?;
         let mut items = vec![item(self)?];
         while self.tokens.takes_sign(',') {
+            if items.len() == COLUMNS_MAX {
+                return Err(TOO_WIDE);
+            }
             items.push(item(self)?);
         }
         self.expect(')', INCOMPLETE)?;
@@ -361,36 +385,8 @@ impl Dump<'_> {
     }
 
     fn value(&mut self) -> Value {
-        let tokens = &mut self.tokens;
-        // What can stand before a literal: a character set, or a type.
-        if tokens
-            .token
-            .is_any(&["_binary", "_utf8", "_utf8mb3", "_utf8mb4", "n", "date", "timestamp"])
-        {
-            tokens.advance();
-        }
-        let sign = if tokens.takes_sign('-') { "-" } else { "" };
-        let value = match &mut tokens.token {
-            Token::Word(word) if word.starts_with(|it: char| it.is_ascii_digit()) => {
-                Value::Text(format!("{sign}{word}"))
-            }
-            _ if !sign.is_empty() => return self.skip_expression(),
-            Token::Literal(value) => std::mem::replace(value, Value::Null),
-            Token::Quoted('"', text) => Value::Text(std::mem::take(text)),
-            word if word.is("null") => Value::Null,
-            word if word.is("true") => Value::Text("1".to_owned()),
-            word if word.is("false") => Value::Text("0".to_owned()),
-            _ => return self.skip_expression(),
-        };
-        tokens.advance();
-        // A cast of PostgreSQL.
-        if tokens.takes_sign(':') && tokens.takes_sign(':') {
-            while matches!(tokens.token, Token::Word(_)) {
-                tokens.advance();
-            }
-        }
-        match tokens.token {
-            Token::Sign(',' | ')') => value,
+        match (self.tokens.literal(), &self.tokens.token) {
+            (Some(value), Token::Sign(',' | ')')) => value,
             _ => self.skip_expression(),
         }
     }
@@ -413,9 +409,4 @@ impl Dump<'_> {
     fn expect(&mut self, sign: char, failure: Failure) -> Result<(), Failure> {
         self.tokens.takes_sign(sign).then_some(()).ok_or(failure)
     }
-}
-
-fn shortened(name: &str) -> String {
-    let characters = name.chars().filter(|it| !it.is_control()).take(NAME_CHARACTERS_MAX);
-    characters.map(|it| it.to_ascii_lowercase()).collect()
 }

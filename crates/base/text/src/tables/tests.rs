@@ -172,3 +172,111 @@ fn another_file_is_refused_and_reading_stops_after_many_problems() {
     assert_eq!(found.len(), 1_001);
     assert!(found[1_000].contains("the rest is not read"));
 }
+
+fn patched(statements: &str) -> Rows {
+    let options = Options {
+        values_max: 1_000,
+        applies_changes: true,
+    };
+    let dump = format!("INSERT INTO users VALUES ('ann','a a',1), ('bob','a',1);\n{statements}");
+    read_with(dump.as_bytes(), &TABLES, options).unwrap()
+}
+
+#[test]
+fn updates_and_deletes_change_the_rows_before_them() {
+    for (statements, expected) in [
+        (
+            "UPDATE users SET note = REPLACE(note, 'a', 'b') WHERE name = 'ann';",
+            "b b|a",
+        ),
+        (
+            "update `users` set `note`=replace(REPLACE(`note`,'a','bc'),'b','')",
+            "c c|c",
+        ),
+        (
+            "UPDATE users SET note = CONCAT(note, '\\n'), x = MD5(f(1, 2)) WHERE name IN ('bob', 'x');",
+            "a a|a\n",
+        ),
+        (
+            "UPDATE users SET x = NOW(), note = 'n' WHERE enabled = 1 AND name = \"bob\";",
+            "a a|n",
+        ),
+        (
+            "UPDATE public.users SET \"note\" = replace(\"note\", 'a', '\\'::text) WHERE name = 'bob'::text AND enabled = 1;",
+            "a a|\\",
+        ),
+        ("UPDATE users SET note = 'n'::text WHERE name = 'Ann';", "a a|a"),
+        ("UPDATE users SET note = REPLACE(note, '', 'b');", "a a|a"),
+        ("UPDATE users SET note = 'n' WHERE x = 1 AND name = 'eve';", "a a|a"),
+        (
+            "UPDATE users SET x = 1; UPDATE users SET note = 'n' WHERE x = 1;",
+            "n|n",
+        ),
+        (
+            "UPDATE users SET note = 'n'; INSERT INTO users VALUES ('eve','e',1);",
+            "n|n|e",
+        ),
+        (
+            "DELETE FROM users WHERE name = 'ann'; UPDATE other SET a = b LIMIT 1;",
+            "a",
+        ),
+        (
+            "INSERT INTO users (name, note, enabled) OVERRIDING SYSTEM VALUE VALUES ('eve','e',1);",
+            "a a|a|e",
+        ),
+        (
+            "INSERT INTO public.users OVERRIDING SYSTEM VALUE VALUES ('eve','e',1);",
+            "a a|a|e",
+        ),
+    ] {
+        let rows = patched(statements);
+        let notes: Vec<_> = users(&rows).into_iter().map(|(_, note, _)| note).collect();
+        assert_eq!(
+            (&*notes.join("|"), &*rows.problems),
+            (expected, &[][..]),
+            "{statements}"
+        );
+    }
+}
+
+#[test]
+fn a_change_that_is_not_understood_is_never_guessed() {
+    let doubling = "UPDATE users SET note = REPLACE(note, 'a', 'aa');".repeat(64);
+    for (statement, expected) in [
+        (
+            "UPDATE users SET note = 'n' WHERE name = 'ann' OR name = 'bob';",
+            "only conditions",
+        ),
+        ("UPDATE users SET note = 'n' WHERE name LIKE 'a%';", "only conditions"),
+        ("UPDATE users SET note = 'n' LIMIT 1;", "only conditions"),
+        ("DELETE FROM users WHERE name = 'ann' || 'x';", "only conditions"),
+        ("UPDATE users u SET u.note = 'n';", "SET must follow"),
+        ("UPDATE users SET note = 'n' WHERE id = 1;", "does not have"),
+        (
+            "UPDATE users SET note = REPLACE(name, 'a', 'b');",
+            "users.note is an expression",
+        ),
+        (
+            "UPDATE users SET note = REPLACE(note, 'a', NULL);",
+            "users.note is an expression",
+        ),
+        ("UPDATE users SET note = 'n' || note;", "users.note is an expression"),
+        ("UPDATE users SET note = REPLACE(note, 'a', 'b'", "a bracket is missing"),
+        (&doubling, "change too much"),
+        (
+            &"INSERT INTO users VALUES (1,2,1);".repeat(200),
+            "more than 1000 values",
+        ),
+    ] {
+        let rows = patched(statement);
+        let problem = rows
+            .problems
+            .first()
+            .cloned()
+            .or_else(|| rows.rows[0].text("note").err());
+        let fits = problem
+            .as_ref()
+            .is_some_and(|it| it.line == 2 && it.message.contains(expected));
+        assert!(fits, "{statement}: {problem:?}");
+    }
+}

@@ -4,6 +4,12 @@ use super::rows::Value;
 use crate::encoding::LineCounter;
 use std::borrow::Cow;
 
+/// The longest name in MySQL. Reports cut longer ones.
+const NAME_CHARACTERS_MAX: usize = 64;
+
+/// Why the rest of a statement is not understood.
+pub(super) type Failure = &'static str;
+
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Token<'a> {
     /// A keyword, a name without quotes, or a number.
@@ -84,6 +90,51 @@ impl<'a> Tokens<'a> {
 
     pub(super) fn takes_sign(&mut self, sign: char) -> bool {
         self.token == Token::Sign(sign) && self.advance() != Token::End
+    }
+
+    /// Takes the name of a database, a table or a column.
+    pub(super) fn name(&mut self) -> Result<String, Failure> {
+        let has_bracket = self.takes_sign('[');
+        let name = match &self.token {
+            Token::Word(name) => shortened(name),
+            Token::Quoted(_, name) => shortened(name),
+            _ => return Err("a name is missing"),
+        };
+        self.advance();
+        match !has_bracket || self.takes_sign(']') {
+            true => Ok(name),
+            false => Err("a bracket is missing"),
+        }
+    }
+
+    /// Takes a text, a number, a truth value or `NULL`.
+    pub(super) fn literal(&mut self) -> Option<Value> {
+        // What can stand before a literal: a character set, or a type.
+        const PREFIXES: [&str; 7] = ["_binary", "_utf8", "_utf8mb3", "_utf8mb4", "n", "date", "timestamp"];
+        if self.token.is_any(&PREFIXES) {
+            self.advance();
+        }
+        let sign = if self.takes_sign('-') { "-" } else { "" };
+        let value = match &mut self.token {
+            Token::Word(word) if word.starts_with(|it: char| it.is_ascii_digit()) => {
+                Value::Text(format!("{sign}{word}"))
+            }
+            _ if !sign.is_empty() => return None,
+            Token::Literal(value) => std::mem::replace(value, Value::Null),
+            Token::Quoted('"', text) => Value::Text(std::mem::take(text)),
+            word if word.is("null") => Value::Null,
+            word if word.is("true") => Value::Text("1".to_owned()),
+            word if word.is("false") => Value::Text("0".to_owned()),
+            _ => return None,
+        };
+        self.advance();
+        // A cast of PostgreSQL. `character varying` and `timestamp without time zone` have several words.
+        if self.takes_sign(':') && self.takes_sign(':') {
+            while matches!(self.token, Token::Word(_)) && !self.token.is_any(&["where", "and", "or", "from", "limit"]) {
+                self.advance();
+            }
+        }
+        Some(value)
     }
 
     /// Returns the rest of the line behind the token, and moves behind it. The token stays.
@@ -218,6 +269,11 @@ impl<'a> Tokens<'a> {
         self.rest = &self.rest[at + 1..];
         Some(written)
     }
+}
+
+pub(super) fn shortened(name: &str) -> String {
+    let characters = name.chars().filter(|it| !it.is_control()).take(NAME_CHARACTERS_MAX);
+    characters.map(|it| it.to_ascii_lowercase()).collect()
 }
 
 fn is_in_word(character: char) -> bool {

@@ -5,7 +5,7 @@ use crate::Format;
 use crate::connection::Connection;
 use crate::output::Output;
 use anyhow::{Context, anyhow};
-use muster_config_files::{Secrets, diff};
+use muster_config_files::{Secrets, unified_diff};
 use muster_model::{ConfigKey, GroupName};
 use muster_sdk::configs::ConfigVersion;
 use muster_sdk::{Client, Error};
@@ -73,7 +73,7 @@ pub(super) fn show_diff(old: &str, new: &str, masking: MaskArgs, output: &mut Ou
     } else {
         Secrets::Masked
     };
-    let text = diff(old, new, secrets).to_string();
+    let text = unified_diff(old, new, secrets);
     if output.format == Format::Table {
         output.text(&text)?;
         if old != new && old.lines().eq(new.lines()) {

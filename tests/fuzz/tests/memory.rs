@@ -1,0 +1,52 @@
+//! The memory that a node needs for the largest files and contents that it accepts.
+
+use muster_config_files::{Limits, Secrets, diff, read, unified_diff};
+use muster_fuzz::files::{expanded, zipped};
+use muster_fuzz::memory::peak_of;
+
+const MIB: usize = 1 << 20;
+
+#[allow(clippy::print_stdout, reason = "prints the figures")]
+fn check(what: &str, mib_max: usize, work: impl FnOnce()) {
+    let mib = peak_of(work).div_ceil(MIB);
+    println!("{mib:4} MiB for {what:?}");
+    assert!(mib <= mib_max, "{mib} MiB for {what:?}");
+}
+
+// in its own program, because memory is counted for the whole process
+#[test]
+fn costly_files_and_contents_need_little_memory() {
+    let long_key = format!("? {}\n:\n{}", "k".repeat(100_000), "- {}\n".repeat(4_000));
+    let file = zipped(".metadata.yml", &long_key);
+    check("a long key", 1, || drop(read(&file, Limits::UPLOAD)));
+    for (name, pattern) in [
+        (".metadata.yml", &*format!("? {}\n:\n§- {{}}\n", "k".repeat(10_000))),
+        (".metadata.yml", "metadata:\n- [§a,§]"),
+        (".metadata.yml", "metadata:\n§- {group: G, dataId: ¤}\n"),
+        (".metadata.yml", "metadata:\n- group: G\n§  a¤: b\n"),
+        (".metadata.yml", "metadata:\n- group: G\n§  a: &¤ b\n"),
+        (".meta.yml", "§¤=\n"),
+    ] {
+        let file = zipped(name, &expanded(pattern, 4 * MIB));
+        check(pattern.trim_start_matches(['?', ' ', 'k']), 24, || {
+            drop(read(&file, Limits::UPLOAD))
+        });
+    }
+    for pattern in [
+        "INSERT INTO config_info (a) VALUES §(1),",
+        "INSERT INTO config_info (a) VALUES (§,",
+        "INSERT INTO config_info (§a,",
+        "CREATE TABLE config_info (§a,",
+        "COPY config_info (a) FROM stdin;\n§\t",
+        "data_id,group_id,content§,§\n§a\n",
+        "INSERT INTO config_info (a) VALUES ('a');§UPDATE config_info SET a = REPLACE(a, 'a', 'aa');",
+    ] {
+        let file = expanded(pattern, 4 * MIB);
+        check(pattern, 64, || drop(read(file.as_bytes(), Limits::UPLOAD)));
+    }
+    for patterns in [["§a\n", "§b\n"], ["§\n", "§a\n\n"], ["§¤\n", "§¤\n\n"]] {
+        let [old, new] = patterns.map(|pattern| expanded(pattern, 2 * MIB));
+        check(patterns[1], 32, || drop(diff(&old, &new, Secrets::Masked)));
+        check(patterns[1], 48, || drop(unified_diff(&old, &new, Secrets::Masked)));
+    }
+}
