@@ -1,9 +1,12 @@
 //! The configuration store over HTTP.
 
+use super::pages::{OWN, post, signed_in};
 use super::rig::{Answer, Rig};
+use muster_http::budget::Work;
 use muster_http::listings::UNREAD_BYTES_MAX;
 use muster_runtime::TaskKind;
 use std::sync::Arc;
+use std::task::{Context, Waker};
 
 const CONFIG: &str = "/v1/cs/configs?dataId=a.yaml&group=G";
 
@@ -245,4 +248,108 @@ async fn a_client_between_two_long_polls_is_listed_with_its_old_copy() {
     poll(&rig, "old", "").await.is(200, "a.yaml%02G%01");
     let listeners = rig.call("GET", "/v1/cs/configs/listener?dataId=a.yaml&group=G").await;
     assert_eq!(listeners.json()["lisentersGroupkeyStatus"]["127.0.0.1"], "old");
+}
+
+const EXPORT: &str = "/v1/cs/configs?exportV2=true";
+
+#[tokio::test]
+async fn work_on_configurations_and_lists_of_services_take_different_turns() {
+    let (rig, source) = (Rig::open().await, [127, 0, 0, 1].into());
+    publish(&rig, "a").await;
+    let stage = rig.handle.state();
+    let status = async |path: &str| rig.call("GET", path).await.status;
+    let inspections = [
+        "/v1/cs/configs?search=blur&dataId=&group=&pageNo=1&pageSize=9",
+        "/v3/admin/muster/configs",
+        "/ui/configs?q=a",
+        "/ui/config-diff?id=a.yaml&group=G&with=dev",
+    ];
+    let transfers = [EXPORT, "/ui/export-configs"];
+
+    let listing = stage.listings.fair_queue.take(source).await.unwrap();
+    for path in transfers.iter().chain(&inspections) {
+        assert_eq!(status(path).await, 200, "{path}");
+    }
+    drop(listing);
+
+    for (work, paths) in [(Work::Transfer, &transfers[..]), (Work::Inspection, &inspections)] {
+        let _turn = stage.budget.turn(source, work).await.unwrap();
+        // The queue is full, so a request that needs this turn is refused at once.
+        let mut waiting: Vec<_> = (0..100).map(|_| Box::pin(stage.budget.turn(source, work))).collect();
+        waiting.retain_mut(|turn| turn.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+        for path in transfers.iter().chain(&inspections) {
+            assert_eq!(
+                status(path).await,
+                if paths.contains(path) { 503 } else { 200 },
+                "{path}"
+            );
+        }
+        assert_eq!(status("/v1/ns/service/list?pageNo=1&pageSize=9").await, 200);
+    }
+}
+
+#[tokio::test]
+async fn an_export_that_nobody_reads_stops_only_other_exports() {
+    let (rig, source) = (Rig::open().await, [127, 0, 0, 1].into());
+    let long = format!("content={}", "x".repeat(70_000));
+    rig.form("POST", CONFIG, &long).await.is(200, "true");
+    let stage = rig.handle.state();
+    let unread = stage.budget.export(source, || Ok(vec![0; UNREAD_BYTES_MAX])).await;
+    let unread = stage.listings.count(source, unread.unwrap()).unwrap();
+    assert_eq!(rig.call("GET", CONFIG).await.status, 200);
+    assert_eq!(rig.call("GET", EXPORT).await.status, 503);
+    drop(unread);
+    assert_eq!(rig.call("GET", EXPORT).await.status, 200);
+}
+
+#[tokio::test]
+async fn no_file_is_read_for_a_sender_who_may_write_only_services() {
+    let rig = Rig::enforced().await;
+    for (user, resource, is_denied) in [("ann", "public:*:naming/*", true), ("bob", "public:G:config/a", false)] {
+        let token = rig.token_of(user, &[(resource, "rw")]).await;
+        for path in [
+            "/v1/cs/configs?import=true",
+            "/v3/admin/cs/config/import",
+            "/v3/admin/muster/configs/import",
+        ] {
+            let answer = rig.call_by(&token, "POST", path, "PK").await;
+            assert_eq!(answer.status == 403, is_denied, "{user} {path}: {}", answer.body);
+        }
+        for (page, form) in [("import-configs", ""), ("edit-config", "id=a&group=G&content=1")] {
+            let answer = post(&rig, page, &signed_in(&token), form).await;
+            assert_eq!(answer.status == 403, is_denied, "{user} {page}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_chinese_console_explains_in_chinese_what_cannot_be_imported() {
+    let rig = Rig::open().await;
+    let insert = "INSERT INTO config_info (data_id, group_id, content) VALUES";
+    for (file, expected) in [
+        ("PK cut off", "无法读取 zip 文件"),
+        ("hello", "文件既不是 zip"),
+        (
+            &format!("{insert} ('a','G','1');\nUPDATE config_info SET a = 1 LIMIT 1;"),
+            "第 2 行：无法执行",
+        ),
+        (
+            &format!("{insert} ('a','G','1');\n\nINSRT;"),
+            "第 3 行：无法读取该语句。请修改",
+        ),
+        (&format!("{insert} ('a','G','1"), "文件可能不完整"),
+        (&format!("{insert} ('a','G',' ');"), "内容为空"),
+        (&format!("{insert} ('..','G','1');"), "请改名后发布"),
+        (&format!("{insert} ('a b','G','1');"), "包含不允许的字符"),
+    ] {
+        let body =
+            format!("--b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"f\"\r\n\r\n{file}\r\n--b--\r\n");
+        let request = format!(
+            "POST /nacos/ui/import-configs HTTP/1.1\r\nHost: localhost\r\n{OWN}Accept-Language: zh-CN\r\n\
+             Content-Type: multipart/form-data; boundary=b\r\nContent-Length: {}\r\n\r\n{body}",
+            body.len()
+        );
+        let page = rig.raw(request.as_bytes()).await.body;
+        assert!(page.contains(expected), "{file}: {page}");
+    }
 }

@@ -38,6 +38,9 @@ use request::failure;
 use request::visit::{self, Visit};
 use std::sync::Arc;
 
+/// A page of this length is compressed where it delays no other request.
+const LONG_PAGE_BYTES: usize = 256 << 10;
+
 pub use request::state::{Console, RegisteredBy, ServiceLists};
 
 /// The pages of the console. `state` is `None` while the node starts.
@@ -67,5 +70,11 @@ pub fn api(state: Option<&Arc<Console>>) -> Api {
 /// Shows the failure of a handler as a page, and compresses the page.
 async fn finish(visit: Visit, request: Request, next: Next) -> Result<Reply, Failure> {
     let handled = outcome(next.run(request).await).await;
-    Ok(visit::packed(&visit.headers, failure::shown(&visit, handled)?))
+    let reply = failure::shown(&visit, handled)?;
+    if reply.body.len() < LONG_PAGE_BYTES {
+        return Ok(visit::packed(&visit.headers, reply));
+    }
+    // The turn of an expensive endpoint ends when its handler first waits.
+    tokio::task::yield_now().await;
+    Ok(muster_runtime::long_work(|| visit::packed(&visit.headers, reply)))
 }

@@ -1,5 +1,6 @@
 //! One endpoint: how requests find it, who may use it, what it reads and answers.
 
+use crate::budget::Work;
 use crate::describe::Description;
 use crate::unsupported::Unsupported;
 use hyper::Method;
@@ -128,6 +129,8 @@ pub struct Endpoint<H = HandlerKind> {
     pub body_bytes_allowed: usize,
     /// Reads many services, so it waits for its turn. The turn ends when the handler first waits for something.
     pub is_expensive: bool,
+    /// Waits for a turn of the [budget](crate::budget), and keeps it until it has answered. Only for handlers of axum.
+    pub work: Option<Work>,
     /// The time for an answer, where it is not the configured write timeout.
     pub timeout: Option<Duration>,
     /// Renews leases, or tells clients whether the node works. It is answered however many requests its sender makes.
@@ -160,6 +163,7 @@ impl<H> Endpoint<H> {
             body: BodyKind::Form,
             body_bytes_allowed: 0,
             is_expensive: false,
+            work: None,
             timeout: None,
             is_unlimited: false,
             takes_spans: false,
@@ -268,6 +272,12 @@ impl<H> Endpoint<H> {
         self
     }
 
+    /// The handler does expensive work on configurations.
+    pub const fn budgeted(mut self, work: Work) -> Self {
+        self.work = Some(work);
+        self
+    }
+
     pub const fn unlimited(mut self) -> Self {
         self.is_unlimited = true;
         self
@@ -313,6 +323,7 @@ impl<H> Endpoint<H> {
             body: self.body,
             body_bytes_allowed: self.body_bytes_allowed,
             is_expensive: self.is_expensive,
+            work: self.work,
             timeout: self.timeout,
             is_unlimited: self.is_unlimited,
             takes_spans: self.takes_spans,

@@ -29,7 +29,7 @@ use muster_net::metrics::RequestMetrics;
 use muster_net::readiness::CachedReadiness;
 use muster_net::request_bytes::RequestBytes;
 use muster_net::timeout::timeout;
-use muster_runtime::SourceShare;
+use muster_runtime::{SourceShare, long_work};
 use muster_telemetry::TraceContext;
 use muster_wire::Form;
 use std::net::{IpAddr, SocketAddr};
@@ -385,9 +385,16 @@ async fn call_axum(
     next: Next,
     endpoint: &Endpoint,
     head: &Parts,
-    checked: CheckedRequest<'_>,
+    mut checked: CheckedRequest<'_>,
 ) -> Result<Reply, Failure> {
     let (server, source) = (checked.server, checked.peer.ip());
+    let mut turn = None;
+    if let Some(work) = endpoint.work {
+        let asked = server.clock.now();
+        turn = Some(server.budget.turn(source, work).await?);
+        // Otherwise a write could begin without the time to learn its outcome.
+        checked.context.deadline += server.clock.now().saturating_duration_since(asked);
+    }
     let mut request = Request::from_parts(head.clone(), checked.body.clone().into());
     request.extensions_mut().insert(Arc::new(RequestContext {
         caller: Caller {
@@ -399,8 +406,10 @@ async fn call_axum(
     }));
     let mut handling = pin!(next.run(request));
     let mut done = None;
-    if endpoint.is_expensive {
-        let begin = || handling.as_mut().now_or_never();
+    let begin = || handling.as_mut().now_or_never();
+    if turn.is_some() {
+        done = long_work(begin);
+    } else if endpoint.is_expensive {
         done = server.listings.in_turn(source, begin).await?;
     }
     let limit = endpoint.timeout.unwrap_or(server.config.write_timeout);

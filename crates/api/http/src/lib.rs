@@ -8,13 +8,15 @@
 //! - `service` routes a request with axum. It replaces all routes when the node reaches the next [`stage`].
 //! - `guard` takes it to its handler. Before, `admission` checks it and reads its body, `origins` says which web pages may send it,
 //!   and [`sender`] checks its permission.
-//! - [`listings`] runs the requests that read many services, one after the other.
+//! - [`listings`] runs the requests that read many services, one after the other. Expensive work on configurations has its own
+//!   [`budget`].
 //! - A [`dialect`] turns a [`failure::Failure`] into a response in the format of the API.
 //! - [`openapi`] describes the endpoints from the same rows, and from what [`describe`] finds in the types of their handlers.
 
 pub mod accounts;
 mod admission;
 pub mod api;
+pub mod budget;
 pub mod call;
 pub mod code;
 mod config;

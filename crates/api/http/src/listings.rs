@@ -62,7 +62,7 @@ impl Listings {
         }
         let permit = self.unread_bytes.take(source, body.len());
         let permit = permit.map_err(|_| refused(QueueError))?;
-        Ok(Bytes::from_owner(MeteredBody { body, _permit: permit }))
+        Ok(metered(body, permit))
     }
 
     /// Counts a long list that the cache of its service holds, too. When the service changes, only the responses hold the list, so a
@@ -79,7 +79,7 @@ impl Listings {
             return Err(refused(QueueError));
         }
         permit.grow_anyway(body.len());
-        Ok(Bytes::from_owner(MeteredBody { body, _permit: permit }))
+        Ok(metered(body, permit))
     }
 }
 
@@ -87,6 +87,11 @@ impl Listings {
 pub fn refused(error: QueueError) -> Failure {
     HTTP_REFUSED.with_label_values(&["listings"]).inc();
     Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, error.to_string())
+}
+
+/// Returns bytes that hold `permit` until their last copy is dropped.
+pub(crate) fn metered(body: Bytes, permit: Permit) -> Bytes {
+    Bytes::from_owner(MeteredBody { body, _permit: permit })
 }
 
 /// A response that counts until it is sent.

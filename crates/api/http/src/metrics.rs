@@ -25,7 +25,7 @@ metric!(pub(crate) HTTP_CONNECTIONS: IntGauge = register_int_gauge!(
 ));
 metric!(pub HTTP_REFUSED: IntCounterVec = register_int_counter_vec!(
     "muster_http_refused_total",
-    "HTTP requests refused before their endpoint was called, by reason (host, origin, rate, connections, request_bytes, listings, event_streams).",
+    "HTTP requests refused before their endpoint was called, by reason (host, origin, rate, connections, request_bytes, listings, budget, event_streams).",
     &["reason"]
 ));
 metric!(pub(crate) HTTP_PANICS: IntCounter = register_int_counter!(
@@ -45,6 +45,7 @@ pub(crate) fn register() {
         "connections",
         "request_bytes",
         "listings",
+        "budget",
         "event_streams",
     ] {
         HTTP_REFUSED.with_label_values(&[reason]);

@@ -1,5 +1,6 @@
 //! What all requests share: the state of the server, and the stage of the node behind it.
 
+use crate::budget::Budget;
 use crate::config::Config;
 use crate::document::Document;
 use crate::failure::Failure;
@@ -19,6 +20,7 @@ pub struct ServerState {
     /// When the node has started.
     pub started: Instant,
     pub listings: Listings,
+    pub budget: Budget,
     /// Begins when the node is about to stop.
     pub stopping: Shutdown,
 }
@@ -26,6 +28,7 @@ pub struct ServerState {
 impl ServerState {
     pub(crate) fn new(config: Config, clock: Clock) -> Self {
         Self {
+            budget: Budget::new(&config.source_share),
             listings: Listings::new(&config.source_share),
             config,
             started: clock.now(),

@@ -17,6 +17,8 @@ pub enum Resource<'a> {
         group: &'a str,
         id: &'a str,
     },
+    /// Any configuration of a namespace, or of all if it is `None`. A permission for one configuration is enough.
+    AnyConfig(Option<&'a NamespaceId>),
     /// The namespace itself: its name, and that it exists. A permission for anything in it is enough.
     Namespace(&'a NamespaceId),
     /// Any service or configuration. One permission is enough.
@@ -32,6 +34,7 @@ impl fmt::Display for Resource<'_> {
                 write!(f, "{}:{}:naming/{}", key.namespace(), key.group(), key.name())
             }
             Resource::Config { namespace, group, id } => write!(f, "{namespace}:{group}:config/{id}"),
+            Resource::AnyConfig(namespace) => write!(f, "{}:*:config/*", namespace.map_or("*", NamespaceId::as_str)),
             Resource::Namespace(namespace) => write!(f, "{namespace}:*:*"),
             Resource::Anything => f.write_str("*:*:*"),
             Resource::Cluster => f.write_str(CLUSTER),
@@ -179,6 +182,9 @@ impl Scope {
                     && namespace.matches(asked.as_str())
                     && group.matches(asked_group)
                     && name.matches(id)
+            }
+            Resource::AnyConfig(asked) => {
+                is(DataKind::Config) && asked.is_none_or(|asked| namespace.matches(asked.as_str()))
             }
             Resource::Namespace(asked) => namespace.matches(asked.as_str()),
             Resource::Anything => true,

@@ -3,6 +3,7 @@
 use crate::bundle::{Bundle, Collector, Error, Item, Limits, text_of};
 use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
 use crate::paths::{decoded, in_zip};
+use std::borrow::Borrow;
 use std::fmt::Display;
 use std::io::{Cursor, Read, Write};
 use zip::write::SimpleFileOptions;
@@ -97,29 +98,37 @@ fn damaged(error: impl Display) -> Error {
     Error::Unreadable(format!("the zip file cannot be read: {error}"))
 }
 
-/// Writes an export that Nacos imports. It has no namespaces and no tags.
+/// Writes an export that Nacos imports. It has no namespaces and no tags. Only one item at a time needs to be in memory.
 ///
 /// # Errors
 /// Fails if two items have the same group and id.
-pub fn write_zip(items: &[Item], format: ZipFormat) -> Result<Vec<u8>, Error> {
-    let (name, metadata) = match format {
-        ZipFormat::Old => (OLD_FILE, metadata::write_old(items)),
-        ZipFormat::New => (NEW_FILE, metadata::write_new(items)),
-    };
-    let contents = items
-        .iter()
-        .map(|item| (in_zip(&item.path(false)), item.draft.content.as_bytes()));
-    let metadata = (!metadata.is_empty()).then(|| (name.to_owned(), metadata.as_bytes()));
-    pack(contents.chain(metadata)).map_err(|error| Error::Unwritable(format!("the zip cannot be written: {error}")))
+pub fn write_zip(items: impl IntoIterator<Item: Borrow<Item>>, format: ZipFormat) -> Result<Vec<u8>, Error> {
+    let (mut writer, mut listed) = (ZipWriter::new(Cursor::new(Vec::new())), String::new());
+    for item in items {
+        let item: &Item = item.borrow();
+        add(&mut writer, &in_zip(&item.path(false)), &item.draft.content)?;
+        listed += &match format {
+            ZipFormat::Old => metadata::old_line(item),
+            ZipFormat::New => metadata::new_element(item),
+        };
+    }
+    match format {
+        _ if listed.is_empty() => {}
+        ZipFormat::Old => add(&mut writer, OLD_FILE, &listed)?,
+        ZipFormat::New => add(&mut writer, NEW_FILE, &format!("metadata:\n{listed}"))?,
+    }
+    Ok(writer.finish().map_err(unwritable)?.into_inner())
 }
 
-fn pack<'a>(entries: impl Iterator<Item = (String, &'a [u8])>) -> zip::result::ZipResult<Vec<u8>> {
-    let mut writer = ZipWriter::new(Cursor::new(Vec::new()));
-    for (path, bytes) in entries {
-        writer.start_file(path, SimpleFileOptions::default())?;
-        writer.write_all(bytes)?;
-    }
-    Ok(writer.finish()?.into_inner())
+fn add(writer: &mut ZipWriter<Cursor<Vec<u8>>>, path: &str, text: &str) -> Result<(), Error> {
+    writer
+        .start_file(path, SimpleFileOptions::default())
+        .map_err(unwritable)?;
+    writer.write_all(text.as_bytes()).map_err(unwritable)
+}
+
+fn unwritable(error: impl Display) -> Error {
+    Error::Unwritable(format!("the zip cannot be written: {error}"))
 }
 
 #[cfg(test)]
@@ -128,7 +137,11 @@ mod tests {
     use muster_model::{ConfigDraft, ConfigId, GroupName};
 
     fn zip(entries: &[(&str, &str)]) -> Vec<u8> {
-        pack(entries.iter().map(|(path, text)| ((*path).to_owned(), text.as_bytes()))).unwrap()
+        let mut writer = ZipWriter::new(Cursor::new(Vec::new()));
+        for (path, text) in entries {
+            add(&mut writer, path, text).unwrap();
+        }
+        writer.finish().unwrap().into_inner()
     }
 
     fn read(file: &[u8]) -> Result<Bundle, Error> {

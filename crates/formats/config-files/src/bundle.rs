@@ -152,7 +152,11 @@ impl Limits {
         bytes: 1 << 30,
     };
 
-    pub(crate) fn check(self, entries: usize, bytes: u64) -> Result<(), Error> {
+    /// Checks the number of entries and their size.
+    ///
+    /// # Errors
+    /// [`Error::TooLarge`].
+    pub fn check(self, entries: usize, bytes: u64) -> Result<(), Error> {
         if entries > self.entries {
             return Err(Error::TooLarge(format!("{} entries", self.entries)));
         }

@@ -149,18 +149,18 @@ fn old_name(group: &str, id: &str) -> String {
     }
 }
 
-pub(crate) fn write_old(items: &[Item]) -> String {
-    let line = |item: &Item| {
-        let app = item.draft.app.as_deref().filter(|app| !app.is_empty())?;
-        let name = old_name(item.group.as_str(), item.id.as_str());
-        Some(format!("{name}={}\r\n", app.replace(['\r', '\n'], " ")))
-    };
-    items.iter().filter_map(line).collect()
+/// Returns the line of [`OLD_FILE`]. It is empty if the item has no application.
+pub(crate) fn old_line(item: &Item) -> String {
+    let app = item.draft.app.as_deref().filter(|app| !app.is_empty());
+    let name = old_name(item.group.as_str(), item.id.as_str());
+    app.map_or_else(String::new, |app| {
+        format!("{name}={}\r\n", app.replace(['\r', '\n'], " "))
+    })
 }
 
-/// Writes only the fields that Nacos knows, because it refuses others.
-pub(crate) fn write_new(items: &[Item]) -> String {
-    list("metadata", items.iter().map(nacos_fields))
+/// Returns the element of the list `metadata`, with only the fields that Nacos knows, because it refuses others.
+pub(crate) fn new_element(item: &Item) -> String {
+    element(nacos_fields(item))
 }
 
 /// Also writes tags, keys of encrypted contents and namespaces.
@@ -196,15 +196,16 @@ fn nacos_fields(item: &Item) -> Element<'_> {
     ]
 }
 
+fn element(fields: Element<'_>) -> String {
+    let present = fields
+        .into_iter()
+        .filter(|(_, value)| value.is_some_and(|it| !it.is_empty()));
+    // A string of JSON is also one of YAML.
+    let lines = present.map(|(key, value)| format!("{key}: {}\n", serde_json::json!(value)));
+    format!("- {}", lines.collect::<Vec<_>>().join("  "))
+}
+
 fn list<'a>(name: &str, elements: impl Iterator<Item = Element<'a>>) -> String {
-    let element = |fields: Element<'_>| {
-        let present = fields
-            .into_iter()
-            .filter(|(_, value)| value.is_some_and(|it| !it.is_empty()));
-        // A string of JSON is also one of YAML.
-        let lines = present.map(|(key, value)| format!("{key}: {}\n", serde_json::json!(value)));
-        format!("- {}", lines.collect::<Vec<_>>().join("  "))
-    };
     match elements.map(element).collect::<String>() {
         text if text.is_empty() => text,
         text => format!("{name}:\n{text}"),

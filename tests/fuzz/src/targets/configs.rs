@@ -18,7 +18,7 @@ const FORMATS: [&str; 5] = ["yaml", "properties", "json", "xml", "toml"];
 /// No file or content causes a panic, what is imported can be exported, and masking keeps the lines.
 pub(crate) fn config_files(input: &[u8]) {
     for item in read(input, LIMITS).map(|bundle| bundle.items).unwrap_or_default() {
-        write_zip(&[item], ZipFormat::New).expect("a configuration can be exported");
+        write_zip([item], ZipFormat::New).expect("a configuration can be exported");
     }
     let text = String::from_utf8_lossy(input);
     for format in FORMATS {

@@ -5,6 +5,7 @@ mod reads;
 mod writes;
 
 use crate::state::Admin;
+use muster_http::budget::Work;
 use muster_http::endpoint::{BodyKind, Endpoint, READ, WRITE};
 use muster_http::routes::Routes;
 use std::time::Duration;
@@ -18,7 +19,7 @@ pub(crate) fn routes() -> Routes<Admin> {
         .route(
             Endpoint::get("/v3/admin/muster/configs", READ, reads::list)
                 .named("admin_configs", "Lists configurations, also with their contents")
-                .expensive(),
+                .budgeted(Work::Inspection),
         )
         .route(
             Endpoint::get("/v3/admin/muster/configs/namespaces", READ, reads::counts)
@@ -34,6 +35,7 @@ pub(crate) fn routes() -> Routes<Admin> {
                 .reads(BodyKind::Bytes)
                 .body_up_to(BODY_BYTES)
                 .fails_with(&[409, 504])
+                .budgeted(Work::Transfer)
                 .within(IMPORT_WAIT),
         )
         .route(

@@ -158,7 +158,7 @@ pub(crate) async fn import(
     Params(import): Params<Import>,
     body: Bytes,
 ) -> Result<Json<ImportPlan>, Failure> {
-    admin.naming.check_write(&caller, Resource::Anything)?;
+    admin.naming.check_write(&caller, Resource::AnyConfig(None))?;
     let shape = r#"[{"namespace": "public", "group": "G", "id": "a.yml", "value": {"content": "a: 1"}}]"#;
     let items: Vec<ConfigItem> = parse_body(&body, shape)?;
     if items.len() > BATCH_MAX {

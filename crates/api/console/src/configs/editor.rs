@@ -306,7 +306,7 @@ pub(crate) async fn send(
     Params(names): Params<ConfigParams>,
     Params(mut typed): Params<EditorForm>,
 ) -> Result<Reply, Failure> {
-    call.naming.check_write(&call.context, Resource::Anything)?;
+    call.naming.check_write(&call.context, Resource::AnyConfig(None))?;
     typed.content = call.form.verbatim("content").unwrap_or_default().to_owned();
     let texts = frame(&call).texts();
     let failed = |failure: &Failure| {

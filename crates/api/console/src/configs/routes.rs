@@ -2,6 +2,7 @@
 
 use super::{acts, compare, editor, list, one, transfer};
 use crate::request::state::Console;
+use muster_http::budget::Work::Inspection;
 use muster_http::endpoint::{BodyKind, Endpoint, READ, WRITE};
 use muster_http::routes::Routes;
 use std::time::Duration;
@@ -16,7 +17,7 @@ pub(crate) fn routes() -> Routes<Console> {
         .route(
             Endpoint::get("/ui/configs", READ, list::show)
                 .named("ui_configs", "Shows the configurations of a namespace")
-                .expensive(),
+                .budgeted(Inspection),
         )
         .route(Endpoint::get("/ui/config", READ, one::show).named("ui_config", "Shows a configuration"))
         .route(
@@ -26,24 +27,31 @@ pub(crate) fn routes() -> Routes<Console> {
         .route(
             Endpoint::post("/ui/edit-config", WRITE, editor::send)
                 .named("ui_config_publish", "Reviews or publishes a configuration")
-                .body_up_to(EDITOR_BYTES_MAX),
+                .body_up_to(EDITOR_BYTES_MAX)
+                .budgeted(Inspection),
         )
         .route(
             Endpoint::get("/ui/config-diff", READ, compare::versions)
-                .named("ui_config_diff", "Compares two versions of a configuration"),
+                .named("ui_config_diff", "Compares two versions of a configuration")
+                .budgeted(Inspection),
         )
         .route(
             Endpoint::get("/ui/compare-configs", READ, compare::of_namespaces)
                 .named("ui_configs_compare", "Compares the configurations of two namespaces")
-                .expensive(),
+                .budgeted(Inspection),
         )
-        .route(Endpoint::get("/ui/config-act", WRITE, acts::ask).named(
-            "ui_config_act_ask",
-            "Asks whether to roll back, or to change a gray release",
-        ))
+        .route(
+            Endpoint::get("/ui/config-act", WRITE, acts::ask)
+                .named(
+                    "ui_config_act_ask",
+                    "Asks whether to roll back, or to change a gray release",
+                )
+                .budgeted(Inspection),
+        )
         .route(
             Endpoint::post("/ui/config-act", WRITE, acts::answer)
-                .named("ui_config_act", "Rolls back, or changes a gray release"),
+                .named("ui_config_act", "Rolls back, or changes a gray release")
+                .budgeted(Inspection),
         )
         .route(
             Endpoint::get("/ui/delete-configs", WRITE, acts::ask_delete)
@@ -55,8 +63,7 @@ pub(crate) fn routes() -> Routes<Console> {
         )
         .route(
             Endpoint::get("/ui/export-configs", READ, transfer::export)
-                .named("ui_configs_export", "Returns configurations as a zip file")
-                .expensive(),
+                .named("ui_configs_export", "Returns configurations as a zip file"),
         )
         .route(
             Endpoint::get("/ui/import-configs", WRITE, transfer::ask_import)

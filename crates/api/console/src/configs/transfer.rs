@@ -17,6 +17,7 @@ use hyper::header::{self, HeaderValue};
 use maud::{Markup, html};
 use muster_config::{Effect, Plan, Policy, Step};
 use muster_config_files::{Bundle, Item, Limits, Namespace, Skipped, ZipFormat, read, write_zip};
+use muster_http::budget::Work;
 use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
@@ -78,18 +79,20 @@ fn refusal(error: impl ToString) -> Refusal {
 
 pub(crate) async fn export(call: Visit) -> Result<Reply, Failure> {
     let namespace = namespace(&call.form)?;
-    let items: Vec<_> = selected(&call, &namespace)?
-        .into_iter()
-        .map(|(key, entry)| Item::new(key, entry.draft()))
-        .collect();
-    let zip = write_zip(&items, ZipFormat::New).map_err(refusal)?;
+    let pack = || {
+        let items = selected(&call, &namespace)?
+            .into_iter()
+            .map(|(key, entry)| Item::new(key, entry.draft()));
+        Ok(write_zip(items, ZipFormat::New).map_err(refusal)?)
+    };
+    let zip = call.server.budget.export(call.context.source, pack).await?;
     let name: String = namespace
         .as_str()
         .chars()
         .filter(|it| it.is_ascii_alphanumeric() || "-_".contains(*it))
         .collect();
     let file = HeaderValue::try_from(format!("attachment; filename=\"configs-{name}.zip\"")).map_err(refusal)?;
-    let reply = Reply::of_type("application/zip", zip.into());
+    let reply = Reply::of_type("application/zip", zip);
     Ok(reply.with_header(header::CONTENT_DISPOSITION, file).not_cached())
 }
 
@@ -119,7 +122,6 @@ impl TransferParams {
 
     fn uploaded(&self, call: &Visit, file: &[u8]) -> Result<Bundle, Failure> {
         let into = self.namespace(call)?;
-        call.naming.check_write(&call.context, Resource::Namespace(&into))?;
         let mut bundle = read(file, Limits::UPLOAD).map_err(refusal)?;
         let (known, may_name) = (
             call.naming.list_namespaces(&call.context)?,
@@ -134,7 +136,12 @@ impl TransferParams {
 
     fn cloned(&self, call: &Visit) -> Result<Bundle, Failure> {
         let (into, mut bundle) = (self.namespace(call)?, Bundle::default());
-        for (key, entry) in selected(call, &namespace(&call.form)?)? {
+        let originals = selected(call, &namespace(&call.form)?)?;
+        let bytes = originals
+            .iter()
+            .map(|(_, entry)| (entry.content.len() + entry.schema.len()) as u64);
+        Limits::UPLOAD.check(originals.len(), bytes.sum()).map_err(refusal)?;
+        for (key, entry) in originals {
             let names = [
                 (self.group.trim(), key.group.as_str()),
                 (self.id.trim(), key.id.as_str()),
@@ -158,9 +165,11 @@ impl TransferParams {
     }
 
     async fn plan_or_write(&self, call: &Visit, source: Source, file: &[u8]) -> Result<Reply, Failure> {
-        let (store, context, listings) = (&call.configs, &call.context, &call.server.listings);
-        // One at a time, because a small file can unpack to many megabytes.
-        let _turn = listings.turn_to_ask(call.context.source).await?;
+        let (store, context) = (&call.configs, &call.context);
+        call.naming
+            .check_write(context, Resource::AnyConfig(Some(&self.namespace(call)?)))?;
+        // Until it is written, because the unpacked file is in memory.
+        let _turn = call.server.budget.turn(context.source, Work::Transfer).await?;
         let batch = long_work(|| {
             if source == Source::File {
                 self.uploaded(call, file)
@@ -276,7 +285,7 @@ impl TransferParams {
             @if !names.is_empty() { p.add { (texts.new_namespaces(&names.join(", "))) } }
             ul.facts.plan {
                 @for skipped in batch.skipped.iter().take(ROWS_MAX) {
-                    li { span.warn { (texts.not_read()) } div.long { b { (skipped.name) } " " (skipped.reason) } }
+                    li { span.warn { (texts.not_read()) } div.long { b { (skipped.name) } " " (texts.reason_of(&skipped.reason)) } }
                 }
                 @for (place, ((_, tone, word), step, draft)) in rows.iter().enumerate().take(ROWS_MAX) { li {
                     span.(tone) { (word) }

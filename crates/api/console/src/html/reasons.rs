@@ -56,8 +56,6 @@ const REASONS: &[(&str, &str)] = &[
     ("is required", "缺少必填内容"),
     ("neither true nor false", "应为 true 或 false"),
     ("the configuration has changed", "配置已被其他人修改"),
-    ("there is no configuration in it", "文件中没有配置"),
-    ("the import is too large", "导入的文件过大"),
     ("still has instances", "服务中仍有实例"),
     ("already exists", "名称已存在"),
     (
@@ -108,13 +106,84 @@ const REASONS: &[(&str, &str)] = &[
     ("are not applied yet", "有已提交的变更尚未应用"),
     ("does not answer", "没有响应"),
     ("not found", "未找到"),
+    // Limits of names and details
+    ("there are more than", "数量超过上限"),
+    ("has more than", "内容过长"),
+    ("must have at most", "名称过长"),
+    ("must not be empty", "名称不能为空"),
+    ("is empty", "内容为空"),
 ];
+
+/// The same for imports. Their sentences can contain parts of [`REASONS`].
+const IMPORT_REASONS: &[(&str, &str)] = &[
+    // Files
+    (
+        "too many imports, exports",
+        "正在进行的导入、导出、查询或比较过多，请稍后再试",
+    ),
+    ("there is no configuration in it", "文件中没有配置"),
+    ("the import is too large", "导入的内容过大，请分批导入或使用命令行"),
+    (
+        "the zip file cannot be read",
+        "无法读取 zip 文件，文件可能已损坏或已加密",
+    ),
+    ("the list of configurations is invalid", "zip 文件中的配置清单无效"),
+    (
+        "is neither an SQL dump nor a CSV file",
+        "文件既不是 zip，也不是 SQL 脚本或 CSV 文件",
+    ),
+    ("save the file as UTF-8", "编码无法识别，请将文件保存为 UTF-8"),
+    ("starts as UTF-16", "UTF-16 文件不完整或已损坏"),
+    ("is compressed with gzip", "文件经过 gzip 压缩，请先解压"),
+    (
+        "is an archive of pg_dump",
+        "文件是 pg_dump 的归档，请先用 pg_restore -f 转换",
+    ),
+    ("is an Office document", "文件是 Office 文档，请另存为 CSV"),
+    ("is in UTF-32", "文件的编码是 UTF-32，请保存为 UTF-8"),
+    // Statements
+    ("cannot be applied:", "无法执行该 UPDATE 或 DELETE 语句"),
+    ("but only inserts are read", "该语句会修改已读取的数据，无法执行"),
+    ("is the file cut off?", "文本或注释没有结束，文件可能不完整"),
+    ("only inserts with VALUES", "仅支持带 VALUES 的 INSERT 语句"),
+    ("dump only one database", "文件包含多个数据库，请只导出一个"),
+    (
+        "dump it with CREATE TABLE",
+        "缺少列名，导出时请包含 CREATE TABLE 或使用 --complete-insert",
+    ),
+    (" values for ", "值的数量与列的数量不一致"),
+    ("is an expression, not a value", "该字段是表达式，而不是值"),
+    ("is not valid UTF-8", "该字段不是有效的 UTF-8"),
+    ("the file has more than", "文件中的数据过多"),
+    (DUMP_WAY_OUT.0, "无法读取该语句"),
+    // Entries
+    ("the path is not", "路径不是“分组/Data ID”的形式"),
+    ("it is not listed in", "配置清单中没有该文件"),
+    ("but the zip has no such file", "配置清单中有该项，但 zip 中没有该文件"),
+    ("another entry has the same key", "存在同名配置，已改用另一项"),
+    ("gray versions are not imported", "灰度版本不会导入，请重新发布"),
+    ("must not be . or ..", "分组和 Data ID 不能是 . 或 ..，请改名后发布"),
+    ("the content is blank", "内容为空"),
+    ("bytes, more than", "内容过大"),
+    ("the encrypted data key", "加密数据密钥无效"),
+    ("has reached its limit of", "已达到上限"),
+];
+/// What the error about any statement of a dump ends with.
+const DUMP_WAY_OUT: (&str, &str) = (
+    "import a new dump of it",
+    "。请修改或删除该语句，或先将文件导入数据库，再重新导出",
+);
 
 impl Texts {
     /// Translates why something was refused or does not work. The sentence of the server follows, because it names the details.
     pub(crate) fn reason_of(self, reason: &str) -> String {
-        let known = REASONS.iter().find(|(english, _)| reason.contains(english));
+        let mut all = IMPORT_REASONS.iter().chain(REASONS);
+        let known = all.find(|(english, _)| reason.contains(english));
         match known.filter(|_| self == Texts::Chinese) {
+            Some((_, chinese)) if reason.ends_with(DUMP_WAY_OUT.0) => {
+                let line = reason.split([' ', ':']).nth(1).unwrap_or_default();
+                format!("第 {line} 行：{chinese}{}（{reason}）", DUMP_WAY_OUT.1)
+            }
             Some((_, chinese)) => format!("{chinese}（{reason}）"),
             None => reason.to_owned(),
         }

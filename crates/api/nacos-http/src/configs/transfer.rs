@@ -6,6 +6,7 @@ use crate::state::Call;
 use hyper::header::{CONTENT_DISPOSITION, HeaderValue};
 use muster_config::{Effect, Plan, Policy};
 use muster_config_files::{Item, Limits, ZipFormat, read_zip, write_zip};
+use muster_http::budget::Work;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -49,11 +50,10 @@ pub(super) async fn export(call: &Call<'_>, format: ZipFormat) -> Result<Reply, 
     let pack = || {
         let found = store.search(&call.context, &search, 0, usize::MAX)?.entries.into_iter();
         let wanted = found.filter(|(_, entry)| ids.is_empty() || ids.contains(&entry.id));
-        let items: Vec<_> = wanted.map(|(key, entry)| Item::new(key, entry.draft())).collect();
-        let zip = write_zip(&items, format).map_err(|error| Refusal::Text(error.to_string()))?;
-        Ok(Reply::binary(zip.into()))
+        let items = wanted.map(|(key, entry)| Item::new(key, entry.draft()));
+        Ok(write_zip(items, format).map_err(|error| Refusal::Text(error.to_string()))?)
     };
-    let reply = call.server.listings.run(call.peer.ip(), pack).await?;
+    let reply = Reply::binary(call.server.budget.export(call.peer.ip(), pack).await?);
     let time = utc_date_time(call.server.clock.wall_ms()).replace(['-', 'T', ':'], "");
     let name = HeaderValue::from_str(&format!("attachment;filename=nacos_config_export_{time}.zip"));
     Ok(reply.with_header(CONTENT_DISPOSITION, name.expect("the name is ASCII")))
@@ -62,7 +62,7 @@ pub(super) async fn export(call: &Call<'_>, format: ZipFormat) -> Result<Reply, 
 /// Reads the namespace that is written to. The inner error is the answer if it does not exist.
 fn target(call: &Call<'_>, version: Version, names: &[&str]) -> Result<Result<NamespaceId, Reply>, Failure> {
     let id = named_namespace(&call.form, names)?.unwrap_or_else(NamespaceId::public);
-    call.naming.check_write(&call.context, Resource::Namespace(&id))?;
+    call.naming.check_write(&call.context, Resource::AnyConfig(Some(&id)))?;
     if call.naming.list_namespaces(&call.context)?.contains_key(&id)
         || call.api.configs.namespaces(&call.context).contains_key(&id)
     {
@@ -87,7 +87,7 @@ pub(super) async fn import(call: &Call<'_>, version: Version) -> Result<Reply, F
         return Ok(failed(EMPTY, "the request has no file"));
     }
     // Until it is written, because the unpacked file is in memory.
-    let _turn = call.server.listings.turn_to_ask(call.peer.ip()).await?;
+    let _turn = call.server.budget.turn(call.peer.ip(), Work::Transfer).await?;
     let bundle = match muster_runtime::long_work(|| read_zip(call.body, Limits::UPLOAD)) {
         Ok(bundle) => bundle,
         Err(error) => {
@@ -150,7 +150,7 @@ pub(super) async fn clone(call: &Call<'_>, version: Version) -> Result<Reply, Fa
         Ok(namespace) => namespace,
         Err(answer) => return Ok(answer),
     };
-    let _turn = call.server.listings.turn_to_ask(call.peer.ip()).await?;
+    let _turn = call.server.budget.turn(call.peer.ip(), Work::Transfer).await?;
     let unreadable = |error| Refusal::Text(format!("the body is no list of configurations: {error}"));
     let wanted: Vec<Option<Cloned>> = serde_json::from_slice(call.body).map_err(unreadable)?;
     let wanted: Vec<_> = wanted.into_iter().flatten().collect();
