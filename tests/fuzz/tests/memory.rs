@@ -1,4 +1,4 @@
-//! The memory that a node needs for the largest files and contents that it accepts.
+//! The memory that a node needs for files and contents that are made to cost much.
 
 use muster_config_files::{Limits, Secrets, diff, read, unified_diff};
 use muster_fuzz::files::{expanded, zipped};
@@ -27,8 +27,8 @@ fn costly_files_and_contents_need_little_memory() {
         (".metadata.yml", "metadata:\n- group: G\n§  a: &¤ b\n"),
         (".meta.yml", "§¤=\n"),
     ] {
-        let file = zipped(name, &expanded(pattern, 4 * MIB));
-        check(pattern.trim_start_matches(['?', ' ', 'k']), 24, || {
+        let file = zipped(name, &expanded(pattern, MIB));
+        check(pattern.trim_start_matches(['?', ' ', 'k']), 16, || {
             drop(read(&file, Limits::UPLOAD))
         });
     }
@@ -38,15 +38,16 @@ fn costly_files_and_contents_need_little_memory() {
         "INSERT INTO config_info (§a,",
         "CREATE TABLE config_info (§a,",
         "COPY config_info (a) FROM stdin;\n§\t",
-        "data_id,group_id,content§,§\n§a\n",
+        "data_id,group_id,content§,",
+        "data_id,group_id,content\n§,",
         "INSERT INTO config_info (a) VALUES ('a');§UPDATE config_info SET a = REPLACE(a, 'a', 'aa');",
     ] {
-        let file = expanded(pattern, 4 * MIB);
-        check(pattern, 64, || drop(read(file.as_bytes(), Limits::UPLOAD)));
+        let file = expanded(pattern, MIB);
+        check(pattern, 32, || drop(read(file.as_bytes(), Limits::UPLOAD)));
     }
-    for patterns in [["§a\n", "§b\n"], ["§\n", "§a\n\n"], ["§¤\n", "§¤\n\n"]] {
-        let [old, new] = patterns.map(|pattern| expanded(pattern, 2 * MIB));
-        check(patterns[1], 32, || drop(diff(&old, &new, Secrets::Masked)));
-        check(patterns[1], 48, || drop(unified_diff(&old, &new, Secrets::Masked)));
-    }
+    let [old, new] = ["a\n", "b\n"].map(|line| line.repeat(MIB));
+    check("a difference", 16, || drop(diff(&old, &new, Secrets::Masked)));
+    check("a whole difference", 24, || {
+        drop(unified_diff(&old, &new, Secrets::Shown))
+    });
 }

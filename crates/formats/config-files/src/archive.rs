@@ -71,8 +71,8 @@ fn unpack(file: &[u8], limits: Limits) -> Result<Vec<(String, Vec<u8>)>, Error> 
             continue;
         }
         // The declared sizes can be wrong.
-        let mut bytes = Vec::new();
         let allowed = (limits.bytes - unpacked) as u64 + 1;
+        let mut bytes = Vec::with_capacity(entry.size().min(allowed) as usize);
         unpacked += entry.take(allowed).read_to_end(&mut bytes).map_err(damaged)?;
         limits.check(0, unpacked as u64)?;
         bytes.shrink_to_fit();

@@ -10,10 +10,19 @@ use std::time::Duration;
 const CONTEXT_LINES: usize = 3;
 /// Browsers need seconds for longer tables.
 const LINES_MAX: usize = 5_000;
-/// If more lines than half of this are added or removed in one place, the result is correct, but can be longer than necessary.
-const WINDOW_LINES: usize = 50_000;
-/// After this time the result is still correct, but longer than necessary.
-const SEARCH_TIME: Duration = Duration::from_millis(200);
+const SEARCH: Search = Search {
+    window: 50_000,
+    time: Duration::from_millis(200),
+};
+
+/// The limits of the search for unchanged lines. Beyond them the result is still correct, but longer than necessary.
+#[derive(Clone, Copy)]
+struct Search {
+    /// The lines of each content that are compared at a time. Each needs about 100 bytes.
+    window: usize,
+    /// For the first window.
+    time: Duration,
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Secrets {
@@ -53,7 +62,7 @@ pub enum Change {
 /// Secrets are masked after the comparison, so a changed secret shows as a changed line.
 pub fn diff(old: &str, new: &str, secrets: Secrets) -> Diff {
     let (mut found, mut count) = (Diff::default(), 0);
-    compare(old, new, secrets, WINDOW_LINES, |line, begins_hunk| {
+    compare(old, new, secrets, SEARCH, |line, begins_hunk| {
         count += 1;
         if count > LINES_MAX {
             found.left_out += 1;
@@ -77,7 +86,7 @@ pub fn diff(old: &str, new: &str, secrets: Secrets) -> Diff {
 /// Returns the whole difference in the format of `diff -u`, without the names of files.
 pub fn unified_diff(old: &str, new: &str, secrets: Secrets) -> String {
     let (mut text, mut hunk) = (String::new(), UnifiedHunk::default());
-    compare(old, new, secrets, WINDOW_LINES, |line, begins_hunk| {
+    compare(old, new, secrets, SEARCH, |line, begins_hunk| {
         if begins_hunk {
             std::mem::take(&mut hunk).write(&mut text);
         }
@@ -128,7 +137,7 @@ struct BorrowedLine<'a> {
 }
 
 /// Visits the changed lines and their context. The flag says that a line begins a hunk.
-fn compare(old: &str, new: &str, secrets: Secrets, window: usize, mut visit: impl FnMut(BorrowedLine<'_>, bool)) {
+fn compare(old: &str, new: &str, secrets: Secrets, search: Search, mut visit: impl FnMut(BorrowedLine<'_>, bool)) {
     let shown = [old, new].map(|content| match secrets {
         Secrets::Masked => Cow::Owned(mask(content)),
         Secrets::Shown => Cow::Borrowed(content),
@@ -137,7 +146,7 @@ fn compare(old: &str, new: &str, secrets: Secrets, window: usize, mut visit: imp
         [(old, &shown[0]), (new, &shown[1])].map(|(content, shown)| (1..).zip(lines(content).zip(lines(shown))));
     // The unchanged lines that the next change gets as context, and the number of all since the last change.
     let (mut context, mut unchanged) = (VecDeque::new(), usize::MAX);
-    align(old, new, window, |change| {
+    align(old, new, search, |change| {
         let old = (change != Change::Added).then(|| old_lines.next()).flatten();
         let new = (change != Change::Removed).then(|| new_lines.next()).flatten();
         // An unchanged line can be part of a secret in only one of the contents.
@@ -170,9 +179,8 @@ fn compare(old: &str, new: &str, secrets: Secrets, window: usize, mut visit: imp
 }
 
 /// Says for each line of both contents what has happened to it.
-///
-/// The search needs about 100 bytes for a line, so it looks at only `window` lines of each content at a time.
-fn align(old: &str, new: &str, window: usize, mut visit: impl FnMut(Change)) {
+fn align(old: &str, new: &str, search: Search, mut visit: impl FnMut(Change)) {
+    let Search { window, time } = search;
     let (mut old, mut new) = (lines(old).peekable(), lines(new).peekable());
     for round in 1.. {
         while old.next_if(|line| new.peek() == Some(line)).is_some() {
@@ -185,7 +193,7 @@ fn align(old: &str, new: &str, window: usize, mut visit: impl FnMut(Change)) {
         }
         // Later rounds get less time, so that all together need about a second at most.
         let compared = TextDiff::configure()
-            .timeout(SEARCH_TIME / round)
+            .timeout(time / round)
             .diff_slices(&old_part, &new_part);
         let mut operations = compared.ops();
         if old_part.len().max(new_part.len()) == window {
@@ -217,6 +225,12 @@ fn lines(content: &str) -> SplitInclusive<'_, char> {
 mod tests {
     use super::*;
 
+    /// A search whose result does not depend on the load of the machine.
+    fn patient(window: usize) -> Search {
+        let time = Duration::from_secs(3_600);
+        Search { window, time }
+    }
+
     #[test]
     fn changes_have_three_lines_of_context() {
         let found = unified_diff("1\n2\n3\n4\n5\n", "1\n2\n3\n4\nfive\nsix\n", Secrets::Masked);
@@ -224,7 +238,9 @@ mod tests {
         assert_eq!(diff("a", "a", Secrets::Masked), Diff::default());
         let hunks = |gap: usize| {
             let [old, new] = ["a", "b"].map(|it| format!("{it}\n{}{it}\n", "=\n".repeat(gap)));
-            Vec::from_iter(diff(&old, &new, Secrets::Shown).hunks.iter().map(Vec::len))
+            let mut flags = Vec::new();
+            compare(&old, &new, Secrets::Shown, patient(100), |_, begins| flags.push(begins));
+            Vec::from_iter(flags.chunk_by(|_, begins| !begins).map(<[bool]>::len))
         };
         assert_eq!([hunks(6), hunks(7), hunks(20)], [&[10][..], &[5, 5], &[5, 5]]);
     }
@@ -248,7 +264,7 @@ mod tests {
     fn an_insertion_shifts_the_windows_without_further_changes() {
         let old: String = (0..100).map(|number| format!("{number}\n")).collect();
         let mut changes = Vec::new();
-        align(&old, &format!("a\nb\n{old}c\n"), 10, |it| changes.push(it));
+        align(&old, &format!("a\nb\n{old}c\n"), patient(10), |it| changes.push(it));
         changes.retain(|it| *it != Change::Same);
         assert_eq!(changes, [Change::Added; 3]);
     }
@@ -271,7 +287,7 @@ mod tests {
                 &old,
                 &new,
                 Secrets::Shown,
-                1 + below(50) as usize,
+                patient(1 + below(50) as usize),
                 |line, _| match line.change {
                     Change::Same => assert_eq!(new.lines().nth(line.new.unwrap() - 1), Some(line.text)),
                     Change::Removed => assert_eq!(kept[line.old.unwrap() - 1].take().unwrap(), line.text),

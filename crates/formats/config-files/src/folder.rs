@@ -223,7 +223,7 @@ mod tests {
         let read = read_folder(&folder, Limits::LOCAL).unwrap();
         assert!(read.items.len() == 3 && accepted.iter().all(|item| read.items.contains(item)));
         let skipped: Vec<_> = read.skipped.iter().map(|it| &*it.name).collect();
-        assert_eq!(skipped, ["dev/./.", "dev/../x", "dev/G/.."]);
+        assert_eq!(skipped, ["dev/../x", "dev/./.", "dev/G/.."]);
 
         write_folder(&folder, &bundle_of(&[("dev", "G", "a")])).unwrap();
         assert!(!folder.join("dev/%2E%2E/x").exists());

@@ -37,10 +37,11 @@ pub(crate) fn config_files(input: &[u8]) {
 pub(crate) fn large_files(input: &[u8]) {
     let text = expanded(&String::from_utf8_lossy(input), LARGE_BYTES);
     let within = |reader: &str, bytes_per_byte, work: &dyn Fn()| check_cost(reader, text.len(), bytes_per_byte, work);
-    within("dump", 32, &|| drop(read(text.as_bytes(), LIMITS)));
+    within("dump", 48, &|| drop(read(text.as_bytes(), LIMITS)));
+    // Most of it is for the tokens that the parser reads ahead, and does not grow with the file.
     for name in [".metadata.yml", ".meta.yml"] {
         let file = zipped(name, &text);
-        within(name, 48, &|| drop(read(&file, LIMITS)));
+        within(name, 96, &|| drop(read(&file, LIMITS)));
     }
     for format in FORMATS {
         within(format, 1_024, &|| drop(check_syntax(format, &text)));

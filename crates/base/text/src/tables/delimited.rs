@@ -8,6 +8,8 @@ use csv::{Reader, ReaderBuilder, StringRecord};
 const SEPARATORS: [u8; 4] = *b",;\t|";
 /// The header can follow a title, comments, or the line `sep=;` of Excel.
 const LINES_BEFORE_HEADER_MAX: usize = 10;
+/// Enough for the 16,384 columns of Excel, if most are empty.
+const HEADER_BYTES_MAX: usize = 32 << 10;
 
 /// The line that names the columns.
 pub(super) struct Header {
@@ -23,7 +25,8 @@ impl Header {
         let lines = text.split(['\r', '\n']).filter(|line| !line.trim().is_empty());
         let mut lines = lines
             .take(LINES_BEFORE_HEADER_MAX + 1)
-            .take_while(|line| !sql::has_insert(line));
+            .take_while(|line| !sql::has_insert(line))
+            .filter(|line| line.len() <= HEADER_BYTES_MAX);
         lines.find_map(|line| SEPARATORS.iter().find_map(|&it| Self::parse(line, it, tables)))
     }
 
@@ -54,6 +57,12 @@ impl Header {
 }
 
 pub(super) fn read(text: &str, header: &Header, mut rows: Rows) -> Rows {
+    // The reader keeps the place of every field of a record, before a row can be counted.
+    let values_max = rows.options.values_max;
+    if text.bytes().filter(|byte| *byte == header.separator).count() > values_max {
+        rows.report(1, format!("the file has more than {values_max} separators"));
+        return rows;
+    }
     let mut reader = reader(text, header.separator);
     let (mut lines, mut record) = (LineCounter::new(text.as_bytes()), StringRecord::new());
     let (mut end, mut is_below_header) = (0, false);
