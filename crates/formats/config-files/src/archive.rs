@@ -2,6 +2,8 @@
 
 use crate::bundle::{Bundle, Collector, Error, Item, Limits, text_of};
 use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
+use crate::paths::{decoded, in_zip};
+use std::borrow::Borrow;
 use std::fmt::Display;
 use std::io::{Cursor, Read, Write};
 use zip::write::SimpleFileOptions;
@@ -26,12 +28,13 @@ pub fn read_zip(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
         Some(text_of(entries.remove(position).1).map_err(Error::Metadata))
     };
     let (mut metadata, format) = match (take(NEW_FILE), take(OLD_FILE)) {
-        (Some(text), _) => (Metadata::parse_new(&text?)?, ZipFormat::New),
-        (None, Some(text)) => (Metadata::parse_old(&text?)?, ZipFormat::Old),
+        (Some(text), _) => (Metadata::parse_new(&text?, limits)?, ZipFormat::New),
+        (None, Some(text)) => (Metadata::parse_old(&text?, limits)?, ZipFormat::Old),
         (None, None) => (Metadata::default(), ZipFormat::Old),
     };
     let mut collector = Collector::default();
     for (path, bytes) in entries {
+        let path = decoded(&path);
         match (path.split_once('/').filter(|(_, id)| !id.contains('/')), text_of(bytes)) {
             (None, _) => collector.skip(&path, "the path is not GROUP/ID"),
             _ if format == ZipFormat::New && !metadata.listed.contains_key(&path) => {
@@ -68,10 +71,11 @@ fn unpack(file: &[u8], limits: Limits) -> Result<Vec<(String, Vec<u8>)>, Error> 
             continue;
         }
         // The declared sizes can be wrong.
-        let mut bytes = Vec::new();
         let allowed = (limits.bytes - unpacked) as u64 + 1;
+        let mut bytes = Vec::with_capacity(entry.size().min(allowed) as usize);
         unpacked += entry.take(allowed).read_to_end(&mut bytes).map_err(damaged)?;
         limits.check(0, unpacked as u64)?;
+        bytes.shrink_to_fit();
         entries.push((path, bytes));
     }
     Ok(entries)
@@ -94,29 +98,37 @@ fn damaged(error: impl Display) -> Error {
     Error::Unreadable(format!("the zip file cannot be read: {error}"))
 }
 
-/// Writes an export that Nacos imports. It has no namespaces and no tags.
+/// Writes an export that Nacos imports. It has no namespaces and no tags. Only one item at a time needs to be in memory.
 ///
 /// # Errors
 /// Fails if two items have the same group and id.
-pub fn write_zip(items: &[Item], format: ZipFormat) -> Result<Vec<u8>, Error> {
-    let (name, metadata) = match format {
-        ZipFormat::Old => (OLD_FILE, metadata::write_old(items)),
-        ZipFormat::New => (NEW_FILE, metadata::write_new(items)),
-    };
-    let contents = items
-        .iter()
-        .map(|item| (item.path(false), item.draft.content.as_bytes()));
-    let metadata = (!metadata.is_empty()).then(|| (name.to_owned(), metadata.as_bytes()));
-    pack(contents.chain(metadata)).map_err(|error| Error::Unwritable(format!("the zip cannot be written: {error}")))
+pub fn write_zip(items: impl IntoIterator<Item: Borrow<Item>>, format: ZipFormat) -> Result<Vec<u8>, Error> {
+    let (mut writer, mut listed) = (ZipWriter::new(Cursor::new(Vec::new())), String::new());
+    for item in items {
+        let item: &Item = item.borrow();
+        add(&mut writer, &in_zip(&item.path(false)), &item.draft.content)?;
+        listed += &match format {
+            ZipFormat::Old => metadata::old_line(item),
+            ZipFormat::New => metadata::new_element(item),
+        };
+    }
+    match format {
+        _ if listed.is_empty() => {}
+        ZipFormat::Old => add(&mut writer, OLD_FILE, &listed)?,
+        ZipFormat::New => add(&mut writer, NEW_FILE, &format!("metadata:\n{listed}"))?,
+    }
+    Ok(writer.finish().map_err(unwritable)?.into_inner())
 }
 
-fn pack<'a>(entries: impl Iterator<Item = (String, &'a [u8])>) -> zip::result::ZipResult<Vec<u8>> {
-    let mut writer = ZipWriter::new(Cursor::new(Vec::new()));
-    for (path, bytes) in entries {
-        writer.start_file(path, SimpleFileOptions::default())?;
-        writer.write_all(bytes)?;
-    }
-    Ok(writer.finish()?.into_inner())
+fn add(writer: &mut ZipWriter<Cursor<Vec<u8>>>, path: &str, text: &str) -> Result<(), Error> {
+    writer
+        .start_file(path, SimpleFileOptions::default())
+        .map_err(unwritable)?;
+    writer.write_all(text.as_bytes()).map_err(unwritable)
+}
+
+fn unwritable(error: impl Display) -> Error {
+    Error::Unwritable(format!("the zip cannot be written: {error}"))
 }
 
 #[cfg(test)]
@@ -125,7 +137,11 @@ mod tests {
     use muster_model::{ConfigDraft, ConfigId, GroupName};
 
     fn zip(entries: &[(&str, &str)]) -> Vec<u8> {
-        pack(entries.iter().map(|(path, text)| ((*path).to_owned(), text.as_bytes()))).unwrap()
+        let mut writer = ZipWriter::new(Cursor::new(Vec::new()));
+        for (path, text) in entries {
+            add(&mut writer, path, text).unwrap();
+        }
+        writer.finish().unwrap().into_inner()
     }
 
     fn read(file: &[u8]) -> Result<Bundle, Error> {
@@ -235,9 +251,24 @@ mod tests {
             "metadata: [",
             "- a",
             "a: [[[]]]",
+            "a: &a []",
+            &format!(
+                "metadata:\n- {{group: G, dataId: a}}\n#{}\n- {{group: G, dataId: b}}",
+                "x".repeat(40_000)
+            ),
         ] {
             let result = read(&zip(&[("G/a", "x"), (NEW_FILE, list)]));
             assert!(matches!(result, Err(Error::Metadata(_))), "{list}");
         }
+    }
+
+    #[test]
+    fn no_entry_leads_out_of_the_folder_and_such_a_name_stops_no_import() {
+        let items = [item("..", "text", None, None), item("a", "text", None, None)];
+        let file = write_zip(&items, ZipFormat::New).unwrap();
+        assert_eq!(unpack(&file, Limits::UPLOAD).unwrap()[0].0, "G/%2E%2E");
+        let bundle = read(&file).unwrap();
+        assert_eq!(bundle.items, items[1..]);
+        assert_eq!(bundle.skipped, [crate::Skipped::for_name("G", "..").unwrap()]);
     }
 }

@@ -3,7 +3,8 @@
 //! - [`read`] and [`read_folder`] turn Nacos's zip exports, SQL dumps and folders into a [`Bundle`], within [`Limits`].
 //!   [`write_zip`] and [`write_folder`] write what they read.
 //! - [`check_syntax`] finds the first mistake in a content.
-//! - [`diff`] compares two contents, and [`mask`] hides their secrets. [`merge`] combines two changes of a content.
+//! - [`diff`] and [`unified_diff`] compare two contents, and [`mask`] hides their secrets.
+//! - [`merge`] combines two changes of a content.
 
 mod archive;
 mod bundle;
@@ -12,12 +13,13 @@ mod dump;
 mod folder;
 mod merge;
 mod metadata;
+mod paths;
 mod secrets;
 mod syntax;
 
 pub use archive::{ZipFormat, read_zip, write_zip};
 pub use bundle::{Bundle, Error, Item, Limits, Namespace, Skipped};
-pub use difference::{Change, Diff, Line, Secrets, diff};
+pub use difference::{Change, Diff, Line, Secrets, diff, unified_diff};
 pub use folder::{read_folder, write_folder};
 pub use merge::{MergeError, merge, merge_value};
 pub use secrets::mask;

@@ -236,7 +236,7 @@ pub(crate) async fn import(
     Params(consent): Params<Consent>,
     body: Bytes,
 ) -> Result<Json<ImportReport>, Failure> {
-    admin.naming.check_write(&caller, Resource::Anything)?;
+    admin.naming.check_write(&caller, Resource::AnyConfig(None))?;
     let shape = r#"[{"namespace": "public", "group": "G", "id": "a.yml", "value": {"content": "a: 1"}}]"#;
     let items: Vec<ConfigItem> = parse_body(&body, shape)?;
     if items.len() > BATCH_MAX {

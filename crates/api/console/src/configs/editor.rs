@@ -194,6 +194,7 @@ impl EditorForm {
                 label { b { (texts.format()) } select name="format" {
                     option value="" { (texts.by_name()) }
                     @for format in FORMATS { option selected[format == self.format] { (format) } }
+                    @if !self.format.is_empty() && !FORMATS.contains(&&*self.format) { option selected { (self.format) } }
                 } }
                 (line("description", texts.description(), &self.description))
                 (line("app", texts.application(), &self.app))
@@ -311,7 +312,7 @@ pub(crate) async fn send(
     Params(mut typed): Params<EditorForm>,
     Params(options): Params<WriteParams>,
 ) -> Result<Reply, Failure> {
-    call.naming.check_write(&call.context, Resource::Anything)?;
+    call.naming.check_write(&call.context, Resource::AnyConfig(None))?;
     typed.options = options;
     typed.content = call.form.verbatim("content").unwrap_or_default().to_owned();
     let texts = frame(&call).texts();

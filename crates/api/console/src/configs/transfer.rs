@@ -17,7 +17,8 @@ use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use maud::{Markup, html};
 use muster_config::{Effect, Plan, Policy, Step};
-use muster_config_files::{Item, Limits, Namespace, Skipped, ZipFormat, read, write_zip};
+use muster_config_files::{Bundle, Item, Limits, Namespace, Skipped, ZipFormat, read, write_zip};
+use muster_http::budget::Work;
 use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
@@ -51,12 +52,22 @@ pub(crate) struct TransferParams {
 }
 
 /// What is to be written.
-#[derive(Default)]
 struct Batch {
     items: Vec<(ConfigKey, ConfigDraft)>,
     /// The namespaces that get a name.
     namespaces: Vec<Namespace>,
     skipped: Vec<Skipped>,
+}
+
+impl From<Bundle> for Batch {
+    fn from(bundle: Bundle) -> Self {
+        let keyed = |item: Item| (item.key(&NamespaceId::public()), item.draft);
+        Self {
+            items: bundle.items.into_iter().map(keyed).collect(),
+            namespaces: bundle.namespaces,
+            skipped: bundle.skipped,
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -71,18 +82,20 @@ fn refusal(error: impl ToString) -> Refusal {
 
 pub(crate) async fn export(call: Visit) -> Result<Reply, Failure> {
     let namespace = namespace(&call.form)?;
-    let items: Vec<_> = selected(&call, &namespace)?
-        .into_iter()
-        .map(|(key, entry)| Item::new(key, entry.draft()))
-        .collect();
-    let zip = write_zip(&items, ZipFormat::New).map_err(refusal)?;
+    let pack = || {
+        let items = selected(&call, &namespace)?
+            .into_iter()
+            .map(|(key, entry)| Item::new(key, entry.draft()));
+        Ok(write_zip(items, ZipFormat::New).map_err(refusal)?)
+    };
+    let zip = call.server.budget.export(call.context.source, pack).await?;
     let name: String = namespace
         .as_str()
         .chars()
         .filter(|it| it.is_ascii_alphanumeric() || "-_".contains(*it))
         .collect();
     let file = HeaderValue::try_from(format!("attachment; filename=\"configs-{name}.zip\"")).map_err(refusal)?;
-    let reply = Reply::of_type("application/zip", zip.into());
+    let reply = Reply::of_type("application/zip", zip);
     Ok(reply.with_header(header::CONTENT_DISPOSITION, file).not_cached())
 }
 
@@ -121,9 +134,8 @@ impl TransferParams {
         }
     }
 
-    fn uploaded(&self, call: &Visit, file: &[u8]) -> Result<Batch, Failure> {
+    fn uploaded(&self, call: &Visit, file: &[u8]) -> Result<Bundle, Failure> {
         let into = self.namespace(call)?;
-        call.naming.check_write(&call.context, Resource::Namespace(&into))?;
         let mut bundle = read(file, Limits::UPLOAD).map_err(refusal)?;
         let (known, may_name) = (
             call.naming.list_namespaces(&call.context)?,
@@ -132,31 +144,27 @@ impl TransferParams {
         bundle
             .namespaces
             .retain(|it| may_name && known.get(&it.id).is_none_or(|known| known.info.is_none()));
-        let place = |mut item: Item| {
-            item.namespace.take_if(|namespace| *namespace == NamespaceId::public());
-            (item.key(&into), item.draft)
-        };
-        Ok(Batch {
-            items: bundle.items.into_iter().map(place).collect(),
-            namespaces: bundle.namespaces,
-            skipped: bundle.skipped,
-        })
+        bundle.place(&into);
+        Ok(bundle)
     }
 
-    fn cloned(&self, call: &Visit) -> Result<Batch, Failure> {
-        let (into, mut batch) = (self.namespace(call)?, Batch::default());
-        for (key, entry) in selected(call, &namespace(&call.form)?)? {
+    fn cloned(&self, call: &Visit) -> Result<Bundle, Failure> {
+        let (into, mut bundle) = (self.namespace(call)?, Bundle::default());
+        let originals = selected(call, &namespace(&call.form)?)?;
+        let bytes = originals
+            .iter()
+            .map(|(_, entry)| (entry.content.len() + entry.schema.len()) as u64);
+        Limits::UPLOAD.check(originals.len(), bytes.sum()).map_err(refusal)?;
+        for (key, entry) in originals {
             let names = [
                 (self.group.trim(), key.group.as_str()),
                 (self.id.trim(), key.id.as_str()),
             ];
             let [group, id] = names.map(|(typed, own)| if typed.is_empty() { own } else { typed });
-            batch.items.push((
-                ConfigKey::parse(into.as_str(), group, id).map_err(Refusal::from)?,
-                entry.draft(),
-            ));
+            let key = ConfigKey::parse(into.as_str(), group, id).map_err(Refusal::from)?;
+            bundle.push(Item::new(key, entry.draft()));
         }
-        Ok(batch)
+        Ok(bundle)
     }
 
     /// Shows the plan, or writes the one that the visitor has confirmed.
@@ -171,9 +179,11 @@ impl TransferParams {
     }
 
     async fn plan_or_write(&self, call: &Visit, source: Source, file: &[u8]) -> Result<Reply, Failure> {
-        let (store, context, listings) = (self.options.store(call)?, &call.context, &call.server.listings);
-        // One at a time, because a small file can unpack to many megabytes.
-        let _turn = listings.turn_to_ask(call.context.source).await?;
+        let (store, context) = (self.options.store(call)?, &call.context);
+        call.naming
+            .check_write(context, Resource::AnyConfig(Some(&self.namespace(call)?)))?;
+        // Until it is written, because the unpacked file is in memory.
+        let _turn = call.server.budget.turn(context.source, Work::Transfer).await?;
         let batch = long_work(|| {
             if source == Source::File {
                 self.uploaded(call, file)
@@ -181,6 +191,7 @@ impl TransferParams {
                 self.cloned(call)
             }
         })?;
+        let batch = Batch::from(batch);
         let policy = if self.overwrite {
             Policy::Overwrite
         } else {
@@ -294,7 +305,7 @@ impl TransferParams {
             @if !names.is_empty() { p.add { (texts.new_namespaces(&names.join(", "))) } }
             ul.facts.plan {
                 @for skipped in batch.skipped.iter().take(ROWS_MAX) {
-                    li { span.warn { (texts.not_read()) } div.long { b { (skipped.name) } " " (skipped.reason) } }
+                    li { span.warn { (texts.not_read()) } div.long { b { (skipped.name) } " " (texts.reason_of(&skipped.reason)) } }
                 }
                 @for (place, ((_, tone, word), step, draft)) in rows.iter().enumerate().take(ROWS_MAX) { li {
                     span.(tone) { (word) }

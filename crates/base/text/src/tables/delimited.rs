@@ -1,6 +1,6 @@
 //! Reads CSV files.
 
-use super::rows::{Columns, Rows, Table, Value};
+use super::rows::{COLUMNS_MAX, Columns, Rows, Table, Value};
 use super::sql;
 use crate::encoding::LineCounter;
 use csv::{Reader, ReaderBuilder, StringRecord};
@@ -8,6 +8,8 @@ use csv::{Reader, ReaderBuilder, StringRecord};
 const SEPARATORS: [u8; 4] = *b",;\t|";
 /// The header can follow a title, comments, or the line `sep=;` of Excel.
 const LINES_BEFORE_HEADER_MAX: usize = 10;
+/// Enough for the 16,384 columns of Excel, if most are empty.
+const HEADER_BYTES_MAX: usize = 32 << 10;
 
 /// The line that names the columns.
 pub(super) struct Header {
@@ -23,13 +25,14 @@ impl Header {
         let lines = text.split(['\r', '\n']).filter(|line| !line.trim().is_empty());
         let mut lines = lines
             .take(LINES_BEFORE_HEADER_MAX + 1)
-            .take_while(|line| !sql::has_insert(line));
+            .take_while(|line| !sql::has_insert(line))
+            .filter(|line| line.len() <= HEADER_BYTES_MAX);
         lines.find_map(|line| SEPARATORS.iter().find_map(|&it| Self::parse(line, it, tables)))
     }
 
     fn parse(line: &str, separator: u8, tables: &[Table]) -> Option<Self> {
         let record = reader(line, separator).into_records().next()?.ok()?;
-        let mut columns: Vec<_> = record.iter().map(column_name).collect();
+        let mut columns: Vec<_> = record.iter().take(COLUMNS_MAX).map(column_name).collect();
         while columns.pop_if(|name| name.is_empty()).is_some() {}
         let fits = |table: &&Table| table.required.iter().all(|it| columns.iter().any(|name| name == it));
         let table = *tables.iter().rev().filter(fits).max_by_key(|it| it.required.len())?;
@@ -54,6 +57,12 @@ impl Header {
 }
 
 pub(super) fn read(text: &str, header: &Header, mut rows: Rows) -> Rows {
+    // The reader keeps the place of every field of a record, before a row can be counted.
+    let values_max = rows.options.values_max;
+    if text.bytes().filter(|byte| *byte == header.separator).count() > values_max {
+        rows.report(1, format!("the file has more than {values_max} separators"));
+        return rows;
+    }
     let mut reader = reader(text, header.separator);
     let (mut lines, mut record) = (LineCounter::new(text.as_bytes()), StringRecord::new());
     let (mut end, mut is_below_header) = (0, false);
@@ -71,7 +80,10 @@ pub(super) fn read(text: &str, header: &Header, mut rows: Rows) -> Rows {
         } else if is_below_header && filled > 0 {
             let has_more = record.iter().skip(header.columns.len()).any(|it| is_filled(&it));
             let count = if has_more { record.len() } else { header.columns.len() };
-            let values = record.iter().take(count).map(|field| header.value(field));
+            let values = record
+                .iter()
+                .take(count.min(COLUMNS_MAX + 1))
+                .map(|field| header.value(field));
             rows.add(header.table.name, line, &header.columns, values.collect());
         } else if filled >= header.columns.len() {
             rows.report(line, "a row stands above the names of the columns");
