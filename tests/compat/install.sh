@@ -116,7 +116,7 @@ install_zipkin_java() {
 }
 
 # What lies in a folder of its own and says itself how it is installed.
-for own in collector dubbo eureka hoxton java2 nacos spring; do
+for own in collector dubbo eureka hoxton java2 nacos spring yaml; do
   # shellcheck source=/dev/null
   if [ -f "$own/install.sh" ]; then . "$own/install.sh"; fi
 done
@@ -135,6 +135,7 @@ install_one() {
     java2) install_java2 ;;
     spring) install_spring ;;
     hoxton) install_hoxton ;;
+    yaml) install_yaml ;;
     dubbo) install_dubbo 3.3 ;;
     dubbo-2.7) install_dubbo 2.7 ;;
     eureka-spring) install_eureka_spring eureka-spring eureka/pom.xml ;;
@@ -158,14 +159,14 @@ install_one() {
 }
 
 all=(node java python python-1.0 python-2 python-3 go go2 rust java2 spring dubbo eureka-node eureka-python eureka-spring eureka-server
-  hoxton nacos-2.2.4 zipkin-node zipkin-python)
+  hoxton yaml nacos-2.2.4 zipkin-node zipkin-python)
 [ $# -gt 0 ] || set -- "${all[@]}"
 
 # One lane a tool: some wait for the network while others compile, and no two share a repository of jars.
 declare -A lanes=()
 for name in "$@"; do
   case $name in
-    dubbo* | java* | *spring* | hoxton | eureka-server | zipkin | zipkin-java) lane=java ;;
+    dubbo* | java* | *spring* | hoxton | yaml | eureka-server | zipkin | zipkin-java) lane=java ;;
     *python*) lane=python ;;
     go*) lane=go ;;
     eureka-netflix* | nacos-*) lane=java ;;

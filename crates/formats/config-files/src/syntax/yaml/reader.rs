@@ -1,0 +1,228 @@
+//! Reads the characters of YAML, and the texts that they form.
+
+use crate::syntax::error::{Checked, ensure};
+
+/// Stands for the end of the text, which cannot contain it.
+pub(super) const END: char = '\0';
+
+pub(super) fn is_break(character: char) -> bool {
+    matches!(character, '\n' | '\r' | '\u{85}' | '\u{2028}' | '\u{2029}')
+}
+
+pub(super) fn is_blank(character: char) -> bool {
+    matches!(character, ' ' | '\t' | END) || is_break(character)
+}
+
+/// A position in a text. Lines and columns start at 0.
+#[derive(Default)]
+pub(super) struct Reader<'a> {
+    text: &'a str,
+    pub(super) offset: usize,
+    pub(super) line: usize,
+    pub(super) column: usize,
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(text: &'a str) -> Self {
+        Self {
+            text,
+            ..Self::default()
+        }
+    }
+
+    fn rest(&self) -> &'a str {
+        &self.text[self.offset..]
+    }
+
+    pub(super) fn peek(&self, ahead: usize) -> char {
+        self.rest().chars().nth(ahead).unwrap_or(END)
+    }
+
+    pub(super) fn advance(&mut self) -> char {
+        let character = self.peek(0);
+        if character != END {
+            self.offset += character.len_utf8();
+            self.column += 1;
+        }
+        character
+    }
+
+    /// Reads up to a character for which `ends` is true, or to the end of the line.
+    pub(super) fn until(&mut self, ends: impl Fn(char) -> bool) -> &'a str {
+        let rest = self.rest();
+        let text = &rest[..rest.find(|it| is_break(it) || ends(it)).unwrap_or(rest.len())];
+        self.offset += text.len();
+        self.column += text.chars().count();
+        text
+    }
+
+    pub(super) fn line_break(&mut self) -> bool {
+        let found = is_break(self.peek(0));
+        if found {
+            if self.advance() == '\r' && self.peek(0) == '\n' {
+                self.advance();
+            }
+            (self.line, self.column) = (self.line + 1, 0);
+        }
+        found
+    }
+
+    /// Skips spaces and a comment, and returns whether a line break has followed them. Tabs are no spaces here.
+    pub(super) fn skip_line_end(&mut self) -> bool {
+        self.until(|it| it != ' ');
+        if self.peek(0) == '#' {
+            self.until(|_| false);
+        }
+        self.line_break()
+    }
+
+    /// Whether only spaces precede the position in its line.
+    pub(super) fn is_at_line_start(&self) -> bool {
+        self.text[..self.offset].trim_end_matches(' ').ends_with(is_break)
+    }
+
+    /// Whether `---` or `...` comes next.
+    pub(super) fn is_at_marker(&self) -> bool {
+        self.column == 0 && ["---", "..."].iter().any(|it| self.rest().starts_with(it)) && is_blank(self.peek(3))
+    }
+
+    /// Reads a text without quotes, and the space after it. Outside of brackets, further lines need the column `indent`.
+    pub(super) fn plain(&mut self, indent: usize, in_brackets: bool) -> String {
+        let (mut text, mut gap) = (String::new(), String::new());
+        let is_separator = |it| in_brackets && matches!(it, ',' | '[' | ']' | '{' | '}');
+        loop {
+            let start = self.offset;
+            loop {
+                self.until(|it| matches!(it, ' ' | '\t' | ':') || is_separator(it) || in_brackets && it == '?');
+                if self.peek(0) != ':' || is_blank(self.peek(1)) || is_separator(self.peek(1)) {
+                    break;
+                }
+                self.advance();
+            }
+            if self.offset == start {
+                return text;
+            }
+            text.extend([&gap, &self.text[start..self.offset]]);
+            gap.clear();
+            gap.push_str(self.until(|it| it != ' ' && it != '\t'));
+            let line = self.line;
+            while self.line_break() {
+                if self.rest().starts_with("---") || self.is_at_marker() {
+                    return text;
+                }
+                self.until(|it| it != ' ');
+            }
+            if self.line > line {
+                gap = folded(self.line - line);
+            }
+            if gap.is_empty() || self.peek(0) == '#' || !in_brackets && self.column < indent {
+                return text;
+            }
+        }
+    }
+
+    /// Reads a text in single or double quotes. Its lines can have any indentation.
+    pub(super) fn quoted(&mut self) -> Checked<String> {
+        let (start, quote, mut text) = (self.offset, self.advance(), String::new());
+        loop {
+            let part = self.until(|it| it == quote || it == '\\' && quote == '"');
+            let (at, next) = (self.offset, self.peek(0));
+            if is_break(next) {
+                text.extend([part.trim_end_matches([' ', '\t']), &folded(self.quoted_breaks(start)?)]);
+                continue;
+            }
+            text.push_str(part);
+            ensure(self.advance() != END, start, "this quote is not closed")?;
+            match next {
+                '\'' if self.peek(0) == '\'' => text.push(self.advance()),
+                '\\' if is_break(self.peek(0)) => drop(self.quoted_breaks(start)?),
+                '\\' => {
+                    let escaped = self.escaped();
+                    ensure(escaped.is_some(), at, "unknown escape; write \\\\ for a backslash")?;
+                    text.extend(escaped);
+                }
+                _ => return Ok(text),
+            }
+        }
+    }
+
+    fn quoted_breaks(&mut self, start: usize) -> Checked<usize> {
+        let line = self.line;
+        while self.line_break() {
+            ensure(!self.is_at_marker(), start, "this quote is not closed")?;
+            self.until(|it| it != ' ' && it != '\t');
+        }
+        Ok(self.line - line)
+    }
+
+    /// Reads what follows a backslash. `\/` is missing, as in YAML 1.1.
+    fn escaped(&mut self) -> Option<char> {
+        let digits = match self.advance() {
+            'x' => 2,
+            'u' => 4,
+            'U' => 8,
+            letter => {
+                let place = "0abtnvfre \"\\N_LP".find(letter)?;
+                return "\0\x07\x08\t\n\x0b\x0c\r\x1b \"\\\u{85}\u{a0}\u{2028}\u{2029}"
+                    .chars()
+                    .nth(place);
+            }
+        };
+        let code = (0..digits).try_fold(0, |code, _| Some(code * 16 + self.advance().to_digit(16)?))?;
+        // Java also accepts half of a surrogate pair.
+        char::from_u32(if (0xd800..0xe000).contains(&code) {
+            code + 0xf_0000
+        } else {
+            code
+        })
+    }
+
+    /// Reads `|` or `>` and the lines below it, which need at least the column `indent`. It does not fold them.
+    pub(super) fn block(&mut self, indent: usize) -> Checked<String> {
+        let (start, header) = (self.offset, &self.until(|it| it == ' ')[1..]);
+        let digit = header.strip_prefix(['+', '-']).or(header.strip_suffix(['+', '-']));
+        let digit = digit.unwrap_or(header).as_bytes();
+        let is_valid = matches!(digit, [] | [b'1'..=b'9']) && (self.skip_line_end() || self.peek(0) == END);
+        ensure(
+            is_valid,
+            start,
+            "a text after | or > starts in the next line; put other values in quotes",
+        )?;
+        let mut indent = indent.max(1);
+        match digit {
+            [digit] => indent += usize::from(digit - b'1'),
+            _ => loop {
+                self.until(|it| it != ' ');
+                indent = indent.max(self.column);
+                if !self.line_break() {
+                    break;
+                }
+            },
+        }
+        let mut text = String::new();
+        loop {
+            while self.column < indent && self.peek(0) == ' ' {
+                self.advance();
+            }
+            if self.column == indent {
+                text.extend([self.until(|_| false), "\n"]);
+            }
+            if !self.line_break() {
+                text.truncate(if header.contains('-') {
+                    text.trim_end_matches('\n').len()
+                } else {
+                    text.len()
+                });
+                return Ok(text);
+            }
+        }
+    }
+}
+
+/// Returns what line breaks inside a text stand for.
+fn folded(breaks: usize) -> String {
+    match breaks {
+        1 => " ".to_owned(),
+        _ => "\n".repeat(breaks - 1),
+    }
+}

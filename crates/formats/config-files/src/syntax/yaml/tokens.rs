@@ -1,0 +1,305 @@
+//! Splits YAML into tokens. Indentation becomes tokens that start and end a block.
+
+use super::reader::{END, Reader, is_blank};
+use crate::syntax::error::{Checked, Mistake, ensure};
+use std::collections::VecDeque;
+
+/// The most characters between the start of a key and its colon, in YAML 1.1.
+const KEY_LENGTH_MAX: usize = 1024;
+const NO_COLON: &str = "expected a colon and a space after this key";
+pub(super) const BAD_INDENT: &str = "this does not fit here; check the indentation and the quotes";
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    End,
+    Directive,
+    DocumentStart,
+    DocumentEnd,
+    BlockSequence,
+    BlockMapping,
+    BlockEnd,
+    /// One of `[]{},`.
+    Flow(char),
+    Dash,
+    Key,
+    Colon,
+    Alias,
+    Anchor,
+    Tag,
+    Plain,
+    /// In quotes, or below `|` or `>`.
+    Text,
+}
+
+pub(super) struct Token {
+    pub(super) kind: Kind,
+    pub(super) offset: usize,
+    pub(super) text: String,
+}
+
+/// A token that starts a key if a colon follows in its line.
+struct Candidate {
+    /// Counts all tokens.
+    number: usize,
+    brackets: usize,
+    offset: usize,
+    line: usize,
+    column: usize,
+    /// Nothing but a key can stand in its column.
+    is_required: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Tokens<'a> {
+    reader: Reader<'a>,
+    /// Waits until it is known where keys start.
+    queue: VecDeque<Token>,
+    taken: usize,
+    /// At most one for each open bracket, the outermost first.
+    candidates: VecDeque<Candidate>,
+    /// The columns of the open blocks.
+    indents: Vec<usize>,
+    brackets: usize,
+    /// Whether a key or an item can start at the position.
+    allows_key: bool,
+}
+
+impl<'a> Tokens<'a> {
+    pub(super) fn new(text: &'a str) -> Self {
+        Self {
+            reader: Reader::new(text),
+            allows_key: true,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn peek(&mut self) -> Checked<&Token> {
+        while self.queue.is_empty() || self.candidates.front().is_some_and(|it| it.number == self.taken) {
+            self.scan()?;
+        }
+        Ok(&self.queue[0])
+    }
+
+    /// Takes the next token if it is of one of the kinds.
+    pub(super) fn take(&mut self, kinds: &[Kind]) -> Checked<Option<Token>> {
+        if !kinds.contains(&self.peek()?.kind) {
+            return Ok(None);
+        }
+        self.taken += 1;
+        Ok(self.queue.pop_front())
+    }
+
+    fn scan(&mut self) -> Checked {
+        while self.reader.skip_line_end() {
+            self.allows_key |= self.brackets == 0;
+        }
+        let Reader {
+            offset, line, column, ..
+        } = self.reader;
+        let (first, is_alone) = (self.reader.peek(0), is_blank(self.reader.peek(1)));
+        while let Some(key) = self.candidates.front()
+            && (first == END || key.line < line || column > key.column + KEY_LENGTH_MAX)
+        {
+            ensure(!key.is_required, key.offset, NO_COLON)?;
+            self.candidates.pop_front();
+        }
+        let ends_document = first == END || first == '%' && column == 0 || self.reader.is_at_marker();
+        while self.brackets == 0
+            && self
+                .indents
+                .pop_if(|indent| ends_document || *indent > column)
+                .is_some()
+        {
+            self.insert(self.queue.len(), Kind::BlockEnd, offset);
+        }
+        let (kind, text) = match first {
+            _ if ends_document => self.boundary(first)?,
+            '[' | ']' | '{' | '}' | ',' => (self.bracket(first)?, String::new()),
+            '-' | '?' | ':' if is_alone || first != '-' && self.brackets > 0 => (self.indicator(first)?, String::new()),
+            '|' | '>' if self.brackets == 0 => {
+                self.drop_candidate(true)?;
+                (Kind::Text, self.reader.block(self.inner_column())?)
+            }
+            '\t' => {
+                return Err(Mistake {
+                    offset,
+                    message: "a tab is not allowed here; use spaces",
+                });
+            }
+            '|' | '>' | '%' | '@' | '`' => {
+                return Err(Mistake {
+                    offset,
+                    message: "a value that starts with this character needs quotes",
+                });
+            }
+            _ => self.content(first)?,
+        };
+        self.queue.push_back(Token { kind, offset, text });
+        Ok(())
+    }
+
+    fn boundary(&mut self, first: char) -> Checked<(Kind, String)> {
+        self.drop_candidate(false)?;
+        let text = self.reader.until(|it| first != '%' && it != first).to_owned();
+        Ok(match first {
+            '%' => {
+                self.reader.line_break();
+                (Kind::Directive, text)
+            }
+            '-' => (Kind::DocumentStart, text),
+            '.' => (Kind::DocumentEnd, text),
+            _ => (Kind::End, text),
+        })
+    }
+
+    fn bracket(&mut self, first: char) -> Checked<Kind> {
+        if matches!(first, '[' | '{') {
+            self.add_candidate()?;
+            (self.brackets, self.allows_key) = (self.brackets + 1, true);
+        } else {
+            self.drop_candidate(first == ',')?;
+            self.brackets = self.brackets.saturating_sub(usize::from(first != ','));
+        }
+        Ok(Kind::Flow(self.reader.advance()))
+    }
+
+    /// Reads `-`, `?` or `:`.
+    fn indicator(&mut self, first: char) -> Checked<Kind> {
+        let Reader { offset, column, .. } = self.reader;
+        let (kind, block, message) = match self.reader.advance() {
+            '-' => (
+                Kind::Dash,
+                Kind::BlockSequence,
+                "a list cannot start here; put the value in quotes",
+            ),
+            '?' => (
+                Kind::Key,
+                Kind::BlockMapping,
+                "a value that starts with this character needs quotes",
+            ),
+            _ => (
+                Kind::Colon,
+                Kind::BlockMapping,
+                "a colon is not allowed here; check the indentation, or use quotes",
+            ),
+        };
+        if kind == Kind::Colon
+            && let Some(key) = self.take_candidate()
+        {
+            self.insert(key.number - self.taken, Kind::Key, key.offset);
+            self.start_block(key.number - self.taken, block, key.column, key.offset);
+            self.allows_key = false;
+        } else {
+            ensure(self.brackets > 0 || self.allows_key, offset, message)?;
+            self.start_block(self.queue.len(), block, column, offset);
+            self.drop_candidate(first == '-' || self.brackets == 0)?;
+        }
+        Ok(kind)
+    }
+
+    /// Reads a token that a key can start with.
+    fn content(&mut self, first: char) -> Checked<(Kind, String)> {
+        self.add_candidate()?;
+        self.allows_key = false;
+        let offset = self.reader.offset;
+        Ok(match first {
+            '"' | '\'' => (Kind::Text, self.reader.quoted()?),
+            '!' => (Kind::Tag, self.reader.until(|it| it == ' ').to_owned()),
+            '&' | '*' => {
+                self.reader.advance();
+                let name = self.reader.until(|it| " \t:,[]{}/.*&".contains(it));
+                let is_valid = !name.is_empty() && !"[{/.*&".contains(self.reader.peek(0));
+                ensure(
+                    is_valid,
+                    offset,
+                    "invalid anchor or alias; a value that starts with & or * needs quotes",
+                )?;
+                (if first == '&' { Kind::Anchor } else { Kind::Alias }, name.to_owned())
+            }
+            _ => {
+                let text = self.reader.plain(self.inner_column(), self.brackets > 0);
+                self.allows_key = self.reader.is_at_line_start();
+                (Kind::Plain, text)
+            }
+        })
+    }
+
+    /// Returns the first column that is inside the innermost block.
+    fn inner_column(&self) -> usize {
+        self.indents.last().map_or(0, |indent| indent + 1)
+    }
+
+    fn start_block(&mut self, place: usize, kind: Kind, column: usize, offset: usize) {
+        if self.brackets == 0 && column >= self.inner_column() {
+            self.indents.push(column);
+            self.insert(place, kind, offset);
+        }
+    }
+
+    fn insert(&mut self, place: usize, kind: Kind, offset: usize) {
+        self.queue.insert(
+            place,
+            Token {
+                kind,
+                offset,
+                text: String::new(),
+            },
+        );
+    }
+
+    fn add_candidate(&mut self) -> Checked {
+        let Reader {
+            offset, line, column, ..
+        } = self.reader;
+        let is_required = self.brackets == 0 && self.indents.last() == Some(&column);
+        if !self.allows_key {
+            return ensure(!is_required, offset, BAD_INDENT);
+        }
+        self.drop_candidate(true)?;
+        let (number, brackets) = (self.taken + self.queue.len(), self.brackets);
+        self.candidates.push_back(Candidate {
+            number,
+            brackets,
+            offset,
+            line,
+            column,
+            is_required,
+        });
+        Ok(())
+    }
+
+    fn take_candidate(&mut self) -> Option<Candidate> {
+        self.candidates.back().filter(|key| key.brackets == self.brackets)?;
+        self.candidates.pop_back()
+    }
+
+    fn drop_candidate(&mut self, allows_key: bool) -> Checked {
+        self.allows_key = allows_key;
+        self.take_candidate()
+            .map_or(Ok(()), |key| ensure(!key.is_required, key.offset, NO_COLON))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Inserting a key moves the tokens after it.
+    #[test]
+    fn the_waiting_tokens_do_not_grow_with_the_text() {
+        for part in ["[", "{a: ", "a,", "[a]: "] {
+            let text = format!("[{}", part.repeat(5_000));
+            let mut tokens = Tokens::new(&text);
+            while let Ok(&Token { kind, .. }) = tokens.peek()
+                && kind != Kind::End
+            {
+                assert!(
+                    tokens.queue.len() + tokens.candidates.len() < 3 * KEY_LENGTH_MAX,
+                    "{part}"
+                );
+                assert!(tokens.take(&[kind]).is_ok());
+            }
+            assert!(tokens.taken > 5_000, "{part}");
+        }
+    }
+}
