@@ -272,7 +272,7 @@ impl Review {
                 }
             } @else if is_overtaken { p.note.ill role="alert" { (texts.deleted_meanwhile()) } }
             h2.part { (texts.your_changes()) @if let Some(gray) = &self.gray { " · " (audience(texts, &gray.rule)) } }
-            @if let Some(it) = &self.mistake { p.note.ill role="alert" { (texts.syntax_error(it.line, it.column, &it.message)) } }
+            @if let Some(it) = &self.mistake { p.note.ill role="alert" { (texts.syntax_error(it.line, it.column, &texts.mistake_of(&it.message))) } }
             @if self.base.as_ref().is_some_and(|base| !base.data_key.is_empty()) { p.note.warn { (texts.is_encrypted()) } }
             (difference(texts, &base, &self.draft, reveal.as_ref()))
             div.acts.first {

@@ -15,5 +15,6 @@ mod one;
 pub(crate) mod parts;
 pub(crate) mod routes;
 mod selection;
+mod syntax;
 mod texts;
 mod transfer;
