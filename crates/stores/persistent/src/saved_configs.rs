@@ -71,7 +71,12 @@ impl<'a> SavedVersion<'a> {
             return KeyValueRecord::new(self.key, self.stored);
         }
         let mut record = self.record.clone();
-        for number in [&mut record.version, &mut record.replaces] {
+        let mut numbers = vec![&mut record.version, &mut record.replaces];
+        if let Some(annotation) = &mut record.annotation {
+            numbers.push(&mut annotation.rolled_back_to);
+            numbers.extend(annotation.base.as_mut().map(|base| &mut base.version));
+        }
+        for number in numbers {
             if *number > 0 {
                 *number = number.saturating_add(offset);
             }

@@ -16,5 +16,6 @@ mod options;
 pub(crate) mod parts;
 pub(crate) mod routes;
 mod selection;
+mod syntax;
 mod texts;
 mod transfer;
