@@ -320,6 +320,7 @@ async fn a_stream_of_configurations_shows_the_writes_that_its_client_may_read_wi
         r#""name":"orders""#,
         r#""version":1"#,
         r#""by":"nacos""#,
+        r#""note":null"#,
     ] {
         assert!(read.contains(part), "{read}");
     }

@@ -333,13 +333,7 @@ impl Guard {
     fn check_current(&self, endpoint: &Endpoint) -> Result<(), Failure> {
         let is_exempt =
             endpoint.while_behind || endpoint.takes_spans || matches!(endpoint.handler, HandlerKind::Always);
-        match &self.stage.node {
-            Node::Serving { naming, .. } if !is_exempt => {
-                let ready = self.ready.check(&self.stage.clock, || naming.check_ready());
-                ready.or_else(|_| self.stage.check_current())
-            }
-            _ => Ok(()),
-        }
+        if is_exempt { Ok(()) } else { self.stage.check_current() }
     }
 
     /// Fails if the node is not ready, or if an operator has set another status than `UP`.

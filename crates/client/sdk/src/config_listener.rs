@@ -1,11 +1,11 @@
 //! Reads a configuration and listens to it as an application does, so that the caller gets gray versions and counts as a client.
 
 use crate::client::Client;
+use crate::discovery::md5_of;
 use crate::error::Error;
 use crate::servers::{Call, Repeat};
 use bytes::Bytes;
 use hyper::Method;
-use md5::{Digest, Md5};
 use muster_model::ConfigKey;
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ impl Client {
     /// # Errors
     /// [`Error`].
     pub async fn listen_to_config(&self, key: &ConfigKey, copy: Option<&str>, wait: Duration) -> Result<bool, Error> {
-        let md5 = copy.map(|copy| format!("{:x}", Md5::digest(copy))).unwrap_or_default();
+        let md5 = copy.map(md5_of).unwrap_or_default();
         let listening = format!("{}\u{2}{}\u{2}{md5}\u{2}{}\u{1}", key.id, key.group, key.namespace);
         let call = Call {
             method: Method::POST,

@@ -58,5 +58,6 @@ pub fn config_event((key, version): &(ConfigKey, Version)) -> Value {
         "gray": entry.gray.as_ref().map(|gray| &gray.name),
         "by": known(&entry.author),
         "source": known(&entry.source),
+        "note": known(&entry.note),
     })
 }

@@ -19,9 +19,13 @@ struct Watcher {
 
 impl Watcher {
     fn start(node: &Process, folder: &Path, options: &[&str]) -> Self {
+        Self::with_command(RELOAD, node, folder, options)
+    }
+
+    fn with_command(command: &str, node: &Process, folder: &Path, options: &[&str]) -> Self {
         let mut watch = muster();
         watch.args([
-            "config", "watch", "a", "--out", "out", "--exec", RELOAD, "--server", &node.http,
+            "config", "watch", "a", "--out", "out", "--exec", command, "--server", &node.http,
         ]);
         watch.args(options).current_dir(folder).env("HOME", folder);
         let mut child = watch.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -110,6 +114,32 @@ fn a_file_gets_its_previous_content_back_if_the_command_refuses_the_new_one() {
     node.stop();
     watcher.says("127.0.0.1");
     assert_eq!(fs::read_to_string(folder.path().join("out")).unwrap(), "good");
+}
+
+#[test]
+fn a_watcher_trusts_neither_the_file_that_it_finds_nor_one_that_was_edited() {
+    let (node, folder) = (Process::start(&[]), tempfile::tempdir().unwrap());
+    let read = |name| fs::read_to_string(folder.path().join(name)).unwrap();
+    fs::write(folder.path().join("out"), "1").unwrap();
+    assert!(config(&node, "set a --content 1").0);
+    let watcher = Watcher::start(&node, folder.path(), &[]);
+    watcher.says("is written to");
+    assert_eq!(read("loaded"), "1");
+
+    fs::write(folder.path().join("out"), "edited").unwrap();
+    watcher.says("another program has changed");
+    watcher.says("is written to");
+    assert_eq!([read("out"), read("loaded")], ["1", "11"]);
+}
+
+#[test]
+fn a_command_that_hangs_has_failed() {
+    let (node, folder) = (Process::start(&[]), tempfile::tempdir().unwrap());
+    assert!(config(&node, "set a --content 1").0);
+    let watcher = Watcher::with_command("exec sleep 5", &node, folder.path(), &["--exec-timeout", "1"]);
+    watcher.says("has not ended within 1s");
+    let (_, printed) = config(&node, "status a");
+    assert!(printed.contains("0 of 1"), "{printed}");
 }
 
 #[test]

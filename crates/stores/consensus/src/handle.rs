@@ -109,7 +109,7 @@ impl Consensus {
 
     /// Returns [`Health::is_behind`](crate::Health::is_behind). Much cheaper than [`Consensus::status`].
     pub fn is_behind(&self) -> bool {
-        self.node.monitor.lock().is_behind()
+        self.node.is_behind.load(Ordering::Acquire)
     }
 
     /// Syncs the log, so that [`Status::health`] names a slow disk also while nothing is written.
@@ -249,7 +249,12 @@ impl Consensus {
     }
 
     async fn change(&self, operation: Operation, deadline: Instant) -> Result<MemberId, MemberChangeError> {
-        match self.node.ask_leader(operation, deadline, Retry::IfNotDone).await? {
+        let retry = match operation {
+            // A second transfer would move the leadership again.
+            Operation::TransferLeader(_) => Retry::IfNotDone,
+            _ => Retry::AlwaysLong,
+        };
+        match self.node.ask_leader(operation, deadline, retry).await? {
             Outcome::Member(id) => Ok(MemberId(id)),
             Outcome::Refused(reason) => Err(MemberChangeError::Refused(reason)),
             _ => Err(MemberChangeError::Refused("unexpected response of the leader".into())),
@@ -314,7 +319,9 @@ impl Node {
         };
         if self.wait_applied(index, deadline).await {
             self.catches_up.store(false, Ordering::Release);
-            self.monitor.lock().has_loaded(self.clock.now());
+            let mut monitor = self.monitor.lock();
+            monitor.has_loaded(self.clock.now());
+            self.is_behind.store(monitor.is_behind(), Ordering::Release);
             Ok(index)
         } else {
             Err(self.no_leader(started))

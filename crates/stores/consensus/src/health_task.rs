@@ -16,6 +16,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use muster_model::MemberId;
 use muster_transport::{Error, HandlerError, Route};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use tokio::time::MissedTickBehavior;
 
@@ -45,6 +46,7 @@ pub(crate) async fn run(node: Arc<Node>) {
         let (probes, hand_over, health) = {
             let mut monitor = node.monitor.lock();
             let probes = monitor.begin_round(&group, due.elapsed());
+            node.is_behind.store(monitor.is_behind(), Ordering::Release);
             (probes, monitor.hand_over(&group), monitor.health(group.now))
         };
         for (to, size) in probes {

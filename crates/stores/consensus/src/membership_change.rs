@@ -72,6 +72,10 @@ impl Node {
         }
         // Do not hold the lock here: a member with an empty folder asks to be readmitted before it accepts entries.
         let caught_up = self.caught_up(node.id, deadline).await;
+        if !self.leads() {
+            // The caller goes on at the new leader.
+            return Outcome::NotDone(());
+        }
         if let Some(level) = self.levels.outdated(MemberId(node.id)) {
             // As a learner, it would keep the level from rising.
             if let Some(_lock) = self.lock_membership(deadline).await
@@ -253,12 +257,13 @@ impl Node {
         self.config.election_max * 2
     }
 
-    /// Waits until member `id` has caught up, or cannot, because it does not know the level of the cluster.
+    /// Waits until member `id` has caught up, or cannot, because it does not know the level of the cluster or another member leads.
     async fn caught_up(&self, id: u64, deadline: Instant) -> bool {
         self.wait_until(deadline, |metrics| {
             let last = metrics.last_log_index.unwrap_or(0);
             matched(metrics, id).is_some_and(|matched| matched.index + CAUGHT_UP_ENTRIES >= last)
                 || self.levels.outdated(MemberId(id)).is_some()
+                || !self.leads()
         })
         .await
     }

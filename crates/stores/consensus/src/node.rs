@@ -73,6 +73,8 @@ pub(crate) struct Node {
     pub(crate) guard: Arc<StateGuard>,
     /// Whether other members have another state, and no majority has decided yet.
     pub(crate) is_disputed: AtomicBool,
+    /// What `monitor` has decided, for requests that must not wait for its lock. It changes only under that lock.
+    pub(crate) is_behind: AtomicBool,
     /// The log is purged at least up to this index, because members have different states there. 0 if they do not.
     pub(crate) purge_through: AtomicU64,
     pub(crate) fatal: FatalError,
@@ -107,6 +109,10 @@ impl Node {
             }
         }
         status
+    }
+
+    pub(crate) fn leads(&self) -> bool {
+        self.leader.leader() == Some(self.local())
     }
 
     /// # Errors

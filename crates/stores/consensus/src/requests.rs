@@ -22,6 +22,8 @@ const WITHIN_MAX_MS: u64 = 3_600_000;
 pub(crate) enum Retry {
     /// The request is idempotent.
     Always,
+    /// The request is idempotent, and one attempt may take all the time.
+    AlwaysLong,
     IfNotDone,
 }
 
@@ -43,7 +45,7 @@ impl Node {
             self.check_running()?;
             let until = match retry {
                 Retry::Always => deadline.min(self.clock.now() + ATTEMPT_WITHIN),
-                Retry::IfNotDone => deadline,
+                Retry::AlwaysLong | Retry::IfNotDone => deadline,
             };
             let outcome = match self.leader.leader() {
                 None => Outcome::NotDone(()),
@@ -56,6 +58,7 @@ impl Node {
             match outcome {
                 Outcome::NotDone(()) => {}
                 Outcome::Unknown(()) if retry == Retry::Always => {}
+                Outcome::Unknown(()) if retry == Retry::AlwaysLong && self.clock.now() < deadline => {}
                 Outcome::Unknown(()) => {
                     return Err(ProposeError::OutcomeUnknown {
                         waited: self.waited(started),
@@ -77,7 +80,7 @@ impl Node {
     ///
     /// [`Readmit`]: Operation::Readmit
     pub(crate) async fn handle(&self, from: MemberId, operation: Operation, deadline: Instant) -> Response {
-        let leads = self.leader.leader() == Some(self.local());
+        let leads = self.leads();
         let outcome = match operation {
             Operation::Propose(proposed) => {
                 // The caller may have concluded that a request of an earlier term was lost, and may have repeated it.

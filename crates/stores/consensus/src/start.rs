@@ -151,6 +151,7 @@ impl Consensus {
             lost_log: identity.lost_log,
             guard,
             is_disputed: AtomicBool::new(false),
+            is_behind: AtomicBool::new(false),
             purge_through: AtomicU64::new(0),
             fatal,
             leaving: Shutdown::new(),

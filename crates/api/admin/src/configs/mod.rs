@@ -100,6 +100,7 @@ pub(crate) fn routes() -> Routes<Admin> {
                     "admin_config_promote",
                     "Merges a gray version into the main content, and ends it",
                 )
+                .budgeted(Work::Inspection)
                 .fails_with(&[404, 409, 504]),
         )
         .route(

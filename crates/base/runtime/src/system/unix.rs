@@ -149,6 +149,13 @@ pub fn detach_from_terminal(command: &mut Command) {
     command.process_group(0);
 }
 
+/// Returns the command that runs a line of the shell.
+pub fn shell_command(line: &str) -> Command {
+    let mut command = Command::new("sh");
+    command.args(["-c", line]);
+    command
+}
+
 /// Returns the command that opens a file in an editor. As in git, `editor` can contain arguments.
 pub fn editor_command(editor: &OsStr, file: &Path) -> Command {
     let mut command = Command::new("sh");

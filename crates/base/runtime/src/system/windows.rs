@@ -117,6 +117,12 @@ pub fn detach_from_terminal(command: &mut Command) {
     command.creation_flags(CREATE_NEW_PROCESS_GROUP);
 }
 
+pub fn shell_command(line: &str) -> Command {
+    let mut command = Command::new("cmd");
+    command.raw_arg(format!(r#"/S /C "{line}""#));
+    command
+}
+
 /// The path is in a variable, so that `cmd` does not interpret its characters.
 pub fn editor_command(editor: &OsStr, file: &Path) -> Command {
     let mut command = Command::new("cmd");

@@ -275,9 +275,12 @@ pub struct FileArgs {
     /// Keep this file equal to the content that clients at this address get
     #[arg(long, value_name = "FILE")]
     pub(super) out: Option<PathBuf>,
-    /// A command for the shell, which runs after each change of the file. If it fails, the previous file comes back
+    /// A command for the shell, which runs at the start and after each change of the file. If it fails, the previous file comes back
     #[arg(long, value_name = "COMMAND", requires = "out")]
     pub(super) exec: Option<String>,
+    /// The command has failed if it takes longer than this many seconds
+    #[arg(long, value_name = "SECONDS", default_value_t = 60, requires = "exec", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(super) exec_timeout: u32,
     /// Log in as this user, and again when the token expires. The password is asked for, or read from standard input
     #[arg(long, requires = "out")]
     pub(super) user: Option<String>,

@@ -6,16 +6,16 @@ use super::command::FileArgs;
 use crate::connection::Connection;
 use crate::output::{note, sentence};
 use crate::{password, time_of_day};
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use muster_model::ConfigKey;
-use muster_runtime::Clock;
+use muster_runtime::{Clock, system};
 use muster_sdk::{Client, Error};
 use std::convert::Infallible;
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::time::Duration;
+use std::process::Stdio;
+use std::time::{Duration, SystemTime};
 use tokio::time::{Instant, sleep};
 
 const LONG_POLL: Duration = Duration::from_secs(30);
@@ -23,12 +23,16 @@ const LONG_POLL: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_secs(1);
 /// The pause before a content that has failed is tried again doubles up to this.
 const RETRY_MAX: Duration = Duration::from_secs(60);
+/// How often a running command is checked.
+const CHECK_EVERY: Duration = Duration::from_millis(10);
 
 struct Watcher<'a> {
     key: &'a ConfigKey,
     file: OutputFile,
     /// The content that the program has.
     copy: Option<String>,
+    /// That of the file when it got `copy`.
+    stamp: Option<FileStamp>,
     failed: Option<FailedContent>,
     is_following: bool,
     trouble: String,
@@ -47,14 +51,19 @@ pub(super) async fn watch(
     options: FileArgs,
     connection: &Connection,
 ) -> anyhow::Result<()> {
-    let file = OutputFile::new(path, options.exec)?;
+    let file = OutputFile::new(path, options.exec, Duration::from_secs(options.exec_timeout.into()))?;
+    if key.id.as_str().starts_with("cipher-") {
+        say("muster does not decrypt: if the publisher has encrypted the content, the file gets the cipher text");
+    }
     let login = match options.user {
         Some(user) => Some((user, password::read("Password")?)),
         None => None,
     };
     let mut watcher = Watcher {
         key,
-        copy: fs::read_to_string(&file.path).ok(),
+        // A file does not show whether the command has ever accepted it.
+        copy: fs::read_to_string(&file.path).ok().filter(|_| file.command.is_none()),
+        stamp: file.stamp(),
         file,
         failed: None,
         is_following: false,
@@ -102,7 +111,16 @@ impl Watcher<'_> {
         let key = self.key;
         // After the start or a failure, the user soon reads how things are.
         let wait = if self.is_following { LONG_POLL } else { Duration::ZERO };
-        if client.listen_to_config(key, self.copy.as_deref(), wait).await? {
+        let is_changed = tokio::select! {
+            biased;
+            () = self.file_is_edited(), if self.copy.is_some() => {
+                say(&format!("another program has changed {}", self.file.path.display()));
+                (self.copy, self.is_following) = (None, false);
+                return Ok(());
+            }
+            is_changed = client.listen_to_config(key, self.copy.as_deref(), wait) => is_changed?,
+        };
+        if is_changed {
             match client.served_content(key).await? {
                 // A server that contradicts itself must not be asked without a pause.
                 content if content == self.copy => sleep(PAUSE).await,
@@ -121,6 +139,12 @@ impl Watcher<'_> {
         Ok(())
     }
 
+    async fn file_is_edited(&self) {
+        while self.file.stamp() == self.stamp {
+            sleep(PAUSE).await;
+        }
+    }
+
     async fn apply(&mut self, content: String, client: &Client) {
         let before = self.failed.take().filter(|failed| failed.content == content);
         if before.as_ref().is_some_and(|failed| Instant::now() < failed.retry_at) {
@@ -132,6 +156,8 @@ impl Watcher<'_> {
             result = muster_runtime::blocking(move || file.apply(&bytes)) => result.unwrap_or_else(|panic| Err(panic.into())),
             never = self.keep_listening(client) => match never {},
         };
+        // The command may change the file, and a failure restores it.
+        self.stamp = self.file.stamp();
         match result {
             Ok(()) => {
                 self.copy = Some(content);
@@ -177,23 +203,32 @@ fn say(text: &str) {
     note(format!("{} {text}", time_of_day(Clock::system().wall_ms())));
 }
 
+/// The length of a file, and when it was last written.
+type FileStamp = (u64, SystemTime);
+
 /// The file, and the command that makes its program read it.
 #[derive(Clone)]
 struct OutputFile {
     /// Absolute, and not a symbolic link.
     path: PathBuf,
     command: Option<String>,
+    timeout: Duration,
 }
 
 impl OutputFile {
     /// Fails if the file could never be replaced.
-    fn new(path: &Path, command: Option<String>) -> anyhow::Result<Self> {
+    fn new(path: &Path, command: Option<String>, timeout: Duration) -> anyhow::Result<Self> {
         let path = fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
         ensure!(path.is_file() || !path.exists(), "{} is not a file", path.display());
-        let file = Self { path, command };
+        let file = Self { path, command, timeout };
         file.draft()
             .with_context(|| format!("cannot write in the folder of {}", file.path.display()))?;
         Ok(file)
+    }
+
+    fn stamp(&self) -> Option<FileStamp> {
+        let metadata = fs::metadata(&self.path).ok()?;
+        Some((metadata.len(), metadata.modified().ok()?))
     }
 
     /// If the command fails, the previous content comes back, so that the program can still be restarted.
@@ -220,11 +255,7 @@ impl OutputFile {
         let mut draft = self.draft()?;
         draft.write_all(content)?;
         if let Ok(old) = fs::metadata(&self.path) {
-            #[cfg(unix)]
-            {
-                use std::os::unix::fs::{MetadataExt, fchown};
-                fchown(&draft, Some(old.uid()), Some(old.gid()))?;
-            }
+            system::give_to_owner_of(&old, draft.as_file())?;
             draft.as_file().set_permissions(old.permissions())?;
         }
         draft.as_file().sync_all()?;
@@ -241,12 +272,19 @@ impl OutputFile {
         let Some(command) = &self.command else {
             return Ok(());
         };
-        let [shell, option] = if cfg!(windows) { ["cmd", "/C"] } else { ["sh", "-c"] };
-        let status = Command::new(shell)
-            .args([option, command])
-            .stdin(Stdio::null())
-            .status();
-        let status = status.context("cannot start the command")?;
+        let child = system::shell_command(command).stdin(Stdio::null()).spawn();
+        let mut child = child.context("cannot start the command")?;
+        let deadline = Clock::system().now() + self.timeout;
+        let status = loop {
+            if let Some(status) = child.try_wait()? {
+                break status;
+            }
+            if Clock::system().now() >= deadline {
+                child.kill().and_then(|()| child.wait())?;
+                bail!("the command has not ended within {:?} (--exec-timeout)", self.timeout);
+            }
+            std::thread::sleep(CHECK_EVERY);
+        };
         ensure!(status.success(), "the command has failed ({status})");
         Ok(())
     }

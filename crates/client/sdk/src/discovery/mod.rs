@@ -37,3 +37,5 @@ pub use drain::Drained;
 pub use instance::Instance;
 pub use registration::Registration;
 pub use service::Service;
+#[cfg(feature = "operator")]
+pub(crate) use watched_configs::md5_of;

@@ -189,7 +189,7 @@ impl WatchedConfigs {
     }
 }
 
-pub(super) fn md5_of(content: &str) -> String {
+pub(crate) fn md5_of(content: &str) -> String {
     Md5::digest(content).iter().map(|byte| format!("{byte:02x}")).collect()
 }
 

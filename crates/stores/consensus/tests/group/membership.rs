@@ -221,6 +221,26 @@ async fn the_new_address_of_a_returning_member_is_recorded() {
     cluster.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_is_added_although_the_leader_changes_while_it_catches_up() {
+    let mut cluster = Cluster::started(3).await;
+    cluster.start(4).await;
+    let leader = cluster.leader().await;
+    let delay = Duration::from_millis(400);
+    cluster.network.delay(MemberId(leader), MemberId(4), delay);
+    let adding = cluster.node(leader).add_member(member(4), cluster.soon());
+    let handing_over = async {
+        let is_recorded = || async { (cluster.status(leader).members.len() == 4).then_some(()) };
+        eventually("the new member is recorded", is_recorded).await;
+        cluster.node(leader).transfer_leader(None, cluster.soon()).await
+    };
+    let (added, handed_over) = tokio::join!(adding, handing_over);
+    handed_over.unwrap();
+    added.unwrap();
+    cluster.voters(leader, &[1, 2, 3, 4]).await;
+    cluster.stop().await;
+}
+
 /// A promotion has two steps. The request ends after the first, because the leader does not hear the new member.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_repeated_request_finishes_a_promotion_that_has_timed_out_halfway() {
