@@ -3,12 +3,13 @@
 //! It is not part of `muster_cli`, because it reads the stored format of the state.
 
 use crate::sealed::{SealKey, is_sealed};
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 use clap::Subcommand;
-use muster_cli::{Connection, Format, past_time};
+use muster_cli::{Connection, Format, past_time, refuse_old_server};
 use muster_persistent::{ConfigChange, Difference, SavedState, Summary};
 use muster_runtime::Clock;
 use muster_runtime::system;
+use muster_sdk::Error;
 use muster_sdk::answers::Restored;
 use std::collections::HashSet;
 use std::io::{self, Write};
@@ -103,17 +104,24 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
         } => {
             let mut saved = read_file(&file, key.as_deref())?;
             let client = connection.client()?;
+            refuse_old_server(&client, "replaces configurations unasked and keeps no history of them").await?;
             let restored = if only_missing {
                 saved = saved.missing_in(&state_of(connection).await?);
-                client.restore_missing(saved.write()?.into()).await?
+                client
+                    .restore_missing(saved.write()?.into())
+                    .await
+                    .map_err(interrupted)?
             } else if overwrite {
                 // Afterwards the login may have ended.
                 let grays = remaining_grays(&saved, &state_of(connection).await?);
-                let restored = client.restore(saved.write()?.into(), true).await?;
+                let restored = client.restore(saved.write()?.into(), true).await.map_err(interrupted)?;
                 grays.iter().try_for_each(|line| writeln!(io::stderr(), "{line}"))?;
                 restored
             } else {
-                client.restore(saved.write()?.into(), false).await?
+                client
+                    .restore(saved.write()?.into(), false)
+                    .await
+                    .map_err(interrupted)?
             };
             if format == Format::Json {
                 return print_json(&restored);
@@ -135,6 +143,15 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
             )?;
             Ok(())
         }
+    }
+}
+
+/// A restore needs many writes.
+fn interrupted(error: Error) -> anyhow::Error {
+    match error {
+        Error::OutcomeUnknown { .. } | Error::Refused { status: 500.., .. } => anyhow!(error)
+            .context("the restore may be incomplete; `muster snapshot diff` shows that, and a second run completes it"),
+        other => other.into(),
     }
 }
 

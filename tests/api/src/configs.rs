@@ -294,7 +294,10 @@ async fn an_export_that_nobody_reads_stops_only_other_exports() {
     let long = format!("content={}", "x".repeat(70_000));
     rig.form("POST", CONFIG, &long).await.is(200, "true");
     let stage = rig.handle.state();
-    let unread = stage.budget.export(source, || Ok(vec![0; UNREAD_BYTES_MAX])).await;
+    let unread = stage
+        .budget
+        .export(&rig.bed.context(), || Ok(vec![0; UNREAD_BYTES_MAX]))
+        .await;
     let unread = stage.listings.count(source, unread.unwrap()).unwrap();
     assert_eq!(rig.call("GET", CONFIG).await.status, 200);
     assert_eq!(rig.call("GET", EXPORT).await.status, 503);

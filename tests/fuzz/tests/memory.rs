@@ -1,6 +1,6 @@
 //! The memory that a node needs for files and contents that are made to cost much.
 
-use muster_config_files::{Limits, Secrets, diff, read, unified_diff};
+use muster_config_files::{Limits, Secrets, check_syntax, diff, read, unified_diff};
 use muster_fuzz::files::{expanded, zipped};
 use muster_fuzz::memory::peak_of;
 
@@ -44,6 +44,23 @@ fn costly_files_and_contents_need_little_memory() {
     ] {
         let file = expanded(pattern, MIB);
         check(pattern, 32, || drop(read(file.as_bytes(), Limits::UPLOAD)));
+    }
+    let long_tag = format!(
+        "%TAG ! tag:yaml.org,2002:{}\n--- {}",
+        "k".repeat(MIB),
+        "!a [".repeat(50)
+    );
+    check("a long tag", 8, || drop(check_syntax("yaml", &long_tag)));
+    for (format, pattern) in [
+        ("toml", "a=[§1,§]"),
+        ("toml", "§a¤.b.c.d=1\n"),
+        ("toml", "§a¤=1\n"),
+        ("yaml", "[§a,§]"),
+        ("yaml", "§a¤: b\n"),
+        ("xml", "<a§ a¤=''§/>"),
+    ] {
+        let content = expanded(pattern, 2 * MIB);
+        check(pattern, 64, || drop(check_syntax(format, &content)));
     }
     let [old, new] = ["a\n", "b\n"].map(|line| line.repeat(MIB));
     check("a difference", 16, || drop(diff(&old, &new, Secrets::Masked)));

@@ -1,7 +1,8 @@
 //! The budget of turns and memory for expensive work on configurations. It is apart from the [listings](crate::listings), so this work
 //! never takes the turn of a client's call.
 //!
-//! Each piece of work has a limit on its memory, so the turns limit the total. Only exports stay in memory after their turn.
+//! Each piece of work has a limit on its memory, so the turns limit the total. That of an export is the size of the store, and only
+//! exports stay in memory after their turn.
 
 use crate::code::Code;
 use crate::failure::Failure;
@@ -9,6 +10,7 @@ use crate::listings::metered;
 use crate::metrics::HTTP_REFUSED;
 use bytes::Bytes;
 use hyper::StatusCode;
+use muster_naming::Context;
 use muster_net::fair_queue::{FairQueue, QueuePermit};
 use muster_runtime::{Quota, SourceShare, long_work};
 use std::net::IpAddr;
@@ -24,11 +26,14 @@ pub enum Work {
     Transfer,
     /// A difference, a check of the syntax, or a search.
     Inspection,
+    /// The same before a write. It can wait for a leader, which must not keep anybody from reading.
+    Edit,
 }
 
 pub struct Budget {
     transfers: FairQueue,
     inspections: FairQueue,
+    edits: FairQueue,
     unread_export_bytes: Arc<Quota>,
 }
 
@@ -37,6 +42,7 @@ impl Budget {
         Self {
             transfers: FairQueue::new(share),
             inspections: FairQueue::new(share),
+            edits: FairQueue::new(share),
             unread_export_bytes: Quota::new(UNREAD_EXPORT_BYTES_MAX, share),
         }
     }
@@ -46,24 +52,32 @@ impl Budget {
         let queue = match work {
             Work::Transfer => &self.transfers,
             Work::Inspection => &self.inspections,
+            Work::Edit => &self.edits,
         };
         queue.take(source).await.map_err(|_| exhausted())
     }
 
+    /// The same for a handler, whose time already runs. It leaves half of that time for the work.
+    pub async fn turn_in_time(&self, context: &Context, work: Work) -> Result<QueuePermit<'_>, Failure> {
+        let limit = context.deadline.saturating_duration_since(context.received) / 2;
+        let turn = tokio::time::timeout(limit, self.turn(context.source, work));
+        turn.await.map_err(|_| exhausted())?
+    }
+
     /// Calls `inspect` when it is the turn of this request.
-    pub async fn inspect<T>(&self, source: IpAddr, inspect: impl FnOnce() -> T) -> Result<T, Failure> {
-        let _turn = self.turn(source, Work::Inspection).await?;
+    pub async fn inspect<T>(&self, context: &Context, inspect: impl FnOnce() -> T) -> Result<T, Failure> {
+        let _turn = self.turn_in_time(context, Work::Inspection).await?;
         Ok(long_work(inspect))
     }
 
     /// Calls `pack` when it is the turn of this request, and counts the file until its last copy is dropped.
     pub async fn export(
         &self,
-        source: IpAddr,
+        context: &Context,
         pack: impl FnOnce() -> Result<Vec<u8>, Failure>,
     ) -> Result<Bytes, Failure> {
-        let _turn = self.turn(source, Work::Transfer).await?;
-        let mut permit = self.unread_export_bytes.permit(source);
+        let _turn = self.turn_in_time(context, Work::Transfer).await?;
+        let mut permit = self.unread_export_bytes.permit(context.source);
         if permit.reached().is_some() {
             return Err(exhausted());
         }

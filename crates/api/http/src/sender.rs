@@ -162,7 +162,10 @@ pub fn basic(headers: &HeaderMap) -> Option<(String, String)> {
 }
 
 fn authorization<'h>(headers: &'h HeaderMap, expected: &str) -> Option<&'h str> {
-    let text = headers.get(header::AUTHORIZATION)?.to_str().ok()?;
-    let (scheme, credentials) = text.split_once(' ')?;
-    scheme.eq_ignore_ascii_case(expected).then(|| credentials.trim())
+    let value = headers.get(header::AUTHORIZATION)?.as_bytes();
+    let (scheme, rest) = value.split_at_checked(expected.len())?;
+    let credentials = rest.strip_prefix(b" ")?.trim_ascii();
+    // `HeaderValue::to_str` checks byte by byte, which takes 350 instructions for a token.
+    let is_expected = scheme.eq_ignore_ascii_case(expected.as_bytes()) && credentials.is_ascii();
+    str::from_utf8(credentials).ok().filter(|_| is_expected)
 }

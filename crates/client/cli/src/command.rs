@@ -1,6 +1,6 @@
 //! The command line: all commands with their options. The doc comments are the help texts.
 
-use crate::config::ConfigCommand;
+use crate::config::{ConfigCommand, WriteArgs};
 use crate::connection::Connection;
 use crate::migrate::MigrateCommand;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -67,6 +67,8 @@ pub enum Command {
         /// Check the file, and only show the effect
         #[arg(long)]
         dry_run: bool,
+        #[command(flatten)]
+        writing: WriteArgs,
         #[command(flatten)]
         connection: Connection,
     },

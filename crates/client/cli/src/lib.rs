@@ -18,6 +18,7 @@ mod instance;
 mod lines;
 mod migrate;
 mod oauth_clients;
+mod old_server;
 mod output;
 mod password;
 mod recovery;
@@ -34,9 +35,10 @@ pub use command::{
     AccessCommand, ClientCommand, ClientSettingsArgs, ClusterCommand, Command, EditCommand, InstanceCommand,
     PermissionArgs, PermissionCommand, RoleCommand, ServiceCommand, Targets, UserCommand,
 };
-pub use config::ConfigCommand;
+pub use config::{ConfigCommand, WriteArgs};
 pub use connection::{Connection, move_options};
 pub use migrate::{ClientArgs, MigrateCommand, SourceArgs};
+pub use old_server::refuse_old_server;
 pub use output::Format;
 
 use output::Output;
@@ -82,8 +84,9 @@ async fn execute(command: Command, connection: &Connection, output: &mut Output)
             file,
             from_line,
             dry_run,
+            writing,
             ..
-        } => transfer::import(file.as_deref(), from_line, dry_run, &client, output).await,
+        } => transfer::import(file.as_deref(), from_line, dry_run, &writing.options(), &client, output).await,
         Command::Migrate { command, .. } => migrate::run(command, &client, output).await,
         Command::Login { user, .. } => accounts::login(&user, connection, &client, output).await,
         Command::User { command, .. } => accounts::user(command, &client, output).await,

@@ -1,7 +1,7 @@
 //! `muster export` and `muster import`: services, persistent instances, configurations and namespaces as text that other programs can read and
 //! write. Unlike a snapshot, it contains no users, switches, history or gray versions.
 
-use crate::config::{all_of, item_of};
+use crate::config::{BATCH_BYTES, all_of, check_options, item_of, note_imported_grays};
 use crate::lines::{FORMAT, Line, Lines, lines_of};
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
@@ -9,18 +9,22 @@ use futures_util::stream::{self, StreamExt};
 use muster_config_files::Skipped;
 use muster_model::{NamespaceId, ServiceKey};
 use muster_sdk::answers::ServiceDetail;
-use muster_sdk::configs::{ConfigItem, ImportEffect, ImportPolicy};
-use muster_sdk::{Client, ConfigFilter, Error, ServiceRecord};
+use muster_sdk::configs::{BATCH_MAX, ConfigItem, ImportEffect, ImportPolicy, ImportStep};
+use muster_sdk::{Client, ConfigFilter, ConfigWriteOptions, Error, ServiceRecord};
 use muster_text::Source;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::slice;
+use tokio::sync::Mutex;
 
 /// Requests at the same time. The rest of the file, or of the services, waits.
 const REQUESTS_MAX: usize = 32;
 const PAGE_SIZE: u64 = 1_000;
 /// The error if a file has no last line.
 const INCOMPLETE: &str = "the last line is missing: the export was interrupted, and there may be more";
+
+type NumberedLine = (u64, anyhow::Result<Line>);
 
 pub(crate) async fn export(client: &Client, output: &mut Output) -> anyhow::Result<()> {
     output.ends_with_reader = true;
@@ -64,15 +68,83 @@ async fn export_configs(client: &Client, output: &mut Output) -> anyhow::Result<
     Ok(())
 }
 
-async fn import_config(item: &ConfigItem, dry_run: bool, client: &Client) -> anyhow::Result<ImportEffect> {
-    let plan = client
-        .import_configs(std::slice::from_ref(item), ImportPolicy::Overwrite, dry_run)
-        .await?;
-    let step = plan.steps.first().context("the server has ignored the configuration")?;
-    match &step.reason {
-        Some(reason) => bail!("{}: {reason}", step.key),
-        None => Ok(step.effect),
+/// Writes configurations with one request, or none of them. Says what that replaces.
+async fn import_configs(
+    items: &[ConfigItem],
+    dry_run: bool,
+    options: &ConfigWriteOptions,
+    client: &Client,
+) -> anyhow::Result<Vec<ImportStep>> {
+    let writer = client.config_writer(options);
+    let report = writer.import(items, ImportPolicy::Overwrite, dry_run).await?;
+    ensure!(
+        report.steps.len() == items.len(),
+        "the server has ignored a configuration"
+    );
+    if let Some((step, reason)) = report.steps.iter().find_map(|step| Some((step, step.reason.as_ref()?))) {
+        bail!("{}: {reason}", step.key);
     }
+    for step in report.steps.iter().filter(|step| step.effect == ImportEffect::Update) {
+        note(match dry_run {
+            true => format!("would replace {}", step.key),
+            false => format!("replaced {}", step.key),
+        });
+    }
+    note_imported_grays(&report.grays, options.end_gray, !dry_run);
+    Ok(report.steps)
+}
+
+/// Joins configurations that follow each other. Any other line stays alone.
+fn batches(lines: impl Iterator<Item = NumberedLine>) -> impl Iterator<Item = Vec<NumberedLine>> {
+    let size = |(_, line): &NumberedLine| match line {
+        Ok(Line::Config(item)) => Some(item.value.content.len()),
+        _ => None,
+    };
+    let mut lines = lines.peekable();
+    std::iter::from_fn(move || {
+        let mut batch = vec![lines.next()?];
+        let mut bytes = size(&batch[0]);
+        while batch.len() < BATCH_MAX
+            && let Some(line) = lines.next_if(|line| {
+                bytes = bytes.zip(size(line)).map(|(before, more)| before + more);
+                bytes.is_some_and(|bytes| bytes <= BATCH_BYTES)
+            })
+        {
+            batch.push(line);
+        }
+        Some(batch)
+    })
+}
+
+/// Writes a batch. If that fails, it is written line by line, so that the error names the right one.
+async fn write_batch(
+    batch: Vec<NumberedLine>,
+    options: &ConfigWriteOptions,
+    turn: &Mutex<()>,
+    client: &Client,
+) -> anyhow::Result<Vec<Line>> {
+    let item = |(_, line): &NumberedLine| match line {
+        Ok(Line::Config(item)) => Some(item.clone()),
+        _ => None,
+    };
+    let items: Vec<_> = batch.iter().filter_map(item).collect();
+    // A node runs one import at a time.
+    let _turn = if items.is_empty() {
+        None
+    } else {
+        Some(turn.lock().await)
+    };
+    let is_written = items.len() > 1 && import_configs(&items, false, options, client).await.is_ok();
+    let mut lines = Vec::new();
+    for (number, line) in batch {
+        let hint = || format!("line {number}: to continue after the correction, add --from-line {number}");
+        let line = line.with_context(hint)?;
+        if !is_written {
+            write(&line, options, client).await.with_context(hint)?;
+        }
+        lines.push(line);
+    }
+    Ok(lines)
 }
 
 async fn export_services(namespace: &NamespaceId, client: &Client, output: &mut Output) -> anyhow::Result<()> {
@@ -116,10 +188,12 @@ pub(crate) async fn import(
     file: Option<&Path>,
     from: u64,
     dry_run: bool,
+    options: &ConfigWriteOptions,
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let input = muster_text::open(file.map_or(Source::StandardInput, Source::argument))?;
+    check_options(client, options).await?;
     let lines = Lines::new(input).filter(|(number, line)| *number >= from || line.is_err());
     let lines = lines.filter(|(number, line)| {
         let Ok(Line::Config(item)) = line else { return true };
@@ -128,27 +202,23 @@ pub(crate) async fn import(
         skipped.map(report).is_none()
     });
     if dry_run {
-        return preview(lines, client, output).await;
+        return preview(lines, options, client, output).await;
     }
-    let mut written = stream::iter(lines)
-        .map(|(number, line)| async move {
-            let written = match line {
-                Ok(line) => write(&line, client).await.map(|()| line),
-                Err(error) => Err(error),
-            };
-            written
-                .with_context(|| format!("line {number}: to continue after the correction, add --from-line {number}"))
-        })
+    let turn = Mutex::new(());
+    let mut written = stream::iter(batches(lines))
+        .map(|batch| write_batch(batch, options, &turn, client))
         .buffered(REQUESTS_MAX);
     let (mut namespaces, mut services, mut instances, mut configs, mut is_complete) = (0, 0, 0, 0, false);
-    while let Some(line) = written.next().await {
-        match line? {
-            Line::Export { .. } => {}
-            Line::Namespace { .. } => namespaces += 1,
-            Line::Service { .. } => services += 1,
-            Line::Instance { .. } => instances += 1,
-            Line::Config(_) => configs += 1,
-            Line::End => is_complete = true,
+    while let Some(lines) = written.next().await {
+        for line in lines? {
+            match line {
+                Line::Export { .. } => {}
+                Line::Namespace { .. } => namespaces += 1,
+                Line::Service { .. } => services += 1,
+                Line::Instance { .. } => instances += 1,
+                Line::Config(_) => configs += 1,
+                Line::End => is_complete = true,
+            }
         }
     }
     let imported = format!(
@@ -162,11 +232,11 @@ pub(crate) async fn import(
     output.done(&imported)
 }
 
-async fn write(line: &Line, client: &Client) -> anyhow::Result<()> {
+async fn write(line: &Line, options: &ConfigWriteOptions, client: &Client) -> anyhow::Result<()> {
     match line {
         Line::Export { .. } | Line::End => {}
         Line::Namespace { id, name, description } => client.save_namespace(id, name, description).await?,
-        Line::Config(item) => drop(import_config(item, false, client).await?),
+        Line::Config(item) => drop(import_configs(slice::from_ref(item), false, options, client).await?),
         Line::Service {
             protect_threshold,
             metadata,
@@ -214,7 +284,8 @@ impl Effect {
 
 /// Checks all lines, and compares them with the cluster.
 async fn preview(
-    lines: impl Iterator<Item = (u64, anyhow::Result<Line>)>,
+    lines: impl Iterator<Item = NumberedLine>,
+    options: &ConfigWriteOptions,
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
@@ -271,9 +342,8 @@ async fn preview(
                     .count(known.map(|known| line.equals(known)));
             }
             Line::Config(item) => {
-                let effect = import_config(item, true, client)
-                    .await
-                    .with_context(|| format!("line {number}"))?;
+                let steps = import_configs(slice::from_ref(item), true, options, client).await;
+                let effect = steps.with_context(|| format!("line {number}"))?[0].effect;
                 let is_equal = (effect != ImportEffect::Create).then_some(effect == ImportEffect::Unchanged);
                 effects.entry("configurations").or_default().count(is_equal);
             }

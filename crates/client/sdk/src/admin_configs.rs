@@ -5,9 +5,9 @@ use crate::error::Error;
 use crate::servers::{Answer, Call, Repeat};
 use hyper::Method;
 use muster_admin_model::configs::{
-    AnnotatedHistory, ConfigChanged, ConfigCounts, ConfigDelivery, ConfigHistory, ConfigItem, ConfigListing,
-    ConfigPage, ConfigPublication, ConfigValue, ConfigVersion, GrayRelease, ImportPlan, ImportPolicy, ImportReport,
-    ServedConfig, VersionDelivery,
+    AnnotatedHistory, ConfigChanged, ConfigCounts, ConfigDelivery, ConfigHistory, ConfigItem, ConfigLimits,
+    ConfigListing, ConfigPage, ConfigPublication, ConfigValue, ConfigVersion, GrayRelease, ImportPlan, ImportPolicy,
+    ImportReport, ServedConfig, VersionDelivery,
 };
 use muster_model::{ConfigKey, NamespaceId};
 use serde_json::json;
@@ -15,6 +15,7 @@ use std::time::Duration;
 
 const CONFIGS: &str = "/v3/admin/muster/configs";
 const COUNTS: &str = "/v3/admin/muster/configs/namespaces";
+const LIMITS: &str = "/v3/admin/muster/configs/limits";
 const IMPORT: &str = "/v3/admin/muster/configs/import";
 const CONFIG: &str = "/v3/admin/muster/config";
 const HISTORY: &str = "/v3/admin/muster/config/history";
@@ -43,7 +44,7 @@ pub struct ConfigFilter {
     pub with_contents: bool,
 }
 
-/// What a [`ConfigWriter`] says about its writes. Servers before version 0.3.0 ignore it.
+/// What a [`ConfigWriter`] says about its writes. Servers before version 0.3.0 ignore it: see [`Client::config_limits`].
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct ConfigWriteOptions {
@@ -108,6 +109,14 @@ impl Client {
     /// Counts the configurations of each namespace.
     pub async fn config_counts(&self) -> Result<ConfigCounts, Error> {
         self.get(COUNTS, &[]).await?.json()
+    }
+
+    /// Returns the limits of a server, or `None` if it is older than version 0.3.0. The next requests go to the same server.
+    pub async fn config_limits(&self) -> Result<Option<ConfigLimits>, Error> {
+        match self.get(LIMITS, &[]).await {
+            Err(Error::Refused { status: 404 | 501, .. }) => Ok(None),
+            answer => answer?.json().map(Some),
+        }
     }
 
     /// Returns the main content and the gray versions. With `is_strong`, it sees every acknowledged write, and needs a leader.

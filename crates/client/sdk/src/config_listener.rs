@@ -40,6 +40,7 @@ impl Client {
     /// # Errors
     /// [`Error`].
     pub async fn listen_to_config(&self, key: &ConfigKey, copy: Option<&str>, wait: Duration) -> Result<bool, Error> {
+        self.learn_members().await;
         let md5 = copy.map(md5_of).unwrap_or_default();
         let listening = format!("{}\u{2}{}\u{2}{md5}\u{2}{}\u{1}", key.id, key.group, key.namespace);
         let call = Call {

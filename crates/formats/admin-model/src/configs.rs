@@ -95,6 +95,15 @@ pub struct ConfigCounts {
     pub namespaces: BTreeMap<String, u64>,
 }
 
+/// Some settings of `config_store` at the node that answers.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct ConfigLimits {
+    pub content_bytes_max: u64,
+    pub history_bytes_max: u64,
+}
+
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ConfigHistory {
@@ -335,6 +344,9 @@ pub struct ImportReport {
     /// For each key, the gray versions that it has before the import. Their clients get the import only if they are ended.
     #[serde(default)]
     pub grays: BTreeMap<String, Vec<GrayRelease>>,
+    /// The room in the history that the replaced versions need.
+    #[serde(default)]
+    pub history_bytes: u64,
 }
 
 impl From<muster_model::ConfigDraft> for ConfigValue {

@@ -5,9 +5,9 @@
 
 use crate::bundle::{Bundle, Collector, Error, Limits, text_of};
 use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
-use crate::paths::{decoded, in_folder};
+use crate::paths::{decoded, in_folder, plain_in_folder};
 use muster_model::GroupName;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::{fs, io};
 
@@ -19,7 +19,11 @@ pub fn read_folder(folder: &Path, limits: Limits) -> Result<Bundle, Error> {
     let mut metadata = read_metadata(folder, limits)?;
     let mut paths = Vec::new();
     walk(folder, "", limits, &mut paths)?;
-    paths.extend(listed_files(&metadata).filter(|path| folder.join(path).is_file()));
+    let exists = |path: &String| folder.join(path).is_file();
+    paths.extend(listed_files(&metadata).filter_map(|path| {
+        let plain = plain_in_folder(&path);
+        [Some(path), plain].into_iter().flatten().find(exists)
+    }));
     let paths = BTreeSet::from_iter(paths);
 
     let mut collector = Collector::default();
@@ -105,6 +109,45 @@ fn unreadable(path: &Path) -> impl Fn(io::Error) -> Error + '_ {
     move |error| Error::Unreadable(format!("cannot read {}: {error}", path.display()))
 }
 
+/// A file whose content [`write_folder`] would destroy.
+#[derive(Debug)]
+pub struct ReplacedFile {
+    /// `GROUP/ID` or `NAMESPACE/GROUP/ID`.
+    pub name: String,
+    pub content: Vec<u8>,
+    pub is_removed: bool,
+}
+
+/// Returns the files that [`write_folder`] would change or remove.
+///
+/// # Errors
+/// Fails if the folder cannot be read.
+pub fn replaced_files(folder: &Path, bundle: &Bundle) -> Result<Vec<ReplacedFile>, Error> {
+    let earlier = read_metadata(folder, Limits::LOCAL)?;
+    let mut new: BTreeMap<_, _> = listed_files(&earlier).map(|path| (path, None)).collect();
+    for item in &bundle.items {
+        let path = in_folder(&item.path(!bundle.namespaces.is_empty()));
+        new.insert(path, Some(item.draft.content.as_bytes()));
+    }
+    let mut replaced = Vec::new();
+    for (path, new) in new {
+        let file = Some(folder.join(&path)).filter(|file| file.is_file());
+        let content = file
+            .map(|file| fs::read(&file).map_err(unreadable(&file)))
+            .transpose()?;
+        replaced.extend(
+            content
+                .filter(|content| new != Some(content))
+                .map(|content| ReplacedFile {
+                    name: decoded(&path),
+                    content,
+                    is_removed: new.is_none(),
+                }),
+        );
+    }
+    Ok(replaced)
+}
+
 /// Writes a folder that [`read_folder`] reads. It has a level for namespaces if the bundle declares any.
 ///
 /// Files that an earlier export has listed and that the bundle lacks are removed. Other files stay.
@@ -175,6 +218,20 @@ mod tests {
             collector.add(Some(namespace), group, id, draft);
         }
         collector.finish().unwrap()
+    }
+
+    #[test]
+    fn a_file_with_the_name_of_the_metadata_is_read_as_version_0_2_0_wrote_it() {
+        let folder = tempfile::tempdir().unwrap();
+        fs::create_dir(folder.path().join("G")).unwrap();
+        fs::write(folder.path().join("G/.meta.yml"), "a: 1").unwrap();
+        fs::write(
+            folder.path().join(NEW_FILE),
+            "metadata:\n- {group: G, dataId: .meta.yml}\n",
+        )
+        .unwrap();
+        let bundle = read_folder(folder.path(), Limits::LOCAL).unwrap();
+        assert_eq!(bundle.items[0].draft.content, "a: 1");
     }
 
     #[test]

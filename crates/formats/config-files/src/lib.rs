@@ -20,10 +20,10 @@ mod syntax;
 pub use archive::{ZipFormat, read_zip, write_zip};
 pub use bundle::{Bundle, Error, Item, Limits, Namespace, Skipped};
 pub use difference::{Change, Diff, Line, Secrets, diff, unified_diff};
-pub use folder::{read_folder, write_folder};
+pub use folder::{ReplacedFile, read_folder, replaced_files, write_folder};
 pub use merge::{MergeError, merge, merge_value};
 pub use secrets::mask;
-pub use syntax::{SyntaxError, check_syntax, format_of};
+pub use syntax::{SyntaxError, check_syntax, format_of, repeated_keys};
 
 /// Reads a zip export or an SQL dump of Nacos. The bytes decide which it is.
 ///

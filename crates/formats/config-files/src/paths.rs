@@ -18,6 +18,16 @@ pub(crate) fn in_folder(path: &str) -> String {
     })
 }
 
+/// Returns the path that version 0.2.0 wrote in place of one of [`in_folder`]. It did not encode the names of the metadata.
+pub(crate) fn plain_in_folder(path: &str) -> Option<String> {
+    let is_metadata = |name: &str| [NEW_FILE, OLD_FILE].contains(&&*name.to_ascii_lowercase());
+    let names = path.split('/').map(|name| match decoded(name) {
+        plain if plain == name || is_metadata(&plain) => Some(plain),
+        _ => None,
+    });
+    Some(names.collect::<Option<Vec<_>>>()?.join("/"))
+}
+
 /// The inverse of [`in_zip`] and [`in_folder`].
 pub(crate) fn decoded(path: &str) -> String {
     percent_decode_str(path).decode_utf8_lossy().into_owned()

@@ -25,9 +25,17 @@ type Pair<'a> = (Cow<'a, str>, Cow<'a, str>);
 fn parse_pairs(text: &[u8]) -> impl Iterator<Item = Pair<'_>> {
     // Checking each name and each value took another 4 %.
     let utf8 = std::str::from_utf8(text).ok();
-    let read = move |range: Range<usize>| match utf8 {
-        Some(text) if !is_encoded(&text.as_bytes()[range.clone()]) => Cow::Borrowed(&text[range]),
-        _ => decode(&text[range]),
+    // Most names and values are not encoded, and one search for all of them is cheaper than one for each.
+    let find_encoded = |from: usize| memchr2(b'%', b'+', &text[from..]).map_or(text.len(), |at| from + at);
+    let mut encoded = find_encoded(0);
+    let mut read = move |range: Range<usize>| {
+        if encoded < range.start {
+            encoded = find_encoded(range.start);
+        }
+        match utf8 {
+            Some(text) if encoded >= range.end => Cow::Borrowed(&text[range]),
+            _ => decode(&text[range]),
+        }
     };
     let find = |byte: u8, from: usize, end: usize| memchr(byte, &text[from..end]).map_or(end, |at| from + at);
     let mut next = 0;

@@ -49,6 +49,8 @@ pub struct Step {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Plan {
     pub steps: Vec<Step>,
+    /// The room in the history that the replaced versions need. Beyond its budget, some of them cannot be got back.
+    pub history_bytes: u64,
 }
 
 impl Plan {
@@ -117,7 +119,7 @@ impl Store {
             Policy::Abort | Policy::Skip => Expect::Absent,
         };
         let ends_grays = self.options().is_some_and(|options| options.ends_grays);
-        let (mut steps, mut changes) = (Vec::new(), Vec::new());
+        let (mut steps, mut changes, mut history_bytes) = (Vec::new(), Vec::new(), 0);
         for (index, (key, draft)) in items.iter().enumerate() {
             let change = Change::new("import configuration", key, Some(draft), expect.clone());
             let held = table.config(&change.stored.name);
@@ -137,11 +139,14 @@ impl Store {
             };
             let is_published = matches!(effect, Effect::Create | Effect::Update | Effect::Unchanged);
             let has_grays = !table.gray_configs(&change.stored.name).is_empty();
-            let overridden_by = match is_published && has_grays {
+            let overridden_by = match (is_published || replaces_cipher_text) && has_grays {
                 true => self.overriding(context, key, None),
                 false => Vec::new(),
             };
             if matches!(effect, Effect::Create | Effect::Update) {
+                let path = change.stored.key();
+                // The key of a row is a little longer.
+                history_bytes += table.get(&path).map_or(0, |held| held.history_bytes(&path) + 32);
                 changes.push(change);
             } else if let Some(held) = held.as_ref().filter(|_| is_published && ends_grays && has_grays) {
                 // It changes nothing itself, but the ends of the gray versions go with it.
@@ -160,6 +165,6 @@ impl Store {
             });
         }
         self.check_room(&changes)?;
-        Ok((Plan { steps }, changes))
+        Ok((Plan { steps, history_bytes }, changes))
     }
 }

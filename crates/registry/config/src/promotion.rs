@@ -6,7 +6,7 @@ use crate::store::resource;
 use crate::writes::{Change, no_gray};
 use crate::{Cause, Entry, Error, Expect, MergeObstacle, Publication, Store, Version, rules};
 use muster_access::Context;
-use muster_config_files::{MergeError, check_syntax, format_of, merge, merge_value};
+use muster_config_files::{MergeError, check_syntax, format_of, merge, merge_value, repeated_keys};
 use muster_model::{ConfigDraft, ConfigKey};
 use muster_runtime::long_work;
 
@@ -108,9 +108,11 @@ fn merged_lines(format: &str, base: &str, main: &str, gray: &str) -> Result<Stri
         MergeError::TooLong => MergeObstacle::TooLong,
     })?;
     let is_valid = |content: &str| check_syntax(format, content).is_ok();
-    match is_valid(&content) || !is_valid(main) || !is_valid(gray) {
-        true => Ok(content),
-        false => Err(MergeObstacle::InvalidResult),
+    let is_broken = !is_valid(&content) && is_valid(main) && is_valid(gray);
+    let repeated = |content: &str| repeated_keys(format, content);
+    match is_broken || repeated(&content) > repeated(main).max(repeated(gray)) {
+        true => Err(MergeObstacle::InvalidResult),
+        false => Ok(content),
     }
 }
 

@@ -246,7 +246,11 @@ impl Store {
         Ok(self.rights().check_write(context, resource(key))?)
     }
 
-    pub(crate) fn check_draft(&self, context: &Context, key: &ConfigKey, draft: &ConfigDraft) -> Result<(), Error> {
+    /// Checks the permission, the key and the limits of one draft.
+    ///
+    /// # Errors
+    /// [`Error::Denied`], [`Error::Invalid`].
+    pub fn check_draft(&self, context: &Context, key: &ConfigKey, draft: &ConfigDraft) -> Result<(), Error> {
         self.check_write(context, key)?;
         rules::check_key(key)?;
         rules::check(draft, self.limits().content_bytes_max)

@@ -91,8 +91,10 @@ fn a_watcher_counts_as_having_a_version_only_when_its_command_has_accepted_the_f
     let (is_done, printed) = config(&node, "set a --content bad --wait --timeout 7");
     assert!(!is_done && printed.contains("0 of "), "{printed}");
     watcher.says("keeps its previous content");
+    assert!(config(&node, "rollback a --wait").0);
+    assert_eq!(read("loaded"), "122");
     assert!(config(&node, "set a --content 3 --percent 100 --wait").0);
-    assert_eq!(read("loaded"), "123");
+    assert_eq!(read("loaded"), "1223");
 
     assert!(config(&node, "delete a").0);
     watcher.says("is deleted");
@@ -133,10 +135,20 @@ fn a_watcher_trusts_neither_the_file_that_it_finds_nor_one_that_was_edited() {
 }
 
 #[test]
+fn a_watcher_that_is_stopped_during_its_command_leaves_no_refused_content() {
+    let (node, folder) = (Process::start(&[]), tempfile::tempdir().unwrap());
+    fs::write(folder.path().join("out"), "good").unwrap();
+    assert!(config(&node, "set a --content bad").0);
+    let mut watcher = Watcher::with_command("kill $PPID; sleep 0.3; false", &node, folder.path(), &[]);
+    assert!(watcher.child.wait().unwrap().success());
+    assert_eq!(fs::read_to_string(folder.path().join("out")).unwrap(), "good");
+}
+
+#[test]
 fn a_command_that_hangs_has_failed() {
     let (node, folder) = (Process::start(&[]), tempfile::tempdir().unwrap());
     assert!(config(&node, "set a --content 1").0);
-    let watcher = Watcher::with_command("exec sleep 5", &node, folder.path(), &["--exec-timeout", "1"]);
+    let watcher = Watcher::with_command("sleep 5; true", &node, folder.path(), &["--exec-timeout", "1"]);
     watcher.says("has not ended within 1s");
     let (_, printed) = config(&node, "status a");
     assert!(printed.contains("0 of 1"), "{printed}");

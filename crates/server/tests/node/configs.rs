@@ -130,6 +130,89 @@ fn an_import_into_a_namespace_replaces_nothing_in_others_unasked() {
             (&format!("{import} --all-namespaces"), true, "1 created, 1 updated"),
             ("config get G/a --namespace trial", true, "dumped"),
             ("config get G/a", true, "live"),
+            (
+                "config set G/a --content new --percent 10 --namespace prod",
+                true,
+                "rollout",
+            ),
+            (&format!("{import} --end-gray"), false, "in other namespaces: prod;"),
+            ("config end G/a --namespace prod", true, ""),
+        ],
+    );
+}
+
+#[test]
+fn the_import_of_an_export_names_what_it_replaces_and_the_line_that_it_cannot_write() {
+    let node = Process::start(&[]);
+    for id in ["a", "b", "c"] {
+        run(&node, &format!("config set {id} --content monday-{id}"), true);
+    }
+    let export = run(&node, "export", true);
+    fs::write(node.data_dir().join("export"), &export).unwrap();
+    fs::write(node.data_dir().join("blank"), export.replace("monday-b", "")).unwrap();
+    let number = export.lines().position(|line| line.contains("monday-b")).unwrap() + 1;
+    expect(
+        &node,
+        &[
+            ("config set a --content friday", true, "published"),
+            ("config set c --content gray --percent 10", true, "rollout"),
+            ("import export --dry-run", true, "would replace public/DEFAULT_GROUP/a"),
+            ("import export", true, "replaced public/DEFAULT_GROUP/a"),
+            ("import export", true, "do not get public/DEFAULT_GROUP/c"),
+            ("config rollback a", true, "+friday"),
+            ("import blank", false, &format!("--from-line {number}")),
+            ("config get a", true, "monday-a"),
+        ],
+    );
+}
+
+#[test]
+fn an_export_destroys_only_files_whose_content_the_cluster_has() {
+    let node = Process::start(&[]);
+    let file = |id: &str| node.data_dir().join("git/DEFAULT_GROUP").join(id);
+    expect(
+        &node,
+        &[
+            ("config set a --content 1", true, "published"),
+            ("config set b --content 1", true, "published"),
+            ("config export git", true, "exported 2"),
+            ("config set a --content 2", true, "published"),
+            ("config export git", true, "replaced DEFAULT_GROUP/a"),
+            ("config export git a", true, "removed DEFAULT_GROUP/b"),
+        ],
+    );
+    for (id, command) in [("b", "config export git"), ("a", "config export git b")] {
+        fs::write(file(id), "by hand").unwrap();
+        expect(&node, &[(command, false, &format!("these files: DEFAULT_GROUP/{id};"))]);
+        assert_eq!(fs::read_to_string(file(id)).unwrap(), "by hand");
+        run(&node, &format!("{command} --overwrite"), true);
+    }
+    assert!(!file("a").exists());
+}
+
+#[test]
+fn an_import_replaces_more_than_the_history_keeps_only_if_asked() {
+    let node = Process::start(&["--set=config_store.history_bytes_max=1048576".to_owned()]);
+    for folder in ["1", "2"] {
+        fs::create_dir(node.data_dir().join(folder)).unwrap();
+        for id in 0..20 {
+            fs::write(node.data_dir().join(format!("{folder}/{id}")), folder.repeat(60_000)).unwrap();
+        }
+    }
+    expect(
+        &node,
+        &[
+            ("config import 1", true, "20 created"),
+            (
+                "config import 2 --policy overwrite",
+                false,
+                "more than the history keeps",
+            ),
+            (
+                "config import 2 --policy overwrite --exceed-history",
+                true,
+                "20 updated",
+            ),
         ],
     );
 }
@@ -213,7 +296,8 @@ fn a_promotion_merges_or_shows_the_conflict_and_the_history_says_what_happened()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wait_fails_while_a_client_keeps_a_gray_version() {
-    let node = Process::start(&[]);
+    let mut node = Process::spawn_at(muster_testkit::free_port().unwrap(), &[], Vec::new());
+    node.line("ready");
     run(&node, "config set a --content good", true);
     let naming = muster_sdk::Naming::new([&node.http]).unwrap();
     let _watch = naming.configs().watch("a").await.unwrap();

@@ -47,8 +47,13 @@ impl Process {
 
     /// Starts a node and waits until it has opened its ports.
     pub(crate) fn spawn(arguments: &[String], environment: Vec<(String, String)>) -> Self {
+        Self::spawn_at(0, arguments, environment)
+    }
+
+    /// The same at a main port, beside which clients find that of gRPC.
+    pub(crate) fn spawn_at(port: u16, arguments: &[String], environment: Vec<(String, String)>) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let mut node = Node::new(1, Place::loopback(0), folder.path());
+        let mut node = Node::new(1, Place::loopback(port), folder.path());
         (node.program, node.environment) = (Some(PROGRAM.into()), environment);
         node.start(&[&["--log-format=json".to_owned()], arguments].concat())
             .unwrap();

@@ -28,12 +28,36 @@ fn a_restore_replaces_a_configuration_only_if_asked_and_keeps_it_in_the_history(
                 "gray version rollout of public/DEFAULT_GROUP/a keep it",
             ),
             ("config get a", true, "monday"),
+            ("config history a", true, "restored from a snapshot"),
             ("snapshot diff backup", true, "the cluster has everything"),
             ("config end a", true, ""),
             ("config rollback a 2", true, "+friday"),
             ("config delete a", true, "deleted"),
             ("snapshot restore backup --only-missing", true, "and 1 configurations"),
             ("config rollback a 2", true, "+friday"),
+        ],
+    );
+}
+
+#[test]
+fn a_gray_version_comes_back_only_if_asked_and_is_merged_with_its_own_base() {
+    let node = Process::start(&[]);
+    expect(
+        &node,
+        &[
+            ("config set a --content pool:10\n\n\nx:1", true, "published"),
+            ("config set a --content pool:10\n\n\nx:2 --percent 10", true, "rollout"),
+            ("config set a --content pool:99\n\n\nx:1", true, "published"),
+            ("snapshot save backup", true, "saved"),
+            ("config end a", true, ""),
+            ("snapshot restore backup --only-missing", true, "and 0 configurations"),
+            ("config promote a", false, "no gray version"),
+            ("snapshot restore backup --overwrite", true, "restored"),
+            ("config promote a", true, "main content"),
+            ("config get a", true, "pool:99\n\n\nx:2"),
+            ("snapshot restore backup --overwrite", true, "restored"),
+            ("config promote a", true, "main content"),
+            ("config get a", true, "pool:99\n\n\nx:2"),
         ],
     );
 }

@@ -56,9 +56,11 @@ impl ConfigChange {
         }
     }
 
+    /// Only a restore names a base itself.
     fn annotation_with(&self, base: Option<ConfigBase>) -> Option<ConfigAnnotation> {
-        let annotation = self.annotation.clone()?;
-        Some(ConfigAnnotation { base, ..annotation })
+        let mut annotation = self.annotation.clone()?;
+        annotation.base = annotation.base.or(base);
+        Some(annotation)
     }
 }
 

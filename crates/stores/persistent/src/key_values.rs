@@ -38,7 +38,7 @@ pub struct KeyValue {
 
 impl KeyValue {
     /// What this value at `key` takes from the budget of the history.
-    pub(crate) fn history_bytes(&self, key: &str) -> u64 {
+    pub fn history_bytes(&self, key: &str) -> u64 {
         bytes_of(key, self) + ROW_BYTES
     }
 }

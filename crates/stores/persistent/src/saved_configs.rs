@@ -2,7 +2,7 @@
 
 use crate::configs::{StoredConfig, config_name, history_key, split_history_key};
 use crate::key_values::{KeyValue, KeyValueRecord, KeyValues};
-use crate::proto::{ConfigChange, ConfigPut, ConfigRecord};
+use crate::proto::{ConfigAnnotation, ConfigBase, ConfigChange, ConfigPut, ConfigRecord};
 use crate::saved::SavedState;
 use prost::Message;
 use std::collections::BTreeMap;
@@ -48,8 +48,20 @@ impl<'a> SavedVersion<'a> {
             schema: Some(record.schema),
             data_key: Some(record.data_key),
         };
+        // A promotion merges with this base. One that no content has makes it ask for `--force`.
+        let unknown = ConfigBase {
+            version: 1,
+            md5: "unknown".to_owned(),
+        };
+        let base = record.annotation.and_then(|it| it.base).unwrap_or(unknown);
+        let annotation = Some(ConfigAnnotation {
+            note: "restored from a snapshot".to_owned(),
+            base: record.gray.is_some().then_some(base),
+            ..ConfigAnnotation::default()
+        });
         Some(ConfigChange {
             name: self.name.to_owned(),
+            annotation,
             gray: record.gray,
             put: Some(put),
             ..ConfigChange::default()
@@ -63,6 +75,11 @@ impl<'a> SavedVersion<'a> {
             Some(change) => table.get(self.key).map(|_| table.changed_record(&change).is_none()),
             None => table.last_stored_number(self.name).map(|_| true),
         }
+    }
+
+    /// Whether it is a gray version of a configuration that `table` serves.
+    pub(crate) fn is_gray_in(&self, table: &KeyValues) -> bool {
+        self.record.gray.is_some() && table.config(self.name).is_some()
     }
 
     /// Returns the record with numbers that are higher by `offset`.

@@ -51,7 +51,7 @@ impl SavedState {
     }
 
     /// Returns what `other` lacks. Restoring it replaces nothing. It has no switches and no records of access control: a
-    /// deleted user or a revoked permission must not come back.
+    /// deleted user or a revoked permission must not come back. Nor must a gray version that was ended.
     pub fn missing_in(&self, other: &Self) -> Self {
         let (Self(own), Self(other)) = (self, other);
         let mut missing = ReplicatedState::default();
@@ -76,7 +76,7 @@ impl SavedState {
         }
         for (key, record) in own.key_values.starting_with("") {
             let is_missing = match SavedVersion::read(key, record) {
-                Some(version) => version.is_in(&other.key_values).is_none(),
+                Some(version) => version.is_in(&other.key_values).is_none() && !version.is_gray_in(&other.key_values),
                 None => other.key_values.get(key).is_none(),
             };
             if is_missing && !key.starts_with(ACCOUNTS) {

@@ -6,7 +6,7 @@ mod writes;
 
 use crate::state::Admin;
 use muster_http::budget::Work;
-use muster_http::endpoint::{BodyKind, Endpoint, READ, WRITE};
+use muster_http::endpoint::{AUTHENTICATED, BodyKind, Endpoint, READ, WRITE};
 use muster_http::routes::Routes;
 use std::time::Duration;
 
@@ -25,6 +25,12 @@ pub(crate) fn routes() -> Routes<Admin> {
             Endpoint::get("/v3/admin/muster/configs/namespaces", READ, reads::counts)
                 .named("admin_config_counts", "Counts the configurations of each namespace")
                 .expensive(),
+        )
+        .route(
+            Endpoint::get("/v3/admin/muster/configs/limits", AUTHENTICATED, reads::limits).named(
+                "admin_config_limits",
+                "Returns the largest size of a content and of the history",
+            ),
         )
         .route(
             Endpoint::post("/v3/admin/muster/configs/import", WRITE, writes::import)
@@ -100,7 +106,7 @@ pub(crate) fn routes() -> Routes<Admin> {
                     "admin_config_promote",
                     "Merges a gray version into the main content, and ends it",
                 )
-                .budgeted(Work::Inspection)
+                .budgeted(Work::Edit)
                 .fails_with(&[404, 409, 504]),
         )
         .route(

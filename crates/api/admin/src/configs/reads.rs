@@ -6,9 +6,9 @@ use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
 use muster_admin_model::configs::{
-    AnnotatedHistory, AnnotatedWrite, BATCH_MAX, ConfigClient, ConfigCounts, ConfigDelivery, ConfigListing,
-    ConfigOperation, ConfigValue, ConfigVersion, ConfigWrite, GrayOverride, GrayRelease, ListedConfig, ServedConfig,
-    VersionDelivery,
+    AnnotatedHistory, AnnotatedWrite, BATCH_MAX, ConfigClient, ConfigCounts, ConfigDelivery, ConfigLimits,
+    ConfigListing, ConfigOperation, ConfigValue, ConfigVersion, ConfigWrite, GrayOverride, GrayRelease, ListedConfig,
+    ServedConfig, VersionDelivery,
 };
 use muster_config::{Cause, Client, Entry, Gray, Operation, Search, Store, Version};
 use muster_http::extract::{Caller, Params, RawParams};
@@ -19,6 +19,10 @@ use muster_wire::{Refusal, v1};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::sync::Arc;
+use std::time::Duration;
+
+/// Java's client waits up to 5 s between two attempts to connect.
+const CLIENTS_RETURN_WITHIN: Duration = Duration::from_secs(10);
 
 /// A page ends when its contents have reached this size.
 const PAGE_BYTES: usize = 4 << 20;
@@ -92,6 +96,13 @@ pub(crate) async fn counts(State(admin): State<Arc<Admin>>, caller: Caller) -> R
     Ok(Json(ConfigCounts {
         namespaces: counts.map(|(id, count)| (id.to_string(), count as u64)).collect(),
     }))
+}
+
+pub(crate) async fn limits(State(admin): State<Arc<Admin>>) -> Result<Json<ConfigLimits>, Failure> {
+    let (own, mut limits) = (admin.configs.limits(), ConfigLimits::default());
+    limits.content_bytes_max = own.content_bytes_max as u64;
+    limits.history_bytes_max = own.history_bytes_max as u64;
+    Ok(Json(limits))
 }
 
 pub(crate) async fn served(
@@ -172,8 +183,15 @@ pub(crate) async fn clients(
     Key(key): Key,
     Params(ClientsQuery { count, gray_name }): Params<ClientsQuery>,
 ) -> Result<Json<VersionDelivery>, Failure> {
-    let found = config_listeners::of_config(&admin.operations, &admin.naming, &admin.configs, &caller, &key).await?;
+    let mut found =
+        config_listeners::of_config(&admin.operations, &admin.naming, &admin.configs, &caller, &key).await?;
     let versions = admin.configs.current(&caller, &key)?;
+    let uptime = admin.server.clock.now() - admin.server.started;
+    let started_ms = admin.server.clock.wall_ms().saturating_sub(uptime.as_millis() as u64);
+    if uptime < CLIENTS_RETURN_WITHIN && versions.version(None).is_some_and(|main| main.created_ms < started_ms) {
+        let reason = "it has just started, and its clients may not be back yet".to_owned();
+        found.unreachable.insert(admin.naming.membership().view().local, reason);
+    }
     let version = versions.version(gray_name.as_deref());
     let having = version.map_or(0, |version| found.having(version));
     let overrides = version

@@ -255,6 +255,7 @@ pub(crate) async fn import(
         false => store.import(&caller, &items, policy).await?,
     };
     let mut report = ImportReport::default();
+    report.history_bytes = plan.history_bytes;
     for step in plan.steps {
         if !step.overridden_by.is_empty() {
             let grays = step.overridden_by.iter().map(release_of).collect();

@@ -126,6 +126,10 @@ impl EditorForm {
             tags: Some(self.tags.clone()),
             ..ConfigDraft::default()
         };
+        if draft.content.len() > call.configs.limits().content_bytes_max {
+            // Before the work that grows with the content.
+            call.configs.check_draft(&call.context, &key, &draft)?;
+        }
         let mistake = long_work(|| check_syntax(format, &draft.content)).err();
         Ok(Review {
             effects: SideEffects::of(call, &key, gray.as_ref(), &draft)?,

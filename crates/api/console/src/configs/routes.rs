@@ -2,7 +2,7 @@
 
 use super::{acts, compare, editor, list, one, transfer};
 use crate::request::state::Console;
-use muster_http::budget::Work::Inspection;
+use muster_http::budget::Work::{Edit, Inspection};
 use muster_http::endpoint::{BodyKind, Endpoint, READ, WRITE};
 use muster_http::routes::Routes;
 use std::time::Duration;
@@ -28,7 +28,7 @@ pub(crate) fn routes() -> Routes<Console> {
             Endpoint::post("/ui/edit-config", WRITE, editor::send)
                 .named("ui_config_publish", "Reviews or publishes a configuration")
                 .body_up_to(EDITOR_BYTES_MAX)
-                .budgeted(Inspection),
+                .budgeted(Edit),
         )
         .route(
             Endpoint::get("/ui/config-diff", READ, compare::versions)
@@ -51,7 +51,7 @@ pub(crate) fn routes() -> Routes<Console> {
         .route(
             Endpoint::post("/ui/config-act", WRITE, acts::answer)
                 .named("ui_config_act", "Rolls back, or changes a gray release")
-                .budgeted(Inspection),
+                .budgeted(Edit),
         )
         .route(
             Endpoint::get("/ui/delete-configs", WRITE, acts::ask_delete)
@@ -63,7 +63,8 @@ pub(crate) fn routes() -> Routes<Console> {
         )
         .route(
             Endpoint::get("/ui/export-configs", READ, transfer::export)
-                .named("ui_configs_export", "Returns configurations as a zip file"),
+                .named("ui_configs_export", "Returns configurations as a zip file")
+                .within(IMPORT_WAIT),
         )
         .route(
             Endpoint::get("/ui/import-configs", WRITE, transfer::ask_import)

@@ -48,7 +48,7 @@ const MISTAKES: &[(&str, &str)] = &[
     ("must end in its line", "内联表须在同一行结束"),
     ("must not end with a comma", "内联表不能以逗号结尾"),
     ("this number is too large", "数字过大，或时间缺少秒"),
-    ("so many tables", "表和数组过多，无法检查"),
+    ("so many tables", "表、数组或值过多，无法检查"),
     ("duplicate key", "该键重复出现"),
     ("cannot extend value", "该键已有值，不能再作为表使用"),
     ("must be quoted", "此处应为值；字符串需要加引号"),

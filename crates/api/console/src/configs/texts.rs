@@ -110,6 +110,7 @@ texts! {
     will_stay "equal" "相同"
     is_invalid "invalid" "无效"
     not_read "left out" "未识别"
+    history_too_small "This replaces more than the history can keep, so not all of it can be rolled back. Export it first." "替换的内容超过了历史记录的容量，部分配置将无法回滚。请先导出。"
     some_invalid "Nothing is written while a configuration is invalid." "存在无效配置，不会写入任何内容。"
     nothing_to_write "There is nothing to write." "没有需要写入的配置。"
 }

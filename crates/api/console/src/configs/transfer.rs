@@ -88,7 +88,7 @@ pub(crate) async fn export(call: Visit) -> Result<Reply, Failure> {
             .map(|(key, entry)| Item::new(key, entry.draft()));
         Ok(write_zip(items, ZipFormat::New).map_err(refusal)?)
     };
-    let zip = call.server.budget.export(call.context.source, pack).await?;
+    let zip = call.server.budget.export(&call.context, pack).await?;
     let name: String = namespace
         .as_str()
         .chars()
@@ -183,7 +183,7 @@ impl TransferParams {
         call.naming
             .check_write(context, Resource::AnyConfig(Some(&self.namespace(call)?)))?;
         // Until it is written, because the unpacked file is in memory.
-        let _turn = call.server.budget.turn(context.source, Work::Transfer).await?;
+        let _turn = call.server.budget.turn_in_time(context, Work::Transfer).await?;
         let batch = long_work(|| {
             if source == Source::File {
                 self.uploaded(call, file)
@@ -205,7 +205,11 @@ impl TransferParams {
             } else {
                 StatusCode::OK
             };
-            let shown = long_work(|| self.plan(frame(call).texts(), source, &batch, &plan, &digest));
+            let texts = frame(call).texts();
+            let shown = html! {
+                @if plan.history_bytes > store.limits().history_bytes_max as u64 { p.note.ill role="alert" { (texts.history_too_small()) } }
+                (long_work(|| self.plan(texts, source, &batch, &plan, &digest)))
+            };
             return Ok(self.render(call, source, &shown)?.with_status(status));
         }
         for Namespace { id, name, description } in batch.namespaces {
@@ -347,7 +351,15 @@ fn look(texts: Texts, effect: &Effect) -> (u8, &'static str, &'static str) {
 /// Changes with what a plan writes and replaces.
 fn digest(batch: &Batch, plan: &Plan, overwrites: bool) -> String {
     let steps = plan.steps.iter().zip(&batch.items);
-    let steps =
-        steps.map(|(step, (key, draft))| (key, &draft.content, step.before.as_ref().map(|before| before.revision)));
+    let steps = steps.map(|(step, (key, draft))| {
+        let grays = step.overridden_by.iter();
+        let grays: Vec<_> = grays.map(|gray| (&gray.name, gray.rule.expression())).collect();
+        (
+            key,
+            &draft.content,
+            step.before.as_ref().map(|before| before.revision),
+            grays,
+        )
+    });
     short_id('b', &(overwrites, steps.collect::<Vec<_>>()))
 }

@@ -179,7 +179,7 @@ pub(super) async fn remove_several(call: &Call<'_>, version: Version) -> Result<
     let namespace = named_namespace(&call.form, NAMESPACE_NAMES)?;
     call.naming.read_barrier(&call.context).await?;
     let find = || store.keys_of(&call.context, namespace.as_ref(), &ids);
-    let keys = call.server.budget.inspect(call.peer.ip(), find).await?;
+    let keys = call.server.budget.inspect(&call.context, find).await?;
     store.remove_all(&call.context, &keys).await?;
     Ok(version.wrapped(&true))
 }

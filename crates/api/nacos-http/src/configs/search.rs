@@ -27,7 +27,7 @@ fn too_long(limit: String) -> Failure {
 async fn find(call: &Call<'_>, search: &Search, offset: usize, size: usize) -> Result<Page, Failure> {
     let store = &call.api.configs;
     let find = || store.search(&call.context, search, offset, size.min(ROWS_MAX + 1));
-    let found = call.server.budget.inspect(call.peer.ip(), find).await??;
+    let found = call.server.budget.inspect(&call.context, find).await??;
     match found.entries.len() > ROWS_MAX {
         true => Err(too_long(format!("{ROWS_MAX} rows"))),
         false => Ok(found),
@@ -53,7 +53,7 @@ pub(super) async fn page(call: &Call<'_>, version: Version) -> Result<Reply, Fai
         let rows = entries.map(|(key, entry)| version.detail(key, entry));
         Reply::json(&request.answer(found.total, rows.collect()))
     };
-    call.server.budget.inspect(call.peer.ip(), encode).await
+    call.server.budget.inspect(&call.context, encode).await
 }
 
 /// Lists all configurations of a namespace, without their contents.

@@ -53,7 +53,7 @@ pub(super) async fn export(call: &Call<'_>, format: ZipFormat) -> Result<Reply, 
         let items = wanted.map(|(key, entry)| Item::new(key, entry.draft()));
         Ok(write_zip(items, format).map_err(|error| Refusal::Text(error.to_string()))?)
     };
-    let reply = Reply::binary(call.server.budget.export(call.peer.ip(), pack).await?);
+    let reply = Reply::binary(call.server.budget.export(&call.context, pack).await?);
     let time = utc_date_time(call.server.clock.wall_ms()).replace(['-', 'T', ':'], "");
     let name = HeaderValue::from_str(&format!("attachment;filename=nacos_config_export_{time}.zip"));
     Ok(reply.with_header(CONTENT_DISPOSITION, name.expect("the name is ASCII")))
@@ -87,7 +87,7 @@ pub(super) async fn import(call: &Call<'_>, version: Version) -> Result<Reply, F
         return Ok(failed(EMPTY, "the request has no file"));
     }
     // Until it is written, because the unpacked file is in memory.
-    let _turn = call.server.budget.turn(call.peer.ip(), Work::Transfer).await?;
+    let _turn = call.server.budget.turn_in_time(&call.context, Work::Transfer).await?;
     let bundle = match muster_runtime::long_work(|| read_zip(call.body, Limits::UPLOAD)) {
         Ok(bundle) => bundle,
         Err(error) => {
@@ -150,7 +150,7 @@ pub(super) async fn clone(call: &Call<'_>, version: Version) -> Result<Reply, Fa
         Ok(namespace) => namespace,
         Err(answer) => return Ok(answer),
     };
-    let _turn = call.server.budget.turn(call.peer.ip(), Work::Transfer).await?;
+    let _turn = call.server.budget.turn_in_time(&call.context, Work::Transfer).await?;
     let unreadable = |error| Refusal::Text(format!("the body is no list of configurations: {error}"));
     let wanted: Vec<Option<Cloned>> = serde_json::from_slice(call.body).map_err(unreadable)?;
     let wanted: Vec<_> = wanted.into_iter().flatten().collect();

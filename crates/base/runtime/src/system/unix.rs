@@ -11,7 +11,7 @@ use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, Per
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Child, Command};
 use std::time::Duration;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -147,6 +147,15 @@ pub fn replace_process(command: &mut Command) -> io::Error {
 /// Gives the command a process group of its own, so that Ctrl-C in the terminal does not reach it.
 pub fn detach_from_terminal(command: &mut Command) {
     command.process_group(0);
+}
+
+/// Kills a process that was started with [`detach_from_terminal`], and those that it has started.
+///
+/// # Errors
+/// The system refuses it.
+pub fn kill_detached(child: &mut Child) -> io::Result<()> {
+    use rustix::process::{Pid, Signal, kill_process_group};
+    Ok(kill_process_group(Pid::from_child(child), Signal::KILL)?)
 }
 
 /// Returns the command that runs a line of the shell.

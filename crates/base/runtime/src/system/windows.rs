@@ -9,7 +9,7 @@ use std::io::{self, Read, Write};
 use std::os::windows::fs::{FileExt, OpenOptionsExt};
 use std::os::windows::process::CommandExt;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Child, Command};
 use std::time::Duration;
 use tokio::signal::windows::{CtrlBreak, CtrlC, CtrlClose, ctrl_break, ctrl_c, ctrl_close};
 
@@ -115,6 +115,11 @@ pub fn replace_process(_: &mut Command) -> io::Error {
 
 pub fn detach_from_terminal(command: &mut Command) {
     command.creation_flags(CREATE_NEW_PROCESS_GROUP);
+}
+
+/// The processes that it has started go on.
+pub fn kill_detached(child: &mut Child) -> io::Result<()> {
+    child.kill()
 }
 
 pub fn shell_command(line: &str) -> Command {

@@ -22,7 +22,8 @@ pub(super) struct Budget {
 impl Budget {
     pub(super) fn of(text: &str) -> Self {
         Self {
-            steps: text.len().saturating_mul(128).saturating_add(1 << 20),
+            // The middle term keeps an upload from taking more than a few seconds.
+            steps: (text.len().saturating_mul(128).min(1 << 28)).max(text.len().saturating_mul(8)) + (1 << 20),
             growth: text.len() + (64 << 10),
         }
     }

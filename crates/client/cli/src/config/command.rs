@@ -143,6 +143,9 @@ pub enum ConfigCommand {
         /// Export all namespaces into the folder
         #[arg(long)]
         all_namespaces: bool,
+        /// Also replace or remove files whose content the cluster does not have in its history
+        #[arg(long)]
+        overwrite: bool,
     },
     /// Copy configurations to another namespace or group
     Clone {
@@ -244,7 +247,7 @@ pub struct WriteArgs {
 }
 
 impl WriteArgs {
-    pub(super) fn options(&self) -> ConfigWriteOptions {
+    pub(crate) fn options(&self) -> ConfigWriteOptions {
         let mut options = self.note.options();
         (options.end_gray, options.plain_text) = (self.end_gray, self.plain_text);
         options
@@ -337,6 +340,9 @@ pub struct ImportArgs {
     /// What to do with configurations that exist and differ
     #[arg(long, value_enum, default_value_t, ignore_case = true)]
     pub(super) policy: Policy,
+    /// Also replace more than the history can keep
+    #[arg(long)]
+    pub(super) exceed_history: bool,
     /// Only check everything, and show the effect
     #[arg(long)]
     pub(super) dry_run: bool,

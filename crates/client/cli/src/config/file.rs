@@ -4,6 +4,7 @@
 
 use super::command::FileArgs;
 use crate::connection::Connection;
+use crate::instance::stop_requested;
 use crate::output::{note, sentence};
 use crate::{password, time_of_day};
 use anyhow::{Context, bail, ensure};
@@ -15,7 +16,9 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
+use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 
 const LONG_POLL: Duration = Duration::from_secs(30);
@@ -29,7 +32,7 @@ const CHECK_EVERY: Duration = Duration::from_millis(10);
 struct Watcher<'a> {
     key: &'a ConfigKey,
     file: OutputFile,
-    /// The content that the program has.
+    /// The content that the program has, if that is known.
     copy: Option<String>,
     /// That of the file when it got `copy`.
     stamp: Option<FileStamp>,
@@ -44,7 +47,7 @@ struct FailedContent {
     retry_at: Instant,
 }
 
-/// Runs until the servers refuse it.
+/// Runs until it is stopped, or the servers refuse it.
 pub(super) async fn watch(
     key: &ConfigKey,
     path: &Path,
@@ -59,6 +62,23 @@ pub(super) async fn watch(
         Some(user) => Some((user, password::read("Password")?)),
         None => None,
     };
+    let turn = file.turn.clone();
+    tokio::select! {
+        biased;
+        () = stop_requested() => {}
+        refused = follow(key, file, login, connection) => return refused,
+    }
+    // The file must not keep a content that the command is about to refuse.
+    drop(turn.lock().await);
+    Ok(())
+}
+
+async fn follow(
+    key: &ConfigKey,
+    file: OutputFile,
+    login: Option<(String, String)>,
+    connection: &Connection,
+) -> anyhow::Result<()> {
     let mut watcher = Watcher {
         key,
         // A file does not show whether the command has ever accepted it.
@@ -91,6 +111,9 @@ pub(super) async fn watch(
             Ok(()) => has_worked = true,
             // The token has expired.
             Err(error) if error.is_denied() && login.is_some() && has_worked && !needs_login => needs_login = true,
+            Err(error) if error.is_denied() && login.is_none() && has_worked => {
+                return Err(error).context("the login has ended; with --user, the watcher logs in again by itself");
+            }
             Err(
                 error @ Error::Refused {
                     status: ..=428 | 430..=499,
@@ -152,8 +175,13 @@ impl Watcher<'_> {
             return sleep(PAUSE).await;
         }
         let (file, bytes) = (self.file.clone(), content.clone().into_bytes());
+        let turn = file.turn.clone().lock_owned().await;
+        let apply = move || {
+            let _turn = turn;
+            file.apply(&bytes)
+        };
         let result = tokio::select! {
-            result = muster_runtime::blocking(move || file.apply(&bytes)) => result.unwrap_or_else(|panic| Err(panic.into())),
+            result = muster_runtime::blocking(apply) => result.unwrap_or_else(|panic| Err(panic.into())),
             never = self.keep_listening(client) => match never {},
         };
         // The command may change the file, and a failure restores it.
@@ -164,6 +192,8 @@ impl Watcher<'_> {
                 self.follows(&format!("is written to {}", self.file.path.display()));
             }
             Err(error) => {
+                // The command may have loaded the new content before it failed.
+                self.copy = None;
                 self.complain(sentence(&error));
                 let pause = before.map_or(PAUSE, |failed| RETRY_MAX.min(failed.pause * 2));
                 let retry_at = Instant::now() + pause;
@@ -213,6 +243,8 @@ struct OutputFile {
     path: PathBuf,
     command: Option<String>,
     timeout: Duration,
+    /// Held from the change of the file until the command has ended.
+    turn: Arc<Mutex<()>>,
 }
 
 impl OutputFile {
@@ -220,7 +252,12 @@ impl OutputFile {
     fn new(path: &Path, command: Option<String>, timeout: Duration) -> anyhow::Result<Self> {
         let path = fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
         ensure!(path.is_file() || !path.exists(), "{} is not a file", path.display());
-        let file = Self { path, command, timeout };
+        let file = Self {
+            path,
+            command,
+            timeout,
+            turn: Arc::default(),
+        };
         file.draft()
             .with_context(|| format!("cannot write in the folder of {}", file.path.display()))?;
         Ok(file)
@@ -272,15 +309,16 @@ impl OutputFile {
         let Some(command) = &self.command else {
             return Ok(());
         };
-        let child = system::shell_command(command).stdin(Stdio::null()).spawn();
-        let mut child = child.context("cannot start the command")?;
+        let mut command = system::shell_command(command);
+        system::detach_from_terminal(command.stdin(Stdio::null()));
+        let mut child = command.spawn().context("cannot start the command")?;
         let deadline = Clock::system().now() + self.timeout;
         let status = loop {
             if let Some(status) = child.try_wait()? {
                 break status;
             }
             if Clock::system().now() >= deadline {
-                child.kill().and_then(|()| child.wait())?;
+                system::kill_detached(&mut child).and_then(|()| child.wait())?;
                 bail!("the command has not ended within {:?} (--exec-timeout)", self.timeout);
             }
             std::thread::sleep(CHECK_EVERY);

@@ -2,8 +2,9 @@
 
 use super::command::{MaskArgs, NoteArgs, WaitArgs};
 use super::delivery::{Outcome, finish};
-use super::target::{Target, content_of, name_of, show_diff};
+use super::target::{Target, check_options, content_of, name_of, show_diff};
 use crate::Format;
+use crate::old_server::refuse_old_server;
 use crate::output::Output;
 use anyhow::{anyhow, bail};
 use muster_sdk::configs::ConfigVersion;
@@ -17,6 +18,7 @@ pub(super) async fn rollout(
     waiting: WaitArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
+    check_options(target.client, &note.options()).await?;
     let writer = target.client.config_writer(&note.options());
     writer.set_rollout(&target.key, percent).await?;
     let sentence = format!("{percent} % of the clients of {} get the rollout", target.key);
@@ -35,6 +37,7 @@ pub(super) async fn promote(
     let Target { key, client } = target;
     let (gray, main) = choose(target, name).await?;
     let name = name_of(&gray);
+    refuse_old_server(client, "drops what has changed in the main content").await?;
     let promoted = match client.config_writer(options).promote(key, name).await {
         Err(Error::Refused {
             status: 409, message, ..
@@ -102,6 +105,7 @@ pub(super) async fn end(
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let (gray, _) = choose(target, name).await?;
+    check_options(target.client, &note.options()).await?;
     let (name, writer) = (name_of(&gray), target.client.config_writer(&note.options()));
     let changed = writer.end_gray(&target.key, name).await?.changed;
     let sentence = format!("ended the gray version {name} of {}", target.key);

@@ -2,21 +2,21 @@
 
 use super::command::{ImportArgs, Policy};
 use super::delivery::note_grays;
-use super::target::{content_of, show_diff};
+use super::target::{check_options, content_of, show_diff};
 use crate::Format;
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
 use muster_config_files::{Bundle, Limits, Namespace, check_syntax, read_folder};
 use muster_model::{ConfigKey, NamespaceId};
-use muster_sdk::configs::{BATCH_MAX, ConfigItem, ImportEffect, ImportPolicy, ImportReport, ImportStep};
+use muster_sdk::configs::{BATCH_MAX, ConfigItem, GrayRelease, ImportEffect, ImportPolicy, ImportReport, ImportStep};
 use muster_sdk::{Client, ConfigWriter};
 use muster_text::Source;
 use serde_json::json;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// A request ends when its contents have reached this size.
-const BATCH_BYTES: usize = 2 << 20;
+pub(crate) const BATCH_BYTES: usize = 2 << 20;
 
 /// Reads a file or a folder, and checks the syntax of its contents. What it has for the default namespace goes to `target`.
 pub(super) fn read(source: &Path, target: &NamespaceId, no_check: bool) -> anyhow::Result<Bundle> {
@@ -72,10 +72,23 @@ pub(super) async fn run(
     let items: Vec<_> = items.collect();
     let namespaces = lacking(bundle.namespaces, client).await?;
     let writer = client.config_writer(&options.writing.options());
-    let ImportReport { mut steps, grays, .. } = send(&items, policy, true, &writer).await?;
+    check_options(client, &options.writing.options()).await?;
+    let ImportReport {
+        mut steps,
+        grays,
+        history_bytes,
+        ..
+    } = send(&items, policy, true, &writer).await?;
+    let limits = client.config_limits().await?;
+    let fits = options.exceed_history || limits.is_none_or(|limits| history_bytes <= limits.history_bytes_max);
     let ends_grays = options.writing.end_gray && !grays.is_empty();
-    let elsewhere = named.map_or_else(BTreeSet::new, |named| replaced_outside(named, &items, &steps));
-    let is_written = !options.dry_run && elsewhere.is_empty() && !steps.iter().any(is_refused);
+    let replaces = |it: &ImportStep| it.effect == ImportEffect::Update || ends_grays && grays.contains_key(&it.key);
+    let replaced = items.iter().zip(&steps).filter(|(_, step)| replaces(step));
+    let namespaces_replaced = replaced.map(|(item, _)| &*item.namespace);
+    let elsewhere: BTreeSet<_> = namespaces_replaced
+        .filter(|it| named.is_some_and(|named| *it != named.as_str()))
+        .collect();
+    let is_written = !options.dry_run && fits && elsewhere.is_empty() && !steps.iter().any(is_refused);
     if is_written {
         for it in &namespaces {
             let saved = client.save_namespace(it.id.as_str(), &it.name, &it.description).await;
@@ -88,18 +101,7 @@ pub(super) async fn run(
                 .steps;
         }
     }
-    for (key, grays) in grays
-        .iter()
-        .filter_map(|(name, grays)| Some((ConfigKey::from_name(name)?, grays)))
-    {
-        let verb = if is_written { "ended" } else { "would end" };
-        match ends_grays {
-            true => grays
-                .iter()
-                .for_each(|gray| note(format!("{verb} the gray version {} of {key}", gray.name))),
-            false => note_grays(&key, grays),
-        }
-    }
+    note_imported_grays(&grays, ends_grays, is_written);
     let namespaces: Vec<_> = namespaces.iter().map(|it| it.id.as_str()).collect();
     if output.format == Format::Json {
         let left_out = bundle
@@ -114,12 +116,20 @@ pub(super) async fn run(
             .iter()
             .try_for_each(|id| output.line(&format!("create    namespace {id}")))?;
         print_steps(&items, &steps, &options, client, output).await?;
-        output.line(&summary(&steps, is_written))?;
+        output.line(&match bundle.skipped.len() {
+            0 => summary(&steps, is_written),
+            left_out => format!("{}, {left_out} left out", summary(&steps, is_written)),
+        })?;
     }
     ensure!(
         elsewhere.is_empty(),
         "the source would also replace configurations in other namespaces: {}; add --all-namespaces to replace them",
         Vec::from_iter(elsewhere).join(", ")
+    );
+    ensure!(
+        fits,
+        "this would replace {history_bytes} bytes, more than the history keeps (config_store.history_bytes_max); \
+         export them first, and add --exceed-history"
     );
     match (
         count(&steps, ImportEffect::Invalid),
@@ -133,14 +143,17 @@ pub(super) async fn run(
     }
 }
 
-/// Returns the namespaces besides `named` in which the steps replace a configuration.
-fn replaced_outside<'a>(named: &NamespaceId, items: &'a [ConfigItem], steps: &[ImportStep]) -> BTreeSet<&'a str> {
-    let replaced = items
-        .iter()
-        .zip(steps)
-        .filter(|(_, it)| it.effect == ImportEffect::Update);
-    let namespaces = replaced.map(|(item, _)| &*item.namespace);
-    namespaces.filter(|it| *it != named.as_str()).collect()
+/// Says for each gray version that it is ended, or that its clients do not get the import.
+pub(crate) fn note_imported_grays(grays: &BTreeMap<String, Vec<GrayRelease>>, ends_them: bool, is_written: bool) {
+    let verb = if is_written { "ended" } else { "would end" };
+    for (name, grays) in grays {
+        match (ends_them, ConfigKey::from_name(name)) {
+            (false, Some(key)) => note_grays(&key, grays),
+            _ => grays
+                .iter()
+                .for_each(|gray| note(format!("{verb} the gray version {} of {name}", gray.name))),
+        }
+    }
 }
 
 /// Returns the namespaces that nobody has created in the cluster.
@@ -178,6 +191,7 @@ async fn send(
         }
         report.steps.extend(plan.steps);
         report.grays.extend(plan.grays);
+        report.history_bytes += plan.history_bytes;
         items = rest;
     }
     Ok(report)

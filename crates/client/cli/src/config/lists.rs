@@ -6,7 +6,8 @@ use crate::clock_face::past_time;
 use crate::connection::Connection;
 use crate::output::{Output, Table, note, or_dash};
 use anyhow::{Context, bail, ensure};
-use muster_config_files::{Bundle, Item, Namespace, ZipFormat, write_folder, write_zip};
+use md5::{Digest, Md5};
+use muster_config_files::{Bundle, Item, Namespace, ReplacedFile, ZipFormat, replaced_files, write_folder, write_zip};
 use muster_model::{ConfigKey, NamespaceId};
 use muster_runtime::Clock;
 use muster_sdk::configs::{ConfigItem, ConfigVersion, ListedConfig};
@@ -103,6 +104,7 @@ pub(super) async fn export(
     target: &Path,
     selection: Selection,
     all_namespaces: bool,
+    overwrite: bool,
     connection: &Connection,
     client: &Client,
     output: &mut Output,
@@ -138,13 +140,42 @@ pub(super) async fn export(
         file.and_then(|mut file| file.write_all(&zip))
             .with_context(|| target.display().to_string())?;
     } else {
+        let (replaced, mut lost) = (replaced_files(target, &bundle)?, Vec::new());
+        for file in replaced.iter().filter(|_| !overwrite) {
+            if !is_in_history(file, &connection.namespace, client).await? {
+                lost.push(&*file.name);
+            }
+        }
+        ensure!(
+            lost.is_empty(),
+            "nothing is exported, because the cluster does not have the contents of these files: {}; --overwrite replaces or removes them",
+            lost.join(", ")
+        );
         write_folder(target, &bundle)?;
+        for file in replaced {
+            note(format!(
+                "{} {}",
+                if file.is_removed { "removed" } else { "replaced" },
+                file.name
+            ));
+        }
     }
     output.done(&format!(
         "exported {} configurations to {}",
         bundle.items.len(),
         target.display()
     ))
+}
+
+/// Whether the content of a file can be got back. A cluster without a history cannot tell, and gets the benefit of the doubt.
+async fn is_in_history(file: &ReplacedFile, namespace: &NamespaceId, client: &Client) -> anyhow::Result<bool> {
+    let key = ConfigKey::from_name(&file.name).or_else(|| ConfigKey::from_name(&format!("{namespace}/{}", file.name)));
+    let Some(key) = key else { return Ok(false) };
+    let (history, md5) = (
+        client.config_history(&key).await?,
+        format!("{:x}", Md5::digest(&file.content)),
+    );
+    Ok(!history.is_kept || history.writes.iter().any(|write| write.written.md5 == md5))
 }
 
 /// Returns the namespaces that have configurations.

@@ -10,8 +10,10 @@ mod publish;
 mod target;
 mod versions;
 
-pub use command::ConfigCommand;
+pub use command::{ConfigCommand, WriteArgs};
+pub(crate) use import::{BATCH_BYTES, note_imported_grays};
 pub(crate) use lists::{all_of, item_of};
+pub(crate) use target::check_options;
 
 use crate::connection::Connection;
 use crate::output::Output;
@@ -91,7 +93,19 @@ pub(crate) async fn run(
             target,
             selection,
             all_namespaces,
-        } => lists::export(&target, selection, all_namespaces, connection, client, output).await,
+            overwrite,
+        } => {
+            lists::export(
+                &target,
+                selection,
+                all_namespaces,
+                overwrite,
+                connection,
+                client,
+                output,
+            )
+            .await
+        }
         C::Clone {
             selection,
             to_namespace,

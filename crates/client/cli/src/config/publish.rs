@@ -2,7 +2,7 @@
 
 use super::command::{NoteArgs, PublishArgs};
 use super::delivery::{Outcome, finish, note_grays};
-use super::target::{Target, content_of, described, name_of, read_content, show_diff};
+use super::target::{Target, check_options, content_of, described, name_of, read_content, show_diff};
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
 use muster_config_files::{check_syntax, format_of};
@@ -28,6 +28,9 @@ struct Change<'a> {
 impl<'a> Change<'a> {
     async fn begin(target: &'a Target<'a>, options: &'a PublishArgs) -> anyhow::Result<Self> {
         let (served, gray) = (target.client.config(&target.key, true).await?, gray_of(options));
+        if !options.dry_run {
+            target.check_server(&served, &options.writing.options()).await?;
+        }
         let overriding = served
             .grays
             .iter()
@@ -113,7 +116,8 @@ impl<'a> Change<'a> {
         let published = writer.publish(&target.key, &value, self.gray.as_ref(), self.revision);
         let published = published.await.map_err(|error| target.refused(error))?;
         let sentence = match (published.changed, &self.gray) {
-            (false, _) => format!("{} is unchanged", target.key),
+            (false, _) if writing.note.is_empty() => format!("{} is unchanged", target.key),
+            (false, _) => format!("{} is unchanged, so the note is not kept", target.key),
             (true, None) => format!("published {}", target.key),
             (true, Some(gray)) => format!("published the gray version {} of {}", gray.name, target.key),
         };
@@ -218,6 +222,7 @@ fn agrees(question: &str) -> bool {
 pub(super) async fn delete(target: &Target<'_>, note: &NoteArgs, output: &mut Output) -> anyhow::Result<()> {
     let served = target.client.config(&target.key, true).await?;
     ensure!(served.main.is_some() || !served.grays.is_empty(), target.missing());
+    check_options(target.client, &note.options()).await?;
     target.client.config_writer(&note.options()).remove(&target.key).await?;
     output.done(&format!("deleted {}", target.key))
 }

@@ -3,12 +3,13 @@
 use super::command::MaskArgs;
 use crate::Format;
 use crate::connection::Connection;
+use crate::old_server::refuse_old_server;
 use crate::output::Output;
 use anyhow::{Context, anyhow};
 use muster_config_files::{Secrets, unified_diff};
 use muster_model::{ConfigKey, GroupName};
-use muster_sdk::configs::{ConfigVersion, GrayRelease};
-use muster_sdk::{Client, Error};
+use muster_sdk::configs::{ConfigVersion, GrayRelease, ServedConfig};
+use muster_sdk::{Client, ConfigWriteOptions, Error};
 use muster_text::Source;
 use std::path::Path;
 
@@ -42,6 +43,17 @@ impl<'a> Target<'a> {
         }
     }
 
+    /// Refuses a publication that an old server would carry out without its safeguards.
+    pub(super) async fn check_server(&self, served: &ServedConfig, options: &ConfigWriteOptions) -> anyhow::Result<()> {
+        let data_key = served.main.as_ref().and_then(|main| main.value.data_key.as_deref());
+        if data_key.is_some_and(|key| !key.is_empty()) && !options.plain_text {
+            refuse_old_server(self.client, "replaces a cipher text unasked").await?;
+        } else if !served.grays.is_empty() {
+            refuse_old_server(self.client, "does not say which clients keep a gray version").await?;
+        }
+        check_options(self.client, options).await
+    }
+
     pub(super) fn missing(&self) -> String {
         format!("there is no configuration {}", self.key)
     }
@@ -49,13 +61,25 @@ impl<'a> Target<'a> {
     /// Explains why a write with a condition has failed.
     pub(super) fn refused(&self, error: Error) -> anyhow::Error {
         match error {
-            Error::Refused { status: 409, .. } => anyhow!(error).context(format!(
+            Error::Refused {
+                status: 409,
+                ref message,
+                ..
+            } if message.contains("has changed") => anyhow!(error).context(format!(
                 "nothing is published; `muster config diff {}/{}` shows what somebody else has changed",
                 self.key.group, self.key.id
             )),
             other => other.into(),
         }
     }
+}
+
+/// Refuses options that the server would ignore.
+pub(crate) async fn check_options(client: &Client, options: &ConfigWriteOptions) -> anyhow::Result<()> {
+    if !options.note.is_empty() || options.end_gray {
+        refuse_old_server(client, "ignores --note and --end-gray").await?;
+    }
+    Ok(())
 }
 
 pub(super) fn read_content(file: &Path) -> anyhow::Result<String> {

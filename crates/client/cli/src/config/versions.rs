@@ -105,7 +105,9 @@ pub(super) async fn rollback(
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let Target { key, client } = target;
-    let present = client.config(key, true).await?.main;
+    let served = client.config(key, true).await?;
+    target.check_server(&served, &writing.options()).await?;
+    let present = served.main;
     let history = client.config_history(key).await?;
     ensure!(history.is_kept, NO_HISTORY);
     let number = number.or(version_before(&history, None));

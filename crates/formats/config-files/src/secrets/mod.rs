@@ -109,13 +109,14 @@ impl Masker {
             }
             return (!is_shown).then_some(0);
         };
-        if ["", "{", "["].contains(&value) {
+        let is_comment = value.starts_with('#');
+        if is_comment || ["", "{", "["].contains(&value) {
             // A list of secrets can be inside a feature.
             if is_secret(name) {
                 let is_feature = block.is_feature && is_feature(name);
                 self.blocks.push(Block { indent, is_feature });
             }
-            return Some(text.len());
+            return Some(text.len() - if is_comment { value.len() } else { 0 });
         }
         self.open = Some(Open::Text(indent));
         (!is_setting(name, value, block.is_feature)).then_some(text.len() - value.len())
@@ -205,7 +206,8 @@ impl Masker {
             Some('"') if value.starts_with(|it: char| it.is_ascii_alphanumeric()) => return until(&[',', '}']),
             _ => {}
         }
-        let comment = value.strip_prefix("# ");
+        let is_yaml = head.ends_with(':') && start > 0 && !value.ends_with('\\');
+        let comment = value.strip_prefix("# ").or(value.strip_prefix('#').filter(|_| is_yaml));
         if comment.is_some() || ["", "{", "["].contains(&value) {
             let is_feature = is_feature(name) && self.blocks.last().is_none_or(|outer| outer.is_feature);
             self.blocks.push(Block { indent, is_feature });
@@ -325,6 +327,7 @@ mod tests {
              token-name: satoken\n  active-timeout: -1\n  is-share: true\n  jwt-secret-key: §\n  http-basic: §\n  \
              # http-basic: §\n  alone-redis:\n    host: cache\n    port: 6379\n    database: 2\n    password: §\n    \
              url: redis://:§@cache\n  secrets:\n    host: §\n  token-style: uuid\nport: 1",
+            "sa-token: #配置\n  timeout: 30\n  secret: §",
             "token:\n  header: Authorization\n  secret: §\n  expireTime: 30\n  value: §\n  storage: §\n  # §",
             "password:\n  # 密码最大错误次数\n  maxRetryCount: 5\n  lockTime: 10m\n  name: §\n  time: §",
             "passwords:\n  ann: §\n#  bob: §\n# Others\n  eve: §\n  # §\n# Server\nport: 1",

@@ -1,11 +1,13 @@
 //! Checks that applications can parse a content.
 
 mod error;
+mod repeated_keys;
 mod toml;
 mod xml;
 mod yaml;
 
 pub use error::SyntaxError;
+pub use repeated_keys::repeated_keys;
 use serde::de::IgnoredAny;
 
 /// Returns the format that the extension of an id stands for, or `text`.

@@ -8,7 +8,9 @@ use toml_parser::lexer::TokenKind;
 /// The library needs stack for each level. It limits brackets and dotted keys, but not their product.
 const DEPTH_MAX: usize = 80;
 /// Each bracket and dot can start a table, for which the library needs about 1 KiB.
-const TABLES_MAX: usize = 100_000;
+const TABLES_MAX: usize = 50_000;
+/// The library needs about 100 bytes for each key, value and sign.
+const TOKENS_MAX: usize = 500_000;
 
 pub(super) fn check(content: &str) -> Result<(), SyntaxError> {
     check_tokens(content).map_err(|mistake| mistake.within(content))?;
@@ -42,7 +44,7 @@ fn check_tokens(content: &str) -> Checked {
     // For each open bracket the one that closes it, and the depth inside.
     let mut open: Vec<(TokenKind, usize)> = Vec::new();
     let (mut depth, mut tables, mut previous) = (0, 0, TokenKind::Newline);
-    for token in Source::new(content).lex() {
+    for (number, token) in Source::new(content).lex().enumerate() {
         let (kind, at) = (token.kind(), token.span().start());
         let (closer, inside) = open.last().copied().unwrap_or((TokenKind::Whitespace, 0));
         if closer == TokenKind::RightCurlyBracket {
@@ -72,7 +74,8 @@ fn check_tokens(content: &str) -> Checked {
             _ => {}
         }
         ensure(depth <= DEPTH_MAX, at, "the values are nested too deeply")?;
-        ensure(tables <= TABLES_MAX, at, "so many tables and arrays cannot be checked")?;
+        let fits = tables <= TABLES_MAX && number < TOKENS_MAX;
+        ensure(fits, at, "so many tables, arrays and values cannot be checked")?;
         previous = kind;
     }
     Ok(())

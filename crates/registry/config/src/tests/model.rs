@@ -1,7 +1,7 @@
 //! Random sequences of operations on two clusters that exchange backups, against a small model.
 
 use super::{Rig, draft, key};
-use crate::{Effect, Error, Expect, Gray, Limits, Operation, Policy};
+use crate::{Effect, Error, Expect, Gray, Limits, MergeObstacle, Operation, Policy};
 use md5::{Digest, Md5};
 use muster_access::Context;
 use muster_consensus::{Level, MemberLevel};
@@ -27,6 +27,8 @@ type Id = &'static str;
 type Slot = (Id, Option<String>);
 /// The MD5 of each version that clients get.
 type Served = BTreeMap<Slot, String>;
+/// The MD5 of the main content with which a gray version began, if the model knows it. `None` if there was no main content.
+type Bases = BTreeMap<Slot, Option<String>>;
 
 #[derive(Clone, Debug)]
 enum Op {
@@ -50,7 +52,7 @@ fn op() -> impl Strategy<Value = Op> {
     prop_oneof![
         3 => (id(), content()).prop_map(|(id, content)| Op::Set(id, content)),
         3 => (id(), gray(), content()).prop_map(|(id, gray, content)| Op::Gray(id, gray, content)),
-        1 => (id(), gray()).prop_map(|(id, gray)| Op::Promote(id, gray)),
+        3 => (id(), gray()).prop_map(|(id, gray)| Op::Promote(id, gray)),
         1 => (id(), gray()).prop_map(|(id, gray)| Op::End(id, gray)),
         1 => (id(), 1..8_u64).prop_map(|(id, number)| Op::Rollback(id, number)),
         1 => id().prop_map(Op::Delete),
@@ -84,6 +86,7 @@ fn gray(number: u8) -> Gray {
 struct Backup {
     saved: SavedState,
     served: Served,
+    bases: Bases,
 }
 
 /// What an operation has done according to its answer. `None` removes a version.
@@ -93,11 +96,14 @@ struct Answer {
     /// What a failed operation may have written, if another one has come in between.
     doubtful: Served,
     backup: Option<Backup>,
+    /// Those of the gray versions that it has started or restored.
+    bases: Bases,
 }
 
 struct Cluster {
     rig: Rig,
     served: Served,
+    bases: Bases,
     /// Every content that was served or acknowledged.
     published: BTreeSet<(Id, String)>,
     /// The content that each number has had. `None` for a removal.
@@ -121,6 +127,7 @@ impl Cluster {
         Self {
             rig,
             served: Served::new(),
+            bases: Bases::new(),
             published: BTreeSet::new(),
             meanings: BTreeMap::new(),
         }
@@ -162,11 +169,22 @@ impl Cluster {
             }
             Some(Op::Promote(id, number)) => {
                 let name = gray(number).name;
-                // It may merge, or refuse for a reason that the model does not know.
-                let done = store.promote(&context, &key(id), &name).await;
-                Ok(done.map_or(Vec::new(), |it| {
-                    vec![((id, Some(name)), None), ((id, None), Some(it.md5))]
-                }))
+                let (done, slot) = (store.promote(&context, &key(id), &name).await, (id, Some(name)));
+                match (&done, self.promoted(&slot).filter(|_| is_alone)) {
+                    (Ok(done), Some(expected)) => assert_eq!(Some(&done.md5), expected, "the promotion of {slot:?}"),
+                    (Err(Error::NotMerged(MergeObstacle::BaseUnknown)), Some(_)) => {
+                        let base = self.bases[&slot].as_ref().expect("a missing content needs no history");
+                        let history = store.history(&context, &key(id)).unwrap();
+                        assert!(
+                            history
+                                .iter()
+                                .all(|it| it.entry.gray.is_some() || it.entry.md5 != *base)
+                        );
+                    }
+                    (Err(error @ Error::NotMerged(_)), Some(expected)) => assert_eq!(expected, None, "{error}"),
+                    _ => {}
+                }
+                done.map(|it| vec![(slot, None), ((id, None), Some(it.md5))])
             }
             Some(Op::End(id, number)) => {
                 let name = gray(number).name;
@@ -194,8 +212,9 @@ impl Cluster {
             Some(Op::Save) => {
                 let saved = SavedState::read(&self.rig.bed.persistent.saved().write().unwrap()).unwrap();
                 let served = self.observe();
+                let bases = if is_alone { self.bases.clone() } else { Bases::new() };
                 return Answer {
-                    backup: Some(Backup { saved, served }),
+                    backup: Some(Backup { saved, served, bases }),
                     ..Answer::default()
                 };
             }
@@ -206,13 +225,30 @@ impl Cluster {
         };
         let writes = match writes {
             Ok(writes) => writes,
-            Err(Error::Full(_) | Error::TooManyGrays { .. } | Error::NotFound(_) | Error::Changed) => Vec::new(),
+            Err(
+                Error::Full(_) | Error::TooManyGrays { .. } | Error::NotFound(_) | Error::Changed | Error::NotMerged(_),
+            ) => Vec::new(),
             Err(error) => panic!("{op:?}: {error}"),
         };
+        let started = writes.iter().filter(|(slot, md5)| slot.1.is_some() && md5.is_some());
+        let started = started.filter(|(slot, _)| !self.served.contains_key(slot));
+        let base = |(slot, _): &(Slot, _)| (slot.clone(), self.served.get(&(slot.0, None)).cloned());
         Answer {
+            bases: started.map(base).collect(),
             writes,
             ..Answer::default()
         }
+    }
+
+    /// Returns the main content after a promotion, if the model knows the base. A content is one line, so two changes conflict:
+    /// that is `Some(None)`.
+    fn promoted(&self, slot: &Slot) -> Option<Option<&String>> {
+        let (base, gray) = (self.bases.get(slot)?.as_ref(), self.served.get(slot)?);
+        Some(match self.served.get(&(slot.0, None)) {
+            main if main.is_none() || main == base || main == Some(gray) => Some(gray),
+            main if Some(gray) == base => main,
+            _ => None,
+        })
     }
 
     async fn import(&self, items: Vec<(Id, String)>, policy: Policy) -> Result<Vec<(Slot, Option<String>)>, Error> {
@@ -251,7 +287,10 @@ impl Cluster {
         written.retain(|slot, _| {
             restored.is_ok() && (policy == RestorePolicy::Overwrite || !self.served.contains_key(slot))
         });
+        let mut bases = backup.bases.clone();
+        bases.retain(|slot, _| written.get(slot).is_some_and(|md5| self.served.get(slot) != Some(md5)));
         Answer {
+            bases,
             writes: written.into_iter().map(|(slot, md5)| (slot, Some(md5))).collect(),
             ..Answer::default()
         }
@@ -266,8 +305,12 @@ impl Cluster {
         tokio::task::yield_now().await;
         let before = std::mem::take(&mut self.served);
         self.served = self.observe();
+        let is_restored = |slot: &Slot| matches!(ops, [Op::Restore(..)]) && before.get(slot) != self.served.get(slot);
+        self.bases
+            .retain(|slot, _| is_alone && self.served.contains_key(slot) && !is_restored(slot));
         self.check_served(before, &answers, is_alone);
         for answer in answers {
+            self.bases.extend(answer.bases.into_iter().filter(|_| is_alone));
             let contents = answer.writes.into_iter().filter_map(|((id, _), md5)| Some((id, md5?)));
             self.published.extend(contents);
             backups.extend(answer.backup);

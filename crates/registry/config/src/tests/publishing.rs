@@ -171,6 +171,13 @@ async fn a_promotion_keeps_details_and_makes_up_no_content() {
             Some(InvalidResult),
         ),
         (
+            "twice.properties",
+            Some(draft("a=1\n")),
+            draft("b=1\na=1\n"),
+            draft("a=1\nb=2\n"),
+            Some(InvalidResult),
+        ),
+        (
             "cipher",
             Some(encrypted("a\nb", "k")),
             encrypted("A\nb", "k"),

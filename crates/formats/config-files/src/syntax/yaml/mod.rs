@@ -253,7 +253,9 @@ impl Parser<'_> {
                 (declared.or((handle == "!!").then_some(STANDARD_TAGS))?, suffix)
             }
         };
-        Some([prefix, suffix].concat().strip_prefix(STANDARD_TAGS)?.to_owned())
+        // No standard tag is as long. Each open level would keep its copy.
+        let whole: String = prefix.chars().chain(suffix.chars()).take(64).collect();
+        Some(whole.strip_prefix(STANDARD_TAGS)?.to_owned())
     }
 
     fn block_sequence(&mut self, depth: usize, is_indented: bool) -> Checked<(Shape, u64, OddKeys)> {
