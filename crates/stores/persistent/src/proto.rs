@@ -1,4 +1,4 @@
-// Generated from proto/disk/persistent.proto by `cargo xtask proto`. Hash: 77cc8a88b4d77b05
+// Generated from proto/disk/persistent.proto by `cargo xtask proto`. Hash: 3e9459b07412d6ae
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
