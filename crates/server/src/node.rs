@@ -229,17 +229,16 @@ impl Node {
     async fn open(self, begun: Instant, leader_wait: Duration, webhook: Option<Webhook>, eureka_servers: Vec<Server>) {
         let (core, http, tasks) = (&self.core, &self.listeners.http, &self.tasks);
         let eureka = Arc::new(LazyEureka::new(core.naming.clone(), self.clock.clone()));
-        let link = Arc::new(Link::default());
         let loading = async {
             core.loaded(leader_wait).await;
-            link.open(self.link_parts(eureka.clone()), tasks).await;
+            Link::open(self.link_parts(eureka.clone()), tasks).await
         };
-        tokio::select! {
-            () = systemd::start_until(loading) => {}
+        let link = tokio::select! {
+            link = systemd::start_until(loading) => Arc::new(link),
             () = tasks.shutdown().begun() => return,
             // The node is stopping and must not become ready.
             () = self.listeners.stop.begun() => return,
-        }
+        };
         let (naming, configs, auth) = (core.naming.clone(), core.configs.clone(), core.auth.clone());
         let connections = &self.listeners.connections;
         connections.open(naming.clone(), core.push.clone(), configs.clone(), auth.clone());

@@ -106,7 +106,22 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
             let client = connection.client()?;
             refuse_old_server(&client, "replaces configurations unasked and keeps no history of them").await?;
             let restored = if only_missing {
-                saved = saved.missing_in(&state_of(connection).await?);
+                let cluster = state_of(connection).await?;
+                let missing = saved.missing_in(&cluster);
+                let known: HashSet<_> = missing
+                    .config_changes()
+                    .chain(cluster.config_changes())
+                    .map(|it| it.key())
+                    .collect();
+                for ConfigChange { name, gray, .. } in saved.config_changes().filter(|it| !known.contains(&it.key())) {
+                    let gray = gray.unwrap_or_default().name;
+                    let (name, gray) = (name.escape_debug(), gray.escape_debug());
+                    writeln!(
+                        io::stderr(),
+                        "left out the gray version {gray} of {name}, which may have been ended"
+                    )?;
+                }
+                saved = missing;
                 client
                     .restore_missing(saved.write()?.into())
                     .await
@@ -149,8 +164,9 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
 /// A restore needs many writes.
 fn interrupted(error: Error) -> anyhow::Error {
     match error {
-        Error::OutcomeUnknown { .. } | Error::Refused { status: 500.., .. } => anyhow!(error)
-            .context("the restore may be incomplete; `muster snapshot diff` shows that, and a second run completes it"),
+        Error::OutcomeUnknown { .. } | Error::Refused { status: 500.., .. } => anyhow!(error).context(
+            "a part may be restored; `muster snapshot diff` shows the rest, and a second run adds it (with --overwrite if it asks for that)",
+        ),
         other => other.into(),
     }
 }

@@ -22,13 +22,13 @@ pub(crate) fn notify(message: &str) {
 }
 
 /// Waits until the node has loaded its state. If that takes long, the unit counts as started before.
-pub(crate) async fn start_until(loaded: impl Future<Output = ()>) {
+pub(crate) async fn start_until<T>(loaded: impl Future<Output = T>) -> T {
     tokio::pin!(loaded);
     tokio::select! {
-        () = &mut loaded => {}
+        output = &mut loaded => output,
         () = tokio::time::sleep(START_WAIT) => {
             notify_started("not ready yet; /health/ready says what the node waits for");
-            loaded.await;
+            loaded.await
         }
     }
 }

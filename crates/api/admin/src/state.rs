@@ -8,6 +8,7 @@ use muster_naming::Naming;
 use muster_operations::Operations;
 use muster_runtime::Quota;
 use std::sync::Arc;
+use std::time::Instant;
 use tokio::sync::Semaphore;
 
 /// The most streams of events. Each has a connection of its own.
@@ -21,6 +22,8 @@ pub struct Admin {
     pub(crate) auth: Auth,
     pub(crate) operations: Arc<Operations>,
     pub(crate) link: Arc<Link>,
+    /// When the node began to answer clients.
+    pub(crate) opened: Instant,
     /// Limits the streams of events.
     pub(crate) event_streams: Arc<Quota>,
     /// Held while a snapshot of the replicated state is in memory.
@@ -37,6 +40,7 @@ impl Admin {
         link: Arc<Link>,
     ) -> Self {
         Self {
+            opened: server.clock.now(),
             event_streams: Quota::new(EVENT_STREAMS_MAX, &server.config.source_share),
             snapshot_turn: Arc::new(Semaphore::new(1)),
             server,

@@ -116,7 +116,7 @@ fn batches(lines: impl Iterator<Item = NumberedLine>) -> impl Iterator<Item = Ve
     })
 }
 
-/// Writes a batch. If that fails, it is written line by line, so that the error names the right one.
+/// Writes a batch. If it is refused, it is written line by line, so that the error names the right one.
 async fn write_batch(
     batch: Vec<NumberedLine>,
     options: &ConfigWriteOptions,
@@ -134,10 +134,16 @@ async fn write_batch(
     } else {
         Some(turn.lock().await)
     };
-    let is_written = items.len() > 1 && import_configs(&items, false, options, client).await.is_ok();
+    let hint = |number| format!("line {number}: to continue after the correction, add --from-line {number}");
+    let is_written = items.len() > 1
+        && match import_configs(&items, false, options, client).await {
+            Ok(_) => true,
+            Err(error) if matches!(error.downcast_ref(), None | Some(Error::Refused { status: ..500, .. })) => false,
+            Err(error) => return Err(error.context(hint(batch[0].0))),
+        };
     let mut lines = Vec::new();
     for (number, line) in batch {
-        let hint = || format!("line {number}: to continue after the correction, add --from-line {number}");
+        let hint = || hint(number);
         let line = line.with_context(hint)?;
         if !is_written {
             write(&line, options, client).await.with_context(hint)?;

@@ -16,7 +16,7 @@ use muster_persistent::{Transaction, Write};
 use muster_runtime::{TaskKind, Tasks};
 use muster_transport::HandlerError;
 use serde::Serialize;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -28,20 +28,15 @@ const COPIES_WAIT: Duration = Duration::from_secs(2);
 const FETCHED_WITHIN: Duration = Duration::from_secs(10);
 const REMOVED_AT_ONCE: usize = 1_000;
 
-/// The link with Nacos, as one node runs it.
-pub struct Link(OnceLock<Arc<Roles>>);
-
-impl Default for Link {
-    fn default() -> Self {
-        metrics::register();
-        Self(OnceLock::new())
-    }
-}
+/// The link with Nacos, as one node runs it. The default never has one, and serves where there are no other members, as in tests.
+#[derive(Default)]
+pub struct Link(Option<Arc<Roles>>);
 
 impl Link {
-    /// Runs the link whenever the cluster has one. Call it once, when the node has loaded its state. Returns when the node has the
-    /// copies, or cannot get them.
-    pub async fn open(&self, parts: Parts, tasks: &Tasks) {
+    /// Runs the link whenever the cluster has one. Call it when the node has loaded its state. Returns when the node has the copies, or
+    /// cannot get them.
+    pub async fn open(parts: Parts, tasks: &Tasks) -> Self {
+        metrics::register();
         let roles = Arc::new(Roles {
             node: Arc::new(Node::new(parts)),
             reader: None.into(),
@@ -78,14 +73,11 @@ impl Link {
         if timeout(LOADED_WITHIN, loading).await != Ok(true) {
             tracing::warn!("serving clients without all instances of Nacos");
         }
-        let _ = self.0.set(roles);
+        Self(Some(roles))
     }
 
     fn roles(&self) -> Result<&Roles, Error> {
-        self.0
-            .get()
-            .map(|roles| &**roles)
-            .ok_or_else(|| Error::failed("this node is starting"))
+        self.0.as_deref().ok_or_else(|| Error::failed("this node is starting"))
     }
 
     /// Reads Nacos, and returns what a link would do.
@@ -135,7 +127,7 @@ impl Link {
     /// # Errors
     /// The member that reads Nacos does not answer.
     pub async fn status(&self) -> Result<MigrationStatus, Error> {
-        let Some(roles) = self.0.get() else {
+        let Some(roles) = self.0.as_ref() else {
             return Ok(MigrationStatus::default());
         };
         let (node, parts) = (&roles.node, &roles.node.parts);
@@ -154,7 +146,7 @@ impl Link {
         if ids.len() > MOVED_MAX {
             return Err(Error::Invalid(format!("at most {MOVED_MAX} clients move at once")));
         }
-        let roles = self.0.get().ok_or(Error::NoLink)?;
+        let roles = self.0.as_ref().ok_or(Error::NoLink)?;
         match roles.node.reader() {
             member if member == roles.node.id() => Box::pin(own_move(roles, to, &ids)).await,
             member => peers::ask(&roles.node, member, &PeerRequest::Move(to, ids)).await,
@@ -166,7 +158,7 @@ impl Link {
     /// # Errors
     /// There is no link, or Nacos is still needed and `force` is not set.
     pub async fn finish(&self, force: bool) -> Result<(), Error> {
-        let node = &self.0.get().ok_or(Error::NoLink)?.node;
+        let node = &self.0.as_ref().ok_or(Error::NoLink)?.node;
         let persistent = &node.parts.persistent;
         persistent.read_barrier(node.deadline()).await.map_err(Error::failed)?;
         let revision = persistent.value(record::KEY).ok_or(Error::NoLink)?.revision;

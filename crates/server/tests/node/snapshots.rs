@@ -50,7 +50,11 @@ fn a_gray_version_comes_back_only_if_asked_and_is_merged_with_its_own_base() {
             ("config set a --content pool:99\n\n\nx:1", true, "published"),
             ("snapshot save backup", true, "saved"),
             ("config end a", true, ""),
-            ("snapshot restore backup --only-missing", true, "and 0 configurations"),
+            (
+                "snapshot restore backup --only-missing",
+                true,
+                "left out the gray version rollout",
+            ),
             ("config promote a", false, "no gray version"),
             ("snapshot restore backup --overwrite", true, "restored"),
             ("config promote a", true, "main content"),

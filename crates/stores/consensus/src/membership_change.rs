@@ -73,8 +73,8 @@ impl Node {
         // Do not hold the lock here: a member with an empty folder asks to be readmitted before it accepts entries.
         let caught_up = self.caught_up(node.id, deadline).await;
         if !self.leads() {
-            // The caller goes on at the new leader.
-            return Outcome::NotDone(());
+            // The member is recorded, and the caller goes on at the new leader.
+            return Outcome::Unknown(());
         }
         if let Some(level) = self.levels.outdated(MemberId(node.id)) {
             // As a learner, it would keep the level from rising.

@@ -22,7 +22,7 @@ const WITHIN_MAX_MS: u64 = 3_600_000;
 pub(crate) enum Retry {
     /// The request is idempotent.
     Always,
-    /// The request is idempotent, and one attempt may take all the time.
+    /// The request is a change that can be repeated, and one attempt may take all the time.
     AlwaysLong,
     IfNotDone,
 }
@@ -40,9 +40,13 @@ impl Node {
         retry: Retry,
     ) -> Result<Outcome, ProposeError> {
         let started = self.clock.now();
-        let mut pause = BACK_OFF_MIN;
+        let (mut pause, mut may_be_done) = (BACK_OFF_MIN, false);
+        let unknown = || ProposeError::OutcomeUnknown {
+            waited: self.waited(started),
+        };
         loop {
-            self.check_running()?;
+            self.check_running()
+                .map_err(|error| if may_be_done { unknown() } else { error })?;
             let until = match retry {
                 Retry::Always => deadline.min(self.clock.now() + ATTEMPT_WITHIN),
                 Retry::AlwaysLong | Retry::IfNotDone => deadline,
@@ -58,12 +62,8 @@ impl Node {
             match outcome {
                 Outcome::NotDone(()) => {}
                 Outcome::Unknown(()) if retry == Retry::Always => {}
-                Outcome::Unknown(()) if retry == Retry::AlwaysLong && self.clock.now() < deadline => {}
-                Outcome::Unknown(()) => {
-                    return Err(ProposeError::OutcomeUnknown {
-                        waited: self.waited(started),
-                    });
-                }
+                Outcome::Unknown(()) if retry == Retry::AlwaysLong => may_be_done = true,
+                Outcome::Unknown(()) => return Err(unknown()),
                 Outcome::Overloaded(waiting) => {
                     return Err(ProposeError::Overloaded {
                         waiting: waiting as usize,
@@ -71,7 +71,8 @@ impl Node {
                 }
                 outcome => return Ok(outcome),
             }
-            self.back_off(&mut pause, started, deadline).await?;
+            let paused = self.back_off(&mut pause, started, deadline).await;
+            paused.map_err(|error| if may_be_done { unknown() } else { error })?;
         }
     }
 

@@ -186,7 +186,7 @@ pub(crate) async fn clients(
     let mut found =
         config_listeners::of_config(&admin.operations, &admin.naming, &admin.configs, &caller, &key).await?;
     let versions = admin.configs.current(&caller, &key)?;
-    let uptime = admin.server.clock.now() - admin.server.started;
+    let uptime = admin.server.clock.now() - admin.opened;
     let started_ms = admin.server.clock.wall_ms().saturating_sub(uptime.as_millis() as u64);
     if uptime < CLIENTS_RETURN_WITHIN && versions.version(None).is_some_and(|main| main.created_ms < started_ms) {
         let reason = "it has just started, and its clients may not be back yet".to_owned();
