@@ -19,7 +19,7 @@ pub(crate) async fn compare(link: Connection<'_>, key: ConfigKey) {
     let difference = compared.as_ref().err().map(Error::to_string);
     link.reader.with_config(&key, |state| {
         state.outcome.set(difference, link.node.now());
-        state.lacks = compared.as_ref().is_err_and(Error::is_loss);
+        state.lack.set(compared.as_ref().err());
     });
     if compared == Ok(false) {
         link.reader.configs.lock().remove(&key);

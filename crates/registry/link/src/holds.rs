@@ -26,6 +26,8 @@ struct Hold {
     reason: Reason,
     since: Instant,
     until: Instant,
+    /// Whether Nacos has listed the service since it last failed.
+    is_read: bool,
 }
 
 #[derive(Default)]
@@ -36,13 +38,17 @@ pub(crate) struct Holds {
 }
 
 impl Holds {
-    /// Takes the originals that Nacos lists. Of several at one address, a healthy one counts.
-    pub(crate) fn read(&mut self, mut originals: Vec<Instance>) {
+    /// Takes the originals that Nacos lists. Of several at one address, a healthy one counts. After a failure of Nacos, the
+    /// clients that it does not list get the time to register again.
+    pub(crate) fn read(&mut self, mut originals: Vec<Instance>, now: Instant) {
         originals.sort_by_key(|instance| instance.healthy);
         self.listed = originals.into_iter().map(|it| (it.key.clone(), it)).collect();
         for (key, hold) in &mut self.held {
             if let Some(listed) = self.listed.get(key) {
                 hold.instance = listed.clone();
+            }
+            if hold.reason == Reason::Unconfirmed && !std::mem::replace(&mut hold.is_read, true) {
+                hold.until = now + HOLD;
             }
         }
     }
@@ -57,23 +63,20 @@ impl Holds {
             reason,
             since: now,
             until: now + time,
+            is_read: false,
         };
         self.held.insert(hold.instance.key.clone(), hold);
     }
 
     /// Nacos cannot be read any more. Its instances stay for the time `keep`.
     pub(crate) fn lost(&mut self, now: Instant, keep: Duration) {
+        for hold in self.held.values_mut().filter(|hold| hold.is_read) {
+            (hold.is_read, hold.until) = (false, hold.until.max(hold.since + keep));
+        }
         for (key, instance) in std::mem::take(&mut self.listed) {
             if !self.held.contains_key(&key) {
                 self.hold(instance, Reason::Unconfirmed, now, keep);
             }
-        }
-    }
-
-    /// Nacos can be read again. Its clients get the time to register again.
-    pub(crate) fn found(&mut self, now: Instant) {
-        for hold in self.held.values_mut().filter(|hold| hold.reason == Reason::Unconfirmed) {
-            hold.until = now + HOLD;
         }
     }
 
@@ -137,8 +140,9 @@ mod tests {
 
     fn listing_one() -> (Holds, Instant) {
         let mut holds = Holds::default();
-        holds.read(vec![one()]);
-        (holds, Clock::system().now())
+        let start = Clock::system().now();
+        holds.read(vec![one()], start);
+        (holds, start)
     }
 
     fn after(holds: &mut Holds, start: Instant, seconds: u64, is_here: bool) -> Option<CopyOf> {
@@ -149,7 +153,7 @@ mod tests {
     #[test]
     fn a_deregistration_is_not_delayed() {
         let (mut holds, start) = listing_one();
-        holds.read(Vec::new());
+        holds.read(Vec::new(), start);
         assert_eq!(after(&mut holds, start, 0, false), None);
     }
 
@@ -157,7 +161,7 @@ mod tests {
     fn a_moving_instance_is_listed_until_all_members_know_its_registration() {
         let (mut holds, start) = listing_one();
         holds.hold(one(), Reason::ToMuster, start, HOLD);
-        holds.read(Vec::new());
+        holds.read(Vec::new(), start);
         assert_eq!(after(&mut holds, start, 20, false), MOVING);
         assert_eq!(after(&mut holds, start, 21, true), MOVING);
         assert_eq!(after(&mut holds, start, 22, true), None);
@@ -187,7 +191,7 @@ mod tests {
         holds.hold(one(), Reason::ToNacos, start, HOLD);
         assert_eq!(after(&mut holds, start, 1, true), MOVING);
         assert_eq!(after(&mut holds, start, 5, false), MOVING);
-        holds.read(vec![one()]);
+        holds.read(vec![one()], start);
         assert_eq!(after(&mut holds, start, 6, false), LISTED);
     }
 
@@ -196,10 +200,19 @@ mod tests {
         let (mut holds, start) = listing_one();
         holds.lost(start, Duration::from_secs(3_600));
         assert_eq!(after(&mut holds, start, 3_000, false), LISTED);
-        holds.found(start + Duration::from_secs(3_000));
-        holds.read(Vec::new());
+        holds.read(Vec::new(), start + Duration::from_secs(3_000));
         assert_eq!(after(&mut holds, start, 3_029, false), LISTED);
         assert_eq!(after(&mut holds, start, 3_030, false), None);
+    }
+
+    #[test]
+    fn one_answer_of_an_overloaded_nacos_does_not_shorten_the_holds() {
+        let ((mut holds, start), keep) = (listing_one(), Duration::from_secs(3_600));
+        holds.lost(start, keep);
+        holds.read(Vec::new(), start + Duration::from_secs(5));
+        holds.lost(start + Duration::from_secs(6), keep);
+        assert_eq!(after(&mut holds, start, 3_599, false), LISTED);
+        assert_eq!(after(&mut holds, start, 3_600, false), None);
     }
 
     #[test]

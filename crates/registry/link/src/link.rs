@@ -174,9 +174,9 @@ impl Link {
     }
 }
 
-/// Checks that nobody needs the link. A Nacos that is switched off has no clients, but copies of its instances may be left.
+/// Checks that nobody needs the link. A Nacos that is switched off has no clients, but what muster lacked then still counts.
 fn check_unneeded(link: &NacosLink) -> Result<(), Error> {
-    let counts = |kind| link.error.is_none() || matches!(kind, MissingKind::Instances | MissingKind::Clients);
+    let counts = |kind| link.error.is_none() || !matches!(kind, MissingKind::Unreachable | MissingKind::UnknownClients);
     let missing = link.missing.iter().filter(|missing| counts(missing.kind));
     match missing.map(ToString::to_string).collect::<Vec<_>>().join("; ") {
         text if text.is_empty() => Ok(()),
@@ -274,7 +274,7 @@ mod tests {
     use muster_admin_model::migration::Missing;
 
     #[test]
-    fn a_link_can_end_after_nacos_has_stopped_but_not_while_copies_are_left() {
+    fn a_link_can_end_after_nacos_has_stopped_but_not_while_copies_or_differences_are_left() {
         let link = |error: Option<&str>, kinds: &[MissingKind]| NacosLink {
             error: error.map(str::to_owned),
             missing: kinds.iter().map(|kind| Missing { kind: *kind, count: 1 }).collect(),
@@ -282,7 +282,9 @@ mod tests {
         };
         let stopped = [MissingKind::Unreachable, MissingKind::UnknownClients];
         assert!(check_unneeded(&link(Some("refused"), &stopped)).is_ok());
-        assert!(check_unneeded(&link(Some("refused"), &[MissingKind::Instances])).is_err());
+        for kind in [MissingKind::Instances, MissingKind::Configs, MissingKind::Unread] {
+            assert!(check_unneeded(&link(Some("refused"), &[kind])).is_err());
+        }
         assert!(check_unneeded(&link(None, &[MissingKind::UnknownClients])).is_err());
     }
 }

@@ -1,9 +1,11 @@
 //! Reads a Nacos cluster, and says what a link with it would do. It changes nothing on either side.
 
+use crate::merge::MergeBase;
 use crate::nacos::clients::Accounts;
 use crate::nacos::{Catalog, Nacos, Session, Source};
 use crate::node::Node;
-use crate::{Error, status};
+use crate::record::Record;
+use crate::{Error, configs, status};
 use muster_admin_model::migration::{MigrationPlan, NacosNamespace};
 use muster_auth::{Mode, Request};
 use muster_model::ServiceKey;
@@ -130,7 +132,7 @@ async fn survey_configs(
         namespaces.entry(row.namespace().to_owned()).or_default().configs += 1;
         let is_other = |key| matches!(store.query(&context, key), Ok(Some(own)) if Some(&own.md5) != row.md5.as_ref());
         let why = match &row.key() {
-            Err(error) => format!("muster refuses the name: {error}"),
+            Err(why) => why.clone(),
             Ok(_) if row.bytes > limits.content_bytes_max => {
                 format!("it has {} bytes; raise config_store.content_bytes_max", row.bytes)
             }
@@ -139,6 +141,22 @@ async fn survey_configs(
         };
         refusals.push(format!("configuration {}: {why}", row.name()));
     }
+    let persistent = &node.parts.persistent;
+    let own: Vec<_> = persistent
+        .table()
+        .config_names("")
+        .into_iter()
+        .map(str::to_owned)
+        .collect();
+    // What a running link has seen at Nacos is not written again.
+    let was_at_nacos = |name: &str| {
+        Record::stored(persistent).is_some()
+            && MergeBase::read(persistent, &format!("{}{name}", configs::START))
+                .digest
+                .is_some()
+    };
+    let written = own.iter().filter(|name| !names.contains(*name) && !was_at_nacos(name));
+    refusals.extend(written.map(|name| format!("configuration {name}: only muster has it, so it is written to Nacos")));
     if names.len() > limits.entries_max {
         refusals.insert(
             0,

@@ -52,6 +52,41 @@ impl Outcome {
     }
 }
 
+/// Whether muster lacks something of a service or a configuration that Nacos has.
+#[derive(Default)]
+pub(crate) struct Lack {
+    /// The result of the last comparison for which Nacos has answered.
+    is_seen: bool,
+    is_unanswered: bool,
+    /// Nacos has reported a change since then.
+    pub(crate) is_announced: bool,
+}
+
+impl Lack {
+    /// Records the result of a comparison.
+    pub(crate) fn set(&mut self, error: Option<&Error>) {
+        match error {
+            Some(Error::Unreachable(_) | Error::Refused { status: 500.., .. }) => self.is_unanswered = true,
+            _ => {
+                *self = Self {
+                    is_seen: error.is_some_and(Error::is_loss),
+                    ..Self::default()
+                };
+            }
+        }
+    }
+
+    /// A Nacos that is switched off fails the comparisons that were under way. That alone is no difference.
+    pub(crate) fn counts(&self, is_reachable: bool) -> bool {
+        self.is_seen
+            || if is_reachable {
+                self.is_unanswered
+            } else {
+                self.is_announced
+            }
+    }
+}
+
 /// A copy that was registered over HTTP.
 #[derive(Clone)]
 pub(crate) struct HttpCopy {
@@ -71,8 +106,7 @@ pub(crate) struct Service {
     pub(crate) changed_at: Option<Instant>,
     /// The copies that Nacos lists.
     pub(crate) copied: BTreeSet<InstanceKey>,
-    /// Whether muster lacks something that Nacos has.
-    pub(crate) lacks: bool,
+    pub(crate) lack: Lack,
     pub(crate) edits: HashMap<InstanceKey, Edits>,
     pub(crate) written: BTreeMap<InstanceKey, HttpCopy>,
     /// Of the persistent instances, by address.
@@ -84,8 +118,7 @@ pub(crate) struct Service {
 #[derive(Default)]
 pub(crate) struct Config {
     pub(crate) outcome: Outcome,
-    /// Whether muster lacks what Nacos has.
-    pub(crate) lacks: bool,
+    pub(crate) lack: Lack,
     pub(crate) pending: PendingWrites,
     /// At Nacos.
     pub(crate) md5: Option<String>,
@@ -186,9 +219,7 @@ impl Reader {
     /// Records that a server has answered. Everything is read again, because pushes were missed.
     pub(crate) fn found(&self, nacos: &Nacos) {
         tracing::info!(server = &*nacos.url, version = &*nacos.version, "reading Nacos");
-        let now = self.node.now();
         for service in self.services.lock().values_mut() {
-            service.holds.found(now);
             *service = Service {
                 holds: std::mem::take(&mut service.holds),
                 written: std::mem::take(&mut service.written),
@@ -229,5 +260,24 @@ impl Reader {
             .flatten()
             .min()
             .map_or(Duration::ZERO, |since| self.node.now() - since)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_nacos_that_stops_neither_makes_nor_hides_a_difference() {
+        let (stopped, mut lack) = (Error::Unreachable(String::new()), Lack::default());
+        lack.set(Some(&stopped));
+        assert!(lack.counts(true) && !lack.counts(false));
+        lack.is_announced = true;
+        assert!(lack.counts(false));
+        lack.set(None);
+        assert!(!lack.counts(true) && !lack.counts(false));
+        lack.set(Some(&Error::failed("too long")));
+        lack.set(Some(&stopped));
+        assert!(lack.counts(false));
     }
 }

@@ -121,6 +121,7 @@ type Namespaces = parking_lot::Mutex<BTreeSet<String>>;
 fn pushed(reader: &Reader, namespaces: &BTreeSet<String>, message: &Message) {
     let now = reader.node.now();
     if let Some(key) = message.config() {
+        reader.with_config(&key, |config| config.lack.is_announced = true);
         reader.due_configs.add(key, now);
     }
     if let Some((group, name)) = message.service() {
@@ -275,15 +276,16 @@ async fn watch_configs(link: Connection<'_>) -> Result<Infallible, Error> {
                 match row.key() {
                     Ok(key) => drop(listed.insert(key, row.md5)),
                     Err(_) if refused.len() == REFUSED_MAX => {}
-                    Err(error) => drop(refused.insert(row.name(), format!("muster refuses the name: {error}"))),
+                    Err(why) => drop(refused.insert(row.name(), why)),
                 }
             }
             let mut configs = reader.configs.lock();
             for key in listed.keys() {
                 configs.entry(key.clone()).or_default();
             }
-            for (key, config) in configs.iter() {
+            for (key, config) in configs.iter_mut() {
                 if listed.get(key).and_then(Option::as_ref) != config.md5.as_ref() {
+                    config.lack.is_announced = true;
                     reader.due_configs.add(key.clone(), begun);
                 }
             }

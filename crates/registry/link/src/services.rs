@@ -31,7 +31,7 @@ pub(crate) async fn compare(link: Connection<'_>, service: ServiceKey) {
     let now = link.node.now();
     let is_unused = link.reader.with_service(&service, |state| {
         let (exists, difference) = compared.unwrap_or_else(|error| {
-            state.lacks = true;
+            state.lack.set(Some(&error));
             (true, Some(error.to_string()))
         });
         let is_used = exists || difference.is_some() || state.holds.holds_any() || !state.written.is_empty();
@@ -76,7 +76,7 @@ async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(b
             originals.truncate(room);
             refusal = Some(format!("the limit of {COPIES_MAX} copies is reached"));
         }
-        state.holds.read(originals);
+        state.holds.read(originals, node.now());
         state.copied = copies.keys().cloned().collect();
         reader.show(service, &mut state.holds);
     });
@@ -87,9 +87,9 @@ async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(b
         }
         false => Some(Error::failed("the cluster is not ready for writes")),
     };
-    let lacks = refusal.is_some() || unequal.as_ref().is_some_and(Error::is_loss);
-    reader.with_service(service, |state| state.lacks = lacks);
-    let unequal = refusal.or(unequal.map(|error| error.to_string()));
+    let unequal = refusal.map(Error::Failed).or(unequal);
+    reader.with_service(service, |state| state.lack.set(unequal.as_ref()));
+    let unequal = unequal.map(|error| error.to_string());
     let of_copies = compare_copies(link, service, &copies).await;
     let of_copies = of_copies.unwrap_or_else(|error| Some(error.to_string()));
     Ok((read.is_some(), unequal.or(unwritten).or(of_copies)))

@@ -2,7 +2,7 @@
 
 use crate::merge::MergeBase;
 use crate::nacos::Source;
-use crate::reader::{CONFIGS, Clients, Reader, SERVICES};
+use crate::reader::{CONFIGS, Clients, Config, Reader, SERVICES};
 use crate::{Error, configs, peers, stored};
 use futures_util::future::join_all;
 use muster_admin_model::migration::{Agreement, LinkedConfig, LinkedService, Missing, MissingKind, NacosLink};
@@ -48,8 +48,10 @@ pub(crate) async fn status(reader: &Reader) -> NacosLink {
     drop(kept);
     // Those of a member that does not answer are about to connect to another one.
     let clients_at_muster = peers::all_clients(node).await.unwrap_or_else(|_| peers::clients(node));
-    let ((services, lacking), configs) = (services(reader), configs(reader));
-    let lacking_configs = reader.configs.lock().values().filter(|config| config.lacks).count();
+    let is_reachable = reader.health.lock().failure.is_none();
+    let ((services, lacking), configs) = (services(reader, is_reachable), configs(reader));
+    let lacks = |config: &&Config| config.lack.counts(is_reachable);
+    let lacking_configs = reader.configs.lock().values().filter(lacks).count();
     let lacking_configs = lacking_configs + reader.refused[CONFIGS].lock().len();
     let delay_ms = reader.delay().as_millis() as u64;
     let health = reader.health.lock();
@@ -95,7 +97,7 @@ pub(crate) async fn status(reader: &Reader) -> NacosLink {
 }
 
 /// Returns the services, and the number of those in which muster lacks something. A copy that Nacos lacks is no loss.
-fn services(reader: &Reader) -> (Vec<LinkedService>, usize) {
+fn services(reader: &Reader, is_reachable: bool) -> (Vec<LinkedService>, usize) {
     let refused = reader.refused[SERVICES].lock().clone().into_iter();
     let refused = refused.map(|(name, why)| LinkedService {
         name,
@@ -113,7 +115,7 @@ fn services(reader: &Reader) -> (Vec<LinkedService>, usize) {
                 .filter(|it| it.kind == kind && CopyOf::instance(it).is_none())
                 .count()
         };
-        lacking += usize::from(service.lacks);
+        lacking += usize::from(service.lack.counts(is_reachable));
         rows.push(LinkedService {
             name: stored::name_of(key),
             state: service.outcome.state,

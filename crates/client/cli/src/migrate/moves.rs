@@ -3,7 +3,7 @@
 use super::command::ClientArgs;
 use super::print;
 use crate::output::Output;
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use muster_sdk::Client;
 use muster_sdk::migration::{MOVED_MAX, MigrationClient, MissingKind, MovedClients, Side};
 
@@ -76,6 +76,10 @@ pub(super) async fn run(
         all.ignored.is_empty() && all.returned.is_empty(),
         "some clients have not moved"
     );
+    let unknown = link.missing.iter().find(|it| it.kind == MissingKind::UnknownClients);
+    if let Some(unknown) = unknown.filter(|_| to == Side::Muster) {
+        bail!("some clients may not have moved; {unknown}");
+    }
     Ok(())
 }
 

@@ -8,9 +8,10 @@ use hyper::Method;
 use md5::{Digest, Md5};
 use muster_admin_model::migration::Side;
 use muster_config::Entry;
-use muster_model::{ConfigDraft, ConfigKey, NameError, NamespaceId};
+use muster_model::{ConfigDraft, ConfigKey, NamespaceId};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::collections::HashSet;
 
 /// Before Nacos 3, a page has the contents.
 const PAGE_ROWS: usize = 500;
@@ -38,11 +39,23 @@ pub(crate) struct Row {
     /// 0 from Nacos 3 on, whose list has no contents.
     #[serde(skip)]
     pub(crate) bytes: usize,
+    /// Before Nacos 3, the tenant `public` is not the default namespace. Only clients over gRPC reach it.
+    #[serde(skip)]
+    is_in_second_public: bool,
 }
 
 impl Row {
-    pub(crate) fn key(&self) -> Result<ConfigKey, NameError> {
-        ConfigKey::parse(self.namespace(), &self.group, &self.data_id)
+    /// The error says why it is not copied.
+    pub(crate) fn key(&self) -> Result<ConfigKey, String> {
+        if self.is_in_second_public {
+            return Err(
+                "it is not copied, because Nacos keeps the namespace id `public` apart from the default namespace; \
+                        publish the same content in the default one, or delete it"
+                    .to_owned(),
+            );
+        }
+        let key = ConfigKey::parse(self.namespace(), &self.group, &self.data_id);
+        key.map_err(|error| format!("muster refuses the name: {error}"))
     }
 
     pub(crate) fn namespace(&self) -> &str {
@@ -50,7 +63,12 @@ impl Row {
     }
 
     pub(crate) fn name(&self) -> String {
-        format!("{}/{}/{}", self.namespace(), self.group, self.data_id)
+        let namespace = if self.is_in_second_public {
+            "`public`"
+        } else {
+            self.namespace()
+        };
+        format!("{namespace}/{}/{}", self.group, self.data_id)
     }
 }
 
@@ -149,12 +167,19 @@ impl Nacos {
                 if let Some(content) = row.text.take() {
                     (row.md5, row.bytes) = (Some(md5(&content)), content.len());
                 }
+                row.is_in_second_public = !self.is_v3() && row.tenant.as_deref() == Some("public");
                 rows.push(row);
             }
             if number * PAGE_ROWS >= page.total_count {
                 break;
             }
         }
+        let in_default = rows
+            .iter()
+            .filter(|row| row.tenant.as_deref().is_none_or(str::is_empty));
+        let identity = |row: &Row| (row.group.clone(), row.data_id.clone(), row.md5.clone());
+        let in_default: HashSet<_> = in_default.map(identity).collect();
+        rows.retain(|row| !row.is_in_second_public || !in_default.contains(&identity(row)));
         Ok(rows)
     }
 

@@ -4,7 +4,7 @@ use crate::Error;
 use crate::record::Record;
 use bytes::Bytes;
 use http_body_util::Full;
-use hyper::header::{CONTENT_TYPE, USER_AGENT};
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE, USER_AGENT};
 use hyper::{Method, Request};
 use muster_net::link;
 use muster_outbound::{Client, Options};
@@ -90,12 +90,16 @@ impl Source {
             members: 0,
             release: [0; 3],
         };
-        let members: Result<Vec<Value>, _> = match nacos.data("/v1/core/cluster/nodes", &[]).await {
-            Err(Error::Refused { .. }) => nacos.data("/v3/admin/core/cluster/node/list", &[]).await,
-            answer => answer,
-        };
+        let (mut members, mut sick): (Result<Vec<Value>, _>, _) = (Ok(Vec::new()), None);
+        for path in ["/v1/core/cluster/nodes", "/v3/admin/core/cluster/node/list"] {
+            members = nacos.data(path, &[]).await;
+            let Err(Error::Refused { status, text }) = &members else {
+                break;
+            };
+            sick = sick.or(is_sick(*status).then(|| failing(&nacos.url, *status, text)));
+        }
         let members = members.map_err(|error| match error {
-            Error::Refused { .. } => not_nacos(&nacos.url),
+            Error::Refused { .. } => sick.unwrap_or_else(|| not_nacos(&nacos.url)),
             error => error,
         })?;
         let versions = members
@@ -126,14 +130,19 @@ impl Source {
         if matches!(answer.0, 404 | 501) {
             // Nacos 2.2 can answer a wrong password with a status that is not valid.
             let sent = self.send(url, Method::POST, "/v1/auth/login", &form, None).await;
-            answer = sent.unwrap_or((403, Bytes::new()));
+            answer = match sent {
+                Err(error) if error.to_string().contains("status-code") => (403, Bytes::new()),
+                sent => sent?,
+            };
         }
         let issued: Value = serde_json::from_slice(&answer.1).unwrap_or_default();
         let Some(text) = issued["accessToken"].as_str() else {
-            return Err(Error::Denied(match answer.0 {
-                404 | 501 => format!("{url} has no login; check the address and the prefix, or leave out the user"),
-                _ => format!("{url} refuses the login of {user}; check the password"),
-            }));
+            return Err(login_error(
+                url,
+                &user,
+                answer.0,
+                &reason(&answer.1).replace(&password, "***"),
+            ));
         };
         let issued = token.insert(Token {
             text: text.into(),
@@ -166,7 +175,8 @@ impl Source {
             .header(USER_AGENT, muster_sdk::AGENT)
             .header(CONTENT_TYPE, "application/x-www-form-urlencoded;charset=UTF-8");
         if let Some(token) = token {
-            request = request.header("accessToken", token);
+            // Before 2.1, Nacos reads only this header.
+            request = request.header(AUTHORIZATION, format!("Bearer {token}"));
         }
         let request = request.body(Full::from(body)).map_err(Error::failed)?;
         let response = self.http.fetch(request, ANSWER_BYTES_MAX, TIMEOUT).await;
@@ -285,12 +295,40 @@ pub(super) fn found<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
             status: 400 | 404,
             text,
         }) if is_of_nacos(&text) => Ok(None),
+        // Up to 2.4.1. The same status reports a table that the database lacks.
+        Err(Error::Refused { status: 500, text })
+            if text.starts_with("caused: ") && text.contains(" is not found!") =>
+        {
+            Ok(None)
+        }
         answer => answer.map(Some),
     }
 }
 
 pub(super) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
+}
+
+/// 501 means that Nacos does not know the path.
+fn is_sick(status: u16) -> bool {
+    status >= 500 && status != 501
+}
+
+fn failing(url: &str, status: u16, text: &str) -> Error {
+    Error::Unreachable(format!(
+        "{url} is starting, overloaded or broken: it answers {status}: {text}"
+    ))
+}
+
+fn login_error(url: &str, user: &str, status: u16, text: &str) -> Error {
+    match status {
+        404 | 501 => Error::Denied(format!(
+            "{url} has no login; check the address and the prefix, or leave out the user"
+        )),
+        // Some versions report an unknown user with 500.
+        _ if is_sick(status) && !text.contains(&format!("User {user} not found")) => failing(url, status, text),
+        _ => Error::Denied(format!("{url} refuses the login of {user}; check the password")),
+    }
 }
 
 fn not_nacos(url: &str) -> Error {
@@ -314,4 +352,36 @@ fn release(version: &str) -> Option<[u32; 3]> {
         numbers.next()??,
         numbers.next().flatten().unwrap_or(0),
     ])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_words_of_nacos_say_that_something_does_not_exist() {
+        for (status, text, is_absent) in [
+            (500, "caused: service G@@x is not found!;", true),
+            (404, "service G@@x is not found!", true),
+            (500, "caused: Table/View 'CONFIG_INFO' does not exist.;", false),
+            (404, "<html>not found</html>", false),
+            (503, "caused: service G@@x is not found!;", false),
+        ] {
+            let text = text.to_owned();
+            let answer = found::<()>(Err(Error::Refused { status, text }));
+            assert_eq!(answer == Ok(None), is_absent, "{answer:?}");
+        }
+    }
+
+    #[test]
+    fn a_failing_server_is_no_wrong_password() {
+        for (status, text, is_denied) in [
+            (503, "", false),
+            (500, "caused: timeout;", false),
+            (403, "user not found!", true),
+        ] {
+            let error = login_error("http://a:1", "ann", status, text);
+            assert_eq!(matches!(error, Error::Denied(_)), is_denied, "{error}");
+        }
+    }
 }
