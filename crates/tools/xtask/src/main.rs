@@ -161,11 +161,14 @@ fn fix() -> Vec<Step> {
 /// Suites in `tests/cluster` with thousands of clients or instances.
 const BUSY: [&str; 2] = ["crowds::", "convergence::"];
 /// `--short` leaves these out. Each waits long, and a similar test stays.
-const LONG: [&str; 17] = [
+const LONG: [&str; 21] = [
     "bootstrap::founders_that_start_apart",
     "connections::a_client_that_answers_nothing",
     "connections::a_node_that_stops_sends",
     "cuts::a_follower_cut_off",
+    "disks::a_damaged_snapshot",
+    "disks::a_node_whose_disk_is_almost_full",
+    "disks::a_node_with_a_damaged_log",
     "disks::when_all_disks_are_almost_full",
     "kills::a_node_that_stands_still",
     "kills::instances_that_die_with_their_node",
@@ -176,6 +179,7 @@ const LONG: [&str; 17] = [
     "moves::a_node_that_stops_waits",
     "partial_failures::a_cluster_routes_around",
     "pushes::with_skewed_clocks",
+    "restarts::a_member_may_be_added_before",
     "restarts::an_orderly_end_of_a_node",
     "silence::callers_avoid",
     "takeovers::nobody_who_lives_is_marked_while_a_node_is_added",
@@ -262,4 +266,23 @@ fn product_crates() -> anyhow::Result<BTreeMap<String, PathBuf>> {
         }
     }
     Ok(crates)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_test_that_the_short_run_leaves_out_exists() {
+        for entry in LONG {
+            let (suite, name) = entry.split_once("::").unwrap();
+            let text = std::fs::read_to_string(root().join(format!("tests/cluster/tests/{suite}.rs"))).unwrap();
+            assert!(
+                ["fn", "mod"]
+                    .iter()
+                    .any(|kind| text.contains(&format!("{kind} {name}"))),
+                "{entry}"
+            );
+        }
+    }
 }
