@@ -325,7 +325,11 @@ fn login_error(url: &str, user: &str, status: u16, text: &str) -> Error {
         404 | 501 => Error::Denied(format!(
             "{url} has no login; check the address and the prefix, or leave out the user"
         )),
-        // Some versions report an unknown user with 500.
+        // Nacos 3.1 answers a wrong password so.
+        500 if text == "No message available" => Error::Denied(format!(
+            "{url} refuses the login of {user} with 500 and no reason; check the password, and then the log of Nacos"
+        )),
+        // Nacos 2.3 to 2.5 report an unknown user with 500.
         _ if is_sick(status) && !text.contains(&format!("User {user} not found")) => failing(url, status, text),
         _ => Error::Denied(format!("{url} refuses the login of {user}; check the password")),
     }
@@ -379,6 +383,8 @@ mod tests {
             (503, "", false),
             (500, "caused: timeout;", false),
             (403, "user not found!", true),
+            (500, "No message available", true),
+            (500, "caused: User ann not found;", true),
         ] {
             let error = login_error("http://a:1", "ann", status, text);
             assert_eq!(matches!(error, Error::Denied(_)), is_denied, "{error}");
