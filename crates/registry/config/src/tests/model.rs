@@ -390,6 +390,15 @@ async fn check(history_bytes_max: usize, grays: u8, steps: Vec<Step>) {
     }
 }
 
+/// Random sequences rarely have all these steps.
+#[tokio::test]
+async fn a_restored_gray_version_is_promoted_with_its_own_base() {
+    let (id, restore) = (IDS[0], Op::Restore(0, RestorePolicy::Overwrite));
+    let begun = [Op::Set(id, 1), Op::Gray(id, 0, 2), Op::Set(id, 3), Op::Save];
+    let ops = begun.into_iter().chain([Op::End(id, 0), restore, Op::Promote(id, 0)]);
+    check(64 << 20, 0, ops.map(|op| (0, vec![op], Vec::new())).collect()).await;
+}
+
 /// `PROPTEST_RNG_SEED` and `PROPTEST_CASES` choose other sequences.
 fn seeded() -> ProptestConfig {
     ProptestConfig {
