@@ -26,7 +26,7 @@ pub enum Work {
     Transfer,
     /// A difference, a check of the syntax, or a search.
     Inspection,
-    /// The same before a write. It can wait for a leader, which must not keep anybody from reading.
+    /// A merge or a check before a write. It has its own turn, because the write can wait for a leader.
     Edit,
 }
 
@@ -57,7 +57,7 @@ impl Budget {
         queue.take(source).await.map_err(|_| exhausted())
     }
 
-    /// The same for a handler, whose time already runs. It leaves half of that time for the work.
+    /// Waits for a turn inside a handler, for at most half of the timeout of its request.
     pub async fn turn_in_time(&self, context: &Context, work: Work) -> Result<QueuePermit<'_>, Failure> {
         let limit = context.deadline.saturating_duration_since(context.received) / 2;
         let turn = tokio::time::timeout(limit, self.turn(context.source, work));

@@ -22,7 +22,7 @@ pub(super) struct Budget {
 impl Budget {
     pub(super) fn of(text: &str) -> Self {
         Self {
-            // The middle term keeps an upload from taking more than a few seconds.
+            // At most 2^28 steps for an upload, so that it does not hold its turn for long. A larger file gets 8 for each byte.
             steps: (text.len().saturating_mul(128).min(1 << 28)).max(text.len().saturating_mul(8)) + (1 << 20),
             growth: text.len() + (64 << 10),
         }

@@ -34,7 +34,7 @@ struct Watcher<'a> {
     file: OutputFile,
     /// The content that the program has, if that is known.
     copy: Option<String>,
-    /// That of the file when it got `copy`.
+    /// The stamp of the file when `copy` was written to it.
     stamp: Option<FileStamp>,
     failed: Option<FailedContent>,
     is_following: bool,

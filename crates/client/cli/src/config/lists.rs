@@ -167,7 +167,7 @@ pub(super) async fn export(
     ))
 }
 
-/// Whether the content of a file can be got back. A cluster without a history cannot tell, and gets the benefit of the doubt.
+/// Whether the content of a file can be got back. True also if the cluster keeps no history, because that is unknown then.
 async fn is_in_history(file: &ReplacedFile, namespace: &NamespaceId, client: &Client) -> anyhow::Result<bool> {
     let key = ConfigKey::from_name(&file.name).or_else(|| ConfigKey::from_name(&format!("{namespace}/{}", file.name)));
     let Some(key) = key else { return Ok(false) };
