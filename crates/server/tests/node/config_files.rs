@@ -145,6 +145,22 @@ fn a_watcher_that_is_stopped_during_its_command_leaves_no_refused_content() {
 }
 
 #[test]
+fn a_rollback_is_not_delivered_while_the_command_still_runs_for_the_other_content() {
+    let (node, folder) = (Process::start(&[]), tempfile::tempdir().unwrap());
+    assert!(config(&node, "set a --content good").0);
+    let command = "grep -q good out || { echo running >&2; while [ -e out -a ! -e go ]; do sleep 0.05; done; }";
+    let watcher = Watcher::with_command(command, &node, folder.path(), &[]);
+    watcher.says("is written to");
+    assert!(config(&node, "set a --content slow").0);
+    watcher.says("running");
+    let (is_done, printed) = config(&node, "rollback a --wait --timeout 1");
+    assert!(!is_done && printed.contains("0 of "), "{printed}");
+    fs::write(folder.path().join("go"), "").unwrap();
+    assert!(config(&node, "set a --content good --wait").0);
+    assert_eq!(fs::read_to_string(folder.path().join("out")).unwrap(), "good");
+}
+
+#[test]
 fn a_command_that_hangs_has_failed() {
     let (node, folder) = (Process::start(&[]), tempfile::tempdir().unwrap());
     assert!(config(&node, "set a --content 1").0);

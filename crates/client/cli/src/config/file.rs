@@ -174,6 +174,9 @@ impl Watcher<'_> {
             self.failed = before;
             return sleep(PAUSE).await;
         }
+        // Until the command has succeeded, the program may have either content. A rollback must not count as delivered then.
+        self.copy = None;
+        let _ = client.listen_to_config(self.key, None, PAUSE).await;
         let (file, bytes) = (self.file.clone(), content.clone().into_bytes());
         let turn = file.turn.clone().lock_owned().await;
         let apply = move || {
@@ -192,8 +195,6 @@ impl Watcher<'_> {
                 self.follows(&format!("is written to {}", self.file.path.display()));
             }
             Err(error) => {
-                // The command may have loaded the new content before it failed.
-                self.copy = None;
                 self.complain(sentence(&error));
                 let pause = before.map_or(PAUSE, |failed| RETRY_MAX.min(failed.pause * 2));
                 let retry_at = Instant::now() + pause;
@@ -206,12 +207,12 @@ impl Watcher<'_> {
         }
     }
 
-    /// Stays a client with the old content while the command runs.
+    /// Stays a client without a content while the command runs.
     async fn keep_listening(&self, client: &Client) -> Infallible {
         loop {
             sleep(PAUSE).await;
             // The next request that matters reports a failure.
-            let _ = client.listen_to_config(self.key, self.copy.as_deref(), LONG_POLL).await;
+            let _ = client.listen_to_config(self.key, None, LONG_POLL).await;
         }
     }
 
