@@ -144,8 +144,8 @@ async fn found(
     }
     // The token of another cluster is refused here, or does not matter. Its test may still need it.
     let address = cluster.address(1);
-    let state = cluster.http.get(&address, "/nacos/v1/console/server/state", &[]).await;
-    if state?.status == 403 {
+    let members = cluster.http.get(&address, "/nacos/v1/core/cluster/nodes", &[]).await;
+    if members?.status == 403 {
         login::act_as_admin(&cluster.http, cluster.node(1)).await?;
     }
     cluster.voters(READY_WITHIN).await?;

@@ -10,6 +10,7 @@
 //!   [`BadLink`] delays or loses the packets between two of them, and [`ClosedPort`] closes a port in one direction.
 //! - [`SmallDisk`] gives a node a disk that a test can fill. It needs root. A disk with slow syncs is in `muster_power`.
 //! - [`Starved`] gives a node only a small share of the time.
+//! - [`nacos`] is a fake Nacos server in memory, in the form of each version that was recorded.
 //! - [`login`] switches access control on, and says which user the clients act as.
 //! - [`log_lines`] are the texts that tests look for in the log of a node.
 //! - [`Random`] makes a test repeatable that chooses at random.
@@ -26,6 +27,7 @@ mod grpc;
 mod http;
 pub mod log_lines;
 pub mod login;
+pub mod nacos;
 mod netns;
 mod node;
 mod ports;
