@@ -283,6 +283,7 @@ impl Node {
             connections: Arc::new(self.listeners.connections.clone()),
             transport: self.transport.clone(),
             eureka: Box::new(move || eureka.peers()),
+            network: None,
             clock: self.clock.clone(),
         }
     }

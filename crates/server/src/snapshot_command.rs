@@ -105,6 +105,11 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
             let mut saved = read_file(&file, key.as_deref())?;
             let client = connection.client()?;
             refuse_old_server(&client, "replaces configurations unasked and keeps no history of them").await?;
+            // Before the restore, which can end the login.
+            let is_linked = client
+                .migration_status()
+                .await
+                .is_ok_and(|status| status.nacos.is_some());
             let restored = if only_missing {
                 let cluster = state_of(connection).await?;
                 let missing = saved.missing_in(&cluster);
@@ -138,6 +143,10 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
                     .await
                     .map_err(interrupted)?
             };
+            if is_linked {
+                let note = "Nacos does not get what has changed; see `muster migrate status`, and decide with `muster migrate resolve`";
+                writeln!(io::stderr(), "{note}")?;
+            }
             if format == Format::Json {
                 return print_json(&restored);
             }

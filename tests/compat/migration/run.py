@@ -12,6 +12,7 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).resolve().parents[2] / "testkit"))
 import programs
 import scale
+from bad_day import BadDay
 from scenario import Migration
 from sides import COMPAT, Registries
 
@@ -25,22 +26,25 @@ def main() -> None:
     parser.add_argument("--short", action="store_true", help="one node, one version, clients in Java, and no faults")
     parser.add_argument("--scale", action="store_true", help="only measure a link with 20,000 instances")
     parser.add_argument("--instances", type=int, help="the instances that move; 1,000 by default, and 50 with --short")
+    parser.add_argument("--starter", type=Path, help="starts another build of Nacos, with the arguments of ../nacos/server.sh")
+    parser.add_argument("--bad-day", action="store_true", help="only restores, changed accounts, and an edit that Nacos forgets")
     given = parser.parse_args()
-    is_small = given.short or given.scale
+    is_small = given.short or given.scale or given.bad_day
     kinds = ["java1", "java2"] + ([] if is_small else ["go", "python"])
     failed = 0
     for version in given.versions or VERSIONS[: 1 if is_small else None]:
-        folder = COMPAT / ".cache/migration" / version
+        folder = COMPAT / ".cache/migration" / f"{version}{'-bad-day' * given.bad_day}"
         shutil.rmtree(folder, ignore_errors=True)
         folder.mkdir(parents=True)
         print(f"Nacos {version}; the logs are in {folder}", flush=True)
         commands = programs.build(kinds, folder)
         with contextlib.ExitStack() as stack:
-            sides = Registries(given.muster.resolve(), version, 1 if is_small else 3, folder, stack)
+            sides = Registries(given.muster.resolve(), version, 1 if is_small else 3, folder, stack, given.starter)
             if given.scale:
                 scale.measure(sides, commands, stack)
             else:
-                failed += play(Migration(sides, commands, given.short, given.instances or (50 if given.short else 1_000), stack))
+                kind = BadDay if given.bad_day else Migration
+                failed += play(kind(sides, commands, given.short, given.instances or (50 if given.short else 1_000), stack))
     if failed:
         raise SystemExit(f"{failed} steps have failed")
 

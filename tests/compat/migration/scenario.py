@@ -22,7 +22,7 @@ DISABLED, LEAVING = 7, 8
 class Migration:
     def __init__(self, sides: Registries, commands: dict[str, list[Any]], is_short: bool, instances: int, stack: ExitStack) -> None:
         self.sides, self.commands, self.is_short, self.stack = sides, commands, is_short, stack
-        self.instances = instances
+        self.instances = instances if sides.release >= (2, 1, 1) else 0
         # The record that an HTTP client leaves at Nacos stays healthy for 15 s.
         self.leavers = {"java2"} if is_short else {"java1", "java2"}
         self.nacos, self.muster, self.has_grpc = sides.nacos, sides.muster, not sides.version.startswith("1.")
@@ -52,8 +52,12 @@ class Migration:
         self.sides.create_user(USER, PASSWORD)
         if self.sides.has_logins:
             self.early_tokens = [nacos.token, nacos.log_in(USER, PASSWORD)]
-        path = {"1": "/v1/ns/service", "2": "/v2/ns/service", "3": "/v3/admin/ns/service"}[self.sides.version[0]]
-        nacos.call("POST", path, serviceName="guarded", protectThreshold=0.75, ephemeral=True)
+        path = "/v3/admin/ns/service" if nacos.is_v3 else "/v2/ns/service" if self.sides.release >= (2, 2) else "/v1/ns/service"
+        # Before 2.2, a service that an operator creates is persistent.
+        creates = not (2,) <= self.sides.release < (2, 2)
+        for method in () if creates else ("POST", "DELETE"):
+            nacos.instance(method, "guarded", 1)
+        nacos.call("POST" if creates else "PUT", path, serviceName="guarded", protectThreshold=0.75, ephemeral=True)
         nacos.instance("POST", "database", 1, ephemeral=False, weight=3)
         nacos.publish("plain", "a: 1", type="yaml")
         nacos.publish("large", "x" * 90_000)
@@ -110,10 +114,8 @@ class Migration:
             for writer, reader, content in ((one, other, "1"), (one, other, "2"), (other, one, "3"), (one, other, None)):
                 if content:
                     writer.publish(name, content)
-                elif writer.is_v3:
-                    writer.call("DELETE", "/v3/admin/cs/config", dataId=name, groupName="G")
                 else:
-                    writer.call("DELETE", "/v1/cs/configs", dataId=name, group="G")
+                    writer.remove(name)
                 times.append(eventually(f"{name} is {content}", lambda: reader.config(name) == content))
                 eventually("the link has seen both equal", lambda: self.row("configs", name).get("state", "equal") == "equal")
         return f"new at Nacos {times[0]:.1f} s, all others at most {max(times[1:]):.1f} s"
@@ -177,7 +179,7 @@ class Migration:
                 for service, port in ((f"{name}-disabled", DISABLED), (f"{name}-leaving", LEAVING)):
                     app.tell("register", service, port)
                     wanted[service] = [port]
-        for number in range(self.instances // BATCH * self.has_grpc):
+        for number in range(self.instances // BATCH):
             wanted[f"batch-{number}"] = list(range(200, 200 + BATCH))
             self.apps["java2"].tell("register", f"batch-{number}", *wanted[f"batch-{number}"])
         for service, listed in wanted.items():
@@ -285,6 +287,8 @@ class Migration:
     def restarting_nacos_shortens_no_list_at_muster(self) -> str:
         # The lists of a Nacos that starts are short.
         self.judge.excused |= {"at-nacos", *self.apps}
+        # A beat registers the instance of an HTTP client again, and it does not tell that it was disabled.
+        self.judge.forbidden["java1-disabled"] = set()
         self.sides.server.kill()
         eventually("the link says so", lambda: self.sides.link().get("error"))
         self.sides.server.start()
@@ -294,9 +298,7 @@ class Migration:
         eventually("Nacos has the copies again", lambda: 1 in self.nacos.listed("java1-leaving"))
         # Nacos 1 can lose its persistent instances when it is killed.
         eventually("the link has read it", lambda: self.row("services", "@@database").get("state") in ("equal", "differs"))
-        if "left Nacos" in (self.row("services", "@@database")["note"] or ""):
-            assert self.muster.listed("database")
-            self.nacos.instance("POST", "database", 1, ephemeral=False, weight=3)
+        self.sides.migrate("resolve", "--keep", "muster", "--yes")
         eventually("all is equal", self.is_all_equal)
         assert self.muster.config("plain") and self.muster.listed("database")
         return self.judge.check()
@@ -320,9 +322,10 @@ class Migration:
             assert "ignore the request" in moved.stdout, moved.stdout
             self.judge.release("shared", 100 + list(self.apps).index("python"))
             self.apps["python"].kill()
-        eventually("it is safe", lambda: self.sides.link().get("missing") == [], 90)
-        assert self.sides.migrate("status").endswith("safe to switch Nacos off\n")
-        self.sides.migrate("finish")
+        eventually("it is safe", lambda: self.sides.migrate("status").endswith("safe to switch Nacos off\n"), 90)
+        # Before Nacos 2.1.1, a client whose beat is late may have gone back, so it counts as one of Nacos for a moment.
+        has_batches = self.sides.release >= (2, 1, 1)
+        eventually("the link is removed", lambda: self.sides.run("migrate", "finish").returncode == 0, 0 if has_batches else 40)
         eventually("Nacos has no copy", lambda: not self.nacos.listed("shared"), 45)
         assert self.nacos.listed("database") and self.nacos.config("plain") and not self.sides.link()
         return self.judge.check()

@@ -7,13 +7,14 @@ import socket
 import subprocess
 import sys
 import threading
+import urllib.request
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "compare"))
 import servers
-from testkit import LONG_LEASE, Answer, Server, free_port, node_arguments, send
+from testkit import LONG_LEASE, Answer, Server, eventually, free_port, node_arguments, send
 
 COMPAT = servers.COMPAT
 GRPC_OFFSET = 1000
@@ -27,7 +28,7 @@ class Side:
 
     def send(self, method: str, path: str, /, **form: Any) -> Answer:
         text = urlencode({name: json.dumps(value) if isinstance(value, dict | bool) else value for name, value in form.items()})
-        headers = {"Content-Type": "application/x-www-form-urlencoded", "accessToken": self.token}
+        headers = {"Content-Type": "application/x-www-form-urlencoded"} | ({"Authorization": f"Bearer {self.token}"} if self.token else {})
         if method in ("GET", "DELETE"):
             return send(self.port, method, f"/nacos{path}?{text}", headers)
         return send(self.port, method, f"/nacos{path}", headers, text)
@@ -62,19 +63,27 @@ class Side:
     def publish(self, name: str, content: str, **more: Any) -> None:
         self.call("POST", "/v1/cs/configs", dataId=name, group="G", content=content, **more)
 
+    def remove(self, name: str) -> None:
+        if self.is_v3:
+            self.call("DELETE", "/v3/admin/cs/config", dataId=name, groupName="G")
+        else:
+            self.call("DELETE", "/v1/cs/configs", dataId=name, group="G")
+
     def config(self, name: str) -> str | None:
         answer = self.send("GET", "/v1/cs/configs", dataId=name, group="G")
         return answer.text if answer.status == 200 else None
 
 
 class Registries:
-    """One Nacos server and a cluster of muster. Both enforce logins with the same key, except with Nacos 1, whose build has none."""
+    """One Nacos server and a cluster of muster. Both enforce logins with the same key, except with Nacos 1.4.1, whose build has none."""
 
-    def __init__(self, program: Path, version: str, nodes: int, folder: Path, stack: contextlib.ExitStack) -> None:
-        self.program, self.version, self.folder, self.has_logins = program, version, folder, not version.startswith("1.")
-        servers.install(f"nacos-{version}")
+    def __init__(self, program: Path, version: str, nodes: int, folder: Path, stack: contextlib.ExitStack, starter: Path | None) -> None:
+        self.program, self.version, self.folder, self.has_logins = program, version, folder, version != "1.4.1"
+        self.release = tuple(map(int, version.split(".")))
+        if not starter:
+            servers.install(f"nacos-{version}")
         port = free_port()
-        command = [COMPAT / "nacos/server.sh", version, str(port), folder / "nacos", *servers.JAVA_OPTIONS]
+        command = [starter or COMPAT / "nacos/server.sh", version, str(port), folder / "nacos", *servers.JAVA_OPTIONS]
         settings = [f"enabled={json.dumps(self.has_logins)}", "admin.enabled=true", "caching.enabled=false"]
         command += [f"-Dnacos.core.auth.{setting}" for setting in settings] + ["-Dnacos.core.api.compatibility.admin.enabled=false"]
         self.server = Server(command, port, folder / "nacos", "/nacos/v1/ns/instance/list?serviceName=ready")
@@ -82,9 +91,11 @@ class Registries:
         self.nacos, self.address = Side(port, version.startswith("3.")), f"127.0.0.1:{port}"
         self.server.wait()
         if self.has_logins:
-            if self.nacos.is_v3:
-                self.nacos.call("POST", "/v3/auth/user/admin", password=servers.ADMIN_PASSWORD)
+            if self.release >= (2, 4):
+                self.nacos.call("POST", "/v3/auth/user/admin" if self.nacos.is_v3 else "/v1/auth/users/admin", password=servers.ADMIN_PASSWORD)
             self.nacos.token = self.nacos.log_in("nacos", servers.ADMIN_PASSWORD)
+        if self.release < (2,):
+            eventually("Nacos knows its version", lambda: '"version"' in self.nacos.send("GET", "/v1/core/cluster/nodes").text)
         self.nodes = self.start_nodes(nodes, stack)
         # The last node never reads Nacos, unless it is alone.
         self.muster = Side(self.nodes[-1].port, is_v3=True)
@@ -109,10 +120,19 @@ class Registries:
     def create_user(self, name: str, password: str) -> None:
         """Creates a user at Nacos who may use all services and configurations."""
         if self.has_logins:
-            path = "/v3/auth/{}" if self.nacos.is_v3 else "/v1/auth/{}s"
-            self.nacos.call("POST", path.format("user"), username=name, password=password)
-            self.nacos.call("POST", path.format("role"), username=name, role="apps")
-            self.nacos.call("POST", path.format("permission"), role="apps", resource="*:*:*", action="rw")
+            self.account("POST", "user", username=name, password=password)
+            self.account("POST", "role", username=name, role="apps")
+            self.account("POST", "permission", role="apps", resource="*:*:*", action="rw")
+
+    def account(self, method: str, kind: str, **form: str) -> None:
+        """Changes a user, a role or a permission at Nacos."""
+        if method == "PUT" and self.release < (2,):
+            # Nacos 1 changes a password only in the session of a login.
+            session = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
+            for verb, path, body in (("POST", "login", {"username": "nacos", "password": servers.ADMIN_PASSWORD}), ("PUT", f"users?accessToken={self.nacos.token}", form)):
+                session.open(urllib.request.Request(f"http://{self.address}/nacos/v1/auth/{path}", urlencode(body).encode(), method=verb)).close()
+            return
+        self.nacos.call(method, f"/v3/auth/{kind}" if self.nacos.is_v3 else f"/v1/auth/{kind}s", **form)
 
     def run(self, *words: str, password: str = servers.ADMIN_PASSWORD) -> subprocess.CompletedProcess[str]:
         """Runs a command of muster. Its output is in `stdout`, also that about errors."""
@@ -131,6 +151,10 @@ class Registries:
         """Returns the state of the link, or nothing while no node knows it."""
         answer = send(self.muster.port, "GET", "/nacos/v3/admin/muster/migration", self.bearer())
         return (json.loads(answer.text)["nacos"] or {}) if answer.status == 200 else {}
+
+    def undecided(self) -> list[str]:
+        """Returns the names of the differences that wait for a person."""
+        return sorted(row["name"] for row in json.loads(self.migrate("status", "--output", "json"))["undecided"])
 
     def bearer(self) -> dict[str, str]:
         return {"Authorization": f"Bearer {self.muster.token}"} if self.has_logins else {}

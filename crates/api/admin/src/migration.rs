@@ -5,7 +5,7 @@ use axum::Json;
 use axum::extract::State;
 use hyper::StatusCode;
 use muster_admin_model::envelopes::{DONE, Done};
-use muster_admin_model::migration::{MigrationPlan, MigrationStatus, MovedClients, NacosSource, Side};
+use muster_admin_model::migration::{MigrationPlan, MigrationReport, MovedClients, NacosSource, Side};
 use muster_auth::{Auth, Mode, Request};
 use muster_http::code::Code;
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Endpoint};
@@ -55,6 +55,30 @@ pub(crate) fn routes() -> Routes<Admin> {
                 .within(WAIT),
         )
         .route(
+            Endpoint::get("/v3/admin/muster/migration/clients", ADMIN_WRITE, clients)
+                .named(
+                    "admin_migration_clients",
+                    "Finds the gRPC clients that register a service, to move them",
+                )
+                .fails_with(&[409])
+                .within(WAIT),
+        )
+        .route(
+            Endpoint::post("/v3/admin/muster/migration/resolve", ADMIN_WRITE, resolve)
+                .named(
+                    "admin_migration_resolve",
+                    "Ends undecided differences in favour of one side",
+                )
+                .fails_with(&[409])
+                .within(WAIT),
+        )
+        .route(
+            Endpoint::post("/v3/admin/muster/migration/login", ADMIN_WRITE, login)
+                .named("admin_migration_login", "Gives the link another login at Nacos")
+                .fails_with(&[409])
+                .within(WAIT),
+        )
+        .route(
             Endpoint::post("/v3/admin/muster/migration/finish", ADMIN_WRITE, finish)
                 .named("admin_migration_finish", "Removes the link with Nacos, and the copies")
                 .fails_with(&[409])
@@ -62,7 +86,7 @@ pub(crate) fn routes() -> Routes<Admin> {
         )
 }
 
-fn failure(error: Error) -> Failure {
+pub(crate) fn failure(error: Error) -> Failure {
     match error {
         Error::Invalid(text) => Refusal::Text(text).into(),
         error => Failure::detailed(StatusCode::CONFLICT, Code::Server, error.to_string()),
@@ -78,8 +102,81 @@ async fn linking(auth: &Auth, caller: &Caller, action: &str) -> Result<Request, 
     Ok(request)
 }
 
-async fn status(State(admin): State<Arc<Admin>>) -> Result<Json<MigrationStatus>, Failure> {
-    admin.link.status().await.map(Json).map_err(failure)
+async fn status(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<MigrationReport>, Failure> {
+    let mut report = admin.link.status().await.map_err(failure)?;
+    if report.accounts() > 0 {
+        let request = caller.account_request(&admin.auth).await;
+        if !request.is_ok_and(|request| request.caller.permissions.is_admin()) {
+            for account in report.undecided.iter_mut().filter(|it| it.is_account()) {
+                account.name.truncate(account.name.find('/').map_or(0, |at| at + 1));
+            }
+        }
+    }
+    Ok(Json(report))
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Resolve {
+    /// the side that is right
+    keep: Side,
+    /// at most 100 undecided differences, one on each line: its state, a space, and its name
+    differences: String,
+}
+
+async fn resolve(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(Resolve { keep, differences }): Params<Resolve>,
+) -> Result<Json<Done>, Failure> {
+    let request = linking(&admin.auth, &caller, "resolve differences").await?;
+    let differences: Option<Vec<_>> = differences.lines().map(|line| line.split_once(' ')).collect();
+    let differences =
+        differences.ok_or_else(|| Refusal::Text("a line of differences has a state and a name".to_owned()))?;
+    let names: Vec<_> = differences.iter().map(|(_, name)| *name).collect();
+    let resource = format!("keep {}: {}", keep.as_str(), names.join(", "));
+    let mut change = admin.naming.audit(&caller, "resolve differences", resource);
+    admin
+        .link
+        .resolve(keep, &differences, &request)
+        .await
+        .map_err(failure)?;
+    change.done();
+    Ok(Json(DONE))
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct NacosLogin {
+    /// an administrator of Nacos
+    user: String,
+    /// the password of this user
+    password: String,
+}
+
+async fn login(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(NacosLogin { user, password }): Params<NacosLogin>,
+) -> Result<Json<Done>, Failure> {
+    linking(&admin.auth, &caller, "change login of migration").await?;
+    let mut change = admin.naming.audit(&caller, "change login of migration", "");
+    admin.link.change_login(user, password).await.map_err(failure)?;
+    change.done();
+    Ok(Json(DONE))
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct ClientsOf {
+    /// the side that the clients use now
+    side: Side,
+    /// name or group@@name, in any namespace
+    service: String,
+}
+
+async fn clients(
+    State(admin): State<Arc<Admin>>,
+    Params(ClientsOf { side, service }): Params<ClientsOf>,
+) -> Result<Json<Vec<String>>, Failure> {
+    admin.link.clients_of(side, service).await.map(Json).map_err(failure)
 }
 
 async fn plan(

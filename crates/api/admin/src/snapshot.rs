@@ -4,6 +4,7 @@
 //! this is only for administrators, in every mode of access control. The permission for `cluster` is not enough.
 
 use crate::extract::Freshness;
+use crate::migration;
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
@@ -151,7 +152,9 @@ async fn restore(
         saved = muster_runtime::long_work(|| saved.missing_in(&cluster));
     }
     let signature = admin.configs.prepare_restore(&context, &saved, policy)?;
-    admin.naming.restore_state(&context, &saved, policy, &signature).await?;
+    let restoring = admin.naming.restore_state(&context, &saved, policy, &signature);
+    let restored = admin.link.during_restore(context.deadline, restoring).await;
+    restored.map_err(migration::failure)??;
     change.done();
     tracing::warn!(by = %context.caller.principal, "a snapshot was restored into the cluster");
     Ok(Json(summary(saved.summary())))

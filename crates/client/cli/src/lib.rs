@@ -37,7 +37,7 @@ pub use command::{
 };
 pub use config::{ConfigCommand, WriteArgs};
 pub use connection::{Connection, move_options};
-pub use migrate::{ClientArgs, MigrateCommand, SourceArgs};
+pub use migrate::{ClientArgs, KeptSide, MigrateCommand, SourceArgs};
 pub use old_server::refuse_old_server;
 pub use output::Format;
 

@@ -132,6 +132,13 @@ impl Table {
     }
 }
 
+/// Asks a question on the terminal.
+pub(crate) fn agrees(question: &str) -> bool {
+    note(format!("{question} [y/N]"));
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer).is_ok() && answer.trim_start().starts_with(['y', 'Y'])
+}
+
 pub(crate) fn yes_or_no(yes: bool) -> String {
     (if yes { "yes" } else { "no" }).to_owned()
 }

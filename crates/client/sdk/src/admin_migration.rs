@@ -5,7 +5,9 @@ use crate::error::Error;
 use crate::servers::{Call, Repeat};
 use bytes::Bytes;
 use hyper::Method;
-use muster_admin_model::migration::{MigrationPlan, MigrationStatus, MovedClients, NacosSource, Side};
+use muster_admin_model::migration::{
+    MigrationPlan, MigrationReport, MigrationStatus, MovedClients, NacosSource, Side, Undecided,
+};
 use serde::de::DeserializeOwned;
 use std::time::Duration;
 
@@ -26,6 +28,36 @@ impl Client {
     /// Returns how far the migration is.
     pub async fn migration_status(&self) -> Result<MigrationStatus, Error> {
         self.migration(Method::GET, "", &[]).await
+    }
+
+    /// As [`Client::migration_status`], with the differences that wait for a decision.
+    pub async fn migration_report(&self) -> Result<MigrationReport, Error> {
+        self.migration(Method::GET, "", &[]).await
+    }
+
+    /// Ends [undecided](MigrationReport::undecided) differences in favour of one side, and waits until they are copied. It
+    /// refuses those that have changed since they were listed.
+    pub async fn resolve_migration(&self, keep: Side, differences: &[&Undecided]) -> Result<(), Error> {
+        let lines: Vec<_> = differences
+            .iter()
+            .map(|it| format!("{} {}", it.state, it.name))
+            .collect();
+        let form = [("keep", keep.as_str()), ("differences", &lines.join("\n"))];
+        let done: Result<serde_json::Value, _> = self.migration(Method::POST, "/resolve", &form).await;
+        done.map(drop)
+    }
+
+    /// Gives the link another login at Nacos.
+    pub async fn change_migration_login(&self, user: &str, password: &str) -> Result<(), Error> {
+        let form = [("user", user), ("password", password)];
+        let done: Result<serde_json::Value, _> = self.migration(Method::POST, "/login", &form).await;
+        done.map(drop)
+    }
+
+    /// Returns the ids of the connections at one side whose programs register a service: `name` or `group@@name`.
+    pub async fn clients_of_service(&self, side: Side, service: &str) -> Result<Vec<String>, Error> {
+        let form = [("side", side.as_str()), ("service", service)];
+        self.migration(Method::GET, "/clients", &form).await
     }
 
     /// Asks clients of the other side to connect again, and keeps their instances listed meanwhile.
@@ -62,16 +94,17 @@ impl Client {
         path: &str,
         form: &[(&str, &str)],
     ) -> Result<T, Error> {
+        let (repeat, query, secrets) = match method {
+            Method::GET => (Repeat::Harmless, form, &[][..]),
+            _ => (Repeat::IfNotDone, &[][..], form),
+        };
+        let query: Vec<_> = query.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
         let call = Call {
-            repeat: if method == Method::GET {
-                Repeat::Harmless
-            } else {
-                Repeat::IfNotDone
-            },
+            repeat,
             method,
             path: &format!("/v3/admin/muster/migration{path}"),
-            parameters: &[],
-            secrets: form,
+            parameters: &query,
+            secrets,
             content: Bytes::new(),
             timeout: TIMEOUT,
         };

@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 
 /// The most clients of one request to move them.
 pub const MOVED_MAX: usize = 50;
+/// The most names of one request to resolve differences.
+pub const RESOLVED_MAX: usize = 100;
 
 /// The Nacos cluster to link with.
 #[derive(Clone, Default, Deserialize, Serialize)]
@@ -58,6 +60,20 @@ pub struct MigrationPlan {
     pub obstacles: Vec<String>,
 }
 
+impl MigrationPlan {
+    /// How the notes end about what only muster has.
+    pub const WRITTEN: &str = "only muster has it, so it is written to Nacos";
+    /// How the notes end about a configuration that differs.
+    pub const REPLACED: &str = "muster has another content, which Nacos's replaces";
+
+    /// Whether the link would replace something in muster, or store something at Nacos.
+    pub fn changes_data(&self) -> bool {
+        self.notes
+            .iter()
+            .any(|note| note.ends_with(Self::WRITTEN) || note.ends_with(Self::REPLACED))
+    }
+}
+
 /// What a namespace of Nacos contains.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -92,6 +108,102 @@ pub struct MigrationStatus {
     pub eureka: Vec<EurekaPeer>,
 }
 
+/// How far the migration is, with what a person has to do.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct MigrationReport {
+    #[serde(flatten)]
+    pub status: MigrationStatus,
+    /// The differences that the link leaves alone until a person says which side is right.
+    #[serde(default)]
+    pub undecided: Vec<Undecided>,
+    /// Why the clients of some Nacos servers are unknown. Each text names a server.
+    #[serde(default)]
+    pub unknown_servers: Vec<String>,
+    /// Whether a server of Nacos answers, or is silent instead of refusing connections.
+    #[serde(default)]
+    pub may_run: bool,
+}
+
+impl MigrationReport {
+    /// The number of users and roles that differ.
+    pub fn accounts(&self) -> usize {
+        self.undecided.iter().filter(|it| it.is_account()).count()
+    }
+
+    /// Why Nacos must not be switched off yet, apart from the [`accounts`](Self::accounts).
+    pub fn missing(&self) -> Vec<Missing> {
+        let mut all: Vec<_> = self.status.nacos.iter().flat_map(|link| link.missing.clone()).collect();
+        for missing in all.iter_mut().filter(|it| it.kind == MissingKind::Configs) {
+            missing.count = missing.count.saturating_sub(self.accounts());
+        }
+        all.retain(|missing| missing.count > 0);
+        all
+    }
+
+    /// Says why Nacos must not be switched off yet, with those of the reasons that `counts` accepts.
+    pub fn reasons(&self, counts: impl Fn(MissingKind) -> bool) -> Vec<String> {
+        let text = |missing: Missing| match missing.kind {
+            MissingKind::UnknownClients if !self.unknown_servers.is_empty() => {
+                format!("{missing} ({})", self.unknown_servers.join("; "))
+            }
+            _ => missing.to_string(),
+        };
+        let missing = self.missing().into_iter().filter(|it| counts(it.kind));
+        let accounts = Some(self.accounts()).filter(|count| *count > 0 && counts(MissingKind::Configs));
+        let accounts = accounts.map(|count| format!("users and roles that differ: {count}"));
+        missing.map(text).chain(accounts).collect()
+    }
+}
+
+/// A difference that the link leaves alone, because copying it could destroy data.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct Undecided {
+    /// It begins with config/, beta/, instance/, settings/, user/ or role/. Only administrators see the rest for users and roles.
+    pub name: String,
+    /// It changes when one of the sides does.
+    pub state: String,
+    pub reason: String,
+    /// Whether muster has it.
+    pub in_muster: bool,
+    /// Whether Nacos has it.
+    pub at_nacos: bool,
+}
+
+impl Undecided {
+    pub fn new(name: String, state: String, reason: String, [in_muster, at_nacos]: [bool; 2]) -> Self {
+        Self {
+            name,
+            state,
+            reason,
+            in_muster,
+            at_nacos,
+        }
+    }
+
+    pub fn is_account(&self) -> bool {
+        self.name.starts_with("user/") || self.name.starts_with("role/")
+    }
+
+    /// Says what happens if this side is kept.
+    pub fn effect(&self, keep: Side) -> &'static str {
+        let is_settings = self.name.starts_with("settings/");
+        match (keep, self.in_muster, self.at_nacos) {
+            (Side::Muster, ..) if self.is_account() || is_settings || self.name.starts_with("beta/") => "left as it is",
+            _ if is_settings => "replaced in muster",
+            (Side::Muster, false, _) => "deleted at Nacos",
+            (Side::Muster, _, false) => "added at Nacos",
+            (Side::Muster, ..) => "replaced at Nacos",
+            (Side::Nacos, _, false) => "deleted in muster",
+            (Side::Nacos, false, _) => "added in muster",
+            (Side::Nacos, ..) => "replaced in muster",
+        }
+    }
+}
+
 /// The state of the link with Nacos.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -122,7 +234,8 @@ pub struct Missing {
     pub count: usize,
 }
 
-/// What is counted. `unread` are services and configurations, and `unknown_clients` are servers whose clients cannot be listed.
+/// What is counted. `unread` are services and configurations, `unknown_clients` are servers whose clients cannot be listed, and
+/// `configs` are configurations, users and roles.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(inline))]
 #[serde(rename_all = "snake_case")]

@@ -59,6 +59,7 @@ mod roles;
 mod sealed;
 mod secret;
 mod signing_keys;
+mod stored_secret;
 mod table;
 #[cfg(test)]
 mod tests;

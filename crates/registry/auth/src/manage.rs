@@ -59,6 +59,24 @@ impl Auth {
         Ok(self.inner.accounts.grants())
     }
 
+    /// Returns the names of the users, and of the roles, that were written after this position of the log.
+    pub fn changed_after(&self, revision: u64) -> [Vec<String>; 2] {
+        let names = |start: &str| -> Vec<_> {
+            let changed = self
+                .inner
+                .accounts
+                .persistent
+                .values(start)
+                .into_iter()
+                .filter(|(_, it)| it.revision > revision);
+            changed.map(|(key, _)| key[start.len()..].to_owned()).collect()
+        };
+        [
+            [names(crate::records::USERS), names(crate::records::PASSWORDS)].concat(),
+            names(crate::records::ROLES),
+        ]
+    }
+
     /// Creates a user without roles.
     ///
     /// # Errors
@@ -132,6 +150,28 @@ impl Auth {
         };
         let names: Vec<_> = users.iter().map(|user| user.name.as_str()).collect();
         self.recorded(request, "import users", names.join(","), imported.await)
+    }
+
+    /// Gives an existing user the roles that it has in another system, and with `has_password` also its password.
+    ///
+    /// # Errors
+    /// [`AccountError`].
+    pub async fn import_change(
+        &self,
+        request: &Request,
+        user: &ImportedUser,
+        has_password: bool,
+    ) -> Result<(), AccountError> {
+        let imported = async {
+            request.by_admin()?;
+            crate::password::check_imported(&user.password_hash)?;
+            let hash = has_password.then(|| user.password_hash.clone());
+            let (accounts, set_ms) = (&self.inner.accounts, self.before_tokens_of_nacos());
+            let edited = accounts.edit_user(&user.name, hash, &user.roles, set_ms, request.deadline);
+            edited.await.map(drop)
+        };
+        let action = if has_password { "set password" } else { "change roles" };
+        self.recorded(request, action, user.name.clone(), imported.await)
     }
 
     /// Sets a new password. All tokens of the user become invalid. Users may change their own password.

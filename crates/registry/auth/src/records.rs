@@ -38,7 +38,7 @@ pub(crate) const AUTHORIZATIONS: &str = "auth/authorization/";
 pub(crate) const USED_CODES: &str = "auth/used-code/";
 /// Start of the keys of password hashes. The name of the user follows. They are separate records, so that a new hash of the same
 /// password does not count as a change of rights.
-const PASSWORDS: &str = "auth/password/";
+pub(crate) const PASSWORDS: &str = "auth/password/";
 
 pub(crate) fn user_key(name: &str) -> String {
     format!("{USERS}{name}")

@@ -167,16 +167,18 @@ impl Entry {
     }
 }
 
+/// Returns the format as it is stored. An unknown one becomes `text`.
+pub fn known_format(format: &str) -> &'static str {
+    let found = FORMATS.into_iter().find(|known| known.eq_ignore_ascii_case(format));
+    found.unwrap_or(FORMATS[0])
+}
+
 /// Converts a draft to the form that the log has.
 pub(crate) fn put_of(draft: &ConfigDraft) -> ConfigPut {
-    let known = |format: &String| {
-        let found = FORMATS.into_iter().find(|known| known.eq_ignore_ascii_case(format));
-        found.unwrap_or(FORMATS[0]).to_owned()
-    };
     ConfigPut {
         content: Bytes::copy_from_slice(draft.content.as_bytes()),
         md5: format!("{:032x}", digest(&draft.content)),
-        format: draft.format.as_ref().map(known),
+        format: draft.format.as_deref().map(|format| known_format(format).to_owned()),
         app: draft.app.clone(),
         description: draft.description.clone(),
         tags: draft.tags.clone(),

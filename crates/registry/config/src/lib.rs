@@ -47,7 +47,7 @@ mod tests;
 pub use barriers::Barrier;
 pub use changes::Changes;
 pub use current::{Current, ServedVersion};
-pub use entry::{Cause, Content, Entry};
+pub use entry::{Cause, Content, Entry, known_format};
 pub use error::{Error, MergeObstacle};
 pub use existence::KeyEvents;
 pub use gray::{BETA, Client, Gray, Labels, ROLLOUT, Rule};

@@ -1,33 +1,257 @@
 //! Copies the accounts of Nacos. Nacos accepts no hashes of passwords, so nothing is copied to it.
+//!
+//! `start` adds what muster lacks. Whatever changes at Nacos afterwards waits for a person: it gives or takes rights, and a restored
+//! database would bring old passwords back.
 
+use crate::Error;
+use crate::merge::{MergeBase, StoredBase};
+use crate::nacos::Nacos;
 use crate::nacos::clients::Accounts;
+use crate::nacos::configs::md5;
 use crate::node::Node;
-use muster_auth::Request;
+use crate::reader::Reader;
+use muster_admin_model::migration::{Side, Undecided};
+use muster_auth::{Grant, ImportedUser, Request};
+use muster_model::Caller;
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
 use std::slice;
+use std::sync::Arc;
+
+const USERS: &str = "user/";
+const ROLES: &str = "role/";
+/// In a merge base: the account was written by a restore in muster.
+const RESTORED: &str = "restored";
+
+/// Whether a difference with this name is about a user or a role.
+pub(crate) fn is_name(name: &str) -> bool {
+    name.starts_with(USERS) || name.starts_with(ROLES)
+}
+
+/// A user or a role on both sides.
+#[derive(Default)]
+struct Account<'a> {
+    user: Option<&'a ImportedUser>,
+    grants: Vec<Grant>,
+    /// The digest of the roles of the user, or of the permissions of the role, if muster has it.
+    in_muster: Option<String>,
+}
+
+fn digest<T: Ord + serde::Serialize>(items: impl IntoIterator<Item = T>) -> String {
+    md5(&json!(BTreeSet::from_iter(items)).to_string())
+}
+
+fn of_grants(grants: &[Grant]) -> Option<String> {
+    (!grants.is_empty()).then(|| digest(grants.iter().map(|it| (&it.resource, &it.action))))
+}
+
+impl Account<'_> {
+    /// What Nacos has. The digest is that of the password, and the details are the roles or the permissions.
+    fn at_nacos(&self) -> MergeBase {
+        let details = self.user.map(|user| digest(&user.roles)).or(of_grants(&self.grants));
+        let password = self.user.map_or("", |user| &user.password_hash);
+        MergeBase {
+            digest: details.as_ref().map(|_| md5(password)),
+            details,
+            history: Some(0),
+            ..MergeBase::default()
+        }
+    }
+
+    /// Says what has changed at Nacos since `base`, unless muster has the same.
+    fn difference(&self, name: &str, base: &MergeBase) -> Option<&'static str> {
+        let (now, is_user) = (self.at_nacos(), name.starts_with(USERS));
+        match (&self.in_muster, &now.details) {
+            _ if now == *base => None,
+            (None, None) => None,
+            (own, other) if own == other && !is_user => None,
+            _ if base.digest.as_deref() == Some(RESTORED) => Some("a backup was restored in muster"),
+            (None, Some(_)) => Some("only Nacos has it"),
+            (Some(_), None) => Some("it was deleted at Nacos"),
+            _ if is_user && base.digest.is_none() => Some("each side has its own password for it"),
+            _ if is_user && base.digest != now.digest => Some("its password has changed at Nacos"),
+            (own, other) if own == other => None,
+            _ if is_user => Some("its roles have changed at Nacos"),
+            _ => Some("its permissions have changed at Nacos"),
+        }
+    }
+}
+
+/// Returns the accounts that Nacos has or had, by the names of their merge bases.
+fn joined<'a>(node: &Node, accounts: &'a Accounts) -> BTreeMap<String, Account<'a>> {
+    let known = [USERS, ROLES].map(|start| StoredBase::all(&node.parts.persistent, start));
+    let mut all: BTreeMap<_, _> = known
+        .into_iter()
+        .flatten()
+        .map(|it| (it.name, Account::default()))
+        .collect();
+    for user in &accounts.users {
+        all.entry(format!("{USERS}{}", user.name)).or_default().user = Some(user);
+    }
+    for grant in &accounts.grants {
+        all.entry(format!("{ROLES}{}", grant.role))
+            .or_default()
+            .grants
+            .push(grant.clone());
+    }
+    let reading = Request {
+        caller: Arc::new(Caller::unrestricted()),
+        source: Ipv4Addr::LOCALHOST.into(),
+        deadline: node.deadline(),
+    };
+    let (users, grants) = (node.parts.auth.users(&reading), node.parts.auth.grants(&reading));
+    let (users, grants) = (users.unwrap_or_default(), grants.unwrap_or_default());
+    let users = users
+        .iter()
+        .map(|it| (format!("{USERS}{}", it.name), Some(digest(&it.roles))));
+    let roles = grants.chunk_by(|a, b| a.role == b.role);
+    for (name, own) in users.chain(roles.map(|it| (format!("{ROLES}{}", it[0].role), of_grants(it)))) {
+        all.entry(name).and_modify(|account| account.in_muster = own);
+    }
+    all
+}
+
+/// Reads the accounts of Nacos for [`undecided`].
+pub(crate) async fn read(reader: &Reader, nacos: &Nacos) -> Result<(), Error> {
+    let accounts = match reader.source.has_login() {
+        true => nacos.accounts().await?,
+        false => Accounts::default(),
+    };
+    *reader.accounts.lock() = Some(Arc::new(accounts));
+    Ok(())
+}
+
+/// Returns the accounts that have changed at Nacos. They do not matter to a cluster without users.
+pub(crate) fn undecided(node: &Node, accounts: &Accounts) -> Vec<Undecided> {
+    if !node.parts.auth.has_users() {
+        return Vec::new();
+    }
+    let row = |(name, account): (String, Account<'_>)| {
+        let stored = StoredBase::read(&node.parts.persistent, name);
+        let reason = account.difference(&stored.name, &stored.base)?.to_owned();
+        let (own, other) = (&account.in_muster, account.at_nacos());
+        let state = md5(&json!([own, other]).to_string());
+        Some(Undecided::new(
+            stored.name,
+            state,
+            reason,
+            [own.is_some(), other.digest.is_some()],
+        ))
+    };
+    joined(node, accounts).into_iter().filter_map(row).collect()
+}
+
+/// Has the accounts compared again that a restore has written after this position of the log.
+pub(crate) async fn restored(node: &Node, begun: u64) -> Result<(), Error> {
+    let (persistent, [users, roles]) = (&node.parts.persistent, node.parts.auth.changed_after(begun));
+    let users = users.iter().map(|name| format!("{USERS}{name}"));
+    for name in users.chain(roles.iter().map(|name| format!("{ROLES}{name}"))) {
+        let stored = StoredBase::read(persistent, name);
+        if stored.base != MergeBase::default() {
+            stored
+                .replace(MergeBase::of(Some(RESTORED)), persistent, node.deadline())
+                .await?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns `request` with the time for one more write. There can be thousands.
+fn renewed(node: &Node, request: &Request) -> Request {
+    Request {
+        deadline: node.deadline(),
+        ..request.clone()
+    }
+}
 
 /// Creates the users and permissions that muster lacks. Returns notes about those that it does not create.
-pub(crate) async fn copy(node: &Node, request: &Request, accounts: &Accounts) -> Vec<String> {
+///
+/// For a new link, the plan has named the users that both sides have, and they count as equal. Later, a person decides.
+pub(crate) async fn copy(node: &Node, request: &Request, accounts: &Accounts, is_new_link: bool) -> Vec<String> {
     if accounts.users.is_empty() {
         return Vec::new();
     }
-    let auth = &node.parts.auth;
+    let (auth, persistent) = (&node.parts.auth, &node.parts.persistent);
     let Ok(grants) = auth.grants(request) else {
         return vec!["the accounts are not copied: log in to muster as an administrator, and start again".to_owned()];
     };
     let mut notes = Vec::new();
-    // One at a time, because one wrong user fails a whole import. Existing users stay as they are.
-    for user in &accounts.users {
-        if let Err(error) = auth.import_users(request, slice::from_ref(user)).await {
-            notes.push(format!("the user {} is not copied: {error}", user.name));
+    // One at a time, because one wrong user fails a whole import. Existing users stay as they are. They come before the roles.
+    for (name, account) in joined(node, accounts).into_iter().rev() {
+        let (stored, request) = (StoredBase::read(persistent, name), renewed(node, request));
+        if stored.base == account.at_nacos() {
+            continue;
         }
-    }
-    for grant in accounts.grants.iter().filter(|grant| !grants.contains(grant)) {
-        if let Err(error) = auth.add_permission(request, grant).await {
-            notes.push(format!(
-                "the permission {} of the role {} is not copied: {error}",
-                grant.resource, grant.role
-            ));
+        let mut failures = Vec::new();
+        if let Some(user) = account.user.filter(|_| account.in_muster.is_none()) {
+            failures.extend(auth.import_users(&request, slice::from_ref(user)).await.err());
         }
+        // Only this creates a role that no user has.
+        let role = stored
+            .name
+            .strip_prefix(ROLES)
+            .filter(|_| account.in_muster.is_none() && !account.grants.is_empty());
+        let is_set = match role {
+            Some(role) => auth.set_permissions(&request, role, &account.grants).await.is_ok(),
+            None => false,
+        };
+        for grant in account.grants.iter().filter(|grant| !is_set && !grants.contains(grant)) {
+            failures.extend(auth.add_permission(&renewed(node, &request), grant).await.err());
+        }
+        let mut failures: Vec<_> = failures.iter().map(ToString::to_string).collect();
+        let is_new = account.in_muster.is_none()
+            || stored.base == MergeBase::default() && (is_new_link || account.user.is_none());
+        if failures.is_empty() && is_new {
+            let written = stored.replace(account.at_nacos(), persistent, node.deadline()).await;
+            failures.extend(written.err().map(|error| error.to_string()));
+        }
+        notes.extend(
+            failures
+                .iter()
+                .map(|why| format!("{} is not copied completely: {why}", stored.name)),
+        );
     }
     notes
+}
+
+/// Ends the differences with these names.
+pub(crate) async fn resolve(
+    node: &Node,
+    request: &Request,
+    accounts: &Accounts,
+    keep: Side,
+    names: &[&str],
+) -> Result<(), Error> {
+    let (auth, persistent) = (&node.parts.auth, &node.parts.persistent);
+    let mut chosen: Vec<_> = joined(node, accounts)
+        .into_iter()
+        .filter(|(name, _)| names.contains(&&**name))
+        .collect();
+    // Removals come last, because one administrator must stay.
+    chosen.sort_by_key(|(_, account)| account.user.is_none());
+    for (name, account) in chosen {
+        let (stored, next, request) = (
+            StoredBase::read(persistent, name),
+            account.at_nacos(),
+            renewed(node, request),
+        );
+        if keep == Side::Nacos && account.difference(&stored.name, &stored.base).is_some() {
+            let written = match (stored.name.strip_prefix(USERS), account.user, &account.in_muster) {
+                (None, ..) => {
+                    auth.set_permissions(&request, &stored.name[ROLES.len()..], &account.grants)
+                        .await
+                }
+                (Some(name), None, _) => auth.delete_user(&request, name).await,
+                (_, Some(user), None) => auth.import_users(&request, slice::from_ref(user)).await.map(drop),
+                (_, Some(user), Some(_)) => {
+                    auth.import_change(&request, user, stored.base.digest != next.digest)
+                        .await
+                }
+            };
+            written.map_err(|error| Error::Failed(format!("{}: {error}", stored.name)))?;
+        }
+        stored.replace(next, persistent, node.deadline()).await?;
+    }
+    Ok(())
 }

@@ -65,6 +65,11 @@ pub(crate) async fn write(link: Connection<'_>, service: &ServiceKey) -> Result<
         if is_silent || old.is_removed && node.now() >= old.renewed_at + SHOWN_WITHIN {
             reader.with_service(service, |state| state.written.remove(key));
         } else if !old.is_removed {
+            let is_back = reader.with_service(service, |state| state.holds.listed().any(|it| it.key == *key));
+            let has_left_muster = CopyOf::instance(&old.instance).is_some();
+            if nacos.has_grpc() && new.is_none() && (is_back || has_left_muster) {
+                set_aside(link, service, &old.instance).await?;
+            }
             nacos
                 .write_instance(Method::DELETE, service, &NacosInstance::of(&old.instance))
                 .await?;
@@ -84,6 +89,17 @@ pub(crate) async fn write(link: Connection<'_>, service: &ServiceKey) -> Result<
         }
     }
     outcome
+}
+
+/// Replaces a copy by a disabled one in another cluster, before it is deregistered. A minute after a deregistration, Nacos 2 forgets
+/// the edit for that address and cluster, even if the client is back.
+async fn set_aside(link: Connection<'_>, service: &ServiceKey, instance: &Instance) -> Result<(), Error> {
+    let aside = NacosInstance {
+        cluster_name: Some("muster-leaving".to_owned()),
+        enabled: false,
+        ..NacosInstance::copy(instance, &link.reader.source.record().id)
+    };
+    link.nacos.write_instance(Method::POST, service, &aside).await
 }
 
 /// Has a copy registered again that Nacos has lost. The next beat would tell that, too, but a client can send them rarely.

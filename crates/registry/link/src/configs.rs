@@ -1,24 +1,73 @@
-//! Compares one configuration of both sides, and makes them equal. Its details travel with the content. A beta release is copied from
-//! Nacos whenever it changes there.
+//! Compares one configuration of both sides, with its details, and makes them equal.
 
-use crate::merge::{MergeBase, Step, VANISHED};
+use crate::decisions::{Finding, permitted};
+use crate::merge::{Doubt, MergeBase, Step, StoredBase};
 use crate::nacos::configs::md5;
 use crate::reader::Connection;
-use crate::{Error, metrics};
+use crate::{Error, betas, metrics};
 use muster_admin_model::migration::Side;
-use muster_config::{BETA, Expect, Gray};
+use muster_config::{Entry, Expect, known_format};
 use muster_model::{ConfigDraft, ConfigKey};
+use serde_json::json;
 use std::collections::BTreeSet;
 
 pub(crate) const START: &str = "config/";
+pub(crate) const TWO_CONTENTS: &str = "Nacos has one content in the default namespace, and another one under the namespace id `public`, \
+    which muster does not keep apart; decide at Nacos: make them equal, delete one, or move it to another namespace";
 /// In this group, Dubbo lists the applications that offer an interface. Each adds itself.
 const DUBBO_MAPPINGS: &str = "mapping";
 
+/// The digests of the content of a configuration, and of the details that all versions of Nacos show.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Digests {
+    content: String,
+    details: String,
+}
+
+impl Digests {
+    fn new(content: String, [format, app, description, tags]: [&str; 4]) -> Self {
+        let tags: BTreeSet<_> = tags.split(',').map(str::trim).filter(|tag| !tag.is_empty()).collect();
+        let details = md5(&json!([known_format(format), app.trim(), description.trim(), tags]).to_string());
+        Self { content, details }
+    }
+
+    pub(crate) fn of_entry(it: &Entry) -> Self {
+        Self::new(it.md5.clone(), [&it.format, &it.app, &it.description, &it.tags])
+    }
+
+    fn of_draft(it: &ConfigDraft) -> Self {
+        let details = [&it.format, &it.app, &it.description, &it.tags];
+        Self::new(
+            md5(&it.content),
+            details.map(|text| text.as_deref().unwrap_or_default()),
+        )
+    }
+
+    /// Those of a merge base. Version 0.2.0 has stored no details: then they count as those of the first side with that content.
+    pub(crate) fn of_base(base: &MergeBase, sides: [Option<&Self>; 2]) -> Option<Self> {
+        let content = base.digest.clone()?;
+        let same = sides.into_iter().flatten().find(|side| side.content == content);
+        let details = base.details.as_ref().or(same.map(|side| &side.details));
+        let details = details.cloned().unwrap_or_default();
+        Some(Self { content, details })
+    }
+
+    pub(crate) fn joined(digests: Option<&Self>) -> Option<String> {
+        digests.map(|it| format!("{} {}", it.content, it.details))
+    }
+}
+
+/// A configuration in one tenant of Nacos.
+struct AtNacos<'k> {
+    tenant: &'k str,
+    draft: ConfigDraft,
+    digests: Digests,
+}
+
 pub(crate) async fn compare(link: Connection<'_>, key: ConfigKey) {
     let compared = try_to_compare(link, &key).await;
-    let difference = compared.as_ref().err().map(Error::to_string);
     link.reader.with_config(&key, |state| {
-        state.outcome.set(difference, link.node.now());
+        state.outcome.set(compared.as_ref().err(), link.node.now());
         state.lack.set(compared.as_ref().err());
     });
     if compared == Ok(false) {
@@ -30,81 +79,176 @@ pub(crate) async fn compare(link: Connection<'_>, key: ConfigKey) {
     }
 }
 
+async fn read<'k>(link: Connection<'_>, key: &'k ConfigKey) -> Result<Vec<AtNacos<'k>>, Error> {
+    if let Some(grpc) = link.grpc
+        && !link.reader.with_config(key, |state| state.is_listened)
+    {
+        grpc.listen(key, true).await?;
+        link.reader.with_config(key, |state| state.is_listened = true);
+    }
+    let mut rows = Vec::new();
+    for tenant in link.nacos.tenants(key) {
+        let draft = link.nacos.config(tenant, key, link.grpc).await?;
+        rows.extend(draft.map(|draft| {
+            let digests = Digests::of_draft(&draft);
+            AtNacos { tenant, draft, digests }
+        }));
+    }
+    Ok(rows)
+}
+
 /// Returns whether there is anything to show of the configuration. The error says what still differs.
 async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, Error> {
     let Connection {
-        reader,
-        node,
-        nacos,
-        grpc,
+        reader, node, nacos, ..
     } = link;
+    // Before the content: a later row would make the next change look like none.
+    let history = nacos.history(key).await?;
+    let mut rows = read(link, key).await?;
     if !node.may_write() {
         return Err(Error::failed("the cluster is not ready for writes"));
     }
-    if let Some(grpc) = grpc
-        && !reader.with_config(key, |state| state.is_listened)
-    {
-        grpc.listen(key, true).await?;
-        reader.with_config(key, |state| state.is_listened = true);
+    let persistent = &node.parts.persistent;
+    let entry = node.parts.configs.query(&node.context(), key).map_err(Error::failed)?;
+    let is_restoring = node.is_restoring();
+    let mut stored = StoredBase::read(persistent, format!("{START}{key}"));
+    let own = entry.as_ref().map(Digests::of_entry);
+    let has_two_contents = matches!(&rows[..], [one, other] if one.digests.content != other.digests.content);
+    if has_two_contents {
+        // The link may have written only one of them so far.
+        rows.retain(|row| Some(&row.digests) != own.as_ref());
     }
-    let draft = nacos.config(key, grpc).await?;
-    let (store, persistent, context) = (&node.parts.configs, &node.parts.persistent, node.context());
-    let name = format!("{START}{key}");
-    let base = MergeBase::read(persistent, &name);
-    let entry = store.query(&context, key).map_err(Error::failed)?;
-    let (own, other) = (
-        entry.as_ref().map(|it| it.md5.as_str()),
-        draft.as_ref().map(|it| md5(&it.content)),
-    );
-    let other = other.as_deref();
+    let other = rows.first().map(|row| &row.digests);
+    let base = Digests::of_base(&stored.base, [own.as_ref(), other]);
+    let digests = [base.as_ref(), own.as_ref(), other].map(Digests::joined);
+    let digests = digests.each_ref().map(Option::as_deref);
     let step = reader.with_config(key, |state| {
-        state.md5 = other.map(str::to_owned);
-        state.pending.step(base.digest.as_deref(), own, other)
+        state.md5 = other.map(|it| it.content.clone());
+        state.pending.step(digests[0], digests[1], digests[2])
     });
-    let mut next = MergeBase::of(other);
-    match step {
-        Step::Equal if base.digest.as_deref() == other => next = base.clone(),
-        Step::Equal => {}
-        Step::Vanished => return Err(Error::failed(VANISHED)),
+    if has_two_contents && (rows.len() > 1 || step != Step::ToNacos) {
+        return Err(Error::failed(TWO_CONTENTS));
+    }
+    let doubt = match step {
+        Step::ToNacos | Step::Conflict if is_restoring => Some(Doubt::Restored),
+        Step::ToMuster | Step::Conflict if !history.explains(stored.base.history, base.is_some(), other.is_some()) => {
+            if nacos.history(key).await? != history {
+                reader.due_configs.add(key.clone(), node.now());
+                return Err(Error::failed("it has just changed at Nacos"));
+            }
+            Some(Doubt::NotInHistory)
+        }
+        _ => None,
+    };
+    let mut next = MergeBase {
+        details: other.map(|it| it.details.clone()),
+        history: Some(history.last_id()),
+        ..MergeBase::of(other.map(|it| &*it.content))
+    };
+    let own_now = || {
+        let entry = node.parts.configs.query(&node.context(), key).ok()?;
+        Digests::joined(entry.as_ref().map(Digests::of_entry).as_ref())
+    };
+    match permitted(node, &stored, Finding { step, digests, doubt }, own_now).await? {
+        Step::Equal if base.as_ref() == other => {
+            next.lost_version = stored.base.lost_version;
+            // A restore can bring back rows that Nacos has removed.
+            let is_current = stored.base.question.is_some() || other.is_some() && history.last_id() > 0;
+            next.history = next.history.filter(|_| is_current).or(stored.base.history);
+            next.history = next.history.or(other.map(|_| 0));
+        }
+        Step::Equal => {
+            // The link may have been interrupted between replacing that version and storing the merge base.
+            let is_last = |lost: &u64| entry.as_ref().is_none_or(|entry| entry.version == lost + 1);
+            next.lost_version = stored.base.lost_version.filter(is_last);
+        }
         Step::ToNacos => {
-            let sent = match &entry {
-                Some(entry) => nacos.publish_config(key, entry, other, grpc).await,
-                None => nacos.remove_config(key).await,
-            };
-            reader.with_config(key, |state| state.pending.sent(own, &sent));
+            let sent = to_nacos(link, key, entry.as_ref(), &rows).await;
+            reader.with_config(key, |state| state.pending.sent(digests[1], &sent));
             return Err(Error::behind(sent));
         }
-        Step::ToMuster | Step::Conflict => {
-            let lost = entry.as_ref().filter(|_| step == Step::Conflict);
-            let is_mapping = key.group.as_str() == DUBBO_MAPPINGS;
-            let draft = match (draft, lost) {
-                (Some(draft), Some(lost)) if is_mapping => Some(merged(draft, &lost.content)),
-                (draft, lost) => {
-                    next.lost_version = lost.map(|lost| lost.version);
-                    draft
-                }
-            };
-            let expect = entry
-                .as_ref()
-                .map_or(Expect::Absent, |entry| Expect::Revision(entry.revision));
-            let written = match &draft {
-                Some(draft) => store.publish(&context, key, draft, expect).await.map(drop),
-                None => store.remove_if(&context, key, expect).await.map(drop),
-            };
-            written.map_err(Error::failed)?;
-            metrics::written(Side::Muster);
-            if step == Step::Conflict && !is_mapping {
-                metrics::CONFLICTS.inc();
-                tracing::warn!(config = %key, "both sides have changed a configuration, and Nacos wins");
-            }
+        step => {
+            let draft = rows.first().map(|row| row.draft.clone());
+            next.lost_version = to_muster(link, key, &mut stored, entry, draft, step == Step::Conflict).await?;
+            reader.with_config(key, |state| state.pending.taken());
         }
     }
-    let is_shown = next != MergeBase::default();
-    if next != base {
-        next.write(persistent, &name, node.deadline()).await?;
-    }
-    follow_beta(link, key).await?;
+    let is_shown = !next.is_removal();
+    let has_gone_back = stored
+        .base
+        .question
+        .as_ref()
+        .is_some_and(|it| it.doubt == Doubt::NotInHistory)
+        || next.history < stored.base.history;
+    // First, because the new merge base does not tell that any more.
+    let followed = betas::follow(link, key, has_gone_back.then_some(Doubt::NotInHistory)).await;
+    stored.replace(next, persistent, node.deadline()).await?;
+    followed?;
     Ok(is_shown)
+}
+
+/// Replaces the configuration in each tenant that has it.
+async fn to_nacos(
+    link: Connection<'_>,
+    key: &ConfigKey,
+    entry: Option<&Entry>,
+    rows: &[AtNacos<'_>],
+) -> Result<(), Error> {
+    let Connection { nacos, grpc, .. } = link;
+    if let (Some(entry), []) = (entry, rows) {
+        return nacos
+            .publish_config(nacos.tenants(key)[0], key, entry, None, grpc)
+            .await;
+    }
+    // The first one counts as what Nacos has, so it changes last.
+    for AtNacos { tenant, digests, .. } in rows.iter().rev() {
+        match entry {
+            Some(entry) => {
+                nacos
+                    .publish_config(tenant, key, entry, Some(&digests.content), grpc)
+                    .await?
+            }
+            None => nacos.remove_config(tenant, key).await?,
+        }
+    }
+    Ok(())
+}
+
+/// Returns the number of the version that is lost in a conflict.
+async fn to_muster(
+    link: Connection<'_>,
+    key: &ConfigKey,
+    stored: &mut StoredBase,
+    entry: Option<Entry>,
+    mut draft: Option<ConfigDraft>,
+    is_conflict: bool,
+) -> Result<Option<u64>, Error> {
+    let (store, context) = (&link.node.parts.configs, link.node.context());
+    let mut lost = entry.as_ref().filter(|_| is_conflict);
+    if key.group.as_str() == DUBBO_MAPPINGS
+        && draft.is_some()
+        && let Some(own) = lost.take()
+    {
+        draft = draft.map(|draft| merged(draft, &own.content));
+    }
+    // It is named before it is replaced, because the connection can end at any time.
+    let version = lost.map(|lost| lost.version);
+    if version.is_some() && version != stored.base.lost_version {
+        metrics::CONFLICTS.inc();
+        tracing::warn!(config = %key, version, "both sides have changed a configuration, and Nacos wins");
+        let (persistent, mut named) = (&link.node.parts.persistent, stored.base.clone());
+        named.lost_version = version;
+        stored.replace(named, persistent, context.deadline).await?;
+        *stored = StoredBase::read(persistent, stored.name.clone());
+    }
+    let expect = Expect::unchanged(entry.as_ref());
+    let written = match &draft {
+        Some(draft) => store.publish(&context, key, draft, expect).await.map(drop),
+        None => store.remove_if(&context, key, expect).await.map(drop),
+    };
+    written.map_err(Error::failed)?;
+    metrics::written(Side::Muster);
+    Ok(version)
 }
 
 /// Returns a list of applications with those of `other` added.
@@ -117,33 +261,6 @@ fn merged(mut draft: ConfigDraft, other: &str) -> ConfigDraft {
         .collect();
     draft.content = apps.into_iter().collect::<Vec<_>>().join(",");
     draft
-}
-
-async fn follow_beta(link: Connection<'_>, key: &ConfigKey) -> Result<(), Error> {
-    let beta = link.nacos.beta(key).await?;
-    let (parts, context, name) = (&link.node.parts, link.node.context(), format!("beta/{key}"));
-    let digest = beta
-        .as_ref()
-        .map(|(draft, addresses)| md5(&format!("{addresses} {}", draft.content)));
-    if MergeBase::read(&parts.persistent, &name).digest == digest {
-        return Ok(());
-    }
-    let written = match &beta {
-        Some((draft, addresses)) => {
-            let gray = Gray::beta(addresses).map_err(Error::failed)?;
-            parts
-                .configs
-                .publish_gray(&context, key, &gray, draft, Expect::Any)
-                .await
-                .map(drop)
-        }
-        None => parts.configs.end_gray(&context, key, BETA).await.map(drop),
-    };
-    written.map_err(Error::failed)?;
-    metrics::written(Side::Muster);
-    MergeBase::of(digest.as_deref())
-        .write(&parts.persistent, &name, context.deadline)
-        .await
 }
 
 #[cfg(test)]

@@ -2,8 +2,14 @@
 //!
 //! Nacos keeps an edit for the address. It overrides every registration there, of the link and of a client that comes back. So an edit
 //! in muster is repeated at Nacos, and an edit of the copy becomes one in muster.
+//!
+//! Nacos forgets an edit a minute after a client of that address has left, even if it lists a copy. So the first edit is made again.
 
 use muster_model::{Instance, Metadata, Weight};
+use std::time::{Duration, Instant};
+
+/// The times after the first edit at which it is made again. An HTTP client leaves half a minute later than one with a connection.
+const REPEATED_AFTER: [Duration; 2] = [Duration::from_secs(150), Duration::from_secs(75)];
 
 #[derive(Clone, PartialEq, Debug)]
 struct Values(Weight, bool, Metadata);
@@ -29,11 +35,13 @@ pub(crate) struct Edits {
     agreed: Option<Values>,
     /// The last edit at Nacos, as far as the link knows.
     at_nacos: Option<Values>,
+    /// When to make it again, the next time last. `None` before the first edit.
+    repeats: Option<Vec<Instant>>,
 }
 
 impl Edits {
     /// Compares an original with its copies at Nacos. `is_quiet` says that Nacos has had the time to list what was sent.
-    pub(crate) fn step(&mut self, original: &Instance, copies: &[Instance], is_quiet: bool) -> Step {
+    pub(crate) fn step(&mut self, original: &Instance, copies: &[Instance], is_quiet: bool, now: Instant) -> Step {
         let own = Some(Values::of(original));
         let Some(copy) = copies.first() else {
             return Step::Wait;
@@ -41,6 +49,15 @@ impl Edits {
         let is_equal = copies.iter().any(|copy| Some(Values::of(copy)) == own);
         if is_equal {
             self.agreed.clone_from(&own);
+            if self
+                .repeats
+                .as_mut()
+                .and_then(|times| times.pop_if(|at| now >= *at))
+                .is_some()
+                && original.edited.is_some()
+            {
+                self.at_nacos = None;
+            }
         }
         if (original.edited.is_some() || self.at_nacos.is_some()) && self.at_nacos != own {
             Step::EditAtNacos
@@ -55,8 +72,15 @@ impl Edits {
     }
 
     /// Records that Nacos has an edit with the values of `instance`.
-    pub(crate) fn edited(&mut self, instance: &Instance) {
+    pub(crate) fn edited(&mut self, instance: &Instance, now: Instant) {
         self.at_nacos = Some(Values::of(instance));
+        self.repeats
+            .get_or_insert_with(|| REPEATED_AFTER.map(|time| now + time).into());
+    }
+
+    /// Whether it is time to make the edit again.
+    pub(crate) fn is_due(&self, now: Instant) -> bool {
+        self.repeats.iter().flatten().any(|at| now >= *at)
     }
 }
 
@@ -82,6 +106,10 @@ mod tests {
     use muster_model::{Editor, InstanceEdit, Kind};
     use muster_naming::testing::instance;
 
+    fn now() -> Instant {
+        muster_runtime::Clock::system().now()
+    }
+
     fn enabled() -> Instance {
         instance("10.0.0.1:80", Kind::Ephemeral)
     }
@@ -101,40 +129,55 @@ mod tests {
 
     fn agreeing() -> Edits {
         let mut edits = Edits::default();
-        assert_eq!(edits.step(&enabled(), &[enabled()], true), Step::Wait);
+        assert_eq!(edits.step(&enabled(), &[enabled()], true, now()), Step::Wait);
         edits
     }
 
     #[test]
     fn an_edit_of_the_copy_is_taken_once_and_not_sent_back() {
         let mut edits = agreeing();
-        assert_eq!(edits.step(&enabled(), &[disabled()], false), Step::Wait);
+        assert_eq!(edits.step(&enabled(), &[disabled()], false, now()), Step::Wait);
         assert_eq!(
-            edits.step(&enabled(), &[disabled()], true),
+            edits.step(&enabled(), &[disabled()], true, now()),
             Step::EditInMuster(disabled())
         );
-        edits.edited(&disabled());
-        assert_eq!(edits.step(&disabled(), &[disabled()], true), Step::Wait);
+        edits.edited(&disabled(), now());
+        assert_eq!(edits.step(&disabled(), &[disabled()], true, now()), Step::Wait);
     }
 
     #[test]
     fn an_edit_in_muster_and_its_reset_are_repeated_at_nacos_without_a_delay() {
         let mut edits = agreeing();
-        assert_eq!(edits.step(&disabled(), &[disabled()], false), Step::EditAtNacos);
-        edits.edited(&disabled());
-        assert_eq!(edits.step(&enabled(), &[disabled()], false), Step::EditAtNacos);
+        assert_eq!(edits.step(&disabled(), &[disabled()], false, now()), Step::EditAtNacos);
+        edits.edited(&disabled(), now());
+        assert_eq!(edits.step(&enabled(), &[disabled()], false, now()), Step::EditAtNacos);
+    }
+
+    #[test]
+    fn an_edit_is_made_again_twice_after_nacos_may_have_forgotten_it() {
+        let (mut edits, start) = (Edits::default(), now());
+        let is_made = |seconds: &u64| {
+            let now = start + Duration::from_secs(*seconds);
+            let is_made = edits.step(&disabled(), &[disabled()], true, now) == Step::EditAtNacos;
+            edits.edited(&disabled(), now);
+            is_made
+        };
+        assert_eq!((0..600).filter(is_made).collect::<Vec<_>>(), [0, 75, 150]);
     }
 
     #[test]
     fn an_old_edit_at_nacos_does_not_disable_a_new_instance() {
         assert_eq!(
-            Edits::default().step(&enabled(), &[disabled()], true),
+            Edits::default().step(&enabled(), &[disabled()], true, now()),
             Step::EditAtNacos
         );
     }
 
     #[test]
     fn the_old_copy_of_a_dead_connection_is_no_edit() {
-        assert_eq!(agreeing().step(&enabled(), &[disabled(), enabled()], true), Step::Wait);
+        assert_eq!(
+            agreeing().step(&enabled(), &[disabled(), enabled()], true, now()),
+            Step::Wait
+        );
     }
 }

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+const NO_CONNECTION: &str = "cannot reach Nacos at";
+
 /// Why a request to the link, or one of the link to Nacos, has failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Deserialize, Serialize)]
 pub enum Error {
@@ -24,6 +26,9 @@ pub enum Error {
     /// muster has a change that Nacos lacks. Nothing is lost if Nacos is switched off.
     #[error("{0}")]
     Behind(String),
+    /// A difference waits for a person.
+    #[error("{0}; decide with `muster migrate resolve`")]
+    Undecided(String),
     /// This cluster refuses it, or cannot do it now.
     #[error("{0}")]
     Failed(String),
@@ -36,6 +41,15 @@ impl Error {
             Ok(()) => "Nacos does not show the change yet".to_owned(),
             Err(error) => error.to_string(),
         })
+    }
+
+    pub(crate) fn no_connection(url: &str, reason: &str) -> Self {
+        Self::Unreachable(format!("{NO_CONNECTION} {url}: {reason}"))
+    }
+
+    /// Whether there is no Nacos at the address.
+    pub(crate) fn is_absence(&self) -> bool {
+        matches!(self, Self::IsMuster(_)) || matches!(self, Self::Unreachable(text) if text.starts_with(NO_CONNECTION))
     }
 
     /// Whether muster may lack something that Nacos has.

@@ -11,18 +11,22 @@
 //! - An ephemeral instance belongs to the side that its client uses, and the other side lists a copy. Only originals are sent, so
 //!   nothing goes in circles.
 //! - While a client changes sides, both sides list its instances (`holds`, `moves`).
-//! - Configurations and persistent instances are on both sides. The side that has changed since they were last equal wins, and
-//!   Nacos if both have (`merge`).
+//! - Configurations and persistent instances are on both sides. The side that has changed since they were last equal wins
+//!   (`merge`). A change that may be a loss of data waits for a person (`decisions`), and so do changes of `accounts`.
+//! - `status` says that Nacos is not needed only after everything was read again (`recheck`).
 //! - The `record` of the link is in the replicated state. Without one, a node only waits for it.
 
 mod accounts;
 mod beats;
+mod betas;
 mod configs;
 mod copies;
+mod decisions;
 mod edits;
 mod error;
 mod holds;
 mod link;
+mod lists;
 mod merge;
 mod metrics;
 mod moves;
@@ -33,13 +37,17 @@ mod plan;
 mod publisher;
 mod queue;
 mod reader;
+mod recheck;
 mod reconcile;
 mod record;
+mod restores;
 mod roles;
+mod selection;
 mod services;
 mod status;
 mod stored;
 
 pub use error::Error;
 pub use link::Link;
+pub use nacos::network::{Channel, Network, Requests};
 pub use node::Parts;

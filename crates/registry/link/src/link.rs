@@ -1,15 +1,14 @@
 //! The handle to the link, with the commands of operators.
 
-use crate::nacos::Source;
-use crate::node::{Node, Parts};
-use crate::peers::{self, PeerRequest};
+use crate::node::{Node, Parts, RESTORES};
+use crate::peers::{self, PeerRequest, Purpose};
 use crate::reader::Reader;
 use crate::record::{self, Record};
 use crate::roles::Roles;
-use crate::{Error, accounts, merge, metrics, moves, plan, status};
+use crate::{Error, accounts, decisions, merge, metrics, moves, plan, restores, selection, status};
 use bytes::Bytes;
 use muster_admin_model::migration::{
-    MOVED_MAX, MigrationPlan, MigrationStatus, MissingKind, MovedClients, NacosLink, NacosSource, Side,
+    MOVED_MAX, MigrationPlan, MigrationReport, MissingKind, MovedClients, NacosSource, RESOLVED_MAX, Side,
 };
 use muster_auth::Request;
 use muster_persistent::{Transaction, Write};
@@ -17,7 +16,7 @@ use muster_runtime::{TaskKind, Tasks};
 use muster_transport::HandlerError;
 use serde::Serialize;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::time::timeout;
 
 /// How long a node that starts waits for the copies before it serves clients.
@@ -77,7 +76,7 @@ impl Link {
     }
 
     fn roles(&self) -> Result<&Roles, Error> {
-        self.0.as_deref().ok_or_else(|| Error::failed("this node is starting"))
+        self.0.as_deref().ok_or(Error::NoLink)
     }
 
     /// Reads Nacos, and returns what a link would do.
@@ -86,7 +85,7 @@ impl Link {
     /// A parameter is wrong, or Nacos cannot be read.
     pub async fn plan(&self, source: NacosSource, request: &Request) -> Result<MigrationPlan, Error> {
         let (record, node) = (Record::parse(source)?, &self.roles()?.node);
-        let source = Source::new(record, node.parts.clock.clone())?;
+        let source = node.source(record)?;
         Ok(Box::pin(plan::survey(node, &source, request)).await?.0)
     }
 
@@ -96,45 +95,133 @@ impl Link {
     /// Those of [`Link::plan`], and the obstacles of the plan. Nothing is changed then.
     pub async fn start(&self, source: NacosSource, request: &Request) -> Result<MigrationPlan, Error> {
         let (mut record, node) = (Record::parse(source)?, &self.roles()?.node);
-        let source = Source::new(record.clone(), node.parts.clock.clone())?;
+        let source = node.source(record.clone())?;
         let (mut plan, accounts) = Box::pin(plan::survey(node, &source, request)).await?;
         if !plan.obstacles.is_empty() {
             return Err(Error::Failed(plan.obstacles.join("; ")));
         }
         let persistent = &node.parts.persistent;
-        // A member of an earlier release would list no copies.
-        persistent
-            .finish_upgrade(node.deadline())
-            .await
-            .map_err(Error::failed)?;
-        persistent.read_barrier(node.deadline()).await.map_err(Error::failed)?;
-        match Record::stored(persistent) {
+        finish_upgrade(node).await?;
+        let known = Record::stored(persistent);
+        let is_new = known.is_none();
+        match known {
             Some((known, _)) => record.id = known.id,
             None => forget_merge_bases(node).await?,
         }
         let revision = persistent.value(record::KEY).map(|stored| stored.revision);
-        let write = Transaction::put_if(record::KEY.to_owned(), revision, record.encode().into());
-        persistent
-            .transact(write, node.deadline())
-            .await
-            .map_err(Error::failed)?;
-        plan.notes.extend(accounts::copy(node, request, &accounts).await);
+        store(node, record, revision).await?;
+        plan.notes
+            .extend(accounts::copy(node, request, &accounts, is_new).await);
         Ok(plan)
     }
 
-    /// Returns how far the migration is.
+    /// Gives the link another login at Nacos, after trying it.
+    ///
+    /// # Errors
+    /// There is no link, or Nacos refuses the login. Nothing is changed then.
+    pub async fn change_login(&self, user: String, password: String) -> Result<(), Error> {
+        let node = &self.roles()?.node;
+        let (record, revision) = stored_record(node).await?;
+        let record = record.with_login(user, password)?;
+        node.source(record.clone())?.connect_any().await?.accounts().await?;
+        finish_upgrade(node).await?;
+        store(node, record, Some(revision)).await
+    }
+
+    /// Ends undecided differences in favour of one side, and waits until they are copied. Each is given with its state and its name.
+    ///
+    /// # Errors
+    /// One is no such difference, or has changed: nothing is changed then. Or one cannot be copied.
+    pub async fn resolve(&self, keep: Side, given: &[(&str, &str)], request: &Request) -> Result<(), Error> {
+        let names: Vec<_> = given.iter().map(|(_, name)| *name).collect();
+        if names.len() > RESOLVED_MAX {
+            return Err(Error::Invalid(format!(
+                "at most {RESOLVED_MAX} differences are resolved at once"
+            )));
+        }
+        let node = &self.roles()?.node;
+        let source = node.source(stored_record(node).await?.0)?;
+        let (mut undecided, mut at_nacos) = (decisions::undecided(node), None);
+        if source.has_login() && names.iter().any(|name| accounts::is_name(name)) {
+            node.parts
+                .auth
+                .check_admin(request, "resolve accounts")
+                .map_err(Error::failed)?;
+            let read = at_nacos.insert(source.connect_any().await?.accounts().await?);
+            undecided.extend(accounts::undecided(node, read));
+        }
+        undecided.retain(|it| given.contains(&(&it.state, &it.name)));
+        if let Some(name) = names.iter().find(|name| undecided.iter().all(|it| it.name != **name)) {
+            return Err(Error::Failed(format!(
+                "{name:?} has changed meanwhile; see `muster migrate status`"
+            )));
+        }
+        if let Some(at_nacos) = &at_nacos {
+            accounts::resolve(node, request, at_nacos, keep, &names).await?;
+        }
+        decisions::answer(node, keep, &undecided).await
+    }
+
+    /// Runs a restore that ends by `deadline`. What it changes is not copied to Nacos until a person says so.
+    ///
+    /// # Errors
+    /// The link cannot be told. The restore has not begun then.
+    pub async fn during_restore<T>(&self, deadline: Instant, restore: impl Future<Output = T>) -> Result<T, Error> {
+        let Some(roles) = &self.0 else {
+            return Ok(restore.await);
+        };
+        let key = restores::begin(&roles.node, deadline).await?;
+        let outcome = restore.await;
+        if let Some(key) = key
+            && let Err(error) = Box::pin(restores::end(&roles.node, &key)).await
+        {
+            tracing::warn!(%error, "the link does not know that the restore has ended; changes in muster wait for a decision");
+        }
+        Ok(outcome)
+    }
+
+    /// Returns the ids of the connections at one side whose programs register a service: `name` or `group@@name`.
+    ///
+    /// # Errors
+    /// There is no link, or it does not work.
+    pub async fn clients_of(&self, side: Side, service: String) -> Result<Vec<String>, Error> {
+        let roles = self.roles()?;
+        match roles.node.reader() {
+            member if member == roles.node.id() => Box::pin(own_clients_of(roles, side, &service)).await,
+            member => peers::ask(&roles.node, member, &PeerRequest::ClientsOf(side, service)).await,
+        }
+    }
+
+    /// Returns how far the migration is. It names users and roles.
     ///
     /// # Errors
     /// The member that reads Nacos does not answer.
-    pub async fn status(&self) -> Result<MigrationStatus, Error> {
+    pub async fn status(&self) -> Result<MigrationReport, Error> {
+        self.report(Purpose::Command).await
+    }
+
+    /// As [`Link::status`], for a page that asks every second. It reads all of Nacos only now and then.
+    ///
+    /// # Errors
+    /// Those of [`Link::status`].
+    pub async fn status_for_page(&self) -> Result<MigrationReport, Error> {
+        self.report(Purpose::Page).await
+    }
+
+    async fn report(&self, purpose: Purpose) -> Result<MigrationReport, Error> {
         let Some(roles) = self.0.as_ref() else {
-            return Ok(MigrationStatus::default());
+            return Ok(MigrationReport::default());
         };
         let (node, parts) = (&roles.node, &roles.node.parts);
         let is_idle = parts.persistent.value(record::KEY).is_none() && (parts.eureka)().is_empty();
         match node.reader() {
-            member if member == node.id() || is_idle => Box::pin(own_status(roles)).await,
-            member => peers::ask(node, member, &PeerRequest::Status).await,
+            member if member == node.id() || is_idle => Box::pin(own_status(roles, purpose)).await,
+            member if purpose == Purpose::Command => peers::ask(node, member, &PeerRequest::Status).await,
+            member => match peers::ask(node, member, &PeerRequest::StatusFor(purpose)).await {
+                // Version 0.2.0 knows only this request.
+                Err(_) => peers::ask(node, member, &PeerRequest::Status).await,
+                answer => answer,
+            },
         }
     }
 
@@ -146,7 +233,7 @@ impl Link {
         if ids.len() > MOVED_MAX {
             return Err(Error::Invalid(format!("at most {MOVED_MAX} clients move at once")));
         }
-        let roles = self.0.as_ref().ok_or(Error::NoLink)?;
+        let roles = self.roles()?;
         match roles.node.reader() {
             member if member == roles.node.id() => Box::pin(own_move(roles, to, &ids)).await,
             member => peers::ask(&roles.node, member, &PeerRequest::Move(to, ids)).await,
@@ -158,12 +245,12 @@ impl Link {
     /// # Errors
     /// There is no link, or Nacos is still needed and `force` is not set.
     pub async fn finish(&self, force: bool) -> Result<(), Error> {
-        let node = &self.0.as_ref().ok_or(Error::NoLink)?.node;
+        let node = &self.roles()?.node;
         let persistent = &node.parts.persistent;
         persistent.read_barrier(node.deadline()).await.map_err(Error::failed)?;
         let revision = persistent.value(record::KEY).ok_or(Error::NoLink)?.revision;
         if !force {
-            check_unneeded(&self.status().await?.nacos.ok_or(Error::NoLink)?)?;
+            check_unneeded(&self.report(Purpose::Finish).await?)?;
         }
         let removal = Transaction::delete_if(record::KEY.to_owned(), revision);
         persistent
@@ -174,11 +261,13 @@ impl Link {
     }
 }
 
-/// Checks that nobody needs the link. A Nacos that is switched off has no clients, but what muster lacked then still counts.
-fn check_unneeded(link: &NacosLink) -> Result<(), Error> {
-    let counts = |kind| link.error.is_none() || !matches!(kind, MissingKind::Unreachable | MissingKind::UnknownClients);
-    let missing = link.missing.iter().filter(|missing| counts(missing.kind));
-    match missing.map(ToString::to_string).collect::<Vec<_>>().join("; ") {
+/// Checks that nobody needs the link. A Nacos that is switched off has no clients, but what muster lacked then still counts. One
+/// that hangs can have changes that nobody has read.
+fn check_unneeded(report: &MigrationReport) -> Result<(), Error> {
+    let link = report.status.nacos.as_ref().ok_or(Error::NoLink)?;
+    let is_off = link.error.is_some() && !report.may_run;
+    let counts = |kind| !is_off || !matches!(kind, MissingKind::Unreachable | MissingKind::UnknownClients);
+    match report.reasons(counts).join("; ") {
         text if text.is_empty() => Ok(()),
         text => Err(Error::Failed(format!(
             "the link is still needed, unless you force its end; {text}"
@@ -186,12 +275,41 @@ fn check_unneeded(link: &NacosLink) -> Result<(), Error> {
     }
 }
 
+/// A member of an earlier release would list no copies, and could not read the password.
+async fn finish_upgrade(node: &Node) -> Result<(), Error> {
+    let persistent = &node.parts.persistent;
+    persistent
+        .finish_upgrade(node.deadline())
+        .await
+        .map_err(Error::failed)?;
+    persistent
+        .read_barrier(node.deadline())
+        .await
+        .map(drop)
+        .map_err(Error::failed)
+}
+
+async fn stored_record(node: &Node) -> Result<(Record, u64), Error> {
+    let persistent = &node.parts.persistent;
+    persistent.read_barrier(node.deadline()).await.map_err(Error::failed)?;
+    Record::stored(persistent).ok_or(Error::NoLink)
+}
+
+async fn store(node: &Node, record: Record, revision: Option<u64>) -> Result<(), Error> {
+    let record = record.encrypted(&node.parts.auth, node.deadline()).await?;
+    let write = Transaction::put_if(record::KEY.to_owned(), revision, record.encode().into());
+    let written = node.parts.persistent.transact(write, node.deadline()).await;
+    written.map(drop).map_err(Error::failed)
+}
+
+/// Those of accounts stay. They tell a later link which users were copied, and which passwords have changed since.
 async fn forget_merge_bases(node: &Node) -> Result<(), Error> {
     let persistent = &node.parts.persistent;
-    let keys: Vec<_> = persistent
-        .values(merge::PREFIX)
+    let keys: Vec<_> = [merge::PREFIX, RESTORES]
         .into_iter()
+        .flat_map(|start| persistent.values(start))
         .map(|(key, _)| key.to_string())
+        .filter(|key| !key.strip_prefix(merge::PREFIX).is_some_and(accounts::is_name))
         .collect();
     for keys in keys.chunks(REMOVED_AT_ONCE) {
         let removal = Transaction {
@@ -220,21 +338,22 @@ fn own_reader(roles: &Roles) -> Result<Option<Arc<Reader>>, Error> {
     reader.map(|reader| reader.ok_or_else(unknown)).transpose()
 }
 
-async fn own_status(roles: &Roles) -> Result<MigrationStatus, Error> {
-    let nacos = match own_reader(roles)? {
-        Some(reader) => Some(status::status(&reader).await),
-        None => None,
+async fn own_status(roles: &Roles, purpose: Purpose) -> Result<MigrationReport, Error> {
+    let mut report = match own_reader(roles)? {
+        Some(reader) => status::status(&reader, purpose).await,
+        None => MigrationReport::default(),
     };
-    let eureka = (roles.node.parts.eureka)();
-    Ok(MigrationStatus { nacos, eureka })
+    report.status.eureka = (roles.node.parts.eureka)();
+    Ok(report)
+}
+
+async fn own_clients_of(roles: &Roles, side: Side, service: &str) -> Result<Vec<String>, Error> {
+    selection::clients_of(&*own_reader(roles)?.ok_or(Error::NoLink)?, side, service).await
 }
 
 async fn own_move(roles: &Roles, to: Side, ids: &[String]) -> Result<MovedClients, Error> {
     let reader = own_reader(roles)?.ok_or(Error::NoLink)?;
-    let failure = reader.health.lock().failure.clone();
-    if let Some((_, error)) = failure {
-        return Err(error.unwrap_or_else(|| Error::failed("Nacos is not read yet")));
-    }
+    reader.nacos()?;
     match to {
         Side::Muster => moves::to_muster(&reader, ids).await,
         Side::Nacos => moves::to_nacos(&reader, ids).await,
@@ -260,8 +379,11 @@ async fn answer(roles: &Roles, request: PeerRequest) -> Result<Bytes, HandlerErr
             let late = |_| Error::failed("no client was asked to move, because a node lacks the copies; try again");
             json(fetched.map(|()| Vec::<()>::new()).map_err(late))
         }
-        PeerRequest::Status => json(own_status(roles).await),
+        PeerRequest::Status => json(own_status(roles, Purpose::Command).await),
+        PeerRequest::StatusFor(purpose) => json(own_status(roles, purpose).await),
         PeerRequest::Move(to, ids) => json(own_move(roles, to, &ids).await),
+        PeerRequest::ClientsOf(side, service) => json(own_clients_of(roles, side, &service).await),
+        PeerRequest::Registering(service) => json(Ok(selection::at_this_node(node, &service))),
         PeerRequest::Clients => json(Ok(peers::clients(node))),
         PeerRequest::Published(ids) => json(Ok(peers::published(node, &ids))),
         PeerRequest::Dismiss(ids) => json(Ok(peers::dismiss(node, &ids).await)),
@@ -271,20 +393,27 @@ async fn answer(roles: &Roles, request: PeerRequest) -> Result<Bytes, HandlerErr
 #[cfg(test)]
 mod tests {
     use super::*;
-    use muster_admin_model::migration::Missing;
+    use muster_admin_model::migration::{Missing, NacosLink};
 
     #[test]
     fn a_link_can_end_after_nacos_has_stopped_but_not_while_copies_or_differences_are_left() {
-        let link = |error: Option<&str>, kinds: &[MissingKind]| NacosLink {
-            error: error.map(str::to_owned),
-            missing: kinds.iter().map(|kind| Missing { kind: *kind, count: 1 }).collect(),
-            ..NacosLink::default()
+        let link = |error: Option<&str>, kinds: &[MissingKind]| {
+            let mut report = MigrationReport::default();
+            report.status.nacos = Some(NacosLink {
+                error: error.map(str::to_owned),
+                missing: kinds.iter().map(|kind| Missing { kind: *kind, count: 1 }).collect(),
+                ..NacosLink::default()
+            });
+            report
         };
         let stopped = [MissingKind::Unreachable, MissingKind::UnknownClients];
         assert!(check_unneeded(&link(Some("refused"), &stopped)).is_ok());
         for kind in [MissingKind::Instances, MissingKind::Configs, MissingKind::Unread] {
             assert!(check_unneeded(&link(Some("refused"), &[kind])).is_err());
         }
+        let mut hanging = link(Some("no answer"), &stopped);
+        hanging.may_run = true;
+        assert!(check_unneeded(&hanging).is_err());
         assert!(check_unneeded(&link(None, &[MissingKind::UnknownClients])).is_err());
     }
 }

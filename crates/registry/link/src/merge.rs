@@ -2,6 +2,7 @@
 //! which is in the replicated state.
 
 use crate::{Error, record};
+use muster_admin_model::migration::Side;
 use muster_persistent::{Condition, Persistent, Transaction, Write};
 use serde::{Deserialize, Serialize};
 use std::time::Instant;
@@ -9,58 +10,127 @@ use std::time::Instant;
 pub(crate) const PREFIX: &str = "link/common/";
 /// The writes to Nacos that are remembered for one thing until Nacos shows the last of them.
 const SENT_MAX: usize = 16;
+/// With this many merge bases, further removals are not remembered.
+const BASES_MAX: usize = 200_000;
 
+/// What both sides had last. Version 0.2.0 knows only the first two fields, and drops the others.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize)]
 pub(crate) struct MergeBase {
     /// `None` if neither side had the thing.
     pub(crate) digest: Option<String>,
     /// The version of a configuration in muster that this state has replaced in a conflict.
     pub(crate) lost_version: Option<u64>,
+    /// The digest of the details of a configuration, or of the roles of a user.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) details: Option<String>,
+    /// The id of the last row in Nacos's history of a configuration, and 0 for an instance. It stays after a removal.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) history: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) question: Option<Question>,
+}
+
+/// A difference that waits for a person.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize, Serialize)]
+pub(crate) struct Question {
+    pub(crate) doubt: Doubt,
+    /// The digests in muster and at Nacos. The answer counts only for these.
+    pub(crate) sides: [Option<String>; 2],
+    pub(crate) keep: Option<Side>,
+}
+
+/// Why a difference may be a loss of data, and not a change that somebody wants.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize, Serialize, thiserror::Error)]
+pub(crate) enum Doubt {
+    #[error("Nacos's history lacks this change, as after a restore or a loss of its database")]
+    NotInHistory,
+    #[error("it has changed at Nacos while the link was down, and Nacos may have lost data")]
+    Unwatched,
+    #[error("both sides have changed it")]
+    BothChanged,
+    #[error("a backup was restored in muster")]
+    Restored,
+}
+
+/// A merge base as it was read.
+pub(crate) struct StoredBase {
+    pub(crate) base: MergeBase,
+    pub(crate) name: String,
+    revision: Option<u64>,
 }
 
 impl MergeBase {
     pub(crate) fn of(digest: Option<&str>) -> Self {
         Self {
             digest: digest.map(str::to_owned),
-            lost_version: None,
+            ..Self::default()
         }
     }
 
-    pub(crate) fn read(persistent: &Persistent, name: &str) -> Self {
+    /// Whether it only remembers a removal.
+    pub(crate) fn is_removal(&self) -> bool {
+        self.digest.is_none() && self.lost_version.is_none() && self.question.is_none()
+    }
+}
+
+impl StoredBase {
+    pub(crate) fn read(persistent: &Persistent, name: String) -> Self {
         let stored = persistent.value(&format!("{PREFIX}{name}"));
-        // Without it, Nacos wins.
-        stored
-            .and_then(|stored| serde_json::from_slice(&stored.value).ok())
-            .unwrap_or_default()
+        let base = stored.as_ref().and_then(|it| serde_json::from_slice(&it.value).ok());
+        Self {
+            // Without it, Nacos wins.
+            base: base.unwrap_or_default(),
+            name,
+            revision: stored.map(|stored| stored.revision),
+        }
     }
 
-    /// Returns the rest of the names that begin with `start`.
-    pub(crate) fn names(persistent: &Persistent, start: &str) -> Vec<String> {
-        let start = format!("{PREFIX}{start}");
-        let all = persistent.values(&start).into_iter();
-        all.map(|(key, _)| key[start.len()..].to_owned()).collect()
+    /// Returns those whose names begin with `start`.
+    pub(crate) fn all(persistent: &Persistent, start: &str) -> impl Iterator<Item = Self> + use<> {
+        let all = persistent.values(&format!("{PREFIX}{start}")).into_iter();
+        all.map(|(key, stored)| Self {
+            base: serde_json::from_slice(&stored.value).unwrap_or_default(),
+            name: key[PREFIX.len()..].to_owned(),
+            revision: Some(stored.revision),
+        })
     }
 
-    /// Stores it, unless the link has been removed.
-    pub(crate) async fn write(self, persistent: &Persistent, name: &str, deadline: Instant) -> Result<(), Error> {
-        let link = Condition {
-            key: record::KEY.to_owned(),
-            revision: Some(persistent.value(record::KEY).ok_or(Error::NoLink)?.revision),
-        };
-        let value = serde_json::to_vec(&self).map_err(Error::failed)?;
-        let write = Write {
-            key: format!("{PREFIX}{name}"),
-            value: (self != Self::default()).then(|| value.into()),
-        };
-        let transaction = Transaction {
-            conditions: vec![link],
-            writes: vec![write],
-        };
+    /// Changes with each write, and tells nothing about the contents.
+    pub(crate) fn state(&self) -> String {
+        self.revision.unwrap_or_default().to_string()
+    }
+
+    pub(crate) fn is_current(&self, persistent: &Persistent) -> bool {
         persistent
-            .transact(transaction, deadline)
-            .await
-            .map(drop)
-            .map_err(Error::failed)
+            .value(&format!("{PREFIX}{}", self.name))
+            .map(|it| it.revision)
+            == self.revision
+    }
+
+    /// Replaces it, unless it has changed since it was read or the link has been removed.
+    pub(crate) async fn replace(
+        &self,
+        mut next: MergeBase,
+        persistent: &Persistent,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        if next == self.base {
+            return Ok(());
+        }
+        if next.is_removal() && persistent.count(PREFIX) > BASES_MAX {
+            next = MergeBase::default();
+        }
+        let key = format!("{PREFIX}{}", self.name);
+        let link = Some(persistent.value(record::KEY).ok_or(Error::NoLink)?.revision);
+        let conditions = [(record::KEY.to_owned(), link), (key.clone(), self.revision)];
+        let value = serde_json::to_vec(&next).map_err(Error::failed)?;
+        let value = (next != MergeBase::default()).then(|| value.into());
+        let transaction = Transaction {
+            conditions: conditions.map(|(key, revision)| Condition { key, revision }).into(),
+            writes: vec![Write { key, value }],
+        };
+        let written = persistent.transact(transaction, deadline).await;
+        written.map(drop).map_err(Error::failed)
     }
 }
 
@@ -69,34 +139,31 @@ pub(crate) enum Step {
     Equal,
     ToMuster,
     ToNacos,
-    /// Both have changed, and Nacos wins.
+    /// Both have changed.
     Conflict,
-    /// It has left Nacos while the link was not connected. Nacos may have lost its data, so a person decides.
-    Vanished,
 }
 
-pub(crate) const VANISHED: &str = "it left Nacos while the link was down; remove it in muster, or add it at Nacos";
-
-/// What the link has seen and done since it has connected.
+/// What the link has seen since it has connected, and what it has written to Nacos.
 #[derive(Clone, Default)]
 pub(crate) struct PendingWrites {
-    was_at_nacos: bool,
+    /// Whether Nacos has shown what the link expected. A later change has happened while Nacos ran.
+    pub(crate) is_watched: bool,
     /// Nacos shows a write a moment later. Until then, an earlier one is no change by somebody else.
     sent: Vec<Option<String>>,
+    /// Whether Nacos has accepted the last of them.
+    pub(crate) is_accepted: bool,
 }
 
 impl PendingWrites {
     pub(crate) fn step(&mut self, base: Option<&str>, muster: Option<&str>, nacos: Option<&str>) -> Step {
-        self.was_at_nacos |= nacos.is_some();
+        self.is_watched |= nacos == base || nacos == muster;
         if muster == nacos {
             if self.sent.last().is_some_and(|last| last.as_deref() == nacos) {
                 self.sent.clear();
             }
             Step::Equal
-        } else if nacos == base || self.sent.iter().any(|sent| sent.as_deref() == nacos) {
+        } else if nacos == base || self.has_sent(nacos) {
             Step::ToNacos
-        } else if nacos.is_none() && !self.was_at_nacos {
-            if muster == base { Step::Vanished } else { Step::ToNacos }
         } else if muster == base {
             Step::ToMuster
         } else {
@@ -104,13 +171,37 @@ impl PendingWrites {
         }
     }
 
+    /// Returns what still holds for a new connection: Nacos may have carried out a write just before the old one has ended.
+    pub(crate) fn reconnected(self) -> Self {
+        Self {
+            sent: self.sent,
+            ..Self::default()
+        }
+    }
+
+    fn has_sent(&self, digest: Option<&str>) -> bool {
+        self.sent.iter().any(|sent| sent.as_deref() == digest)
+    }
+
+    /// Whether the last write had this digest, and Nacos has accepted it.
+    pub(crate) fn has_accepted(&self, digest: Option<&str>) -> bool {
+        self.is_accepted && self.sent.last().is_some_and(|last| last.as_deref() == digest)
+    }
+
     /// Records a write to Nacos, unless Nacos has refused it.
     pub(crate) fn sent(&mut self, digest: Option<&str>, outcome: &Result<(), Error>) {
-        if !matches!(outcome, Err(Error::Refused { .. } | Error::Denied(_))) {
+        self.is_accepted = outcome.is_ok();
+        if !matches!(outcome, Err(Error::Refused { status: ..500, .. } | Error::Denied(_))) {
             self.sent.retain(|sent| sent.as_deref() != digest);
             self.sent.push(digest.map(str::to_owned));
             self.sent.drain(..self.sent.len().saturating_sub(SENT_MAX));
         }
+    }
+
+    /// Records that muster has taken a change from Nacos. What was sent before is history now.
+    pub(crate) fn taken(&mut self) {
+        self.is_watched = true;
+        self.sent.clear();
     }
 }
 
@@ -123,13 +214,14 @@ mod tests {
     const C: Option<&str> = Some("c");
 
     #[test]
-    fn the_side_that_has_changed_wins_and_nacos_if_both_have() {
+    fn the_side_that_has_changed_wins() {
         for (base, muster, nacos, step) in [
             (A, B, B, Step::Equal),
             (A, B, A, Step::ToNacos),
             (A, None, A, Step::ToNacos),
             (None, A, None, Step::ToNacos),
             (A, A, B, Step::ToMuster),
+            (A, A, None, Step::ToMuster),
             (None, None, A, Step::ToMuster),
             (A, B, C, Step::Conflict),
             (None, A, B, Step::Conflict),
@@ -137,14 +229,6 @@ mod tests {
         ] {
             assert_eq!(PendingWrites::default().step(base, muster, nacos), step);
         }
-    }
-
-    #[test]
-    fn only_a_removal_that_the_link_has_watched_is_copied() {
-        let mut pending = PendingWrites::default();
-        assert_eq!(pending.step(A, A, None), Step::Vanished);
-        assert_eq!(pending.step(A, A, A), Step::Equal);
-        assert_eq!(pending.step(A, A, None), Step::ToMuster);
     }
 
     #[test]
@@ -159,8 +243,12 @@ mod tests {
     }
 
     #[test]
-    fn the_first_format_stays_readable() {
-        let base: MergeBase = serde_json::from_str(r#"{"digest":"a","lost_version":3}"#).unwrap();
-        assert_eq!((base.digest.as_deref(), base.lost_version), (A, Some(3)));
+    fn both_formats_stay_readable() {
+        let first = r#"{"digest":"a","lost_version":3}"#;
+        let second = r#"{"digest":"a","lost_version":null,"details":"d","history":7,"question":{"doubt":"Restored","sides":["b",null],"keep":"nacos"}}"#;
+        for text in [first, second] {
+            let base: MergeBase = serde_json::from_str(text).unwrap();
+            assert_eq!(serde_json::to_string(&base).unwrap(), text);
+        }
     }
 }

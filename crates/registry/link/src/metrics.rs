@@ -20,7 +20,7 @@ metric!(pub(crate) DIFFERENCES: IntGauge = register_int_gauge!(
 ));
 metric!(pub(crate) CONFLICTS: IntCounter = register_int_counter!(
     "muster_link_conflicts_total",
-    "Configurations and persistent instances that both sides had changed, so that the change in muster was replaced."
+    "Configurations that both sides had changed, so that the change in muster was replaced."
 ));
 metric!(WRITES: IntCounterVec = register_int_counter_vec!(
     "muster_link_writes_total",

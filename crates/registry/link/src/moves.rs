@@ -2,16 +2,21 @@
 //! both sides get copies of them first.
 
 use crate::copies::ServiceCopies;
+use crate::edits::edit_of;
 use crate::holds::{HOLD, Reason};
 use crate::nacos::Nacos;
 use crate::nacos::clients::Publication;
+use crate::nacos::instances::NacosInstance;
 use crate::peers::{self, PeerRequest};
 use crate::queue::each;
 use crate::reader::Reader;
 use crate::{Error, stored};
 use futures_util::future::join_all;
+use hyper::Method;
 use muster_admin_model::migration::{MigrationClient, MovedClients};
-use muster_model::{InstanceKey, ServiceKey};
+use muster_model::{Instance, InstanceKey, ServiceKey};
+use std::collections::HashSet;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
 
@@ -36,7 +41,7 @@ async fn until(reader: &Reader, within: Duration, is_done: impl Fn() -> bool) {
 }
 
 /// Returns the gRPC connections of all servers of Nacos.
-async fn connections(reader: &Reader) -> Result<Vec<(Nacos, MigrationClient)>, Error> {
+pub(crate) async fn connections(reader: &Reader) -> Result<Vec<(Nacos, MigrationClient)>, Error> {
     let mut all = Vec::new();
     for nth in 0..reader.source.record().servers.len() {
         let nacos = reader.source.connect(nth).await?;
@@ -73,16 +78,26 @@ fn hold_listed(reader: &Reader, published: &[Publication]) -> Vec<Address> {
 }
 
 /// Returns what a client has registered. If Nacos does not tell, that may be every instance of its host.
-async fn published_by(reader: &Reader, nacos: &Nacos, client: &MigrationClient) -> Result<Vec<Publication>, Error> {
-    if nacos.lists_clients() {
-        return nacos.published_by(&client.id).await;
+pub(crate) async fn published_by(
+    reader: &Reader,
+    nacos: &Nacos,
+    client: &MigrationClient,
+) -> Result<Vec<Publication>, Error> {
+    match nacos.lists_clients() {
+        true => nacos.published_by(&client.id).await,
+        false => Ok(of_connections(reader, |host| host == client.host)),
     }
+}
+
+/// Returns the instances at some hosts, without those of HTTP clients. A copy would replace their registration.
+fn of_connections(reader: &Reader, is_meant: impl Fn(&str) -> bool) -> Vec<Publication> {
     let mut published = Vec::new();
     for (service, state) in reader.services.lock().iter() {
-        let of_host = state.holds.listed().filter(|it| it.key.host.to_string() == client.host);
-        published.extend(of_host.map(|it| (service.clone(), Some(it.key.clone()))));
+        let listed = state.holds.listed().filter(|it| !state.over_http.contains(&it.key));
+        let meant = listed.filter(|it| is_meant(&it.key.host.to_string()));
+        published.extend(meant.map(|it| (service.clone(), Some(it.key.clone()))));
     }
-    Ok(published)
+    published
 }
 
 pub(crate) async fn to_muster(reader: &Reader, ids: &[String]) -> Result<MovedClients, Error> {
@@ -95,6 +110,11 @@ pub(crate) async fn to_muster(reader: &Reader, ids: &[String]) -> Result<MovedCl
     let mut published = Vec::new();
     for list in each(asking).await {
         published.extend(list?);
+    }
+    if chosen.iter().any(|(nacos, _)| !nacos.lists_clients()) {
+        // A client can register another address than its own, for example that of its container's host.
+        let hosts: HashSet<_> = before.iter().map(|(_, client)| &*client.host).collect();
+        published.extend(of_connections(reader, |host| !hosts.contains(host)));
     }
     let is_copied = |(service, key): &Address| reader.with_service(service, |state| state.copied.contains(key));
     let mut addresses = hold_listed(reader, &published);
@@ -142,8 +162,8 @@ pub(crate) async fn to_muster(reader: &Reader, ids: &[String]) -> Result<MovedCl
 }
 
 pub(crate) async fn to_nacos(reader: &Reader, ids: &[String]) -> Result<MovedClients, Error> {
-    let node = &reader.node;
-    if reader.health.lock().version.starts_with("1.") {
+    let (node, nacos) = (&reader.node, reader.nacos()?);
+    if !nacos.has_grpc() {
         return Err(Error::failed("Nacos 1 has no gRPC, so these clients cannot use it"));
     }
     let before = peers::all_clients(node).await?;
@@ -159,6 +179,18 @@ pub(crate) async fn to_nacos(reader: &Reader, ids: &[String]) -> Result<MovedCli
             reader.show(&service, &mut state.holds);
         });
     }
+    let ephemeral = node.parts.naming.ephemeral();
+    let edited = |(service, key): &Address| {
+        let instance = ephemeral.instance(service, key).filter(|it| it.edited.is_some())?;
+        Some((service.clone(), instance))
+    };
+    let edited: Vec<_> = addresses.iter().filter_map(edited).collect();
+    let unedited = |error| {
+        Error::Failed(format!(
+            "no client was asked to move, because an edit cannot be copied: {error}"
+        ))
+    };
+    repeat_edits(&nacos, &edited).await.map_err(unedited)?;
     // Otherwise a member would see the registrations leave before it has their copies.
     peers::ask_others::<()>(node, PeerRequest::Fetched(node.copies.latest())).await?;
     let others = peers::ask_others::<String>(node, PeerRequest::Dismiss(ids.to_vec()));
@@ -166,7 +198,27 @@ pub(crate) async fn to_nacos(reader: &Reader, ids: &[String]) -> Result<MovedCli
     let has_arrived = |(service, key): &Address| !reader.with_service(service, |state| state.holds.holds(key));
     sleep(SPREAD).await;
     until(reader, ARRIVED_WITHIN, || addresses.iter().all(has_arrived)).await;
+    // Nacos may have forgotten them just before the clients have arrived.
+    let unedited = |error| {
+        Error::Failed(format!(
+            "the clients have moved, but edits of their instances may be lost: {error}"
+        ))
+    };
+    repeat_edits(&nacos, &edited).await.map_err(unedited)?;
     Ok(outcome(ids, &before, peers::all_clients(node).await?))
+}
+
+/// Makes the edits of instances at Nacos. The clients register only their own values there.
+async fn repeat_edits(nacos: &Nacos, edited: &[(ServiceKey, Arc<Instance>)]) -> Result<(), Error> {
+    let edits: Vec<_> = edited
+        .iter()
+        .map(|(service, it)| (service, NacosInstance::of(&edit_of(it))))
+        .collect();
+    let writing: Vec<_> = edits
+        .iter()
+        .map(|(service, edit)| nacos.write_instance(Method::PUT, service, edit))
+        .collect();
+    each(writing).await.into_iter().collect()
 }
 
 /// Compares the connections of the side that the clients `ids` were asked to leave.

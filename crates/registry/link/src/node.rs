@@ -1,6 +1,10 @@
 //! What the parts of the link share on one node.
 
+use crate::Error;
 use crate::copies::Copies;
+use crate::nacos::Source;
+use crate::nacos::network::Network;
+use crate::record::Record;
 use muster_admin_model::migration::EurekaPeer;
 use muster_auth::Auth;
 use muster_membership::View;
@@ -19,6 +23,10 @@ use tokio::sync::watch;
 /// The time for a write to the replicated state.
 const WRITE_WITHIN: Duration = Duration::from_secs(5);
 
+/// The start of the keys that say that a member restores a backup. The value is the time until which it can take, in milliseconds since
+/// the epoch.
+pub(crate) const RESTORES: &str = "link/restore/";
+
 /// The parts of a node that the link uses.
 pub struct Parts {
     pub naming: Naming,
@@ -30,6 +38,8 @@ pub struct Parts {
     /// Returns the Eureka servers that the cluster replaces, as this node knows them.
     pub eureka: Box<dyn Fn() -> Vec<EurekaPeer> + Send + Sync>,
     pub clock: Clock,
+    /// Replaces the network of this machine.
+    pub network: Option<Arc<dyn Network>>,
 }
 
 pub(crate) struct Node {
@@ -49,6 +59,11 @@ impl Node {
             refusals: Mutex::default(),
             parts,
         }
+    }
+
+    pub(crate) fn source(&self, record: Record) -> Result<Arc<Source>, Error> {
+        let parts = &self.parts;
+        Source::new(record, parts.network.clone(), parts.auth.clone(), parts.clock.clone())
     }
 
     pub(crate) fn now(&self) -> Instant {
@@ -81,6 +96,24 @@ impl Node {
     /// The member that reads Nacos. A node that is cut off, or starts alone, reads for itself.
     pub(crate) fn reader(&self) -> MemberId {
         self.serving().first().copied().unwrap_or(self.id())
+    }
+
+    pub(crate) fn persistent_instances(&self) -> Vec<(ServiceKey, Arc<Instance>)> {
+        let mut all = Vec::new();
+        for (key, service) in self.parts.persistent.services() {
+            all.extend(
+                service
+                    .instances
+                    .values()
+                    .map(|instance| (key.clone(), instance.clone())),
+            );
+        }
+        all
+    }
+
+    /// Whether a change in muster can come from a backup. Ask after reading the change, and before reading its merge base.
+    pub(crate) fn is_restoring(&self) -> bool {
+        self.parts.persistent.count(RESTORES) > 0
     }
 
     /// Whether this node may change what either side stores. The same node replicates with Eureka servers.

@@ -28,6 +28,14 @@ pub(crate) const RPC: Rpc<PeerRequest, Bytes> = Rpc {
     decode_response: |json, _| Ok(json),
 };
 
+/// Who asks for the status.
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+pub(crate) enum Purpose {
+    Page,
+    Command,
+    Finish,
+}
+
 /// A request to another member.
 #[derive(Clone, Deserialize, Serialize)]
 pub(crate) enum PeerRequest {
@@ -37,19 +45,26 @@ pub(crate) enum PeerRequest {
     Fetched(Cursor),
     /// For the reader.
     Status,
+    StatusFor(Purpose),
     Move(Side, Vec<String>),
+    ClientsOf(Side, String),
     /// About the gRPC connections of the member.
     Clients,
     Published(Vec<String>),
     Dismiss(Vec<String>),
+    /// The connections that register anything, and whether each one registers this service.
+    Registering(String),
 }
 
 impl PeerRequest {
     fn timeout(&self) -> Duration {
         Duration::from_secs(match self {
-            PeerRequest::Move(..) => 90,
-            PeerRequest::Status | PeerRequest::Fetched(_) | PeerRequest::Dismiss(_) => 20,
-            PeerRequest::Copies(_) | PeerRequest::Clients | PeerRequest::Published(_) => 5,
+            PeerRequest::Move(..) | PeerRequest::ClientsOf(..) | PeerRequest::StatusFor(Purpose::Finish) => 90,
+            PeerRequest::Status | PeerRequest::StatusFor(_) => 25,
+            PeerRequest::Fetched(_) | PeerRequest::Dismiss(_) => 20,
+            PeerRequest::Copies(_) | PeerRequest::Clients | PeerRequest::Published(_) | PeerRequest::Registering(_) => {
+                5
+            }
         })
     }
 }
@@ -77,7 +92,7 @@ pub(crate) async fn ask_others<T: DeserializeOwned>(node: &Node, request: PeerRe
     Ok(lists?.into_iter().flatten().collect())
 }
 
-fn id_of(node: &Node, connection: &ConnectionInfo) -> String {
+pub(crate) fn id_of(node: &Node, connection: &ConnectionInfo) -> String {
     format!("{}/{}", node.id().0, connection.name)
 }
 

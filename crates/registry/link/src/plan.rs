@@ -1,18 +1,18 @@
 //! Reads a Nacos cluster, and says what a link with it would do. It changes nothing on either side.
 
-use crate::merge::MergeBase;
+use crate::merge::StoredBase;
 use crate::nacos::clients::Accounts;
 use crate::nacos::{Catalog, Nacos, Session, Source};
-use crate::node::Node;
+use crate::node::{Node, exported};
 use crate::record::Record;
-use crate::{Error, configs, status};
+use crate::{Error, configs, status, stored};
 use muster_admin_model::migration::{MigrationPlan, NacosNamespace};
 use muster_auth::{Mode, Request};
 use muster_model::ServiceKey;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The most notes about single services and configurations.
+/// The most notes about single services and configurations of Nacos. All that is written or replaced is named.
 const REFUSALS_MAX: usize = 100;
 
 /// Returns the plan, and the accounts of Nacos.
@@ -32,11 +32,11 @@ pub(crate) async fn survey(
     }
     let mut plan = MigrationPlan {
         version: nacos.version.to_string(),
-        clients: status::clients_at_nacos(source).await.0,
+        clients: status::clients_at_nacos(source).await.known,
         ..MigrationPlan::default()
     };
-    if nacos.members > record.servers.len() {
-        let (members, named) = (nacos.members, record.servers.len());
+    if nacos.members.len() > record.servers.len() {
+        let (members, named) = (nacos.members.len(), record.servers.len());
         plan.notes.push(format!(
             "Nacos has {members} servers, and the link knows {named}; name all, so that it can list and move all clients"
         ));
@@ -47,8 +47,15 @@ pub(crate) async fn survey(
         );
     }
     let (mut namespaces, mut refusals) = (BTreeMap::new(), Vec::new());
-    survey_services(node, &nacos, &mut namespaces, &mut refusals).await?;
-    survey_configs(node, &nacos, &mut namespaces, &mut refusals).await?;
+    let instances = survey_services(node, &nacos, &mut namespaces, &mut refusals).await?;
+    let configs = survey_configs(node, &nacos, &mut namespaces, &mut refusals).await?;
+    let is_linked = Record::stored(&node.parts.persistent).is_some();
+    for (name, _) in configs.iter().filter(|(_, md5s)| md5s.len() > 1 && !nacos.is_v3()) {
+        // It must not keep an operator from changing a running link.
+        let texts = if is_linked { &mut refusals } else { &mut plan.obstacles };
+        texts.push(format!("configuration {name}: {}", configs::TWO_CONTENTS));
+    }
+    plan.obstacles.truncate(REFUSALS_MAX);
     plan.namespaces = namespaces
         .into_iter()
         .map(|(id, counts)| NacosNamespace { id, ..counts })
@@ -62,21 +69,68 @@ pub(crate) async fn survey(
             "muster refuses clients without a login; the setting access.mode = \"observe\" lets them in".to_owned(),
         );
     }
+    let (replaced, mut refusals): (Vec<_>, Vec<_>) = refusals
+        .into_iter()
+        .partition(|it| it.ends_with(MigrationPlan::REPLACED));
     if refusals.len() > REFUSALS_MAX {
         let more = refusals.split_off(REFUSALS_MAX).len();
         refusals.push(format!("and {more} more"));
     }
+    refusals.extend(replaced);
     plan.notes.extend(refusals);
+    plan.notes.extend(writes(node, is_linked, &configs, &instances));
     Ok((plan, accounts))
 }
 
+/// The digests of the contents of each configuration at Nacos, by its name.
+type Contents = BTreeMap<String, BTreeSet<Option<String>>>;
+
+/// Names what the link will write to Nacos. `instances` has the names of the merge bases for the addresses that Nacos lists.
+fn writes(node: &Node, is_linked: bool, configs: &Contents, instances: &BTreeSet<String>) -> Vec<String> {
+    let persistent = &node.parts.persistent;
+    // What a running link has seen at Nacos is not written again.
+    let is_new = |name: String| {
+        let base = StoredBase::read(persistent, name).base;
+        !is_linked || base.digest.is_none() && base.question.is_none()
+    };
+    let mut own = Vec::new();
+    for name in persistent.table().config_names("") {
+        if !configs.contains_key(name) && is_new(format!("{}{name}", configs::START)) {
+            own.push(format!("configuration {name}"));
+        }
+    }
+    for (service, instance) in node.persistent_instances() {
+        let name = stored::base_name(&service, &instance.key);
+        if !instances.contains(&name) && is_new(name) {
+            own.push(format!(
+                "persistent instance {} of {}",
+                instance.key,
+                stored::name_of(&service)
+            ));
+        }
+    }
+    let mut notes: Vec<_> = own
+        .iter()
+        .map(|it| format!("{it}: {}", MigrationPlan::WRITTEN))
+        .collect();
+    for snapshot in node.parts.naming.changed_services().take(Default::default) {
+        let (count, name) = (exported(&snapshot).len(), stored::name_of(&snapshot.key));
+        notes.extend(
+            (count > 0 && !is_linked)
+                .then(|| format!("service {name}: Nacos gets copies of {count} ephemeral instances")),
+        );
+    }
+    notes
+}
+
+/// Returns the addresses of the instances, as names of merge bases.
 async fn survey_services(
     node: &Node,
     nacos: &Nacos,
     namespaces: &mut BTreeMap<String, NacosNamespace>,
     refusals: &mut Vec<String>,
-) -> Result<(), Error> {
-    let mut catalog = Catalog::default();
+) -> Result<BTreeSet<String>, Error> {
+    let (mut catalog, mut addresses) = (Catalog::default(), BTreeSet::new());
     match nacos.names().await? {
         Some(names) => catalog.namespaces.extend(names.into_keys()),
         None => catalog.search(nacos).await?,
@@ -98,6 +152,7 @@ async fn survey_services(
                         let mut listed = listed.clone();
                         listed.cluster_name = Some(cluster.clone());
                         let instance = listed.parse()?;
+                        addresses.insert(stored::base_name(&key, &instance.key));
                         let checked = node.parts.naming.check_registration(&key, &instance);
                         checked.map_err(|error| match error {
                             muster_naming::Error::MetadataTooLong { .. } => {
@@ -114,7 +169,7 @@ async fn survey_services(
             refusals.extend(checked.err().map(|why| format!("service {name}: {why}")));
         }
     }
-    Ok(())
+    Ok(addresses)
 }
 
 async fn survey_configs(
@@ -122,11 +177,13 @@ async fn survey_configs(
     nacos: &Nacos,
     namespaces: &mut BTreeMap<String, NacosNamespace>,
     refusals: &mut Vec<String>,
-) -> Result<(), Error> {
-    let (store, context, mut names) = (&node.parts.configs, node.context(), BTreeSet::new());
+) -> Result<Contents, Error> {
+    let (store, context, mut names) = (&node.parts.configs, node.context(), Contents::new());
     let limits = store.limits();
     for row in nacos.configs().await? {
-        if !names.insert(row.name()) {
+        let is_known = names.contains_key(&row.name());
+        names.entry(row.name()).or_default().insert(row.md5.clone());
+        if is_known {
             continue;
         }
         namespaces.entry(row.namespace().to_owned()).or_default().configs += 1;
@@ -136,27 +193,11 @@ async fn survey_configs(
             Ok(_) if row.bytes > limits.content_bytes_max => {
                 format!("it has {} bytes; raise config_store.content_bytes_max", row.bytes)
             }
-            Ok(key) if is_other(key) => "muster has another content, which Nacos's replaces".to_owned(),
+            Ok(key) if is_other(key) => MigrationPlan::REPLACED.to_owned(),
             Ok(_) => continue,
         };
         refusals.push(format!("configuration {}: {why}", row.name()));
     }
-    let persistent = &node.parts.persistent;
-    let own: Vec<_> = persistent
-        .table()
-        .config_names("")
-        .into_iter()
-        .map(str::to_owned)
-        .collect();
-    // What a running link has seen at Nacos is not written again.
-    let was_at_nacos = |name: &str| {
-        Record::stored(persistent).is_some()
-            && MergeBase::read(persistent, &format!("{}{name}", configs::START))
-                .digest
-                .is_some()
-    };
-    let written = own.iter().filter(|name| !names.contains(*name) && !was_at_nacos(name));
-    refusals.extend(written.map(|name| format!("configuration {name}: only muster has it, so it is written to Nacos")));
     if names.len() > limits.entries_max {
         refusals.insert(
             0,
@@ -178,7 +219,7 @@ async fn survey_configs(
             ),
         );
     }
-    Ok(())
+    Ok(names)
 }
 
 fn survey_accounts(node: &Node, request: &Request, token: &str, accounts: &Accounts, plan: &mut MigrationPlan) {

@@ -2,7 +2,7 @@
 
 use futures_util::stream::{self, FuturesUnordered, StreamExt};
 use parking_lot::Mutex;
-use std::collections::{HashSet, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::Hash;
 use std::time::Instant;
 use tokio::sync::Notify;
@@ -21,6 +21,8 @@ type DueKeys<K> = (VecDeque<(K, Instant)>, HashSet<K>);
 /// Keys that wait, each at most once, with the time at which they were added.
 pub(crate) struct Queue<K> {
     waiting: Mutex<DueKeys<K>>,
+    /// The keys that are worked on, with the time at which they were added.
+    running: Mutex<HashMap<K, Instant>>,
     added: Notify,
 }
 
@@ -28,6 +30,7 @@ impl<K> Default for Queue<K> {
     fn default() -> Self {
         Self {
             waiting: Mutex::default(),
+            running: Mutex::default(),
             added: Notify::new(),
         }
     }
@@ -46,22 +49,29 @@ impl<K: Clone + Eq + Hash> Queue<K> {
         self.waiting.lock().0.front().map(|(_, since)| *since)
     }
 
-    fn take(&self, running: &HashSet<K>) -> Option<K> {
-        let (order, keys) = &mut *self.waiting.lock();
-        let at = order.iter().position(|(key, _)| !running.contains(key))?;
-        let (key, _) = order.remove(at)?;
+    /// Whether the work has ended for all keys that were added until `then`.
+    pub(crate) fn is_done(&self, then: Instant) -> bool {
+        self.oldest().is_none_or(|since| since > then) && self.running.lock().values().all(|since| *since > then)
+    }
+
+    fn take(&self) -> Option<K> {
+        let ((order, keys), mut running) = (&mut *self.waiting.lock(), self.running.lock());
+        let at = order.iter().position(|(key, _)| !running.contains_key(key))?;
+        let (key, since) = order.remove(at)?;
         keys.remove(&key);
+        running.insert(key.clone(), since);
         Some(key)
     }
 
     /// Calls `work` for each key, but never twice at the same time for the same one. Does not return.
     pub(crate) async fn work<F: Future<Output = ()>, T>(&self, work: impl Fn(K) -> F) -> T {
-        let (mut running, mut futures) = (HashSet::new(), FuturesUnordered::new());
+        // Those of an earlier call, which was dropped.
+        self.running.lock().clear();
+        let mut futures = FuturesUnordered::new();
         loop {
-            while running.len() < AT_ONCE
-                && let Some(key) = self.take(&running)
+            while futures.len() < AT_ONCE
+                && let Some(key) = self.take()
             {
-                running.insert(key.clone());
                 let future = work(key.clone());
                 futures.push(async move {
                     future.await;
@@ -69,7 +79,7 @@ impl<K: Clone + Eq + Hash> Queue<K> {
                 });
             }
             tokio::select! {
-                Some(key) = futures.next() => drop(running.remove(&key)),
+                Some(key) = futures.next() => drop(self.running.lock().remove(&key)),
                 () = self.added.notified() => {}
             }
         }

@@ -4,6 +4,7 @@ use crate::Error;
 use crate::edits::Edits;
 use crate::holds::{HOLD, Holds, Reason};
 use crate::merge::PendingWrites;
+use crate::nacos::clients::Accounts;
 use crate::nacos::{Caller, Nacos, Source};
 use crate::node::Node;
 use crate::queue::Queue;
@@ -14,39 +15,49 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tokio::sync::{Notify, watch};
 
 /// Two sides that are not equal for this time differ. Before, a change is on its way.
 const DIFFERS_AFTER: Duration = Duration::from_secs(10);
 const COPYING_READ_EVERY: Duration = Duration::from_secs(1);
 const DIFFERING_READ_EVERY: Duration = Duration::from_secs(10);
+const UNDECIDED_READ_EVERY: Duration = Duration::from_secs(60);
 
 /// Whether both sides agree about a service or a configuration.
 #[derive(Default)]
 pub(crate) struct Outcome {
     pub(crate) state: Agreement,
     pub(crate) note: Option<String>,
+    is_undecided: bool,
     unequal_since: Option<Instant>,
     read_at: Option<Instant>,
 }
 
 impl Outcome {
     /// Records the result of a comparison: what differs, if anything.
-    pub(crate) fn set(&mut self, difference: Option<String>, now: Instant) {
-        self.unequal_since = difference.as_ref().map(|_| self.unequal_since.unwrap_or(now));
+    pub(crate) fn set(&mut self, difference: Option<&Error>, now: Instant) {
+        self.is_undecided = matches!(difference, Some(Error::Undecided(_)));
+        self.unequal_since = difference.map(|_| self.unequal_since.unwrap_or(now));
         self.state = match self.unequal_since {
             None => Agreement::Equal,
-            Some(since) if now < since + DIFFERS_AFTER => Agreement::Copying,
+            Some(since) if now < since + DIFFERS_AFTER && !self.is_undecided => Agreement::Copying,
             Some(_) => Agreement::Differs,
         };
-        (self.note, self.read_at) = (difference, Some(now));
+        (self.note, self.read_at) = (difference.map(Error::to_string), Some(now));
+    }
+
+    /// Lets the next comparisons follow quickly, as for a new difference.
+    pub(crate) fn renew(&mut self) {
+        self.unequal_since = None;
     }
 
     /// Whether to compare again, although nothing is known to have changed.
-    pub(crate) fn is_due(&self, now: Instant) -> bool {
+    pub(crate) fn is_due(&self, has_work: bool, now: Instant) -> bool {
         let after = |pause| self.read_at.is_none_or(|at| now >= at + pause);
         match self.state {
-            Agreement::Equal => false,
+            Agreement::Equal => has_work && after(COPYING_READ_EVERY),
             Agreement::Unread | Agreement::Copying => after(COPYING_READ_EVERY),
+            Agreement::Differs if self.is_undecided => after(UNDECIDED_READ_EVERY),
             Agreement::Differs => after(DIFFERING_READ_EVERY),
         }
     }
@@ -73,6 +84,14 @@ impl Lack {
                     ..Self::default()
                 };
             }
+        }
+    }
+
+    /// Returns it for a new connection. Anything may have changed in between.
+    fn until_read(&self) -> Self {
+        Self {
+            is_announced: true,
+            ..*self
         }
     }
 
@@ -106,11 +125,15 @@ pub(crate) struct Service {
     pub(crate) changed_at: Option<Instant>,
     /// The copies that Nacos lists.
     pub(crate) copied: BTreeSet<InstanceKey>,
+    /// The originals that were registered over HTTP. Only before Nacos 2.2.
+    pub(crate) over_http: BTreeSet<InstanceKey>,
     pub(crate) lack: Lack,
     pub(crate) edits: HashMap<InstanceKey, Edits>,
     pub(crate) written: BTreeMap<InstanceKey, HttpCopy>,
     /// Of the persistent instances, by address.
     pub(crate) pending_writes: HashMap<String, PendingWrites>,
+    /// Whether its settings were compared since the link has connected.
+    pub(crate) are_settings_watched: bool,
     pub(crate) is_subscribed: bool,
     pub(crate) fingerprint: Option<u64>,
 }
@@ -125,16 +148,27 @@ pub(crate) struct Config {
     pub(crate) is_listened: bool,
 }
 
+#[derive(Default)]
 pub(crate) struct Health {
-    pub(crate) version: String,
+    /// The server that has answered last.
+    pub(crate) nacos: Option<Nacos>,
     /// Since when Nacos has not been read, and why.
     pub(crate) failure: Option<(Instant, Option<Error>)>,
     /// Whether the names of all services, and of all configurations, are known.
     pub(crate) has_listed: [bool; 2],
+    /// Whether each service was compared once since the link has connected.
+    pub(crate) has_read_services: bool,
 }
 
-/// The clients at Nacos, and the number of servers that have not named theirs.
-pub(crate) type Clients = (Vec<MigrationClient>, usize);
+/// The clients at Nacos.
+#[derive(Clone)]
+pub(crate) struct Clients {
+    pub(crate) known: Vec<MigrationClient>,
+    /// The number of servers that have not named theirs.
+    pub(crate) unknown: usize,
+    pub(crate) reasons: Vec<String>,
+    pub(crate) may_run: bool,
+}
 
 pub(crate) struct Reader {
     pub(crate) node: Arc<Node>,
@@ -148,6 +182,14 @@ pub(crate) struct Reader {
     pub(crate) health: Mutex<Health>,
     /// Open pages ask every second.
     pub(crate) clients: tokio::sync::Mutex<Option<(Instant, Clients)>>,
+    /// The accounts at Nacos, once they are read.
+    pub(crate) accounts: Mutex<Option<Arc<Accounts>>>,
+    /// The namespaces with services on either side.
+    pub(crate) namespaces: Mutex<BTreeSet<String>>,
+    /// Asks to read everything again.
+    pub(crate) recheck: Notify,
+    /// When that was last begun and ended.
+    pub(crate) rechecked: watch::Sender<Option<(Instant, Instant)>>,
 }
 
 /// The index of the services in the pairs above, and that of the configurations.
@@ -178,9 +220,8 @@ impl Reader {
             }
         }
         let health = Health {
-            version: String::new(),
             failure: Some((now, None)),
-            has_listed: [false; 2],
+            ..Health::default()
         };
         Self {
             node,
@@ -192,6 +233,10 @@ impl Reader {
             refused: Default::default(),
             health: health.into(),
             clients: None.into(),
+            accounts: None.into(),
+            namespaces: Mutex::default(),
+            recheck: Notify::new(),
+            rechecked: watch::Sender::new(None),
         }
     }
 
@@ -223,18 +268,37 @@ impl Reader {
             *service = Service {
                 holds: std::mem::take(&mut service.holds),
                 written: std::mem::take(&mut service.written),
+                pending_writes: service
+                    .pending_writes
+                    .drain()
+                    .map(|(at, it)| (at, it.reconnected()))
+                    .collect(),
+                lack: service.lack.until_read(),
                 ..Service::default()
             };
         }
-        self.configs
-            .lock()
-            .values_mut()
-            .for_each(|config| *config = Config::default());
+        for config in self.configs.lock().values_mut() {
+            *config = Config {
+                pending: std::mem::take(&mut config.pending).reconnected(),
+                lack: config.lack.until_read(),
+                ..Config::default()
+            };
+        }
+        self.rechecked.send_replace(None);
         *self.health.lock() = Health {
-            version: nacos.version.to_string(),
-            failure: None,
-            has_listed: [false; 2],
+            nacos: Some(nacos.clone()),
+            ..Health::default()
         };
+    }
+
+    /// Returns the server that is read.
+    pub(crate) fn nacos(&self) -> Result<Nacos, Error> {
+        let health = self.health.lock();
+        match (&health.failure, &health.nacos) {
+            (None, Some(nacos)) => Ok(nacos.clone()),
+            (Some((_, Some(error))), _) => Err(error.clone()),
+            _ => Err(Error::failed("Nacos is not read yet")),
+        }
     }
 
     pub(crate) fn lost(&self, error: Error) {

@@ -3,16 +3,17 @@
 //! Nacos pushes changes of the services and configurations that the link knows. It is asked for new ones every second, and for
 //! everything at longer intervals, in case a push was lost.
 
-use crate::merge::MergeBase;
+use crate::lists::note_service;
+use crate::merge::{self, StoredBase};
 use crate::nacos::{Catalog, Message, Nacos, Session};
 use crate::publisher::CHANGES_EVERY;
 use crate::reader::{CONFIGS, Connection, Reader, SERVICES};
-use crate::{Error, beats, configs, metrics, services};
+use crate::{Error, accounts, beats, betas, configs, lists, metrics, recheck, restores, services, stored};
 use muster_admin_model::migration::Agreement;
 use muster_model::{ConfigKey, NamespaceId, ServiceKey};
 use muster_naming::CopyOf;
 use muster_persistent::{KeysChanged, config_name};
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::convert::Infallible;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -24,8 +25,6 @@ const LIST_ROUNDS: usize = 30;
 /// Nacos 1 has no pushes for the link, so its complete lists are read all the time. They may take this part of it.
 const BUSY_PART: u32 = 10;
 const DENIED_PAUSE: Duration = Duration::from_secs(10);
-/// The most names that are reported as refused.
-const REFUSED_MAX: usize = 1_000;
 
 /// Reads Nacos until it is dropped.
 pub(crate) async fn run(reader: &Reader) {
@@ -52,19 +51,23 @@ async fn keep(reader: &Reader) {
             if reader.settle(key, &mut service.holds) {
                 reader.show(key, &mut service.holds);
             }
-            if service.outcome.is_due(now) {
+            if service
+                .outcome
+                .is_due(service.edits.values().any(|it| it.is_due(now)), now)
+            {
                 reader.due_services.add(key.clone(), now);
             }
             differences += usize::from(service.outcome.state == Agreement::Differs);
             unread += usize::from(service.outcome.state == Agreement::Unread);
         }
         for (key, config) in reader.configs.lock().iter() {
-            if config.outcome.is_due(now) {
+            if config.outcome.is_due(false, now) {
                 reader.due_configs.add(key.clone(), now);
             }
             differences += usize::from(config.outcome.state == Agreement::Differs);
         }
         if unread == 0 && reader.health.lock().has_listed[SERVICES] {
+            reader.health.lock().has_read_services = true;
             reader.node.is_loaded.send_replace(true);
         }
         differences += reader.refused.iter().map(|refused| refused.lock().len()).sum::<usize>();
@@ -92,40 +95,34 @@ async fn connected(reader: &Reader, nth: usize) -> Result<Infallible, Error> {
         grpc: grpc.as_ref(),
     };
     reader.found(&nacos);
-    let namespaces = parking_lot::Mutex::default();
     let listening = async {
         match session {
-            Some(session) => {
-                session
-                    .listen(|message| pushed(reader, &namespaces.lock(), message))
-                    .await
-            }
+            Some(session) => session.listen(|message| pushed(reader, message)).await,
             None => std::future::pending().await,
         }
     };
     tokio::select! {
         error = listening => Err(error),
-        ended = watch_services(link, &namespaces) => ended,
+        ended = watch_services(link) => ended,
         ended = watch_configs(link) => ended,
-        ended = watch_own_services(link, &namespaces) => ended,
+        ended = watch_own_services(link) => ended,
         ended = watch_own_configs(link) => ended,
         ended = send_beats(link) => ended,
+        ended = look_rarely(link) => ended,
+        ended = recheck::run(link) => ended,
         ended = reader.due_services.work(|service| services::compare(link, service)) => ended,
         ended = reader.due_configs.work(|key| configs::compare(link, key)) => ended,
     }
 }
 
-/// The namespaces with services on either side.
-type Namespaces = parking_lot::Mutex<BTreeSet<String>>;
-
-fn pushed(reader: &Reader, namespaces: &BTreeSet<String>, message: &Message) {
+fn pushed(reader: &Reader, message: &Message) {
     let now = reader.node.now();
     if let Some(key) = message.config() {
         reader.with_config(&key, |config| config.lack.is_announced = true);
         reader.due_configs.add(key, now);
     }
     if let Some((group, name)) = message.service() {
-        let services = reader.services.lock();
+        let (namespaces, services) = (reader.namespaces.lock(), reader.services.lock());
         let keys = namespaces
             .iter()
             .filter_map(|namespace| ServiceKey::parse(namespace, group, name).ok());
@@ -135,31 +132,7 @@ fn pushed(reader: &Reader, namespaces: &BTreeSet<String>, message: &Message) {
     }
 }
 
-/// Has a service compared if it is new, or if the `fingerprint` of its instances is. Returns why muster refuses its name.
-fn note_service(
-    reader: &Reader,
-    [namespace, group, name]: [&str; 3],
-    fingerprint: Option<u64>,
-) -> Option<(String, String)> {
-    let key = match ServiceKey::parse(namespace, group, name) {
-        Ok(key) => key,
-        Err(error) => {
-            return Some((
-                format!("{namespace}/{group}@@{name}"),
-                format!("muster refuses the name: {error}"),
-            ));
-        }
-    };
-    let mut services = reader.services.lock();
-    let is_new = !services.contains_key(&key);
-    let known = &mut services.entry(key.clone()).or_default().fingerprint;
-    if is_new || fingerprint.is_some() && std::mem::replace(known, fingerprint) != fingerprint {
-        reader.due_services.add(key, reader.node.now());
-    }
-    None
-}
-
-async fn watch_services(link: Connection<'_>, namespaces: &Namespaces) -> Result<Infallible, Error> {
+async fn watch_services(link: Connection<'_>) -> Result<Infallible, Error> {
     let Connection {
         reader, node, nacos, ..
     } = link;
@@ -175,21 +148,9 @@ async fn watch_services(link: Connection<'_>, namespaces: &Namespaces) -> Result
             Some(names) => catalog.namespaces = names.keys().cloned().collect(),
             None => catalog.search(nacos).await?,
         }
-        namespaces.lock().extend(catalog.namespaces.iter().cloned());
+        reader.namespaces.lock().extend(catalog.namespaces.iter().cloned());
         if round % LIST_ROUNDS == 0 || !nacos.has_grpc() {
-            let mut refused = BTreeMap::new();
-            for namespace in &catalog.namespaces {
-                for it in nacos.services(namespace, true).await? {
-                    let refusal = note_service(
-                        reader,
-                        [namespace, &it.group_name, &it.service_name],
-                        Some(it.fingerprint()),
-                    );
-                    let is_reported = refused.len() < REFUSED_MAX && it.instances().next().is_some();
-                    refused.extend(refusal.filter(|_| is_reported));
-                }
-            }
-            *reader.refused[SERVICES].lock() = refused;
+            lists::services(link, &catalog.namespaces).await?;
         } else if let Some(names) = names {
             for (namespace, names) in names
                 .iter()
@@ -271,25 +232,7 @@ async fn watch_configs(link: Connection<'_>) -> Result<Infallible, Error> {
         // A removal and a new configuration in the same second leave the number at Nacos equal, but not the one here.
         let counts = (nacos.count_configs().await?, reader.configs.lock().len());
         if last.replace(counts) != Some(counts) || round % LIST_ROUNDS == 0 || !nacos.has_grpc() {
-            let (mut refused, mut listed) = (BTreeMap::new(), HashMap::new());
-            for row in nacos.configs().await? {
-                match row.key() {
-                    Ok(key) => drop(listed.insert(key, row.md5)),
-                    Err(_) if refused.len() == REFUSED_MAX => {}
-                    Err(why) => drop(refused.insert(row.name(), why)),
-                }
-            }
-            let mut configs = reader.configs.lock();
-            for key in listed.keys() {
-                configs.entry(key.clone()).or_default();
-            }
-            for (key, config) in configs.iter_mut() {
-                if listed.get(key).and_then(Option::as_ref) != config.md5.as_ref() {
-                    config.lack.is_announced = true;
-                    reader.due_configs.add(key.clone(), begun);
-                }
-            }
-            *reader.refused[CONFIGS].lock() = refused;
+            lists::configs(link).await?;
         }
         reader.health.lock().has_listed[CONFIGS] = true;
         // Nacos pushes a beta release only to its clients.
@@ -302,7 +245,7 @@ async fn watch_configs(link: Connection<'_>) -> Result<Infallible, Error> {
     }
 }
 
-async fn watch_own_services(link: Connection<'_>, namespaces: &Namespaces) -> Result<Infallible, Error> {
+async fn watch_own_services(link: Connection<'_>) -> Result<Infallible, Error> {
     let Connection { reader, node, .. } = link;
     let changes = node.parts.naming.changed_services();
     loop {
@@ -319,7 +262,7 @@ async fn watch_own_services(link: Connection<'_>, namespaces: &Namespaces) -> Re
                 .get(key)
                 .map_or(own.is_empty(), |state| state.own == own);
             if !is_same {
-                namespaces.lock().insert(key.namespace().to_string());
+                reader.namespaces.lock().insert(key.namespace().to_string());
                 reader.with_service(key, |state| (state.own, state.changed_at) = (own, Some(node.now())));
                 reader.due_services.add(key.clone(), node.now());
             }
@@ -339,13 +282,53 @@ async fn watch_own_configs(link: Connection<'_>) -> Result<Infallible, Error> {
     let mut changes = persistent.watch_keys();
     loop {
         persistent.table().config_names("").into_iter().for_each(note);
-        MergeBase::names(persistent, configs::START)
-            .iter()
-            .for_each(|name| note(name));
+        for stored in StoredBase::all(persistent, "").filter(|stored| !stored.base.is_removal()) {
+            stored.name.strip_prefix(configs::START).into_iter().for_each(note);
+            note_question(link.reader, &stored);
+        }
         while let Ok(KeysChanged::These(paths)) = changes.recv().await {
             paths.iter().filter_map(|path| config_name(path)).for_each(note);
+            for name in paths.iter().filter_map(|path| path.strip_prefix(merge::PREFIX)) {
+                note_question(link.reader, &StoredBase::read(persistent, name.to_owned()));
+            }
         }
         sleep(ROUND).await;
+    }
+}
+
+/// Has something compared about which a question was asked or answered.
+fn note_question(reader: &Reader, stored: &StoredBase) {
+    if stored.base.question.is_none() {
+        return;
+    }
+    let config = stored
+        .name
+        .strip_prefix(configs::START)
+        .or(stored.name.strip_prefix(betas::START));
+    if let Some(key) = config.and_then(ConfigKey::from_name) {
+        reader.with_config(&key, |state| state.outcome.renew());
+        reader.due_configs.add(key, reader.node.now());
+    } else if let Some(key) = stored::service_of(&stored.name) {
+        reader.with_service(&key, |state| state.outcome.renew());
+        reader.due_services.add(key, reader.node.now());
+    }
+}
+
+/// Does what must not stop the copying if it fails. `status` shows what is left undone.
+async fn look_rarely(link: Connection<'_>) -> Result<Infallible, Error> {
+    loop {
+        let is_read = accounts::read(link.reader, link.nacos).await.is_ok();
+        if link.node.may_write()
+            && let Err(error) = restores::end_overdue(link.node).await
+        {
+            tracing::warn!(%error, "cannot end an interrupted restore; changes in muster wait for a decision");
+        }
+        sleep(if is_read {
+            ROUND * LIST_ROUNDS as u32
+        } else {
+            DENIED_PAUSE
+        })
+        .await;
     }
 }
 

@@ -3,17 +3,21 @@
 use crate::Error;
 use hyper::Uri;
 use muster_admin_model::migration::NacosSource;
+use muster_auth::Auth;
 use muster_persistent::Persistent;
 use serde::{Deserialize, Serialize};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 pub(crate) const KEY: &str = "link/nacos";
-const FORMAT: u32 = 1;
+/// The format in which a password is plain text. Only version 0.2.0 stores one so.
+const PLAIN: u32 = 1;
+/// The format in which a password is encrypted for the purpose [`KEY`].
+const ENCRYPTED: u32 = 2;
 const SERVERS_MAX: usize = 16;
 const TEXT_BYTES_MAX: usize = 512;
 const KEEP_MINUTES: u32 = 60;
 
-/// It has no `Debug`, because it contains a password.
+/// It has no `Debug`, because it can contain a password.
 #[derive(Clone, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) struct Record {
     format: u32,
@@ -23,7 +27,7 @@ pub(crate) struct Record {
     pub(crate) servers: Vec<String>,
     pub(crate) prefix: String,
     /// Name and password.
-    pub(crate) login: Option<(String, String)>,
+    login: Option<(String, String)>,
     keep_minutes: u32,
 }
 
@@ -54,13 +58,50 @@ impl Record {
             return Err(invalid("a login needs a user and a password"));
         }
         Ok(Self {
-            format: FORMAT,
+            format: PLAIN,
             id: format!("{:08x}", rand::random::<u32>()),
             servers,
             prefix: prefix.to_owned(),
             login: source.user.zip(source.password),
             keep_minutes: source.keep_minutes.unwrap_or(KEEP_MINUTES),
         })
+    }
+
+    /// Returns the same link with another login.
+    pub(crate) fn with_login(self, user: String, password: String) -> Result<Self, Error> {
+        let source = NacosSource {
+            from: self.servers.join(","),
+            user: Some(user),
+            password: Some(password),
+            prefix: Some(self.prefix),
+            keep_minutes: Some(self.keep_minutes),
+        };
+        Self::parse(source).map(|record| Self { id: self.id, ..record })
+    }
+
+    /// Returns it as it is stored.
+    pub(crate) async fn encrypted(mut self, auth: &Auth, deadline: Instant) -> Result<Self, Error> {
+        if let (PLAIN, Some((_, password))) = (self.format, &mut self.login) {
+            *password = auth.encrypt(KEY, password, deadline).await.map_err(Error::failed)?;
+            self.format = ENCRYPTED;
+        }
+        Ok(self)
+    }
+
+    pub(crate) fn has_login(&self) -> bool {
+        self.login.is_some()
+    }
+
+    /// Returns the name and the password.
+    pub(crate) fn login(self, auth: &Auth) -> Result<Option<(String, String)>, Error> {
+        let (ENCRYPTED, Some((user, encrypted))) = (self.format, &self.login) else {
+            return Ok(self.login);
+        };
+        let lost = "this node lacks the key of the password for Nacos; check access.token_secret_file, or run `muster migrate login`";
+        let password = auth
+            .decrypt(KEY, encrypted)
+            .ok_or_else(|| Error::Denied(lost.to_owned()))?;
+        Ok(Some((user.clone(), password)))
     }
 
     /// Returns the link of the cluster, with its revision.
@@ -75,7 +116,7 @@ impl Record {
 
     fn decode(bytes: &[u8]) -> Option<Self> {
         let record: Self = serde_json::from_slice(bytes).ok()?;
-        (record.format == FORMAT && !record.servers.is_empty()).then_some(record)
+        ([PLAIN, ENCRYPTED].contains(&record.format) && !record.servers.is_empty()).then_some(record)
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
@@ -126,10 +167,12 @@ mod tests {
     }
 
     #[test]
-    fn the_first_format_stays_readable_and_a_later_one_is_not_read() {
+    fn both_formats_stay_readable_and_a_later_one_is_not_read() {
         let first =
             r#"{"format":1,"id":"1f","servers":["http://a:1"],"prefix":"/nacos","login":["u","p"],"keep_minutes":60}"#;
         assert_eq!(Record::decode(first.as_bytes()).unwrap().encode(), first.as_bytes());
-        assert!(Record::decode(first.replace(":1,", ":2,").as_bytes()).is_none());
+        let second = first.replace(":1,", ":2,");
+        assert_eq!(Record::decode(second.as_bytes()).unwrap().encode(), second.as_bytes());
+        assert!(Record::decode(first.replace(":1,", ":3,").as_bytes()).is_none());
     }
 }

@@ -46,7 +46,7 @@ impl Roles {
         let mut keys = persistent.watch_keys();
         loop {
             let record = Record::stored(persistent).map(|(record, _)| record);
-            match record.map(|record| Source::new(record, node.parts.clock.clone())) {
+            match record.map(|record| node.source(record)) {
                 Some(Ok(source)) => tokio::select! {
                     () = self.follow(&source, &mut keys) => self.stop_reading(),
                     _ = async { tokio::join!(self.read(&source), self.publish(&source)) } => {}

@@ -2,6 +2,7 @@
 
 use crate::copies::COPIES_MAX;
 use crate::edits::{Step, edit_of};
+use crate::merge::StoredBase;
 use crate::nacos::instances::NacosInstance;
 use crate::reader::Connection;
 use crate::{Error, beats, metrics, stored};
@@ -9,7 +10,7 @@ use hyper::Method;
 use muster_admin_model::migration::Side;
 use muster_model::{Instance, InstanceKey, Kind, ServiceKey};
 use muster_naming::CopyOf;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,6 +23,7 @@ struct NacosInstances {
     originals: Vec<Instance>,
     copies: BTreeMap<InstanceKey, Vec<Instance>>,
     persistent: Vec<Instance>,
+    over_http: BTreeSet<InstanceKey>,
     /// Why muster refuses one of them.
     refusal: Option<String>,
 }
@@ -32,10 +34,10 @@ pub(crate) async fn compare(link: Connection<'_>, service: ServiceKey) {
     let is_unused = link.reader.with_service(&service, |state| {
         let (exists, difference) = compared.unwrap_or_else(|error| {
             state.lack.set(Some(&error));
-            (true, Some(error.to_string()))
+            (true, Some(error))
         });
         let is_used = exists || difference.is_some() || state.holds.holds_any() || !state.written.is_empty();
-        state.outcome.set(difference, now);
+        state.outcome.set(difference.as_ref(), now);
         !is_used && state.own.is_empty()
     });
     if is_unused {
@@ -48,7 +50,7 @@ pub(crate) async fn compare(link: Connection<'_>, service: ServiceKey) {
 }
 
 /// Returns whether Nacos has the service, and what differs.
-async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(bool, Option<String>), Error> {
+async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(bool, Option<Error>), Error> {
     let Connection {
         reader, node, nacos, ..
     } = link;
@@ -60,7 +62,7 @@ async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(b
     }
     let mut unwritten = None;
     if !nacos.has_batches() {
-        unwritten = beats::write(link, service).await.err().map(|error| error.to_string());
+        unwritten = beats::write(link, service).await.err();
     }
     let read = nacos.service(service).await?;
     let sorted = sort(link, service, read.as_ref().map_or(&[][..], |read| &read.instances));
@@ -68,6 +70,7 @@ async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(b
         mut originals,
         copies,
         persistent,
+        over_http,
         mut refusal,
     } = sorted;
     reader.with_service(service, |state| {
@@ -77,6 +80,7 @@ async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(b
             refusal = Some(format!("the limit of {COPIES_MAX} copies is reached"));
         }
         state.holds.read(originals, node.now());
+        state.over_http = over_http;
         state.copied = copies.keys().cloned().collect();
         reader.show(service, &mut state.holds);
     });
@@ -89,18 +93,20 @@ async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(b
     };
     let unequal = refusal.map(Error::Failed).or(unequal);
     reader.with_service(service, |state| state.lack.set(unequal.as_ref()));
-    let unequal = unequal.map(|error| error.to_string());
     let of_copies = compare_copies(link, service, &copies).await;
-    let of_copies = of_copies.unwrap_or_else(|error| Some(error.to_string()));
+    let of_copies = of_copies.map_or_else(Some, |difference| difference.map(Error::Behind));
     Ok((read.is_some(), unequal.or(unwritten).or(of_copies)))
 }
 
 fn sort(link: Connection<'_>, service: &ServiceKey, listed: &[NacosInstance]) -> NacosInstances {
     let (id, naming) = (link.reader.source.record().id, &link.node.parts.naming);
     let written = link.reader.with_service(service, |state| state.written.clone());
-    let mut sorted = NacosInstances::default();
+    let (persistent, mut sorted) = (known_as_persistent(link, service, listed), NacosInstances::default());
     for listed in listed {
-        let checked = listed.parse().and_then(|instance| {
+        let checked = listed.parse().and_then(|mut instance| {
+            if persistent.contains(&instance.key) && !written.contains_key(&instance.key) {
+                instance.kind = Kind::Persistent;
+            }
             let checked = naming.check_registration(service, &CopyOf::Registration.copy(&instance));
             checked.map_err(|error| format!("muster refuses {}: {error}", instance.key))?;
             Ok(instance)
@@ -113,10 +119,35 @@ fn sort(link: Connection<'_>, service: &ServiceKey, listed: &[NacosInstance]) ->
             Ok(it) if listed.is_copy_by(&id) || is_written(&it.key) => {
                 sorted.copies.entry(it.key.clone()).or_default().push(it.clone());
             }
-            Ok(it) => sorted.originals.push(it.clone()),
+            Ok(it) => {
+                if !link.nacos.lists_clients() && listed.has_generated_id() {
+                    sorted.over_http.insert(it.key.clone());
+                }
+                sorted.originals.push(it.clone());
+            }
         }
     }
     sorted
+}
+
+/// Returns the addresses whose instances are persistent, although Nacos may not say so. A service has one kind.
+fn known_as_persistent(link: Connection<'_>, service: &ServiceKey, listed: &[NacosInstance]) -> BTreeSet<InstanceKey> {
+    if !link.nacos.forgets_kinds() {
+        return BTreeSet::new();
+    }
+    let persistent = &link.node.parts.persistent;
+    let mut keys: BTreeSet<_> = listed.iter().filter_map(|it| Some(it.parse().ok()?.key)).collect();
+    let is_shared = |key| {
+        StoredBase::read(persistent, stored::base_name(service, key))
+            .base
+            .digest
+            .is_some()
+    };
+    if !keys.iter().any(is_shared) {
+        let own = persistent.service(service);
+        keys.retain(|key| own.as_ref().is_some_and(|own| own.instances.get(key).is_some()));
+    }
+    keys
 }
 
 /// Exchanges the edits of muster's instances. Returns how their copies differ.
@@ -157,7 +188,7 @@ async fn compare_copies(
                 .edits
                 .entry(key.clone())
                 .or_default()
-                .step(original, listed, is_quiet)
+                .step(original, listed, is_quiet, node.now())
         });
         let edited = match step {
             Step::Wait => continue,
@@ -177,7 +208,7 @@ async fn compare_copies(
             }
         };
         reader.with_service(service, |state| {
-            state.edits.entry(key.clone()).or_default().edited(&edited);
+            state.edits.entry(key.clone()).or_default().edited(&edited, node.now());
             state.changed_at = Some(node.now());
         });
     }

@@ -1,58 +1,122 @@
 //! Reports how far the migration is.
 
-use crate::merge::MergeBase;
+use crate::merge::StoredBase;
 use crate::nacos::Source;
+use crate::peers::Purpose;
 use crate::reader::{CONFIGS, Clients, Config, Reader, SERVICES};
-use crate::{Error, configs, peers, stored};
+use crate::{Error, accounts, betas, configs, decisions, peers, recheck, stored};
 use futures_util::future::join_all;
-use muster_admin_model::migration::{Agreement, LinkedConfig, LinkedService, Missing, MissingKind, NacosLink};
+use muster_admin_model::migration::{
+    Agreement, LinkedConfig, LinkedService, MigrationClient, MigrationReport, Missing, MissingKind, NacosLink,
+};
 use muster_model::Kind;
 use muster_naming::CopyOf;
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::time::timeout;
 
 const CLIENTS_KEPT: Duration = Duration::from_secs(1);
 const CLIENTS_WITHIN: Duration = Duration::from_secs(5);
+const UNREAD_AWAITED_MAX: usize = 100;
 
 /// Asks all servers of Nacos for their clients.
 pub(crate) async fn clients_at_nacos(source: &Arc<Source>) -> Clients {
-    let servers = source.record().servers.len();
+    let servers = source.record().servers;
     let ask = |nth| async move {
         let nacos = source.connect(nth).await?;
         let mut clients = nacos.connections().await?;
         clients.extend(nacos.http_clients().await?);
         Ok::<_, Error>((clients, nacos.members))
     };
-    let asking: Vec<_> = (0..servers)
-        .map(|nth| tokio::time::timeout(CLIENTS_WITHIN, ask(nth)))
+    let asking: Vec<_> = (0..servers.len())
+        .map(|nth| timeout(CLIENTS_WITHIN, ask(nth)))
         .collect();
-    let answers: Vec<_> = join_all(asking).await.into_iter().flatten().flatten().collect();
-    let members = answers.iter().map(|(_, members)| *members).fold(servers, usize::max);
-    let unknown = members - answers.len();
-    let mut clients: Vec<_> = answers.into_iter().flat_map(|(clients, _)| clients).collect();
-    clients.sort_by(|a, b| a.id.cmp(&b.id));
-    clients.dedup();
-    (clients, unknown)
+    let (mut known, mut reasons, mut members) = (Vec::new(), Vec::new(), Arc::<[String]>::default());
+    let answers = join_all(asking).await;
+    let may_run = !answers
+        .iter()
+        .all(|answer| matches!(answer, Ok(Err(error)) if error.is_absence()));
+    for (url, answer) in servers.iter().zip(answers) {
+        match answer {
+            Ok(Ok((clients, named))) => {
+                known.extend(clients);
+                members = std::cmp::max_by_key(members, named, |members| members.len());
+            }
+            Ok(Err(error)) if error.to_string().contains(url) => reasons.push(error.to_string()),
+            Ok(Err(error)) => reasons.push(format!("{url}: {error}")),
+            Err(_) => reasons.push(format!("{url} does not answer within {CLIENTS_WITHIN:?}")),
+        }
+    }
+    let unknown = reasons.len() + members.len().saturating_sub(servers.len());
+    if members.len() > servers.len() {
+        let (count, named) = (servers.len(), members.join(", "));
+        reasons.push(format!(
+            "Nacos has the servers {named}, and the link knows {count}; name all with `muster migrate start`"
+        ));
+    }
+    known.sort_by(|a, b| a.id.cmp(&b.id));
+    known.dedup();
+    Clients {
+        known,
+        unknown,
+        reasons,
+        may_run,
+    }
 }
 
-pub(crate) async fn status(reader: &Reader) -> NacosLink {
+pub(crate) async fn status(reader: &Reader, purpose: Purpose) -> MigrationReport {
     let node = &reader.node;
     let mut kept = reader.clients.lock().await;
-    let (clients_at_nacos, unknown) = match kept.as_ref().filter(|(at, _)| node.now() < *at + CLIENTS_KEPT) {
+    let at_nacos = match kept.as_ref().filter(|(at, _)| node.now() < *at + CLIENTS_KEPT) {
         Some((_, clients)) => clients.clone(),
         None => {
-            let clients = clients_at_nacos(&reader.source).await;
+            // After a failure, the accounts that were read last count.
+            let accounts = timeout(CLIENTS_WITHIN, async { accounts::read(reader, &reader.nacos()?).await });
+            let (clients, _) = tokio::join!(clients_at_nacos(&reader.source), accounts);
             kept.insert((node.now(), clients)).1.clone()
         }
     };
     drop(kept);
     // Those of a member that does not answer are about to connect to another one.
-    let clients_at_muster = peers::all_clients(node).await.unwrap_or_else(|_| peers::clients(node));
+    let at_muster = peers::all_clients(node).await.unwrap_or_else(|_| peers::clients(node));
+    let known = report(reader, at_nacos.clone(), at_muster.clone(), true);
+    // A few changes may be on their way.
+    let is_final = |it: &Missing| it.kind != MissingKind::Unread || it.count > UNREAD_AWAITED_MAX;
+    if known.accounts() > 0 || known.missing().iter().any(is_final) {
+        return known;
+    }
+    let is_rechecked = recheck::ask(reader, purpose).await;
+    report(reader, at_nacos, at_muster, is_rechecked)
+}
+
+fn report(
+    reader: &Reader,
+    at_nacos: Clients,
+    clients_at_muster: Vec<MigrationClient>,
+    is_read: bool,
+) -> MigrationReport {
+    let (node, mut report) = (&reader.node, MigrationReport::default());
+    report.undecided = decisions::undecided(node);
+    let undecided_configs = report
+        .undecided
+        .iter()
+        .filter(|it| it.name.starts_with(configs::START) || it.name.starts_with(betas::START))
+        .count();
+    let undecided_services: HashSet<_> = report
+        .undecided
+        .iter()
+        .filter_map(|it| stored::service_of(&it.name))
+        .collect();
+    let accounts = reader.accounts.lock().clone();
+    if let Some(accounts) = accounts.as_ref().filter(|_| reader.source.has_login()) {
+        report.undecided.extend(accounts::undecided(node, accounts));
+    }
     let is_reachable = reader.health.lock().failure.is_none();
     let ((services, lacking), configs) = (services(reader, is_reachable), configs(reader));
     let lacks = |config: &&Config| config.lack.counts(is_reachable);
     let lacking_configs = reader.configs.lock().values().filter(lacks).count();
-    let lacking_configs = lacking_configs + reader.refused[CONFIGS].lock().len();
+    let lacking_configs = lacking_configs.max(undecided_configs) + reader.refused[CONFIGS].lock().len();
     let delay_ms = reader.delay().as_millis() as u64;
     let health = reader.health.lock();
     let states = || {
@@ -61,7 +125,7 @@ pub(crate) async fn status(reader: &Reader) -> NacosLink {
             .map(|it| it.state)
             .chain(configs.iter().map(|it| it.state))
     };
-    let unlisted = health.has_listed.iter().filter(|has| !**has).count();
+    let is_read = is_read && accounts.is_some() && health.has_listed == [true; 2];
     let error = health.failure.as_ref().and_then(|(_, error)| error.as_ref());
     let counts = [
         (MissingKind::Unreachable, usize::from(error.is_some())),
@@ -70,30 +134,36 @@ pub(crate) async fn status(reader: &Reader) -> NacosLink {
             states()
                 .filter(|state| *state == Agreement::Unread)
                 .count()
-                .max(unlisted.min(1)),
+                .max(usize::from(!is_read)),
         ),
         (
             MissingKind::Instances,
             services.iter().map(|service| service.at_nacos).sum(),
         ),
-        (MissingKind::Clients, clients_at_nacos.len()),
-        (MissingKind::UnknownClients, unknown),
-        (MissingKind::Services, lacking),
-        (MissingKind::Configs, lacking_configs),
+        (MissingKind::Clients, at_nacos.known.len()),
+        (MissingKind::UnknownClients, at_nacos.unknown),
+        (MissingKind::Services, lacking.max(undecided_services.len())),
+        (MissingKind::Configs, lacking_configs + report.accounts()),
     ];
     let missing = counts.into_iter().filter(|(_, count)| *count > 0);
-    NacosLink {
+    (report.unknown_servers, report.may_run) = (at_nacos.reasons, at_nacos.may_run);
+    report.status.nacos = Some(NacosLink {
         servers: reader.source.record().servers,
-        version: health.version.clone(),
+        version: health
+            .nacos
+            .as_ref()
+            .map(|it| it.version.to_string())
+            .unwrap_or_default(),
         member: node.id().0,
         error: error.map(Error::to_string),
         delay_ms,
         missing: missing.map(|(kind, count)| Missing { kind, count }).collect(),
         services,
         configs,
-        clients_at_nacos,
+        clients_at_nacos: at_nacos.known,
         clients_at_muster,
-    }
+    });
+    report
 }
 
 /// Returns the services, and the number of those in which muster lacks something. A copy that Nacos lacks is no loss.
@@ -139,11 +209,15 @@ fn configs(reader: &Reader) -> Vec<LinkedConfig> {
     });
     let mut rows: Vec<_> = refused.collect();
     let persistent = &reader.node.parts.persistent;
-    rows.extend(reader.configs.lock().iter().map(|(key, config)| LinkedConfig {
-        name: key.to_string(),
-        state: config.outcome.state,
-        note: config.outcome.note.clone(),
-        lost_version: MergeBase::read(persistent, &format!("{}{key}", configs::START)).lost_version,
+    rows.extend(reader.configs.lock().iter().map(|(key, config)| {
+        LinkedConfig {
+            name: key.to_string(),
+            state: config.outcome.state,
+            note: config.outcome.note.clone(),
+            lost_version: StoredBase::read(persistent, format!("{}{key}", configs::START))
+                .base
+                .lost_version,
+        }
     }));
     rows.sort_by(|a, b| {
         (a.state, a.lost_version.is_none(), &a.name).cmp(&(b.state, b.lost_version.is_none(), &b.name))

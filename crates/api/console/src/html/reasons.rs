@@ -30,8 +30,18 @@ const REASONS: &[(&str, &str)] = &[
     ("Nacos still lists a copy", "Nacos 中仍有已下线实例的副本"),
     ("Nacos does not show the change yet", "变更尚未在 Nacos 中生效"),
     (
-        "it left Nacos while the link was down",
-        "同步中断期间已从 Nacos 消失，请在 muster 中删除或在 Nacos 中重新添加",
+        "Nacos's history lacks this change",
+        "Nacos 的历史记录中没有这次变更，其数据库可能被恢复或清空，需要人工决定",
+    ),
+    (
+        "it has changed at Nacos while the link was down",
+        "同步中断期间在 Nacos 侧发生变化，Nacos 可能丢失了数据，需要人工决定",
+    ),
+    ("both sides have changed it", "两侧同时修改，需要人工决定"),
+    ("a backup was restored in muster", "muster 恢复了备份，需要人工决定"),
+    (
+        "Nacos has one content in the default namespace",
+        "Nacos 的默认命名空间与 ID 为 public 的命名空间中内容不同，请在 Nacos 中统一",
     ),
     ("muster refuses", "muster 不接受该内容"),
     // Logins and permissions

@@ -10,7 +10,7 @@ use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
-    let status = call.link.status().await;
+    let status = call.link.status_for_page().await;
     let status = status.map_err(|error| Failure::detailed(StatusCode::CONFLICT, Code::Server, error.to_string()))?;
     Ok(page(view::render(&status, &frame(&call, Some(Section::Nodes)))))
 }

@@ -16,6 +16,7 @@ texts! {
     missing_servers "Nacos servers whose clients are unknown" "无法获取客户端列表的 Nacos 节点"
     missing_services "services that differ" "不一致的服务"
     missing_configs "configurations that differ" "不一致的配置"
+    missing_accounts "users and roles that differ" "不一致的用户和角色"
     instances_at_nacos "Instances at Nacos" "Nacos 侧实例"
     instances_at_muster "Instances at muster" "muster 侧实例"
     instances_at_eureka "Instances at Eureka" "Eureka 侧实例"
@@ -36,5 +37,6 @@ texts! {
 sentences! {
     linked_with(version: &str, servers: &str, member: u64) "Nacos {version} at {servers}, read by node {member}" "Nacos {version}（{servers}），由节点 {member} 读取"
     lost_version(version: u64) "Both sides have changed it. Version {version} of muster is in the history." "两侧同时修改了该配置，muster 的版本 {version} 已保留在历史版本中。"
+    undecided(count: usize) "Differences that wait for a decision: {count}. muster migrate status lists them, and muster migrate resolve ends them." "等待人工决定的差异：{count} 项。可用 muster migrate status 查看，用 muster migrate resolve 处理。"
     further_rows(count: usize) "{count} more; muster migrate status --output json lists all." "另有 {count} 项，可用 muster migrate status --output json 查看全部。"
 }

@@ -6,19 +6,19 @@ use crate::html::icons::icon;
 use crate::html::number::grouped;
 use maud::{Markup, html};
 use muster_admin_model::migration::{
-    Agreement, EurekaPeer, MigrationClient, MigrationStatus, Missing, MissingKind, NacosLink,
+    Agreement, EurekaPeer, MigrationClient, MigrationReport, Missing, MissingKind, NacosLink,
 };
 use std::collections::BTreeMap;
 
 /// The most rows of a table. Those that need a look come first.
 const ROWS_MAX: usize = 200;
 
-pub(crate) fn render(status: &MigrationStatus, frame: &Frame) -> Markup {
-    let texts = frame.texts();
+pub(crate) fn render(report: &MigrationReport, frame: &Frame) -> Markup {
+    let (texts, status) = (frame.texts(), &report.status);
     let content = html! {
         p.path { a href="nodes" { (texts.nodes()) } }
         div.head { h1 { (texts.migration()) } }
-        @if let Some(link) = &status.nacos { (nacos(texts, link)) }
+        @if let Some(link) = &status.nacos { (nacos(texts, link, report)) }
         @if !status.eureka.is_empty() { (eureka(texts, &status.eureka)) }
         @if status.nacos.is_none() && status.eureka.is_empty() {
             h2.part { (texts.no_migration()) }
@@ -65,7 +65,7 @@ fn further(texts: Texts, rows: usize) -> Markup {
     html! { @if rows > ROWS_MAX { p.sum.dim { (texts.further_rows(rows - ROWS_MAX)) } } }
 }
 
-fn nacos(texts: Texts, link: &NacosLink) -> Markup {
+fn nacos(texts: Texts, link: &NacosLink, report: &MigrationReport) -> Markup {
     let at_nacos: usize = link.services.iter().map(|service| service.at_nacos).sum();
     let at_muster: usize = link.services.iter().map(|service| service.at_muster).sum();
     html! {
@@ -74,7 +74,10 @@ fn nacos(texts: Texts, link: &NacosLink) -> Markup {
         @if link.missing.is_empty() { p #verdict .note.well { (texts.nacos_is_unneeded()) } }
         @else { div #verdict .note.warn {
             b { (texts.nacos_is_needed()) }
-            @for one in &link.missing { p { (missing(texts, one)) } }
+            @for one in &report.missing() { p { (missing(texts, one)) } }
+            @for reason in &report.unknown_servers { p.long { (texts.reason_of(reason)) } }
+            @if report.accounts() > 0 { p { (texts.missing_accounts()) ": " (grouped(report.accounts())) } }
+            @if !report.undecided.is_empty() { p { (texts.undecided(report.undecided.len())) } }
         } }
         dl.card.figures {
             div { dt { (texts.instances_at_nacos()) } dd { (grouped(at_nacos)) } }

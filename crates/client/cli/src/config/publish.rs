@@ -3,7 +3,7 @@
 use super::command::{NoteArgs, PublishArgs};
 use super::delivery::{Outcome, finish, note_grays};
 use super::target::{Target, check_options, content_of, described, name_of, read_content, show_diff};
-use crate::output::{Output, note};
+use crate::output::{Output, agrees, note};
 use anyhow::{Context, bail, ensure};
 use muster_config_files::{check_syntax, format_of};
 use muster_runtime::system;
@@ -211,12 +211,6 @@ fn run_editor(file: &Path) -> anyhow::Result<()> {
         editor.display()
     );
     Ok(())
-}
-
-fn agrees(question: &str) -> bool {
-    note(format!("{question} [y/N]"));
-    let mut answer = String::new();
-    io::stdin().read_line(&mut answer).is_ok() && answer.trim_start().starts_with(['y', 'Y'])
 }
 
 pub(super) async fn delete(target: &Target<'_>, note: &NoteArgs, output: &mut Output) -> anyhow::Result<()> {

@@ -1,12 +1,12 @@
 //! The command line of `muster migrate`.
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 
 #[derive(Clone, Debug, Subcommand)]
 pub enum MigrateCommand {
     /// Read Nacos, and show what a link would do. This changes nothing
     Plan(SourceArgs),
-    /// Link the cluster with Nacos, and wait until everything is copied. Run it again to copy new accounts or to change the link
+    /// Link the cluster with Nacos, and wait until everything is copied. Run it again to add new accounts or to change the link
     Start {
         #[command(flatten)]
         source: SourceArgs,
@@ -20,11 +20,28 @@ pub enum MigrateCommand {
         #[arg(long)]
         all: bool,
     },
+    /// End the differences that wait for a decision, for example after a restore on one side
+    Resolve {
+        /// The side that is right
+        #[arg(long, value_name = "SIDE")]
+        keep: KeptSide,
+        /// Names from `status`, or their first parts, such as `config` or `config/public/shop` [default: all]
+        names: Vec<String>,
+        /// Do not ask
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Give the link another password for Nacos, or another user
+    Login {
+        /// An administrator of Nacos. The command asks for the password, or reads it from standard input
+        #[arg(long)]
+        user: String,
+    },
     /// Make gRPC clients of Nacos connect again, after their address leads to muster
     Move {
         #[command(flatten)]
         clients: ClientArgs,
-        /// Move them although muster lacks configurations of Nacos
+        /// Move them although muster lacks configurations or accounts of Nacos
         #[arg(long)]
         force: bool,
     },
@@ -36,6 +53,12 @@ pub enum MigrateCommand {
         #[arg(long)]
         force: bool,
     },
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum KeptSide {
+    Muster,
+    Nacos,
 }
 
 /// The Nacos cluster.
@@ -56,9 +79,12 @@ pub struct SourceArgs {
 #[derive(Clone, Debug, Default, Args)]
 #[group(required = true, multiple = true)]
 pub struct ClientArgs {
-    /// The clients of this application
+    /// The clients of this application, and those that name none and register a service with this name
     #[arg(long)]
     pub app: Option<String>,
+    /// The clients that register this service: NAME or GROUP@@NAME
+    #[arg(long)]
+    pub service: Option<String>,
     /// The clients at this IP address
     #[arg(long)]
     pub host: Option<String>,

@@ -3,9 +3,10 @@
 mod command;
 mod moves;
 mod print;
+mod resolve;
 mod start;
 
-pub use command::{ClientArgs, MigrateCommand, SourceArgs};
+pub use command::{ClientArgs, KeptSide, MigrateCommand, SourceArgs};
 
 use crate::output::Output;
 use muster_sdk::Client;
@@ -16,8 +17,15 @@ pub(crate) async fn run(command: MigrateCommand, client: &Client, output: &mut O
         MigrateCommand::Plan(source) => start::plan(source, client, output).await,
         MigrateCommand::Start { source, keep_minutes } => start::start(source, keep_minutes, client, output).await,
         MigrateCommand::Status { all } => {
-            let status = client.migration_status().await?;
-            output.show(&status, |status, output| print::status(status, all, output))
+            let report = client.migration_report().await?;
+            output.show(&report, |report, output| print::status(report, all, output))
+        }
+        MigrateCommand::Resolve { keep, names, yes } => resolve::run(keep, &names, yes, client, output).await,
+        MigrateCommand::Login { user } => {
+            client
+                .change_migration_login(&user, &start::password_of(&user)?)
+                .await?;
+            output.done("the link uses the new login")
         }
         MigrateCommand::Move { clients, force } => moves::run(Side::Muster, &clients, force, client, output).await,
         MigrateCommand::Back(clients) => moves::run(Side::Nacos, &clients, false, client, output).await,

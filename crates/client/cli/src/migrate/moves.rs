@@ -2,15 +2,52 @@
 
 use super::command::ClientArgs;
 use super::print;
-use crate::output::Output;
-use anyhow::{Context, bail, ensure};
+use crate::output::{Output, note};
+use anyhow::{Context, ensure};
 use muster_sdk::Client;
 use muster_sdk::migration::{MOVED_MAX, MigrationClient, MissingKind, MovedClients, Side};
 
+/// The ids of the connections that register the service with the name of `--app`, and that of `--service`.
+#[derive(Default)]
+struct Registering {
+    app: Vec<String>,
+    service: Vec<String>,
+}
+
+async fn registering(
+    side: Side,
+    clients: &[MigrationClient],
+    args: &ClientArgs,
+    client: &Client,
+) -> anyhow::Result<Registering> {
+    let mut found = Registering::default();
+    if let Some(service) = &args.service {
+        found.service = client.clients_of_service(side, service).await?;
+    }
+    if let Some(app) = args
+        .app
+        .as_ref()
+        .filter(|_| clients.iter().any(|it| it.is_connection && it.app.is_empty()))
+    {
+        match client.clients_of_service(side, app).await {
+            Ok(ids) => found.app = ids,
+            // Version 0.2.0 finds clients only by their names.
+            Err(muster_sdk::Error::Refused { status: 404, .. }) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(found)
+}
+
 /// Returns the connections that the options name. Those of one application on one host stay together.
-fn chosen<'c>(clients: &'c [MigrationClient], args: &ClientArgs) -> Vec<&'c MigrationClient> {
-    let fits = |wanted: &Option<String>, value: &String| wanted.as_ref().is_none_or(|wanted| wanted == value);
-    let is_named = |it: &&MigrationClient| it.is_connection && fits(&args.app, &it.app) && fits(&args.host, &it.host);
+fn chosen<'c>(clients: &'c [MigrationClient], args: &ClientArgs, found: &Registering) -> Vec<&'c MigrationClient> {
+    let is_named = |it: &&MigrationClient| {
+        let is_of_app = |app: &String| *app == it.app || it.app.is_empty() && found.app.contains(&it.id);
+        it.is_connection
+            && args.app.as_ref().is_none_or(is_of_app)
+            && args.host.as_ref().is_none_or(|host| *host == it.host)
+            && (args.service.is_none() || found.service.contains(&it.id))
+    };
     let mut named: Vec<_> = clients.iter().filter(is_named).collect();
     named.sort_by(|a, b| (&a.host, &a.app).cmp(&(&b.host, &b.app)));
     let programs: Vec<_> = named.chunk_by(|a, b| (&a.host, &a.app) == (&b.host, &b.app)).collect();
@@ -25,21 +62,35 @@ pub(super) async fn run(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    let link = client.migration_status().await?.nacos;
-    let link = link.context("there is no link with Nacos; `muster migrate start` creates one")?;
-    ensure!(link.error.is_none(), "{}", link.error.unwrap_or_default());
-    let (clients, from, target) = match to {
-        Side::Muster => (&link.clients_at_nacos, "Nacos", "muster"),
-        Side::Nacos => (&link.clients_at_muster, "muster", "Nacos"),
+    let report = client.migration_report().await?;
+    let link = report.status.nacos.as_ref().context(print::NO_LINK)?;
+    ensure!(link.error.is_none(), "{}", link.error.clone().unwrap_or_default());
+    let (clients, side, from, target) = match to {
+        Side::Muster => (&link.clients_at_nacos, Side::Nacos, "Nacos", "muster"),
+        Side::Nacos => (&link.clients_at_muster, Side::Muster, "muster", "Nacos"),
     };
-    let mut missing = link.missing.iter();
-    if let Some(missing) = missing.find(|it| matches!(it.kind, MissingKind::Configs | MissingKind::Unread)) {
+    let lacking = report.reasons(|kind| matches!(kind, MissingKind::Configs | MissingKind::Unread));
+    ensure!(
+        lacking.is_empty() || force || to == Side::Nacos,
+        "{}; see `muster migrate status`, or use --force",
+        lacking.join("; ")
+    );
+    let chosen = chosen(clients, args, &registering(side, clients, args, client).await?);
+    if chosen.is_empty() && (args.app.is_some() || args.service.is_some() || args.host.is_some()) {
+        // It is no mistake to name clients that have moved already, or that use HTTP.
+        let moved = if to == Side::Muster {
+            &link.clients_at_muster
+        } else {
+            &link.clients_at_nacos
+        };
+        let uses_http = link.clients_at_nacos.iter().any(|it| !it.is_connection) || link.version.starts_with("1.");
+        let has_moved = !self::chosen(moved, args, &registering(to, moved, args, client).await?).is_empty();
         ensure!(
-            force || to == Side::Nacos,
-            "{missing}; see `muster migrate status`, or use --force"
+            has_moved || uses_http,
+            "no client on either side fits these options; `muster migrate status --output json` lists all"
         );
+        note(format!("no gRPC client at {from} fits these options"));
     }
-    let chosen = chosen(clients, args);
     let (bar, mut all) = (print::progress("moving", chosen.len()), MovedClients::default());
     for group in chosen.chunks(MOVED_MAX) {
         let ids: Vec<_> = group.iter().map(|client| client.id.as_str()).collect();
@@ -76,10 +127,12 @@ pub(super) async fn run(
         all.ignored.is_empty() && all.returned.is_empty(),
         "some clients have not moved"
     );
-    let unknown = link.missing.iter().find(|it| it.kind == MissingKind::UnknownClients);
-    if let Some(unknown) = unknown.filter(|_| to == Side::Muster) {
-        bail!("some clients may not have moved; {unknown}");
-    }
+    let unknown = report.reasons(|kind| kind == MissingKind::UnknownClients && to == Side::Muster);
+    ensure!(
+        unknown.is_empty(),
+        "some clients may not have moved; {}",
+        unknown.join("; ")
+    );
     Ok(())
 }
 
@@ -102,16 +155,31 @@ mod tests {
             client("3", "a", "x"),
             client("4", "b", "y"),
             client("http", "a", ""),
+            client("5", "c", ""),
         ];
         let ids = |app: Option<&str>, host: Option<&str>, share| {
             let (app, host) = (app.map(str::to_owned), host.map(str::to_owned));
-            chosen(&clients, &ClientArgs { app, host, share })
-                .iter()
-                .map(|it| it.id.as_str())
-                .collect::<Vec<_>>()
+            let found = Registering {
+                app: ["4", "5"].map(str::to_owned).into(),
+                ..Registering::default()
+            };
+            chosen(
+                &clients,
+                &ClientArgs {
+                    app,
+                    service: None,
+                    host,
+                    share,
+                },
+                &found,
+            )
+            .iter()
+            .map(|it| it.id.as_str())
+            .collect::<Vec<_>>()
         };
         assert_eq!(ids(None, None, Some(1)), ["1", "3"]);
-        assert_eq!(ids(None, None, Some(100)), ["1", "3", "2", "4"]);
+        assert_eq!(ids(None, None, Some(100)), ["1", "3", "2", "4", "5"]);
+        assert_eq!(ids(Some("orders"), None, None), ["5"]);
         assert_eq!(ids(Some("x"), Some("b"), None), ["2"]);
     }
 }

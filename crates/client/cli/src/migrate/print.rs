@@ -2,9 +2,12 @@
 
 use crate::output::{Output, Table, or_dash};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
-use muster_sdk::migration::{Agreement, EurekaPeer, MigrationClient, MigrationPlan, MigrationStatus, NacosLink};
+use muster_sdk::migration::{
+    Agreement, EurekaPeer, MigrationClient, MigrationPlan, MigrationReport, NacosLink, Side, Undecided,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(super) const NO_LINK: &str = "there is no link with Nacos; `muster migrate start` creates one";
 /// The hosts that a row of clients names.
 const HOSTS_MAX: usize = 4;
 
@@ -122,7 +125,21 @@ pub(super) fn differences(link: &NacosLink, all: bool, output: &mut Output) -> a
     Ok(())
 }
 
-pub(super) fn status(status: &MigrationStatus, all: bool, output: &mut Output) -> anyhow::Result<()> {
+fn undecided(all: &[Undecided], output: &mut Output) -> anyhow::Result<()> {
+    let mut table = Table::new(&["UNDECIDED", "--keep nacos", "--keep muster", "REASON"]);
+    for it in all {
+        let cells = [&*it.name, it.effect(Side::Nacos), it.effect(Side::Muster), &it.reason];
+        table.row(cells.map(str::to_owned).into());
+    }
+    output.table(&table)?;
+    output.line(
+        "The link leaves these alone until you say which side is right: muster migrate resolve --keep SIDE [NAME]...",
+    )?;
+    Ok(output.line("")?)
+}
+
+pub(super) fn status(report: &MigrationReport, all: bool, output: &mut Output) -> anyhow::Result<()> {
+    let status = &report.status;
     if !status.eureka.is_empty() {
         eureka(&status.eureka, output)?;
     }
@@ -150,7 +167,13 @@ pub(super) fn status(status: &MigrationStatus, all: bool, output: &mut Output) -
         .fold((0, 0), |sum, it| (sum.0 + it.at_nacos, sum.1 + it.at_muster));
     output.line(&format!("ephemeral instances: {nacos} at Nacos, {muster} at muster"))?;
     output.line("")?;
-    differences(link, all, output)?;
+    let (mut rest, asked) = (link.clone(), report.undecided.iter());
+    let asked: BTreeSet<_> = asked.filter_map(|it| it.name.strip_prefix("config/")).collect();
+    rest.configs.retain(|it| all || !asked.contains(&*it.name));
+    differences(&rest, all, output)?;
+    if !report.undecided.is_empty() {
+        undecided(&report.undecided, output)?;
+    }
     if !link.clients_at_nacos.is_empty() {
         output.line("Clients at Nacos:")?;
         clients(&link.clients_at_nacos, output)?;
@@ -160,8 +183,8 @@ pub(super) fn status(status: &MigrationStatus, all: bool, output: &mut Output) -
     } else {
         "Nacos is still needed:"
     })?;
-    for missing in &link.missing {
-        output.line(&format!("- {missing}"))?;
+    for reason in report.reasons(|_| true) {
+        output.line(&format!("- {reason}"))?;
     }
     Ok(())
 }

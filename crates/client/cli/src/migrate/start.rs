@@ -7,16 +7,20 @@ use crate::password;
 use anyhow::{bail, ensure};
 use muster_sdk::Client;
 use muster_sdk::migration::{Agreement, MissingKind, NacosLink, NacosSource};
+use std::io::{self, IsTerminal};
 use std::time::Duration;
 
 const ASK_EVERY: Duration = Duration::from_millis(500);
 /// The answers in a row without progress after which the command stops waiting.
 const STALLED_MAX: usize = 120;
 
+pub(super) fn password_of(user: &str) -> anyhow::Result<String> {
+    password::read(&format!("Password of {user} at Nacos"))
+}
+
 fn source(given: SourceArgs, keep_minutes: Option<u32>) -> anyhow::Result<NacosSource> {
-    let ask = |user| password::read(&format!("Password of {user} at Nacos"));
     Ok(NacosSource {
-        password: given.user.as_ref().map(ask).transpose()?,
+        password: given.user.as_deref().map(password_of).transpose()?,
         from: given.from,
         user: given.user,
         prefix: given.from_prefix,
@@ -41,8 +45,20 @@ pub(super) async fn start(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    let plan = client.start_migration(&source(given, keep_minutes)?).await?;
-    plan.notes.iter().for_each(output::note);
+    let (source, mut shown) = (source(given, keep_minutes)?, Vec::new());
+    if io::stdin().is_terminal() {
+        let plan = client.migration_plan(&source).await?;
+        if plan.obstacles.is_empty() && plan.changes_data() {
+            shown = plan.notes;
+            shown.iter().for_each(output::note);
+            ensure!(output::agrees("Continue?"), "nothing is changed");
+        }
+    }
+    let plan = client.start_migration(&source).await?;
+    plan.notes
+        .iter()
+        .filter(|note| !shown.contains(note))
+        .for_each(output::note);
     let link = copied(client).await?;
     output.show(&link, |link, output| {
         print::differences(link, false, output)?;
@@ -60,7 +76,7 @@ async fn copied(client: &Client) -> anyhow::Result<NacosLink> {
         stalled += 1;
         // The member that reads Nacos may not know the link yet.
         match client.migration_status().await.map(|status| status.nacos) {
-            Ok(Some(link)) if link.missing.iter().all(|missing| missing.kind != MissingKind::Unread) => {
+            Ok(Some(link)) if link.error.is_none() && link.missing.iter().all(|it| it.kind != MissingKind::Unread) => {
                 return Ok(link);
             }
             Ok(Some(link)) => {

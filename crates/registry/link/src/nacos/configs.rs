@@ -11,7 +11,6 @@ use muster_config::Entry;
 use muster_model::{ConfigDraft, ConfigKey, NamespaceId};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use std::collections::HashSet;
 
 /// Before Nacos 3, a page has the contents.
 const PAGE_ROWS: usize = 500;
@@ -19,6 +18,9 @@ const PAGE_ROWS: usize = 500;
 const PAGES_MAX: usize = 2_000;
 /// Nacos's APIs for operators decrypt the contents of these.
 const ENCRYPTED: &str = "cipher-";
+/// The tenant of the default namespace from Nacos 3 on. Before, it is a second one beside the empty tenant: gRPC clients with
+/// `namespace=public` use it.
+const PUBLIC: &str = "public";
 
 pub(crate) fn md5(text: &str) -> String {
     format!("{:032x}", u128::from_be_bytes(Md5::digest(text).into()))
@@ -39,36 +41,21 @@ pub(crate) struct Row {
     /// 0 from Nacos 3 on, whose list has no contents.
     #[serde(skip)]
     pub(crate) bytes: usize,
-    /// Before Nacos 3, the tenant `public` is not the default namespace. Only clients over gRPC reach it.
-    #[serde(skip)]
-    is_in_second_public: bool,
 }
 
 impl Row {
     /// The error says why it is not copied.
     pub(crate) fn key(&self) -> Result<ConfigKey, String> {
-        if self.is_in_second_public {
-            return Err(
-                "it is not copied, because Nacos keeps the namespace id `public` apart from the default namespace; \
-                        publish the same content in the default one, or delete it"
-                    .to_owned(),
-            );
-        }
         let key = ConfigKey::parse(self.namespace(), &self.group, &self.data_id);
         key.map_err(|error| format!("muster refuses the name: {error}"))
     }
 
     pub(crate) fn namespace(&self) -> &str {
-        self.tenant.as_deref().filter(|id| !id.is_empty()).unwrap_or("public")
+        self.tenant.as_deref().filter(|id| !id.is_empty()).unwrap_or(PUBLIC)
     }
 
     pub(crate) fn name(&self) -> String {
-        let namespace = if self.is_in_second_public {
-            "`public`"
-        } else {
-            self.namespace()
-        };
-        format!("{namespace}/{}/{}", self.group, self.data_id)
+        format!("{}/{}/{}", self.namespace(), self.group, self.data_id)
     }
 }
 
@@ -96,7 +83,8 @@ fn draft(json: &Value) -> ConfigDraft {
     }
 }
 
-/// The details of a configuration, as parameters of a publication. Without its type, Nacos would reset it.
+/// The details of a configuration, as parameters of a publication. Nacos would reset a type that is left out, and keep some
+/// other details.
 fn details(entry: &Entry) -> impl Iterator<Item = (&'static str, &str)> {
     let details = [
         ("type", &entry.format),
@@ -110,17 +98,17 @@ fn details(entry: &Entry) -> impl Iterator<Item = (&'static str, &str)> {
     ];
     details
         .into_iter()
-        .filter(|(_, value)| !value.is_empty())
+        .filter(|(name, value)| !value.is_empty() || !["type", "encryptedDataKey"].contains(name))
         .map(|(name, value)| (name, value.as_str()))
 }
 
 impl Nacos {
-    /// Before Nacos 3, the default namespace of configurations has no name.
-    fn tenant<'k>(&self, key: &'k ConfigKey) -> &'k str {
+    /// Returns the tenants in which Nacos can have a configuration. New ones are published in the first.
+    pub(crate) fn tenants<'k>(&self, key: &'k ConfigKey) -> Vec<&'k str> {
         if self.is_v3() || key.namespace != NamespaceId::public() {
-            key.namespace.as_str()
+            vec![key.namespace.as_str()]
         } else {
-            ""
+            vec!["", PUBLIC]
         }
     }
 
@@ -136,8 +124,8 @@ impl Nacos {
             .collect()
     }
 
-    fn config_key(&self, key: &ConfigKey) -> Vec<(&'static str, String)> {
-        self.config_names(self.tenant(key), key.group.as_str(), key.id.as_str())
+    pub(super) fn config_key(&self, tenant: &str, key: &ConfigKey) -> Vec<(&'static str, String)> {
+        self.config_names(tenant, key.group.as_str(), key.id.as_str())
     }
 
     async fn config_page(&self, number: usize, rows: usize) -> Result<Page<Row>, Error> {
@@ -167,33 +155,33 @@ impl Nacos {
                 if let Some(content) = row.text.take() {
                     (row.md5, row.bytes) = (Some(md5(&content)), content.len());
                 }
-                row.is_in_second_public = !self.is_v3() && row.tenant.as_deref() == Some("public");
                 rows.push(row);
             }
             if number * PAGE_ROWS >= page.total_count {
                 break;
             }
         }
-        let in_default = rows
-            .iter()
-            .filter(|row| row.tenant.as_deref().is_none_or(str::is_empty));
-        let identity = |row: &Row| (row.group.clone(), row.data_id.clone(), row.md5.clone());
-        let in_default: HashSet<_> = in_default.map(identity).collect();
-        rows.retain(|row| !row.is_in_second_public || !in_default.contains(&identity(row)));
         Ok(rows)
     }
 
     /// Reads a configuration from Nacos's database. An encrypted one is returned as clients get it.
-    pub(crate) async fn config(&self, key: &ConfigKey, grpc: Option<&Caller>) -> Result<Option<ConfigDraft>, Error> {
-        let mut form = self.config_key(key);
+    pub(crate) async fn config(
+        &self,
+        tenant: &str,
+        key: &ConfigKey,
+        grpc: Option<&Caller>,
+    ) -> Result<Option<ConfigDraft>, Error> {
+        let mut form = self.config_key(tenant, key);
         form.push(("show", "all".to_owned()));
         let path = self.path("/v1/cs/configs", "/v3/admin/cs/config");
         let json = found(self.get::<Value>(path, &borrowed(&form)).await)?;
-        let Some(mut draft) = json.filter(Value::is_object).as_ref().map(draft) else {
+        // A server that takes `public` for the empty tenant answers with that one.
+        let is_asked = |json: &Value| json.is_object() && (self.is_v3() || text(&json["tenant"]) == tenant);
+        let Some(mut draft) = json.filter(is_asked).as_ref().map(draft) else {
             return Ok(None);
         };
         if let Some(grpc) = grpc.filter(|_| key.id.as_str().starts_with(ENCRYPTED)) {
-            let answer = grpc.call("ConfigQueryRequest", &grpc.config_request(key)).await?;
+            let answer = grpc.call("ConfigQueryRequest", &config_request(tenant, key)).await?;
             let json: Value = serde_json::from_slice(&answer).map_err(Error::failed)?;
             draft.content = text(&json["content"]).to_owned();
             draft.data_key = Some(text(&json["encryptedDataKey"]).to_owned());
@@ -202,8 +190,8 @@ impl Nacos {
     }
 
     /// Returns the beta release of a configuration, with the addresses of its clients.
-    pub(crate) async fn beta(&self, key: &ConfigKey) -> Result<Option<(ConfigDraft, String)>, Error> {
-        let mut form = self.config_key(key);
+    pub(crate) async fn beta(&self, tenant: &str, key: &ConfigKey) -> Result<Option<(ConfigDraft, String)>, Error> {
+        let mut form = self.config_key(tenant, key);
         form.push(("beta", "true".to_owned()));
         let path = self.path("/v1/cs/configs", "/v3/admin/cs/config/beta");
         let json = found(self.data::<Value>(path, &borrowed(&form)).await)?;
@@ -217,18 +205,19 @@ impl Nacos {
     /// Publishes a configuration. Over gRPC, only if its content has the MD5 `replaced`. Nacos can report a success without writing.
     pub(crate) async fn publish_config(
         &self,
+        tenant: &str,
         key: &ConfigKey,
         entry: &Entry,
         replaced: Option<&str>,
         grpc: Option<&Caller>,
     ) -> Result<(), Error> {
         if let Some(grpc) = grpc {
-            let mut body = grpc.config_request(key);
+            let mut body = config_request(tenant, key);
             body["additionMap"] = details(entry).collect();
             (body["content"], body["casMd5"]) = (entry.content.as_str().into(), replaced.into());
             grpc.call("ConfigPublishRequest", &body).await?;
         } else {
-            let names = self.config_key(key);
+            let names = self.config_key(tenant, key);
             let mut form = borrowed(&names);
             form.push(("content", entry.content.as_str()));
             for detail in details(entry) {
@@ -240,26 +229,26 @@ impl Nacos {
         Ok(())
     }
 
-    pub(crate) async fn remove_config(&self, key: &ConfigKey) -> Result<(), Error> {
+    pub(crate) async fn remove_config(&self, tenant: &str, key: &ConfigKey) -> Result<(), Error> {
         let path = self.path("/v1/cs/configs", "/v3/admin/cs/config");
-        self.call(Method::DELETE, path, &borrowed(&self.config_key(key)))
+        self.call(Method::DELETE, path, &borrowed(&self.config_key(tenant, key)))
             .await?;
         metrics::written(Side::Nacos);
         Ok(())
     }
 }
 
-impl Caller {
-    fn config_request(&self, key: &ConfigKey) -> Value {
-        let tenant = self.nacos().tenant(key);
-        json!({"module": "config", "tenant": tenant, "group": key.group.as_str(), "dataId": key.id.as_str()})
-    }
+fn config_request(tenant: &str, key: &ConfigKey) -> Value {
+    json!({"module": "config", "tenant": tenant, "group": key.group.as_str(), "dataId": key.id.as_str()})
+}
 
+impl Caller {
     /// Starts or ends pushes about a configuration.
     pub(crate) async fn listen(&self, key: &ConfigKey, is_on: bool) -> Result<(), Error> {
-        let tenant = self.nacos().tenant(key);
-        let context = json!({"tenant": tenant, "group": key.group.as_str(), "dataId": key.id.as_str(), "md5": ""});
-        let body = json!({"module": "config", "listen": is_on, "configListenContexts": [context]});
+        let context =
+            |tenant| json!({"tenant": tenant, "group": key.group.as_str(), "dataId": key.id.as_str(), "md5": ""});
+        let contexts: Vec<_> = self.nacos().tenants(key).into_iter().map(context).collect();
+        let body = json!({"module": "config", "listen": is_on, "configListenContexts": contexts});
         self.call("ConfigBatchListenRequest", &body).await.map(drop)
     }
 }

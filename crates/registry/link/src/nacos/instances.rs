@@ -85,6 +85,12 @@ impl NacosInstance {
             .is_some_and(|id| id.starts_with(&id_start(link)))
     }
 
+    /// Whether Nacos has made up its id. Before 2.2, it does so only for registrations over HTTP.
+    pub(crate) fn has_generated_id(&self) -> bool {
+        let start = format!("{}#{}#", self.ip, self.port);
+        self.instance_id.as_ref().is_some_and(|id| id.starts_with(&start))
+    }
+
     pub(crate) fn is_marked(&self) -> bool {
         self.pairs().any(|pair| pair == MARK)
     }

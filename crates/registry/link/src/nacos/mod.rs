@@ -3,7 +3,9 @@
 mod catalog;
 pub(crate) mod clients;
 pub(crate) mod configs;
+pub(crate) mod history;
 pub(crate) mod instances;
+pub(crate) mod network;
 mod server;
 pub(crate) mod services;
 mod session;

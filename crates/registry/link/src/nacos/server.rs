@@ -1,13 +1,14 @@
 //! HTTP requests to a Nacos server, and the login.
 
+use super::network::{self, Network};
 use crate::Error;
 use crate::record::Record;
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, USER_AGENT};
 use hyper::{Method, Request};
+use muster_auth::Auth;
 use muster_net::link;
-use muster_outbound::{Client, Options};
 use muster_runtime::{Clock, blocking};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -15,9 +16,6 @@ use serde_json::Value;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-const TIMEOUT: Duration = Duration::from_secs(15);
-/// Room for the instances of a namespace with 500,000 of them.
-const ANSWER_BYTES_MAX: usize = 256 << 20;
 /// Longer answers are parsed on another thread.
 const INLINE_BYTES_MAX: usize = 256 << 10;
 /// A token that is refused although it is younger than this is not replaced: a permission is missing, not a login.
@@ -37,7 +35,8 @@ struct Token {
 /// The servers of a Nacos cluster, and the login that they share.
 pub(crate) struct Source {
     record: parking_lot::Mutex<Record>,
-    http: Client,
+    pub(super) network: Arc<dyn Network>,
+    auth: Auth,
     /// Locked during a login, so that requests at the same time cause one.
     token: tokio::sync::Mutex<Option<Token>>,
     clock: Clock,
@@ -49,8 +48,8 @@ pub(crate) struct Nacos {
     pub(super) source: Arc<Source>,
     pub(crate) url: Arc<str>,
     pub(crate) version: Arc<str>,
-    /// The number of servers in its cluster.
-    pub(crate) members: usize,
+    /// The addresses of the servers in its cluster, as they name themselves.
+    pub(crate) members: Arc<[String]>,
     release: [u32; 3],
 }
 
@@ -61,10 +60,16 @@ struct Envelope<T> {
 }
 
 impl Source {
-    pub(crate) fn new(record: Record, clock: Clock) -> Result<Arc<Self>, Error> {
+    pub(crate) fn new(
+        record: Record,
+        network: Option<Arc<dyn Network>>,
+        auth: Auth,
+        clock: Clock,
+    ) -> Result<Arc<Self>, Error> {
         Ok(Arc::new(Self {
             record: record.into(),
-            http: Client::new(Options::direct(None)).map_err(Error::failed)?,
+            network: network.map_or_else(network::sockets, Ok)?,
+            auth,
             token: None.into(),
             clock,
         }))
@@ -72,6 +77,10 @@ impl Source {
 
     pub(crate) fn record(&self) -> Record {
         self.record.lock().clone()
+    }
+
+    pub(crate) fn has_login(&self) -> bool {
+        self.record.lock().has_login()
     }
 
     /// Uses another login or other settings from now on.
@@ -87,7 +96,7 @@ impl Source {
             source: self.clone(),
             url: servers[nth % servers.len()].as_str().into(),
             version: "".into(),
-            members: 0,
+            members: Arc::default(),
             release: [0; 3],
         };
         let (mut members, mut sick): (Result<Vec<Value>, _>, _) = (Ok(Vec::new()), None);
@@ -107,16 +116,34 @@ impl Source {
             .filter_map(|member| member["extendInfo"]["version"].as_str());
         // During an upgrade of Nacos, the oldest server decides.
         let oldest = versions.filter_map(|text| Some((release(text)?, text))).min();
-        let (release, version) = oldest.ok_or_else(|| not_nacos(&nacos.url))?;
-        (nacos.release, nacos.version, nacos.members) = (release, version.into(), members.len());
+        let (release, version) = oldest.ok_or_else(|| match members.is_empty() {
+            true => not_nacos(&nacos.url),
+            false => Error::Unreachable(format!(
+                "{} names no version: it is starting, or older than Nacos 1.4",
+                nacos.url
+            )),
+        })?;
+        (nacos.release, nacos.version) = (release, version.into());
+        nacos.members = members.iter().map(|it| text(&it["address"]).to_owned()).collect();
         Ok(nacos)
+    }
+
+    /// Connects to the first server that answers.
+    pub(crate) async fn connect_any(self: &Arc<Self>) -> Result<Nacos, Error> {
+        let mut connected = self.connect(0).await;
+        for nth in 1..self.record().servers.len() {
+            if matches!(connected, Err(Error::Unreachable(_))) {
+                connected = self.connect(nth).await;
+            }
+        }
+        connected
     }
 
     /// Returns a token, or `None` for a link without a login. `refused` is replaced, unless it is new.
     async fn token(&self, url: &str, refused: Option<&str>) -> Result<Option<Arc<str>>, Error> {
-        let Some((user, password)) = self.record.lock().login.clone() else {
+        if !self.has_login() {
             return Ok(None);
-        };
+        }
         let mut token = self.token.lock().await;
         let is_good = |token: &&Token| {
             let age = self.clock.now() - token.issued;
@@ -125,6 +152,9 @@ impl Source {
         if let Some(token) = token.as_ref().filter(is_good) {
             return Ok(Some(token.text.clone()));
         }
+        let Some((user, password)) = self.record().login(&self.auth)? else {
+            return Ok(None);
+        };
         let form = [("username", &*user), ("password", &*password)];
         let mut answer = self.send(url, Method::POST, "/v3/auth/user/login", &form, None).await?;
         if matches!(answer.0, 404 | 501) {
@@ -179,11 +209,10 @@ impl Source {
             request = request.header(AUTHORIZATION, format!("Bearer {token}"));
         }
         let request = request.body(Full::from(body)).map_err(Error::failed)?;
-        let response = self.http.fetch(request, ANSWER_BYTES_MAX, TIMEOUT).await;
-        match response.and_then(|response| Ok((response.status().as_u16(), response.into_body()?))) {
+        match self.network.fetch(request).await {
             Ok((link::MISDIRECTED, _)) => Err(Error::IsMuster(url.to_owned())),
             Ok(answer) => Ok(answer),
-            Err(reason) => Err(Error::Unreachable(format!("cannot reach Nacos at {url}: {reason}"))),
+            Err(reason) => Err(Error::no_connection(url, &reason)),
         }
     }
 }
@@ -198,12 +227,17 @@ impl Nacos {
         self.is_from([2, 0, 0])
     }
 
+    /// Whether it lists the instances of a persistent service as ephemeral after one was edited.
+    pub(crate) fn forgets_kinds(&self) -> bool {
+        self.has_grpc() && !self.is_from([2, 1, 1])
+    }
+
     /// Whether one connection can register several instances of a service.
     pub(crate) fn has_batches(&self) -> bool {
         self.is_from([2, 1, 1])
     }
 
-    pub(super) fn is_v3(&self) -> bool {
+    pub(crate) fn is_v3(&self) -> bool {
         self.is_from([3, 0, 0])
     }
 
@@ -253,7 +287,7 @@ impl Nacos {
         } else {
             parse()
         };
-        parsed.ok_or_else(|| not_nacos(&self.url))
+        parsed.ok_or_else(|| Error::Unreachable(format!("{} ({path})", not_nacos(&self.url))))
     }
 
     /// Reads an answer with an envelope.

@@ -1,12 +1,13 @@
 //! A gRPC connection to Nacos.
 
+use super::network::{Channel, Requests};
 use super::server::{Nacos, text};
 use crate::Error;
 use bytes::Bytes;
 use muster_net::link;
-use muster_sdk::{RawCaller, RawSession};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The name of the application of the link's connections.
@@ -17,14 +18,14 @@ const CHECK_EVERY: Duration = Duration::from_secs(5);
 const FAILED_CHECKS_MAX: u32 = 3;
 
 pub(crate) struct Session {
-    raw: RawSession,
+    raw: Box<dyn Channel>,
     pub(crate) caller: Caller,
 }
 
 /// Sends requests over a [`Session`].
 #[derive(Clone)]
 pub(crate) struct Caller {
-    raw: RawCaller,
+    raw: Arc<dyn Requests>,
     nacos: Nacos,
 }
 
@@ -46,21 +47,14 @@ pub(super) struct GroupedName {
     pub(super) group_name: String,
 }
 
-fn error_of(error: muster_sdk::Error) -> Error {
-    match error {
-        muster_sdk::Error::Refused { status, message, .. } => Error::Refused { status, text: message },
-        error => Error::Unreachable(format!("the gRPC port of Nacos: {error}")),
-    }
-}
-
 impl Session {
     pub(crate) async fn open(nacos: &Nacos) -> Result<Self, Error> {
-        let raw = RawSession::open(&nacos.url, None, APP).await.map_err(error_of)?;
+        let raw = nacos.source.network.open(&nacos.url, APP).await?;
         let caller = Caller {
-            raw: raw.caller(),
+            raw: raw.requests(),
             nacos: nacos.clone(),
         };
-        match caller.raw.call(link::REQUEST, &json!({}), None).await.map_err(error_of) {
+        match caller.raw.call(link::REQUEST, &json!({}), None).await {
             Err(Error::Refused {
                 status: link::MISDIRECTED,
                 ..
@@ -99,10 +93,10 @@ impl Session {
                 }
             }
         };
-        error_of(tokio::select! {
+        tokio::select! {
             error = checking => error,
             error = reading => error,
-        })
+        }
     }
 }
 
@@ -113,7 +107,7 @@ impl Caller {
 
     pub(super) async fn call(&self, kind: &str, body: &Value) -> Result<Bytes, Error> {
         let token = self.nacos.token(None).await?;
-        let answer = self.raw.call(kind, body, token.as_deref()).await.map_err(error_of);
+        let answer = self.raw.call(kind, body, token.as_deref()).await;
         if matches!(answer, Err(Error::Refused { status: 403, .. })) {
             // For the next attempt.
             self.nacos.token(token.as_deref()).await?;

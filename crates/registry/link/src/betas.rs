@@ -1,0 +1,39 @@
+//! Copies the beta release of a configuration from Nacos, whenever it changes there.
+
+use crate::decisions;
+use crate::merge::{Doubt, MergeBase, StoredBase};
+use crate::nacos::configs::md5;
+use crate::reader::Connection;
+use crate::{Error, metrics};
+use muster_admin_model::migration::Side;
+use muster_config::{BETA, Expect, Gray};
+use muster_model::ConfigKey;
+
+pub(crate) const START: &str = "beta/";
+
+/// `doubt` is that about the main content. Most versions of Nacos keep no history of beta releases.
+pub(crate) async fn follow(link: Connection<'_>, key: &ConfigKey, doubt: Option<Doubt>) -> Result<(), Error> {
+    let mut beta = None;
+    for tenant in link.nacos.tenants(key) {
+        beta = beta.or(link.nacos.beta(tenant, key).await?);
+    }
+    let (parts, context) = (&link.node.parts, link.node.context());
+    let stored = StoredBase::read(&parts.persistent, format!("{START}{key}"));
+    let digest = beta
+        .as_ref()
+        .map(|(draft, addresses)| md5(&format!("{addresses} {}", draft.content)));
+    if decisions::may_take(link.node, &stored, digest.as_deref(), doubt).await? {
+        let written = match &beta {
+            Some((draft, addresses)) => {
+                let gray = Gray::beta(addresses).map_err(Error::failed)?;
+                let published = parts.configs.publish_gray(&context, key, &gray, draft, Expect::Any);
+                published.await.map(drop)
+            }
+            None => parts.configs.end_gray(&context, key, BETA).await.map(drop),
+        };
+        written.map_err(Error::failed)?;
+        metrics::written(Side::Muster);
+    }
+    let next = MergeBase::of(digest.as_deref());
+    stored.replace(next, &parts.persistent, link.node.deadline()).await
+}

@@ -1,0 +1,72 @@
+//! Reads the complete lists of Nacos, and has compared what is new or has changed.
+
+use crate::Error;
+use crate::reader::{CONFIGS, Connection, Reader, SERVICES};
+use muster_model::ServiceKey;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+/// The most names that are reported as refused.
+const REFUSED_MAX: usize = 1_000;
+
+/// Has a service compared if it is new, or if the `fingerprint` of its instances is. Returns why muster refuses its name.
+pub(crate) fn note_service(
+    reader: &Reader,
+    [namespace, group, name]: [&str; 3],
+    fingerprint: Option<u64>,
+) -> Option<(String, String)> {
+    let key = match ServiceKey::parse(namespace, group, name) {
+        Ok(key) => key,
+        Err(error) => {
+            return Some((
+                format!("{namespace}/{group}@@{name}"),
+                format!("muster refuses the name: {error}"),
+            ));
+        }
+    };
+    let mut services = reader.services.lock();
+    let is_new = !services.contains_key(&key);
+    let known = &mut services.entry(key.clone()).or_default().fingerprint;
+    if is_new || fingerprint.is_some() && std::mem::replace(known, fingerprint) != fingerprint {
+        reader.due_services.add(key, reader.node.now());
+    }
+    None
+}
+
+pub(crate) async fn services(link: Connection<'_>, namespaces: &BTreeSet<String>) -> Result<(), Error> {
+    let mut refused = BTreeMap::new();
+    for namespace in namespaces {
+        for it in link.nacos.services(namespace, true).await? {
+            let names = [&**namespace, &it.group_name, &it.service_name];
+            let refusal = note_service(link.reader, names, Some(it.fingerprint()));
+            let is_reported = refused.len() < REFUSED_MAX && it.instances().next().is_some();
+            refused.extend(refusal.filter(|_| is_reported));
+        }
+    }
+    *link.reader.refused[SERVICES].lock() = refused;
+    Ok(())
+}
+
+pub(crate) async fn configs(link: Connection<'_>) -> Result<(), Error> {
+    let (reader, begun) = (link.reader, link.node.now());
+    let (mut refused, mut listed) = (BTreeMap::new(), HashMap::<_, Vec<_>>::new());
+    for row in link.nacos.configs().await? {
+        match row.key() {
+            Ok(key) => listed.entry(key).or_default().push(row.md5),
+            Err(_) if refused.len() == REFUSED_MAX => {}
+            Err(why) => drop(refused.insert(row.name(), why)),
+        }
+    }
+    let mut configs = reader.configs.lock();
+    for key in listed.keys() {
+        configs.entry(key.clone()).or_default();
+    }
+    for (key, config) in configs.iter_mut() {
+        let is_known = |md5s: &Vec<_>| md5s.iter().all(|md5| *md5 == config.md5);
+        if !listed.get(key).map_or(config.md5.is_none(), is_known) {
+            config.lack.is_announced = true;
+            reader.due_configs.add(key.clone(), begun);
+        }
+    }
+    *reader.refused[CONFIGS].lock() = refused;
+    Ok(())
+}
