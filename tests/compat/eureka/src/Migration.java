@@ -65,12 +65,23 @@ public final class Migration {
             Report.eventually("listed by muster", WITHIN_MS, () -> listed(Registry.node(2)) == 1);
             return new Report.Outcome(Report.since(begun), "from the lists of the Eureka servers to the one of muster");
         });
+        String instance = "/apps/" + NAME + "/" + get(OLD[0], "/apps/" + NAME).replaceFirst("(?s).*?\"instanceId\":\"([^\"]*).*", "$1");
+        Apps.put("http://" + OLD[0] + "/eureka" + instance + "/status?value=OUT_OF_SERVICE", AUTHORIZATION);
         provider("new", Registry.eureka());
         Report.run("flows_to_eureka", () -> {
             Report.eventually("listed by muster", WITHIN_MS, () -> listed(Registry.node(2)) == 2);
             long begun = System.nanoTime();
             Report.eventually("listed by the Eureka servers", WITHIN_MS, () -> listed(OLD[0]) == 2 && listed(OLD[1]) == 2);
             return new Report.Outcome(Report.since(begun), "from the list of muster to those of the Eureka servers");
+        });
+        Report.run("status_crosses", () -> {
+            allShow(instance, "OUT_OF_SERVICE");
+            for (String status : List.of("UP", "OUT_OF_SERVICE", "UP")) {
+                Apps.send(status.equals("UP") ? "DELETE" : "PUT", "http://" + Registry.node(2) + "/eureka" + instance + "/status?value=" + status,
+                        Registry.AUTHORIZATION);
+                allShow(instance, status);
+            }
+            return null;
         });
         List<String> settings = new ArrayList<>(unchanged);
         settings.addAll(List.of("--spring.application.name=" + NAME + "-consumer", Apps.LIST_OF_ONE_SECOND, "--logging.level.root=error"));
@@ -131,6 +142,12 @@ public final class Migration {
         }
         Report.check(answered.size() == 2, "answered: " + answered);
         return "none failed; answered: " + answered;
+    }
+
+    private static void allShow(String instance, String status) throws Exception {
+        for (String server : List.of(OLD[0], OLD[1], Registry.node(2))) {
+            Report.eventually(status + " at " + server, WITHIN_MS, () -> count(server, instance, "\"status\":\"" + status + "\"") == 1);
+        }
     }
 
     /** How many servers muster has replaced, as its page says. */

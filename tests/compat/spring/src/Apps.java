@@ -71,7 +71,11 @@ final class Apps {
 
     /** Sends a request without a body. */
     static void put(String address, String authorization) throws IOException, InterruptedException {
-        send(HttpRequest.newBuilder(URI.create(address)).PUT(HttpRequest.BodyPublishers.noBody()), authorization);
+        send("PUT", address, authorization);
+    }
+
+    static void send(String method, String address, String authorization) throws IOException, InterruptedException {
+        send(HttpRequest.newBuilder(URI.create(address)).method(method, HttpRequest.BodyPublishers.noBody()), authorization);
     }
 
     private static String send(HttpRequest.Builder request, String authorization) throws IOException, InterruptedException {

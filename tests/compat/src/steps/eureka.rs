@@ -89,6 +89,7 @@ pub(crate) fn migration(client: &Client) -> &'static [&'static str] {
         "eureka_servers_start",
         "flows_to_muster",
         "flows_to_eureka",
+        "status_crosses",
         "consumer_sees_both",
         "first_server_replaced",
         "last_server_replaced",

@@ -112,16 +112,24 @@ impl Server {
     /// Returns when the server has received the last heartbeat of an instance, in a time of its own. `None` if it does not know the
     /// instance.
     pub(super) async fn last_heartbeat(&self, app: &str, id: &str) -> Result<Option<u64>, Error> {
+        let Some(instance) = self.instance(app, id).await? else {
+            return Ok(None);
+        };
+        let received = &instance["leaseInfo"]["lastRenewalTimestamp"];
+        let received_ms = received.as_u64().or_else(|| received.as_str()?.parse().ok());
+        // Without it, there seem to be no further heartbeats.
+        Ok(Some(received_ms.unwrap_or_default()))
+    }
+
+    /// Returns an instance as it is now. No cache is in between.
+    pub(super) async fn instance(&self, app: &str, id: &str) -> Result<Option<Value>, Error> {
         let segment = |text: &str| byte_serialize(text.as_bytes()).collect::<String>().replace('+', "%20");
         let path = format!("apps/{}/{}", segment(app), segment(id));
         let Some(answer) = self.ask(Method::GET, &path, Bytes::new(), ANSWER_BYTES_MAX).await? else {
             return Ok(None);
         };
-        let instance: Value = serde_json::from_slice(&answer.plain()?).map_err(|_| unreadable())?;
-        let received = &instance["instance"]["leaseInfo"]["lastRenewalTimestamp"];
-        let received_ms = received.as_u64().or_else(|| received.as_str()?.parse().ok());
-        // Without it, there seem to be no further heartbeats.
-        Ok(Some(received_ms.unwrap_or_default()))
+        let mut answer: Value = serde_json::from_slice(&answer.plain()?).map_err(|_| unreadable())?;
+        Ok(Some(answer.get_mut("instance").map(Value::take).unwrap_or_default()))
     }
 
     /// Returns `None` for the status 404.

@@ -1,11 +1,14 @@
 //! Reads the list of an Eureka server.
 
 use super::connection::{Body, Error, unreadable};
+use super::overrides::{self, Id};
 use crate::answer::Refusal;
 use crate::entry::{Entry, OWN_MARK};
 use crate::registration::Registration;
+use crate::status::Status;
 use serde::Deserialize;
 use serde_json::Value;
+use std::collections::HashMap;
 
 #[derive(Deserialize)]
 struct ListedApps {
@@ -19,12 +22,31 @@ struct Applications {
 
 #[derive(Deserialize)]
 struct Application {
-    instance: Vec<RemoteInstance>,
+    instance: Vec<ListedInstance>,
 }
 
 /// One instance. It is converted while the list is read, so that the whole list is never in memory as JSON values.
 #[derive(Deserialize)]
 #[serde(from = "Value")]
+struct ListedInstance {
+    instance: RemoteInstance,
+    overridden: Option<(Id, Status)>,
+}
+
+impl From<Value> for ListedInstance {
+    fn from(instance: Value) -> Self {
+        let text = |name: &str| instance[name].as_str().unwrap_or_default();
+        let id = || {
+            let id = Some(text("instanceId")).filter(|id| !id.is_empty());
+            (text("app").to_uppercase(), id.unwrap_or(text("hostName")).to_owned())
+        };
+        Self {
+            overridden: overrides::read(&instance).map(|status| (id(), status)),
+            instance: instance.into(),
+        }
+    }
+}
+
 enum RemoteInstance {
     /// An instance of another protocol, which muster has sent.
     Own,
@@ -53,18 +75,28 @@ impl From<Value> for RemoteInstance {
     }
 }
 
-/// Returns the instances whose clients use Eureka servers, and those that cannot be read.
-pub(super) fn read(body: &Body) -> Result<(Vec<Registration>, Vec<Unusable>), Error> {
+/// What a server lists.
+#[derive(Default)]
+pub(super) struct Listed {
+    /// The instances whose clients use Eureka servers.
+    pub(super) registrations: Vec<Registration>,
+    pub(super) unreadable: Vec<Unusable>,
+    /// Also those of this cluster's instances.
+    pub(super) overrides: HashMap<Id, Status>,
+}
+
+pub(super) fn read(body: &Body) -> Result<Listed, Error> {
     let answer: ListedApps = serde_json::from_slice(&body.plain()?).map_err(|_| unreadable())?;
-    let (mut registrations, mut unreadable) = (Vec::new(), Vec::new());
+    let mut all = Listed::default();
     for listed in answer.applications.application.into_iter().flat_map(|app| app.instance) {
-        match listed {
+        all.overrides.extend(listed.overridden);
+        match listed.instance {
             RemoteInstance::Own => {}
-            RemoteInstance::Registered(registration) => registrations.push(*registration),
-            RemoteInstance::Unreadable(instance) => unreadable.push(instance),
+            RemoteInstance::Registered(registration) => all.registrations.push(*registration),
+            RemoteInstance::Unreadable(instance) => all.unreadable.push(instance),
         }
     }
-    Ok((registrations, unreadable))
+    Ok(all)
 }
 
 /// Whether this cluster lacks what a server lists. `known` is what it has.

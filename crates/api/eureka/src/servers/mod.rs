@@ -3,6 +3,7 @@
 //! One node does it: of those that serve clients, the one with the lowest id. For each server, it
 //! - sends the changes and heartbeats of the instances whose clients use this cluster ([`told`]),
 //! - copies the instances whose clients use Eureka servers ([`listed`]),
+//! - exchanges the status that operators have set for any instance ([`overrides`]),
 //! - asks for the heartbeats of the copies before their leases end, and for those of clients that are silent here. They may have moved
 //!   to the server.
 //!
@@ -14,24 +15,29 @@
 
 mod connection;
 mod listed;
+mod overrides;
 mod told;
 
 use crate::answer::{Format, Refusal};
+use crate::batch::Verb;
 use crate::calls::{Eureka, Request};
 use crate::changes::Identity;
 use crate::entry::{Action, Entry};
+use crate::placing::StatusChange;
 use crate::progress::{Progress, ReplicationState};
 use crate::registering;
 use crate::registration::Registration;
 use crate::snapshot::Snapshot;
+use crate::status::Status;
 use connection::Error;
 pub use connection::{IDENTITY, Server};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use listed::Unusable;
+use listed::{Listed, Unusable};
 use muster_membership::View;
 use muster_naming::{Context, Naming};
 use muster_runtime::{Clock, TaskKind, Tasks, blocking, long_work};
 use muster_wire::Form;
+use overrides::{Id, Overrides, id_of};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -113,6 +119,7 @@ struct ServerState {
     /// The application and the id of each instance that was copied from the server and is still there.
     copies: HashSet<(String, String)>,
     heartbeats: HashMap<Identity, Heartbeat>,
+    overrides: Overrides,
     /// The ids of instances that could not be copied, and that the log has named.
     unusable: HashSet<String>,
 }
@@ -163,6 +170,8 @@ impl Link {
             pause = if state.is_ok() {
                 PAUSE
             } else {
+                // A server that starts again has lost its overrides.
+                self.memory.overrides.doubt();
                 (pause * 2).min(PAUSE_MAX)
             };
             self.progress.set(match state {
@@ -179,7 +188,9 @@ impl Link {
         let (context, naming) = (self.context(now), &self.naming);
         let told = &mut self.memory.told;
         let told = told.get_or_insert_with(|| ReplicatedInstances::by_another_node(&snapshot, now));
-        let due = long_work(|| told.due(&snapshot, now, |entry| is_silent(naming, &context, entry)));
+        let mut due = long_work(|| told.due(&snapshot, now, |entry| is_silent(naming, &context, entry)));
+        let overrides = long_work(|| self.memory.overrides.due(&snapshot));
+        due.extend(overrides.into_iter().map(|(verb, entry)| Message { verb, entry }));
         let mut batches: Vec<&[Message]> = due.chunks(BATCH_MAX).collect();
         if batches.is_empty() && is_due(self.memory.answered_at, TELL_EVERY, now) {
             // Eureka servers accept it, and a node of muster refuses any batch.
@@ -195,6 +206,16 @@ impl Link {
             self.memory.answered_at = Some(now);
             for (message, status) in messages.iter().zip(statuses) {
                 told.answered(message, status, now);
+                let is_agreed = match message.verb {
+                    Verb::StatusUpdate => status == 200,
+                    Verb::DeleteStatusOverride => status < 500,
+                    _ => false,
+                };
+                if is_agreed {
+                    self.memory
+                        .overrides
+                        .agree(id_of(&message.entry), message.entry.overridden());
+                }
                 // From now on, the last heartbeat that the server knows can be one of this cluster.
                 self.memory.heartbeats.remove(&message.identity());
             }
@@ -213,7 +234,11 @@ impl Link {
     async fn copy(&mut self, now: Instant) -> Result<(), Error> {
         let list = self.server.list().await?;
         let read = blocking(move || listed::read(&list)).await;
-        let (registrations, mut unusable) = read.map_err(|error| Error::Failed(error.to_string()))??;
+        let Listed {
+            registrations,
+            unreadable: mut unusable,
+            overrides,
+        } = read.map_err(|error| Error::Failed(error.to_string()))??;
         let snapshot = self.eureka.registry.current();
         long_work(|| self.memory.forget_unlisted(&registrations, &snapshot));
         // A server that keeps dead instances lists them for longer than this cluster remembers that they have left.
@@ -239,10 +264,14 @@ impl Link {
         });
         let mut copies = std::mem::take(&mut self.memory.copies);
         let (context, form) = (self.context(now), Form::default());
-        let request = self.request(&context, &form);
+        let request = request(&self.naming, &context, &form);
         for registration in news {
             let id = registration.details.id.clone();
             let is_known = snapshot.find(&registration.app, &id).is_some();
+            if !is_known {
+                let id = (registration.app.clone(), id.clone());
+                self.memory.overrides.agree(id, registration.details.overridden);
+            }
             let accepted = if is_known || copies.len() < self.server.copies_max {
                 copies.insert((registration.app.clone(), id.clone()));
                 self.eureka.copy(&request, registration, &snapshot).await
@@ -257,6 +286,41 @@ impl Link {
         }
         self.memory.copies = copies;
         self.warn_of(&unusable);
+        self.take_overrides(&overrides, now).await
+    }
+
+    /// Takes the overrides that have changed at the server. Its list is old, so each one is read again.
+    async fn take_overrides(&mut self, listed: &HashMap<Id, Status>, now: Instant) -> Result<(), Error> {
+        let (snapshot, overrides) = (self.eureka.registry.current(), &self.memory.overrides);
+        let is_changed = |entry: &&Arc<Entry>| overrides.is_news(entry, listed.get(&id_of(entry)).copied());
+        let changed: Vec<_> = long_work(|| snapshot.entries().filter(is_changed).map(|it| id_of(it)).collect());
+        let (context, form) = (self.context(now), Form::default());
+        let request = request(&self.naming, &context, &form);
+        for (app, id) in changed {
+            let Some(instance) = self.server.instance(&app, &id).await? else {
+                self.memory.overrides.agree((app, id), None);
+                continue;
+            };
+            let Some(entry) = self.eureka.registry.current().find(&app, &id).cloned() else {
+                continue;
+            };
+            // A server stores no override that equals the status of the client.
+            let is_same = |own: &Status| instance["status"] == own.as_str();
+            let theirs = overrides::read(&instance).or(entry.overridden().filter(is_same));
+            if self.memory.overrides.is_news(&entry, theirs) {
+                let change = theirs.map_or(StatusChange::Remove(None), StatusChange::Set);
+                // After a failure, the next list shows it again.
+                if self.eureka.put_status(&request, entry, change).await.is_ok() {
+                    let taken = self
+                        .eureka
+                        .registry
+                        .current()
+                        .find(&app, &id)
+                        .and_then(|it| it.overridden());
+                    self.memory.overrides.agree((app, id), taken);
+                }
+            }
+        }
         Ok(())
     }
 
@@ -290,7 +354,7 @@ impl Link {
     async fn renew(&mut self, overdue: Vec<Arc<Entry>>, now: Instant) -> Result<(), Error> {
         let living = self.living(overdue, now).await?;
         let (context, form) = (self.context(now), Form::default());
-        let request = self.request(&context, &form);
+        let request = request(&self.naming, &context, &form);
         for entry in living {
             // The client may have come back here in the meantime.
             if is_silent(&self.naming, &context, &entry) {
@@ -339,14 +403,14 @@ impl Link {
     fn context(&self, now: Instant) -> Context {
         Context::unrestricted(now, now + PAUSE_MAX)
     }
+}
 
-    fn request<'a>(&'a self, context: &'a Context, form: &'a Form<'a>) -> Request<'a> {
-        Request {
-            naming: &self.naming,
-            context,
-            form,
-            format: Format::JSON,
-        }
+fn request<'a>(naming: &'a Naming, context: &'a Context, form: &'a Form<'a>) -> Request<'a> {
+    Request {
+        naming,
+        context,
+        form,
+        format: Format::JSON,
     }
 }
 

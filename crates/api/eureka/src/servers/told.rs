@@ -17,8 +17,8 @@ pub(super) struct ReplicatedInstances(HashMap<Identity, Instant>);
 /// Something to tell a server.
 #[derive(Debug)]
 pub(super) struct Message {
-    verb: Verb,
-    entry: Arc<Entry>,
+    pub(super) verb: Verb,
+    pub(super) entry: Arc<Entry>,
 }
 
 impl Message {
@@ -28,11 +28,12 @@ impl Message {
 
     pub(super) fn item(&self) -> Item<Node<'_>> {
         let entry = &*self.entry;
+        let set = entry.overridden().filter(|_| self.verb == Verb::StatusUpdate);
         Item {
             app_name: entry.app.to_string(),
             id: entry.details.id.clone(),
             last_dirty_timestamp: Some(entry.details.dirty_ms),
-            status: Some(entry.status().as_str().to_owned()),
+            status: Some(set.unwrap_or(entry.status()).as_str().to_owned()),
             instance_info: (self.verb == Verb::Register).then(|| entry.for_server()),
             action: self.verb,
         }
