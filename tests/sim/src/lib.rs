@@ -11,6 +11,7 @@
 //! - [`nemesis`]: causes faults
 //! - [`partial`]: faults that leave a node or a link half working
 //! - [`facts`] and [`invariants`]: what happened, and what must hold
+//! - [`link`]: a world of its own, with a fake Nacos
 //!
 //! `README.md` describes the commands and the limits of the simulation.
 
@@ -18,6 +19,7 @@ pub mod clients;
 mod data_faults;
 pub mod facts;
 pub mod invariants;
+pub mod link;
 pub mod listeners;
 pub mod names;
 pub mod nemesis;

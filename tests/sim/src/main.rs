@@ -6,6 +6,7 @@
 mod entropy;
 
 use anyhow::{Context, bail};
+use muster_sim::link;
 use muster_sim::partial::Site;
 use muster_sim::world::plan::worlds;
 use muster_sim::world::{Plan, World};
@@ -14,14 +15,15 @@ use std::sync::Mutex;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
-const USAGE: &str =
-    "muster-sim --seed N [--world NAME] [--at SITE] [--short] [--trace] [--log], or muster-sim --worlds";
+const USAGE: &str = "muster-sim --seed N [--world NAME] [--at SITE] [--episodes NAME,...] [--short] [--trace] [--log], or muster-sim --worlds";
 
 struct Arguments {
     seed: u64,
     world: Option<String>,
     /// Where all partial faults strike
     site: Option<Site>,
+    /// Those of the world `link`
+    episodes: Vec<String>,
     /// Use fewer faults and clients, and a shorter calm, for a test suite
     short: bool,
     trace: bool,
@@ -37,6 +39,7 @@ fn arguments() -> anyhow::Result<Arguments> {
         seed: 0,
         world: None,
         site: None,
+        episodes: Vec::new(),
         short: false,
         trace: false,
         log: false,
@@ -51,6 +54,7 @@ fn arguments() -> anyhow::Result<Arguments> {
                 let site = Site::parse(&given.next().context(USAGE)?);
                 arguments.site = Some(site.context("--at wants leader, follower, link or everywhere")?);
             }
+            "--episodes" => arguments.episodes = given.next().context(USAGE)?.split(',').map(str::to_owned).collect(),
             "--short" => arguments.short = true,
             "--trace" => arguments.trace = true,
             "--log" => arguments.log = true,
@@ -80,12 +84,13 @@ fn main() -> ExitCode {
 fn run() -> anyhow::Result<ExitCode> {
     let arguments = arguments()?;
     if arguments.worlds {
-        for (name, what_for) in worlds() {
+        for (name, what_for) in worlds().chain([link::WORLD]) {
             println!("{name:<10}{what_for}");
         }
         return Ok(ExitCode::SUCCESS);
     }
-    if arguments.log {
+    let is_link = arguments.world.as_deref() == Some(link::WORLD.0);
+    if arguments.log || is_link && arguments.trace {
         // In another thread, because the random numbers that this needs would be missing in the sequence of the world.
         let listening = std::thread::spawn(|| {
             let lines = tracing_subscriber::fmt::layer()
@@ -94,6 +99,7 @@ fn run() -> anyhow::Result<ExitCode> {
                 .with_writer(std::io::stdout);
             let levels = Targets::new()
                 .with_default(LevelFilter::INFO)
+                .with_target("muster_link::decisions", LevelFilter::DEBUG)
                 .with_target("openraft", LevelFilter::ERROR);
             tracing_subscriber::registry().with(lines.with_filter(levels)).init();
         });
@@ -107,6 +113,18 @@ fn run() -> anyhow::Result<ExitCode> {
             panics.push(panic.to_string());
         }
     }));
+    if is_link {
+        let link::Outcome {
+            simulated_ms,
+            summary,
+            violation,
+        } = link::run(arguments.seed, &arguments.episodes);
+        println!(
+            "seed {} world link simulated_ms {simulated_ms}: {summary}",
+            arguments.seed
+        );
+        return Ok(verdict(violation.into_iter().collect()));
+    }
     let Some(mut plan) = Plan::new(arguments.seed, arguments.world.as_deref()) else {
         let names: Vec<&str> = worlds().map(|(name, _)| name).collect();
         bail!("no such world; there are {}", names.join(", "));
@@ -126,15 +144,27 @@ fn run() -> anyhow::Result<ExitCode> {
         "seed {} world {world} simulated_ms {} events {} hash {:016x}: {}",
         arguments.seed, outcome.simulated_ms, outcome.events, outcome.hash, outcome.summary
     );
+    let violations = outcome
+        .violations
+        .iter()
+        .map(|it| format!("{}: {}", it.promise, it.what));
+    Ok(verdict(violations.collect()))
+}
+
+/// Prints the panics and the violations.
+fn verdict(violations: Vec<String>) -> ExitCode {
     let panics = PANICS.lock().map(|panics| panics.clone()).unwrap_or_default();
-    for panic in &panics {
-        println!("VIOLATION nothing panics: {panic}");
+    let all: Vec<_> = panics
+        .iter()
+        .map(|panic| format!("nothing panics: {panic}"))
+        .chain(violations)
+        .collect();
+    for violation in &all {
+        println!("VIOLATION {violation}");
     }
-    for violation in &outcome.violations {
-        println!("VIOLATION {}: {}", violation.promise, violation.what);
+    if all.is_empty() {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
     }
-    Ok(match outcome.violations.is_empty() && panics.is_empty() {
-        true => ExitCode::SUCCESS,
-        false => ExitCode::FAILURE,
-    })
 }

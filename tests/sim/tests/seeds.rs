@@ -101,3 +101,34 @@ fn a_follower_with_a_full_disk_stops_serving_and_leads_no_listener_back() {
 fn a_follower_that_can_send_only_small_packets_to_the_leader_stops_serving() {
     strike(10, "mtu", "link", "(SmallPackets, In)");
 }
+
+// The link. The rest of the seed's division by five chooses the version of Nacos.
+
+fn migrate(seed: u64, episodes: &str) {
+    run(seed, "link", &["--episodes", episodes]);
+}
+
+#[test]
+fn nacos_1_keeps_its_data_through_a_restore_in_muster_and_a_new_reader() {
+    migrate(0, "muster-restored,reader-killed");
+}
+
+#[test]
+fn an_emptied_nacos_2_3_deletes_nothing_in_muster() {
+    migrate(2, "nacos-emptied");
+}
+
+#[test]
+fn a_disabled_instance_stays_so_on_its_way_back_to_nacos_2_0() {
+    migrate(1, "there-and-back");
+}
+
+#[test]
+fn a_restored_nacos_2_5_rolls_nothing_back_in_muster() {
+    migrate(3, "nacos-restored,failing");
+}
+
+#[test]
+fn the_instances_of_an_overloaded_nacos_3_stay_listed() {
+    migrate(4, "overloaded");
+}

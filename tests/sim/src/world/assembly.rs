@@ -50,7 +50,7 @@ impl Parts {
 }
 
 /// The default settings, except for the folder and the snapshots.
-fn settings(member: &Member, founders: &[Member]) -> anyhow::Result<Settings> {
+pub(crate) fn settings(member: &Member, founders: &[Member]) -> anyhow::Result<Settings> {
     let text = |member: &Member| format!("{}@{}", member.id, member.client_address);
     let mut members: Vec<&Member> = founders.iter().collect();
     if !founders.contains(member) {

@@ -3,7 +3,7 @@
 //! A step takes two milliseconds. First the nemesis acts. Then messages arrive and clients act. Then each running node
 //! runs for this time, in an order drawn from the seed. At last the messages of the nodes are sent.
 
-mod assembly;
+pub(crate) mod assembly;
 mod field;
 mod node;
 pub mod plan;
