@@ -1,6 +1,7 @@
 //! The program of this workspace against the recorded interfaces and files of each release.
 
 use anyhow::{Context, ensure};
+use futures_util::future::try_join_all;
 use muster_testkit::{cluster_prepared, eventually};
 use muster_upgrade::api::{Api, WITHIN};
 use muster_upgrade::content::{self, Content};
@@ -60,15 +61,13 @@ fn every_released_item_of_the_sdk_exists_with_its_signature() -> anyhow::Result<
 #[tokio::test]
 async fn every_released_route_field_of_an_answer_and_metric_exists() -> anyhow::Result<()> {
     let program = Program::current()?;
-    for release in releases()? {
+    let check = async |release: PathBuf| {
         let current = interfaces::of_node(&program, &workspace(), Some(&Interfaces::read(&release)?)).await?;
-        check_kept(
-            &release,
-            &["route", "answer", "request", "grpc", "output", "metric"],
-            &current,
-        )?;
-    }
-    Ok(())
+        let kinds = ["route", "answer", "request", "grpc", "output", "metric"];
+        check_kept(&release, &kinds, &current)
+    };
+    // Each one mostly waits.
+    try_join_all(releases()?.into_iter().map(check)).await.map(drop)
 }
 
 fn text(path: &Path) -> String {

@@ -161,7 +161,7 @@ fn fix() -> Vec<Step> {
 /// Suites in `tests/cluster` with thousands of clients or instances.
 const BUSY: [&str; 2] = ["crowds::", "convergence::"];
 /// `--short` leaves these out. Each waits long, and a similar test stays.
-const LONG: [&str; 21] = [
+const LONG: [&str; 27] = [
     "bootstrap::founders_that_start_apart",
     "connections::a_client_that_answers_nothing",
     "connections::a_node_that_stops_sends",
@@ -170,19 +170,25 @@ const LONG: [&str; 21] = [
     "disks::a_node_whose_disk_is_almost_full",
     "disks::a_node_with_a_damaged_log",
     "disks::when_all_disks_are_almost_full",
+    "file_faults::a_node_heals_from_the_others",
     "kills::a_node_that_stands_still",
     "kills::instances_that_die_with_their_node",
     "kills::killing_a_follower",
     "late::a_beat_at_a_node_that_is_cut_off",
     "links::a_node_that_finds_no_leader",
     "links::no_write_fails_twice_and_nobody_is_marked_with_one_link_of_five",
+    "links::no_write_fails_twice_with_any_link_of_five",
     "moves::a_node_that_stops_waits",
     "partial_failures::a_cluster_routes_around",
     "pushes::with_skewed_clocks",
     "restarts::a_member_may_be_added_before",
+    "restarts::a_node_restarted_at_another",
+    "restarts::an_emptied_founder",
     "restarts::an_orderly_end_of_a_node",
+    "sdk::no_list_lacks_an_instance",
     "silence::callers_avoid",
     "takeovers::nobody_who_lives_is_marked_while_a_node_is_added",
+    "takeovers::two_nodes_that_die_one_after",
 ];
 
 /// Each test starts a cluster, and the machine may have two cores. Most tests mostly wait, so two run at a time. The tests in

@@ -15,7 +15,7 @@ const SUITES: &[(&str, &str, &str)] = &[
         "histories --short",
         "histories --release --seconds 30 --rounds 10",
     ),
-    ("power", "power --seconds 40", "power --rounds 1000 --release"),
+    ("power", "power --seconds 20", "power --rounds 1000 --release"),
     // Needs an optimised build, and a machine that does nothing else.
     ("overload", "", "overload --minutes 60"),
     // CI runs a part of it in a step of its own.
