@@ -69,8 +69,12 @@ pub fn api(state: Option<&Arc<Console>>) -> Api {
 
 /// Shows the failure of a handler as a page, and compresses the page.
 async fn finish(visit: Visit, request: Request, next: Next) -> Result<Reply, Failure> {
+    let only_reads = request.method() == hyper::Method::GET;
     let handled = outcome(next.run(request).await).await;
-    let reply = failure::shown(&visit, handled)?;
+    let mut reply = failure::shown(&visit, handled)?;
+    if only_reads {
+        reply = session::with_site(&visit, reply);
+    }
     if reply.body.len() < LONG_PAGE_BYTES {
         return Ok(visit::packed(&visit.headers, reply));
     }

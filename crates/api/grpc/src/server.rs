@@ -5,13 +5,14 @@ use crate::handle::Connections;
 use crate::lifecycle::EndReason;
 use crate::registry::{ConnectionRegistry, REFUSAL_DELAY};
 use crate::{http2, messages, metrics};
-use muster_net::listener::{incoming, listen};
+use muster_net::listener::listen;
 use muster_net::main_port::ServeGrpc;
+use muster_net::proxies::Arrivals;
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::time::MissedTickBehavior;
 
 /// Time between two checks of all connections.
@@ -28,7 +29,7 @@ const POLL_EVERY: Duration = Duration::from_millis(20);
 
 /// The gRPC server, bound to its address.
 pub struct GrpcServer {
-    listener: TcpListener,
+    arrivals: Arrivals,
     local: SocketAddr,
     registry: Arc<ConnectionRegistry>,
     tasks: Tasks,
@@ -43,7 +44,7 @@ impl GrpcServer {
         let listener = listen(config.listen)?;
         Ok(Self {
             local: listener.local_addr()?,
-            listener,
+            arrivals: Arrivals::new(listener, config.source_share.proxies.clone()),
             registry: Arc::new(ConnectionRegistry::new(config, clock, tasks)),
             tasks: tasks.clone(),
         })
@@ -67,7 +68,7 @@ impl GrpcServer {
 
     /// Serves until shutdown, then closes all connections. Running calls have `drain` to end.
     pub async fn run(self, shutdown: Shutdown, drain: Duration) {
-        let (registry, tasks) = (self.registry, self.tasks);
+        let (registry, tasks, mut arrivals) = (self.registry, self.tasks, self.arrivals);
         messages::register_metrics();
         metrics::register();
         let checking = check_connections(registry.clone(), shutdown.clone());
@@ -76,9 +77,9 @@ impl GrpcServer {
         tasks.spawn("grpc silence", TaskKind::Critical, marking);
         tokio::select! {
             () = shutdown.begun() => {}
-            () = accept(&self.listener, &registry, &tasks) => {}
+            () = accept(&mut arrivals, &registry, &tasks) => {}
         }
-        drop(self.listener);
+        drop(arrivals);
         registry.leave();
         for connection in registry.all() {
             connection.close(EndReason::Reset, drain);
@@ -94,10 +95,10 @@ impl GrpcServer {
     }
 }
 
-async fn accept(listener: &TcpListener, registry: &Arc<ConnectionRegistry>, tasks: &Tasks) {
+async fn accept(arrivals: &mut Arrivals, registry: &Arc<ConnectionRegistry>, tasks: &Tasks) {
     let log = |error| tracing::warn!(%error, "cannot accept a gRPC connection");
     loop {
-        let (socket, peer) = incoming(listener, log).await;
+        let (socket, peer) = arrivals.next(log).await;
         admit(socket, peer, None, registry, tasks);
     }
 }

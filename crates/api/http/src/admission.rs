@@ -21,7 +21,7 @@ use muster_net::request_bytes::RequestBytes;
 use muster_net::request_rate::RequestRate;
 use muster_runtime::{Clock, Full, Quota};
 use std::future::poll_fn;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
@@ -91,6 +91,7 @@ impl ClientConnection {
         &self,
         endpoint: Option<&Endpoint>,
         is_page: bool,
+        source: IpAddr,
         head: &Parts,
         body: impl Body<Data = Bytes> + Unpin,
         config: &Config,
@@ -107,7 +108,7 @@ impl ClientConnection {
             // Without its beats, an instance that is alive would leave the list. Without answers to their checks, clients would take
             // the node for dead. Web pages that may not send the request are no such clients, and each refusal is recorded.
             let is_unlimited = may_send && endpoint.is_some_and(|endpoint| endpoint.is_unlimited);
-            if !is_unlimited && !self.request_rate.allows(self.peer.ip()) {
+            if !is_unlimited && !self.request_rate.allows(source) {
                 return Err(refused(StatusCode::TOO_MANY_REQUESTS, "rate", RATE));
             }
             self.open.placed().await.map_err(no_place)?;
@@ -116,7 +117,7 @@ impl ClientConnection {
             return Err(NotAdmitted::ForeignPage(failure(
                 StatusCode::FORBIDDEN,
                 "origin",
-                ORIGIN,
+                if is_page { PAGE_ORIGIN } else { ORIGIN },
             )));
         }
         let bytes_max = endpoint
@@ -211,6 +212,8 @@ async fn collect(mut body: impl Body<Data = Bytes> + Unpin, bytes_max: usize) ->
 const HOST: &str = "the request needs exactly one Host header";
 const RATE: &str = "your address sends too many requests in a second; see the setting sources.requests_per_second_max";
 const ORIGIN: &str = "web pages of this origin may not send this request; see the setting http.allowed_origins";
+const PAGE_ORIGIN: &str = "this request does not seem to come from the console; load the page again, and sign in again. \
+    Without access control, an address with a dot in its name must be in the setting http.allowed_origins";
 
 fn refused(status: StatusCode, reason: &str, text: &str) -> NotAdmitted {
     NotAdmitted::Refused(failure(status, reason, text))

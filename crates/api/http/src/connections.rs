@@ -8,8 +8,8 @@ use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use muster_net::client_stream::ClientStream;
 use muster_net::limiter::OpenConnection;
-use muster_net::listener::incoming;
 use muster_net::main_port::{ServeGrpc, protocol_of};
+use muster_net::proxies::Arrivals;
 use muster_net::timer::SharedTimer;
 use muster_net::tls::{self, Protocol};
 use muster_runtime::{Shutdown, TaskKind, Tasks};
@@ -49,16 +49,17 @@ pub(crate) async fn run(
 ) {
     let (stage, watched) = watch::channel(ShutdownPhase::Serving);
     let log = |error| tracing::warn!(%error, "cannot accept a connection");
+    let mut arrivals = Arrivals::new(listener, service.state.config.source_share.proxies.clone());
     loop {
         let (stream, peer) = tokio::select! {
             () = shutdown.begun() => break,
-            accepted = incoming(&listener, log) => accepted,
+            accepted = arrivals.next(log) => accepted,
         };
         let client = service.limits.open(peer);
         let serving = serve(stream, client, grpc.clone(), service.clone(), watched.clone());
         tasks.spawn("http connection", TaskKind::Contained, serving);
     }
-    drop(listener);
+    drop(arrivals);
     stage.send_replace(ShutdownPhase::Draining);
     if !service.limits.connections.all_end_within(drain).await {
         tracing::info!("closing connections that did not end before the deadline");
@@ -124,6 +125,8 @@ async fn serve_requests(
             .header_read_timeout(HEAD_WAIT)
             .max_buf_size(HEAD_BYTES_MAX)
             .keep_alive(true)
+            // Java clients up to 1.4.1 find `Config-Type` only in this spelling.
+            .title_case_headers(true)
             // A client that has closed its sending side still reads the response.
             .half_close(true)
             .serve_connection(TokioIo::new(stream), responding)

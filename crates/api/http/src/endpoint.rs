@@ -137,6 +137,8 @@ pub struct Endpoint<H = HandlerKind> {
     pub is_unlimited: bool,
     /// Clients in [`Config::span_networks`](crate::Config::span_networks) need no login.
     pub takes_spans: bool,
+    /// It is public, but tells more to a caller with a login.
+    pub reads_login: bool,
     /// See [`Endpoint::shortcut`].
     pub is_shortcut: bool,
 }
@@ -167,6 +169,7 @@ impl<H> Endpoint<H> {
             timeout: None,
             is_unlimited: false,
             takes_spans: false,
+            reads_login: false,
             is_shortcut: false,
         }
     }
@@ -283,6 +286,11 @@ impl<H> Endpoint<H> {
         self
     }
 
+    pub const fn reads_login(mut self) -> Self {
+        self.reads_login = true;
+        self
+    }
+
     pub const fn takes_spans(mut self) -> Self {
         self.takes_spans = true;
         self
@@ -327,6 +335,7 @@ impl<H> Endpoint<H> {
             timeout: self.timeout,
             is_unlimited: self.is_unlimited,
             takes_spans: self.takes_spans,
+            reads_login: self.reads_login,
             is_shortcut: self.is_shortcut,
         };
         (endpoint, self.handler)

@@ -26,6 +26,7 @@ use muster_model::Principal;
 use muster_naming::Naming;
 use muster_net::catch_panic::{Panicked, catch_panic};
 use muster_net::metrics::RequestMetrics;
+use muster_net::proxies::forwarded_for;
 use muster_net::readiness::CachedReadiness;
 use muster_net::request_bytes::RequestBytes;
 use muster_net::timeout::timeout;
@@ -117,14 +118,18 @@ impl Guard {
         let (head, body) = request.into_parts();
         let api = routed.map_or_else(|_| self.claimant(head.uri.path()), |route| &*route.api);
         let is_page = routed.is_ok() && api.login == Login::Session;
+        let peer = forwarded_for(client.peer, &head.headers, &self.stage.config.source_share.proxies);
         let replying = pin!(async {
             let endpoint = routed.ok().map(Route::endpoint);
-            let body = match client.admit(endpoint, is_page, &head, body, &self.stage.config).await {
+            let body = match client
+                .admit(endpoint, is_page, peer.ip(), &head, body, &self.stage.config)
+                .await
+            {
                 Ok(body) => body,
                 Err(NotAdmitted::Malformed(rejection)) => return self.reject(api, &head, rejection),
                 Err(NotAdmitted::Refused(failure)) => return self.refuse(api, &head, failure),
                 Err(NotAdmitted::ForeignPage(failure)) => {
-                    self.record_foreign_page(&head, client.peer.ip());
+                    self.record_foreign_page(&head, peer.ip());
                     return self.refuse(api, &head, failure);
                 }
             };
@@ -141,7 +146,7 @@ impl Guard {
                 head: &head,
                 body,
                 fields,
-                peer: client.peer,
+                peer,
                 bytes: &client.request_bytes,
                 at,
                 last_token: &client.last_token,
@@ -153,7 +158,7 @@ impl Guard {
             tracing::error!(path = head.uri.path(), "a handler panicked");
             self.refuse(api, &head, Failure::Panicked)
         });
-        let reply = self.counted(api, &head, client.peer.ip(), reply);
+        let reply = self.counted(api, &head, peer.ip(), reply);
         let seconds = self.stage.clock.now().saturating_duration_since(at).as_secs_f64();
         let metrics = routed.map_or(&self.unknown, |route| &route.metrics);
         metrics.record(outcome_of(reply.status), seconds);

@@ -35,7 +35,7 @@ pub mod listings;
 pub mod metrics;
 pub mod nacos_error;
 pub mod openapi;
-mod origins;
+pub mod origins;
 pub mod reply;
 pub mod routes;
 pub mod schema;

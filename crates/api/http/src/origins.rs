@@ -7,15 +7,32 @@
 //! The owner of a domain can let its name resolve to the address of this node (DNS rebinding). The browser then treats a page of
 //! that domain as a page of this node. Where requests need no login, such names are therefore accepted only if the settings
 //! contain them.
+//!
+//! A proxy can hide the name that the browser uses, and without TLS the browser does not compare the origins itself. Two cookies of the
+//! console then tell its pages from others: [`SITE_COOKIE`] before a login, and [`ORIGIN_COOKIE`] after it.
 
 use crate::config::Config;
 use crate::endpoint::Endpoint;
+use crate::sender::{cookie, session_token};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hyper::Method;
 use hyper::header::{self, HeaderMap, HeaderValue};
 use hyper::http::request::Parts;
 use muster_auth::Mode;
 use muster_model::Access;
+use ring::digest::{SHA256, digest};
 use std::net::Ipv4Addr;
+
+/// Each page of the console sets it. Browsers do not send it with requests that other sites start.
+pub const SITE_COOKIE: &str = "muster_site";
+/// Has the [`proof`] of the origin at which somebody has signed in.
+pub const ORIGIN_COOKIE: &str = "muster_origin";
+
+/// Binds a login to an origin. Other hosts of the same site can set cookies, but they do not know the token.
+pub fn proof(token: &str, origin: &str) -> String {
+    URL_SAFE_NO_PAD.encode(digest(&SHA256, format!("{origin} {token}").as_bytes()))
+}
 
 /// Where a request comes from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -46,7 +63,7 @@ impl Page {
 pub(crate) fn may_send(head: &Parts, endpoint: Option<&Endpoint>, is_page: bool, config: &Config) -> bool {
     let only_reads = matches!(head.method, Method::GET | Method::HEAD);
     if is_page {
-        return only_reads || is_console(&head.headers, config);
+        return only_reads || is_console(&head.headers, endpoint, config);
     }
     let is_for_operators = endpoint.is_some_and(|endpoint| matches!(endpoint.access, Access::Admin(_)));
     let page = Page::of(&head.headers, &config.allowed_origins, config.access);
@@ -55,18 +72,42 @@ pub(crate) fn may_send(head: &Parts, endpoint: Option<&Endpoint>, is_page: bool,
 
 /// Whether a page of the console sends the request. Browsers add the cookie of the console by themselves, so nobody else may change
 /// something with it. Programs do not use the console, so a request without these headers is refused.
-fn is_console(headers: &HeaderMap, config: &Config) -> bool {
+fn is_console(headers: &HeaderMap, endpoint: Option<&Endpoint>, config: &Config) -> bool {
     let (Some(origin), Some(host)) = (headers.get(header::ORIGIN), host(headers)) else {
         return false;
     };
-    // Behind a proxy, the node can have another name than the browser knows. If the browser uses TLS, it compares the origins
-    // itself. It then also detects a page of the same name without TLS, which somebody in the network can have changed.
+    let is_listed = is_allowed(origin, &config.allowed_origins);
+    // If the browser uses TLS, it compares the origins itself. It then also detects a page of the same name without TLS, which somebody
+    // in the network can have changed.
     let is_same = match headers.get("sec-fetch-site").map(HeaderValue::as_bytes) {
         Some(b"same-origin") => true,
-        Some(b"same-site" | b"cross-site") => false,
+        Some(b"same-site" | b"cross-site") => return false,
         _ => is_at(origin, host),
     };
-    is_same && (is_own_name(host, config.access) || is_allowed(origin, &config.allowed_origins))
+    if is_same && (is_own_name(host, config.access) || is_listed) {
+        return true;
+    }
+    let Some((origin, asked)) = origin.to_str().ok().and_then(|it| Some((it, it.split_once("://")?.1))) else {
+        return false;
+    };
+    let is_of_site = cookie(headers, SITE_COOKIE).is_some();
+    if config.access != Mode::Enforced {
+        // Another port of the node's own machine belongs to the same site.
+        let is_neighbour = host != name_of(host) && name_of(host).eq_ignore_ascii_case(name_of(asked));
+        return is_of_site && (is_listed || is_own_name(asked, config.access) && !is_neighbour);
+    }
+    match endpoint.is_some_and(|endpoint| endpoint.access == Access::Public) {
+        true => is_of_site,
+        false => {
+            session_token(headers).is_some_and(|token| cookie(headers, ORIGIN_COOKIE) == Some(&proof(token, origin)))
+        }
+    }
+}
+
+/// Returns a host without its port.
+fn name_of(host: &str) -> &str {
+    let parts = host.rsplit_once(':').filter(|(_, port)| !port.ends_with(']'));
+    parts.map_or(host, |(name, _)| name)
 }
 
 fn is_allowed(origin: &HeaderValue, allowed: &[String]) -> bool {
@@ -86,7 +127,7 @@ fn is_at(origin: &HeaderValue, host: &str) -> bool {
 /// Whether a page that has this host for its own comes from this node. Without logins only an address proves it, and a name without
 /// a dot, which nobody can register.
 fn is_own_name(host: &str, access: Mode) -> bool {
-    let name = host.rsplit_once(':').map_or(host, |(name, _)| name);
+    let name = name_of(host);
     access == Mode::Enforced || !name.contains('.') || name.parse::<Ipv4Addr>().is_ok()
 }
 

@@ -39,8 +39,12 @@ pub(crate) async fn identify(
 ) -> Result<Context, Failure> {
     let deadline = sender.received + endpoint.timeout.unwrap_or(stage.config.write_timeout);
     let access = needed(stage, endpoint, sender);
+    let caller = match caller(stage, login, endpoint, access, sender, deadline).await {
+        Err(Failure::Denied(_)) if endpoint.reads_login => Arc::new(Caller::anonymous()),
+        caller => caller?,
+    };
     let context = Context {
-        caller: caller(stage, login, endpoint, access, sender, deadline).await?,
+        caller,
         access,
         source: sender.peer.ip(),
         received: sender.received,
@@ -71,7 +75,7 @@ async fn caller(
     sender: &Sender<'_>,
     deadline: Instant,
 ) -> Result<Arc<Caller>, Failure> {
-    if access == Access::Public {
+    if access == Access::Public && !endpoint.reads_login {
         return Ok(Arc::new(Caller::anonymous()));
     }
     let Node::Serving { auth, .. } = &stage.node else {
@@ -140,12 +144,13 @@ pub fn session_token(headers: &HeaderMap) -> Option<&str> {
     cookie(headers, SESSION_COOKIE)
 }
 
+/// Of several with this name, the last one counts. Version 0.2.0 has set them for a longer path, and browsers send those first.
 pub fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
     let cookies = headers.get_all(header::COOKIE).iter();
     // Other programs on the same host can set cookies that are not ASCII.
     let texts = cookies.filter_map(|text| str::from_utf8(text.as_bytes()).ok());
-    let mut cookies = texts.flat_map(Cookie::split_parse).flatten();
-    cookies.find(|cookie| cookie.name() == name)?.value_raw()
+    let cookies = texts.flat_map(Cookie::split_parse).flatten();
+    cookies.filter(|cookie| cookie.name() == name).last()?.value_raw()
 }
 
 pub fn bearer(headers: &HeaderMap) -> Option<&str> {

@@ -3,6 +3,7 @@
 //! - [`tls`]: TLS and plaintext on one port, and certificates that are renewed while the node runs.
 //! - [`listener`]: how the TCP listeners are bound, and how they accept.
 //! - [`main_port`]: HTTP and gRPC on one port.
+//! - [`proxies`]: the addresses of clients behind a proxy.
 //! - [`limiter`], [`client_stream`] and [`timer`]: limits on the number and on the idle time of connections.
 //! - [`request_bytes`]: a limit on the memory of requests that arrive slowly.
 //! - [`request_rate`]: a limit on the requests of one address in a second.
@@ -21,6 +22,7 @@ pub mod link;
 pub mod listener;
 pub mod main_port;
 pub mod metrics;
+pub mod proxies;
 pub mod readiness;
 pub mod request_bytes;
 pub mod request_rate;

@@ -16,6 +16,8 @@ pub struct SourceShare {
     pub requests_per_second_max: u32,
     /// Networks without these limits: proxies and gateways, which forward the requests of many clients.
     pub exempt: Networks,
+    /// The proxies that tell the addresses of their clients.
+    pub proxies: Networks,
 }
 
 impl Default for SourceShare {
@@ -27,6 +29,7 @@ impl Default for SourceShare {
             percent: 50,
             requests_per_second_max: 0,
             exempt: Networks::parse(&loopback).expect("both are networks"),
+            proxies: Networks::default(),
         }
     }
 }

@@ -163,6 +163,7 @@ impl Settings {
         );
         for (key, networks) in [
             ("sources.exempt", &self.sources.exempt),
+            ("sources.proxies", &self.sources.proxies),
             ("udp.allowed", &self.udp.allowed),
             ("dns.allowed", &self.dns.allowed),
             ("naming.probe_networks", &self.naming.probe_networks),

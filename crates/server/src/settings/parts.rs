@@ -242,7 +242,8 @@ impl Settings {
             percent: self.sources.share_percent,
             requests_per_second_max: self.sources.requests_per_second_max,
             // `check` has refused texts that are not networks.
-            exempt: Networks::parse(&self.sources.exempt).unwrap_or_default(),
+            exempt: Networks::parse(&[&self.sources.exempt[..], &self.sources.proxies].concat()).unwrap_or_default(),
+            proxies: Networks::parse(&self.sources.proxies).unwrap_or_default(),
         }
     }
 

@@ -116,6 +116,10 @@ section! {
         /// The networks without these limits, as CIDR blocks. Add the addresses of proxies and gateways through which many
         /// clients connect. Failed logins from there count for each user separately. By default this machine.
         exempt: Vec<String> = vec!["127.0.0.0/8".to_owned(), "::1".to_owned()],
+        /// The proxies that tell the addresses of their clients, as CIDR blocks. Each must add to `X-Forwarded-For`, or use the PROXY
+        /// protocol: otherwise its clients can choose their addresses. Audit, limits and lists then have the client. The proxies
+        /// themselves are exempt.
+        proxies: Vec<String> = Vec::new(),
     }
 }
 

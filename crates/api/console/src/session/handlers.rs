@@ -14,8 +14,9 @@ use hyper::header::{self, HeaderValue};
 use muster_auth::{AccountError, Auth, Credentials, LoginError, NO_TOKEN, Session};
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
+use muster_http::origins::{ORIGIN_COOKIE, SITE_COOKIE, proof};
 use muster_http::reply::Reply;
-use muster_http::sender::{SESSION_COOKIE, session_token};
+use muster_http::sender::{self, SESSION_COOKIE, session_token};
 use std::time::Duration;
 
 /// How the audit names this console.
@@ -61,12 +62,29 @@ pub(super) async fn sign_in(call: Visit) -> Result<Reply, Failure> {
         Ok(Session { token, ttl, .. }) if token != NO_TOKEN => {
             auth.record_session(user, call.context.source, "log in", CONSOLE);
             let to = call.form.optional("to").unwrap_or_default();
-            Ok(see_other(to).with_header(header::SET_COOKIE, cookie(&call, SESSION_COOKIE, &token, ttl)))
+            let origin = call.header(header::ORIGIN.as_str()).unwrap_or_default();
+            Ok(with_session(see_other(to), &token, ttl, origin))
         }
         // While access control is off, a wrong login succeeds without a token.
         Ok(_) => Ok(refused(&call, &LoginError::Refused)),
         Err(error) => Ok(refused(&call, &error)),
     }
+}
+
+/// Sets the cookies of a login for the pages of `origin`.
+pub(super) fn with_session(reply: Reply, token: &str, ttl: Duration, origin: &str) -> Reply {
+    let set = |name, value| cookie_with(name, value, ttl, SameSite::Strict, origin.starts_with("https:"));
+    reply
+        .with_header(header::SET_COOKIE, set(SESSION_COOKIE, token))
+        .with_header(header::SET_COOKIE, set(ORIGIN_COOKIE, &proof(token, origin)))
+}
+
+/// Sets the cookie by which the node knows the forms of this page, if the browser lacks it.
+pub(crate) fn with_site(call: &Visit, reply: Reply) -> Reply {
+    if sender::cookie(&call.headers, SITE_COOKIE).is_some() || reply.status != StatusCode::OK {
+        return reply;
+    }
+    reply.with_header(header::SET_COOKIE, cookie(call, SITE_COOKIE, "1", OPTIONS_KEPT))
 }
 
 fn refused(call: &Visit, error: &LoginError) -> Reply {
@@ -155,20 +173,12 @@ fn no_session(call: &Visit) -> HeaderValue {
 fn cookie(call: &Visit, name: &str, value: &str, kept: Duration) -> HeaderValue {
     // The origin tells whether the browser uses TLS, also if a proxy ends it.
     let origin = call.header(header::ORIGIN.as_str()).unwrap_or_default();
-    cookie_with(call, name, value, kept, SameSite::Strict, origin.starts_with("https:"))
+    cookie_with(name, value, kept, SameSite::Strict, origin.starts_with("https:"))
 }
 
-pub(super) fn cookie_with(
-    call: &Visit,
-    name: &str,
-    value: &str,
-    kept: Duration,
-    same_site: SameSite,
-    has_tls: bool,
-) -> HeaderValue {
-    let folder = format!("{}/ui/", call.server.config.prefix.trim_end_matches('/'));
+/// It has no path, so it counts for the folder of the console wherever a proxy shows that.
+pub(super) fn cookie_with(name: &str, value: &str, kept: Duration, same_site: SameSite, has_tls: bool) -> HeaderValue {
     let cookie = Cookie::build((name, value))
-        .path(folder)
         .max_age(kept.try_into().unwrap_or_default())
         .http_only(true)
         .same_site(same_site)

@@ -6,3 +6,5 @@ pub(crate) mod routes;
 mod texts;
 mod view;
 pub(crate) mod welcome;
+
+pub(crate) use handlers::with_site;

@@ -1,6 +1,6 @@
 //! Signs visitors in at an identity provider.
 
-use super::handlers::{cookie_with, sign_in_page};
+use super::handlers::{cookie_with, sign_in_page, with_session};
 use crate::html::notice::to_sign_in;
 use crate::request::visit::{Visit, options, page};
 use cookie::SameSite;
@@ -9,7 +9,7 @@ use hyper::header::{self, HeaderValue};
 use muster_auth::{Callback, ConsoleClient, LoginError, ProviderError};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_http::sender::{SESSION_COOKIE, cookie};
+use muster_http::sender::cookie;
 use std::time::Duration;
 
 /// Binds a login to the browser that has begun it.
@@ -31,7 +31,6 @@ pub(super) async fn begin(call: Visit) -> Result<Reply, Failure> {
     };
     // Lax, because a page of the provider sends the browser back.
     let attempt = cookie_with(
-        &call,
         ATTEMPT_COOKIE,
         &redirect.attempt,
         ATTEMPT_KEPT,
@@ -58,11 +57,12 @@ pub(super) async fn finish(call: Visit) -> Result<Reply, Failure> {
         Ok(finished) => finished,
         Err(error) => return Ok(refused(&call, &error)),
     };
-    let set = |name, value, kept| cookie_with(&call, name, value, kept, SameSite::Strict, has_tls(client));
+    let origin = client.console_url.splitn(4, '/').take(3).collect::<Vec<_>>().join("/");
+    let no_attempt = cookie_with(ATTEMPT_COOKIE, "", Duration::ZERO, SameSite::Strict, has_tls(client));
     // After a redirect, the browser would not send the new cookie. The form to sign in checks `to`, and leads there.
-    Ok(page(to_sign_in(options(&call.headers).texts, &to, false))
-        .with_header(header::SET_COOKIE, set(SESSION_COOKIE, &session.token, session.ttl))
-        .with_header(header::SET_COOKIE, set(ATTEMPT_COOKIE, "", Duration::ZERO)))
+    let reply = page(to_sign_in(options(&call.headers).texts, &to, false));
+    Ok(with_session(reply, &session.token, session.ttl, &origin.to_lowercase())
+        .with_header(header::SET_COOKIE, no_attempt))
 }
 
 fn has_tls(client: &ConsoleClient) -> bool {

@@ -20,11 +20,14 @@ fn is_wanted(head: &Parts, prefix: &str) -> bool {
 /// Redirects to the first page, if a person asks for the start page.
 pub(crate) fn welcome(head: &Parts, state: &Stage) -> Option<Reply> {
     let prefix = &state.config.prefix;
-    is_wanted(head, prefix).then(|| redirect(prefix))
+    is_wanted(head, prefix).then(|| redirect(head.uri.path(), prefix))
 }
 
-fn redirect(prefix: &str) -> Reply {
+/// The target is relative, because a proxy can show the node below a path.
+fn redirect(path: &str, prefix: &str) -> Reply {
+    let folder = &path[..path.rfind('/').map_or(0, |at| at + 1)];
     let target = format!("{}/ui/services", prefix.trim_end_matches('/'));
+    let target = target.strip_prefix(folder).unwrap_or(&target);
     let target = HeaderValue::try_from(target).unwrap_or(HeaderValue::from_static("/"));
     Reply::empty(StatusCode::FOUND)
         .with_header(header::LOCATION, target)

@@ -1,0 +1,208 @@
+//! The addresses of clients behind a proxy, from the PROXY protocol and from `X-Forwarded-For`. Only named proxies are believed.
+
+use crate::listener::incoming;
+use futures_util::future::BoxFuture;
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use hyper::HeaderMap;
+use muster_model::Networks;
+use ppp::{v1, v2};
+use std::io::{self, ErrorKind};
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+use tokio::io::AsyncReadExt;
+use tokio::net::{TcpListener, TcpStream};
+
+/// A proxy sends its header at once. A connection that is silent for longer has none.
+const HEADER_WAIT: Duration = Duration::from_secs(5);
+/// The connections of proxies that may wait for their first bytes. Further ones wait in the kernel.
+const WAITING_MAX: usize = 1_024;
+const V1_START: &[u8] = b"PROXY ";
+const V1_BYTES_MAX: usize = 107;
+/// The fixed part of version 2. It ends with the length of the rest.
+const V2_HEAD_BYTES: usize = 16;
+
+type Accepted = (TcpStream, SocketAddr);
+
+/// Accepts connections, each with the address of its client.
+pub struct Arrivals {
+    listener: TcpListener,
+    proxies: Networks,
+    waiting: FuturesUnordered<BoxFuture<'static, Option<Accepted>>>,
+}
+
+impl Arrivals {
+    pub fn new(listener: TcpListener, proxies: Networks) -> Self {
+        let waiting = FuturesUnordered::new();
+        Self {
+            listener,
+            proxies,
+            waiting,
+        }
+    }
+
+    /// As [`incoming`]. Cancel safe.
+    pub async fn next(&mut self, log: impl Fn(io::Error)) -> Accepted {
+        loop {
+            tokio::select! {
+                Some(unwrapped) = self.waiting.next() => if let Some(accepted) = unwrapped {
+                    return accepted;
+                },
+                (stream, peer) = incoming(&self.listener, &log), if self.waiting.len() < WAITING_MAX => {
+                    if !self.proxies.contain(peer.ip()) {
+                        return (stream, peer);
+                    }
+                    self.waiting.push(Box::pin(unwrapped(stream, peer)));
+                }
+            }
+        }
+    }
+}
+
+async fn unwrapped(mut stream: TcpStream, proxy: SocketAddr) -> Option<Accepted> {
+    let client = match tokio::time::timeout(HEADER_WAIT, read_header(&mut stream)).await {
+        Ok(Ok(client)) => client.filter(|client| is_credible(client.ip(), proxy.ip())),
+        Ok(Err(error)) => {
+            tracing::debug!(%proxy, %error, "the header of the PROXY protocol cannot be read");
+            return None;
+        }
+        Err(_) => None,
+    };
+    Some((stream, client.unwrap_or(proxy)))
+}
+
+/// Consumes the header, if there is one. A health check of the proxy names no client.
+async fn read_header(stream: &mut TcpStream) -> io::Result<Option<SocketAddr>> {
+    let invalid = |error: &dyn ToString| io::Error::new(ErrorKind::InvalidData, error.to_string());
+    let (mut seen, mut pause) = ([0; V1_BYTES_MAX], Duration::from_millis(1));
+    loop {
+        let length = stream.peek(&mut seen).await?;
+        let first = &seen[..length];
+        let may_be = |start: &[u8]| first.iter().zip(start).all(|(one, other)| one == other);
+        if length == 0 {
+            return Err(ErrorKind::UnexpectedEof.into());
+        } else if may_be(v2::PROTOCOL_PREFIX) && length >= V2_HEAD_BYTES {
+            let mut header = vec![0; V2_HEAD_BYTES + usize::from(u16::from_be_bytes([first[14], first[15]]))];
+            stream.read_exact(&mut header).await?;
+            let header = v2::Header::try_from(&header[..]).map_err(|error| invalid(&error))?;
+            return Ok(match (header.command, header.addresses) {
+                (v2::Command::Proxy, v2::Addresses::IPv4(it)) => Some((it.source_address, it.source_port).into()),
+                (v2::Command::Proxy, v2::Addresses::IPv6(it)) => Some((it.source_address, it.source_port).into()),
+                _ => None,
+            });
+        } else if may_be(V1_START) && (first.contains(&b'\n') || length == V1_BYTES_MAX) {
+            let line = first.split_inclusive(|byte| *byte == b'\n').next().unwrap_or(first);
+            let header = v1::Header::try_from(line).map_err(|error| invalid(&error))?;
+            stream.read_exact(&mut vec![0; line.len()]).await?;
+            return Ok(match header.addresses {
+                v1::Addresses::Tcp4(it) => Some((it.source_address, it.source_port).into()),
+                v1::Addresses::Tcp6(it) => Some((it.source_address, it.source_port).into()),
+                v1::Addresses::Unknown => None,
+            });
+        } else if !may_be(V1_START) && !may_be(v2::PROTOCOL_PREFIX) {
+            return Ok(None);
+        }
+        // The socket stays readable, so nothing tells when more bytes have arrived.
+        tokio::time::sleep(pause).await;
+        pause *= 2;
+    }
+}
+
+/// Clients on the machine of the node have more rights. The loopback of a proxy elsewhere is not that machine.
+fn is_credible(client: IpAddr, proxy: IpAddr) -> bool {
+    !client.to_canonical().is_loopback() || proxy.to_canonical().is_loopback()
+}
+
+/// Returns the sender of a request: the last address that is not a named proxy. What comes before it is the word of the client.
+pub fn forwarded_for(peer: SocketAddr, headers: &HeaderMap, proxies: &Networks) -> SocketAddr {
+    if !proxies.contain(peer.ip()) {
+        return peer;
+    }
+    let lines = headers.get_all("x-forwarded-for").into_iter().rev();
+    let mut sender = peer;
+    for entry in lines.flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b',')) {
+        let text = str::from_utf8(entry).unwrap_or_default().trim();
+        let address = text.parse().or_else(|_| text.parse().map(|it: SocketAddr| it.ip()));
+        match address {
+            Ok(address) if proxies.contain(sender.ip()) && is_credible(address, sender.ip()) => sender.set_ip(address),
+            _ => break,
+        }
+    }
+    sender
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::listener::listen;
+    use tokio::io::AsyncWriteExt;
+
+    fn networks(text: &str) -> Networks {
+        Networks::parse(&[text.to_owned()]).unwrap()
+    }
+
+    #[test]
+    fn only_named_proxies_say_who_has_sent_a_request() {
+        for (peer, lines, sender) in [
+            ("10.0.0.1", &["192.0.2.7"][..], "192.0.2.7"),
+            ("10.0.0.1", &["192.0.2.1, 192.0.2.7:4711, 10.0.0.2"], "192.0.2.7"),
+            ("10.0.0.1", &["192.0.2.1", "2001:db8::7"], "2001:db8::7"),
+            ("10.0.0.1", &["192.0.2.1, unknown"], "10.0.0.1"),
+            ("10.0.0.1", &["127.0.0.1"], "10.0.0.1"),
+            ("10.0.0.1", &[], "10.0.0.1"),
+            ("192.0.2.9", &["192.0.2.7"], "192.0.2.9"),
+        ] {
+            let header = |line: &&str| ("x-forwarded-for".parse().unwrap(), line.parse().unwrap());
+            let peer = SocketAddr::new(peer.parse().unwrap(), 1);
+            let found = forwarded_for(peer, &lines.iter().map(header).collect(), &networks("10.0.0.0/24"));
+            assert_eq!(found.ip().to_string(), sender, "{lines:?}");
+        }
+    }
+
+    /// Sends `start` and a text byte by byte. Returns the client, and what is left to read.
+    async fn arrival(proxies: &str, start: &[u8]) -> (String, Vec<u8>) {
+        let listener = listen("127.0.0.1:0".parse().unwrap()).unwrap();
+        let address = listener.local_addr().unwrap();
+        let mut arrivals = Arrivals::new(listener, networks(proxies));
+        let sending = async {
+            let mut proxy = TcpStream::connect(address).await.unwrap();
+            for byte in start.iter().chain(b"POST") {
+                proxy.write_all(&[*byte]).await.unwrap();
+                tokio::task::yield_now().await;
+            }
+        };
+        let ((), (mut stream, client)) = tokio::join!(sending, arrivals.next(|error| panic!("{error}")));
+        let mut rest = Vec::new();
+        stream.read_to_end(&mut rest).await.unwrap();
+        (client.ip().to_string(), rest)
+    }
+
+    const V1: &[u8] = b"PROXY TCP4 192.0.2.7 10.0.0.1 4711 8848\r\n";
+
+    #[tokio::test]
+    async fn a_named_proxy_tells_its_client_in_either_version_or_not_at_all() {
+        let v2 = |rest: &[u8]| [v2::PROTOCOL_PREFIX, rest].concat();
+        for (start, client) in [
+            (V1.to_vec(), "192.0.2.7"),
+            (
+                v2(b"\x21\x11\0\x0f\xc0\0\x02\x07\x0a\0\0\x01\x12\x67\x22\x90\x04\0\0"),
+                "192.0.2.7",
+            ),
+            (v2(b"\x20\0\0\0"), "127.0.0.1"),
+            (b"PROXY UNKNOWN\r\n".to_vec(), "127.0.0.1"),
+            (Vec::new(), "127.0.0.1"),
+        ] {
+            assert_eq!(
+                arrival("127.0.0.1", &start).await,
+                (client.to_owned(), b"POST".to_vec())
+            );
+        }
+    }
+
+    #[tokio::test]
+    async fn the_header_of_another_sender_is_not_believed() {
+        assert_eq!(
+            arrival("10.0.0.1", V1).await,
+            ("127.0.0.1".to_owned(), [V1, b"POST"].concat())
+        );
+    }
+}
