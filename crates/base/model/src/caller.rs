@@ -95,10 +95,24 @@ impl Principal {
             })),
             Principal::External(external) => Principal::External(Arc::new(External {
                 roles: Arc::default(),
-                session: None,
+                session: external.session.as_ref().map(|session| ExternalSession {
+                    name: session.name.clone(),
+                    token_id: "".into(),
+                }),
                 ..(*external).clone()
             })),
             other => other,
+        }
+    }
+
+    /// For the audit: with the name of a person who has signed in at another server.
+    pub fn with_name(&self) -> String {
+        match self {
+            Principal::External(external) => match &external.session {
+                Some(session) => format!("{self} ({})", session.name),
+                None => self.to_string(),
+            },
+            _ => self.to_string(),
         }
     }
 }

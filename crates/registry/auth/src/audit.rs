@@ -262,7 +262,7 @@ fn line(entry: &AuditEntry) -> String {
     let line = json!({
         "time_ms": last_ms,
         "count": count,
-        "principal": event.principal.to_string(),
+        "principal": event.principal.with_name(),
         "source": event.source.map(|source| source.to_string()),
         "action": event.action,
         "resource": event.resource,

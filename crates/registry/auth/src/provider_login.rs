@@ -106,6 +106,10 @@ impl Auth {
             Ok((session, &provider.client, attempt.page))
         };
         finishing.await.inspect_err(|error: &ProviderError| {
+            // That refusal is recorded with the person.
+            if *error == ProviderError::NoRole {
+                return;
+            }
             self.record(AuditEvent {
                 principal: Principal::Anonymous,
                 source: Some(source),
@@ -117,7 +121,7 @@ impl Auth {
     }
 
     /// Returns what the provider says about the person. Providers differ in where they name the groups: in the ID token, which comes
-    /// first, in an access token that this cluster accepts, or at their endpoint for it.
+    /// first, in an access token for this cluster or its console, or at their endpoint for it.
     async fn claims_of(
         &self,
         provider: &Provider,
@@ -148,9 +152,14 @@ impl Auth {
         if let Some(token) = tokens["access_token"].as_str() {
             let verified = Parts::split(token).and_then(|token| {
                 let claims: Value = token.claims()?;
-                let is_valid = issuer
-                    .check(&token, &claims, self.inner.clock.trusted_ms() / 1_000)
-                    .is_ok();
+                let (now, client) = (self.inner.clock.trusted_ms() / 1_000, &provider.client.id);
+                // Keycloak names the client only as the party that the token was issued to.
+                let mut own = claims.clone();
+                own.as_object_mut()?.insert("aud".to_owned(), claims["azp"].clone());
+                let is_valid = issuer.check(&token, &claims, now).is_ok()
+                    || issuer
+                        .check_for(std::slice::from_ref(client), &token, &own, now)
+                        .is_ok();
                 (is_valid && claims["iss"] == issuer.url()).then_some(claims)
             });
             more.extend(verified);

@@ -12,6 +12,7 @@ use crate::{AccountError, AuditEvent, LoginError, Outcome, ProviderError, RoleRu
 use muster_model::{Caller, External, ExternalSession, Principal};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
@@ -38,6 +39,33 @@ impl Claims {
     fn token_id(&self, token: &str) -> String {
         logouts::token_id(&format!("{}#{}", self.iss, self.sub), token)
     }
+
+    fn person(&self, roles: Vec<String>, token: &str) -> External {
+        External {
+            issuer: self.iss.as_str().into(),
+            subject: self.sub.as_str().into(),
+            roles: roles.into(),
+            session: Some(ExternalSession {
+                name: self.name.as_str().into(),
+                token_id: self.token_id(token).into(),
+            }),
+        }
+    }
+}
+
+/// Names the claims that have arrived, as rules name them. Lists come first and with their values, because groups and roles are lists.
+fn claim_names(told: &[Value]) -> String {
+    let mut open: Vec<_> = told.iter().map(|claims| (String::new(), claims)).collect();
+    let mut found = BTreeSet::new();
+    while let Some((path, value)) = open.pop() {
+        match value {
+            Value::Object(all) => open.extend(all.iter().map(|(name, it)| (format!("{path}.{name}"), it))),
+            Value::Array(_) => drop(found.insert((false, format!("{path}={value}")))),
+            _ => drop(found.insert((true, path))),
+        }
+    }
+    let names: Vec<_> = found.iter().map(|(_, name)| name.trim_start_matches('.')).collect();
+    names.join(", ").replace(char::is_control, "")
 }
 
 impl Auth {
@@ -78,7 +106,16 @@ impl Auth {
             exp: now_ms / 1_000 + ttl.as_secs(),
             jti: hex(&random::<8>()),
         };
-        let external = self.person(&claims, "").ok_or(ProviderError::NoRole)?;
+        let Some(external) = self.person(&claims, "") else {
+            self.record(AuditEvent {
+                principal: Principal::External(Arc::new(claims.person(Vec::new(), ""))),
+                source: Some(source),
+                action: "log in".to_owned(),
+                resource: format!("no role rule applies to the claims {}", claim_names(told)),
+                outcome: Outcome::Refused,
+            });
+            return Err(ProviderError::NoRole);
+        };
         self.inner
             .seal_keys
             .ensure(now_ms, deadline)
@@ -97,15 +134,7 @@ impl Auth {
     fn person(&self, claims: &Claims, token: &str) -> Option<External> {
         let issuer = &self.provider(&claims.iss)?.issuer;
         let roles = issuer.roles(|rule| claims.rules.contains(&rule.id()));
-        (!roles.is_empty()).then(|| External {
-            issuer: claims.iss.as_str().into(),
-            subject: claims.sub.as_str().into(),
-            roles: roles.into(),
-            session: Some(ExternalSession {
-                name: claims.name.as_str().into(),
-                token_id: claims.token_id(token).into(),
-            }),
-        })
+        (!roles.is_empty()).then(|| claims.person(roles, token))
     }
 
     /// Returns the sender of the token of a login, and when it expires, in seconds since the epoch.

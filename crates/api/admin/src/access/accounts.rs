@@ -51,7 +51,7 @@ fn row(entry: &AuditEntry) -> AccessEvent {
         time_ms: entry.last_ms,
         first_time_ms: entry.first_ms,
         count: entry.count,
-        principal: event.principal.to_string(),
+        principal: event.principal.with_name(),
         source: event.source.map(|source| source.to_string()),
         action: event.action.clone(),
         resource: event.resource.clone(),

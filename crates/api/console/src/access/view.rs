@@ -151,7 +151,7 @@ impl AccessPage {
         [
             html! { (event.action) " " span.dim { (event.resource) } },
             html! { span.(tone) { (texts.outcome_of(outcome)) } @if row.count > 1 { " × " (grouped(row.count as usize)) } },
-            html! { (event.principal) " " span.dim { @if let Some(source) = event.source { (source) } } },
+            html! { (event.principal.with_name()) " " span.dim { @if let Some(source) = event.source { (source) } } },
             age(texts, row.last_ms, self.now_ms),
         ]
     }

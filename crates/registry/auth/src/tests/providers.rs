@@ -283,6 +283,36 @@ async fn groups_can_come_from_the_access_token_or_the_provider_but_only_for_the_
 }
 
 #[tokio::test]
+async fn groups_can_come_from_an_access_token_that_names_the_console_only_as_its_party() {
+    let rig = Rig::start().await;
+    for (party, is_accepted) in [("console", true), ("shop", false)] {
+        let token = rig.token(&json!({ "aud": "account", "azp": party }));
+        assert_eq!(rig.sign_in(json!({ "groups": [] }), &token).await.is_ok(), is_accepted);
+    }
+}
+
+#[tokio::test]
+async fn the_audit_names_each_person_without_a_role_and_the_claims_that_have_arrived() {
+    let rig = Rig::start().await;
+    for name in ["ann", "bob"] {
+        let claims = json!({ "sub": format!("id-{name}"), "preferred_username": name, "groups": 0, "realm": { "roles": ["a"] } });
+        assert_eq!(rig.sign_in(claims, "").await, Err(ProviderError::NoRole));
+    }
+    let refused = rig.member.auth.audit(9, |entry| entry.event.action == "log in");
+    let mut names: Vec<_> = refused.iter().map(|entry| entry.event.principal.with_name()).collect();
+    names.sort();
+    assert_eq!(
+        names,
+        ["ann", "bob"].map(|name| format!("external:{}#id-{name} ({name})", rig.url))
+    );
+    let claims = r#"realm.roles=["a"], aud, exp, groups, iss, nonce, preferred_username, sub"#;
+    assert_eq!(
+        refused[0].event.resource,
+        format!("no role rule applies to the claims {claims}")
+    );
+}
+
+#[tokio::test]
 async fn an_error_of_the_provider_shows_only_its_standard_code() {
     let rig = Rig::start().await;
     for (code, shown) in [("invalid_client", "invalid_client"), (SECRET, "unknown error")] {
