@@ -1,12 +1,14 @@
 //! What one node says about its own spans.
 
 use crate::formats::zipkin_proto;
+use crate::packed::PackedSpan;
 use crate::proto::traces_request::About;
 use crate::proto::{Period, TracesResponse};
 use crate::store::Store;
-use crate::trace::{Trace, has_failed, local_name, remote_name, started_us};
+use crate::trace::{has_failed, local_name, remote_name, started_us};
 use muster_telemetry::zipkin::{Endpoint, Kind, Span};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// A part of a trace can begin this long after the trace. Only the node that joins the parts knows when the trace has begun.
 const MARGIN_US: u64 = 10 * 60 * 1_000_000;
@@ -21,6 +23,11 @@ pub(crate) fn answer(store: &Store, about: &About, bytes_max: usize) -> TracesRe
         bytes_max,
     };
     let all = || store.traces().rev();
+    filling.answer.has_deleted = store.has_deleted();
+    filling.answer.oldest_us = store
+        .traces()
+        .next()
+        .and_then(|trace| started_us(&unpacked(trace, &[])));
     match about {
         About::Services(_) => filling.names(store.names().services()),
         About::SpanNames(service) => filling.names(store.names().spans_of(service)),
@@ -28,12 +35,25 @@ pub(crate) fn answer(store: &Store, about: &About, bytes_max: usize) -> TracesRe
         About::TagValues(key) => {
             let values = all()
                 .flat_map(|trace| trace.iter())
-                .filter_map(|span| span.tags.get(key));
-            filling.names(values.collect::<BTreeSet<_>>().into_iter().cloned());
+                .filter_map(|span| span.with_any(&[key]).tags.remove(key));
+            filling.names(values.collect::<BTreeSet<_>>());
         }
         About::Search(search) => {
-            let near = all().filter(|trace| is_near(trace, search.period.unwrap_or_default()));
-            for found in near.filter_map(|trace| search.check(trace)) {
+            let texts: Vec<_> = search
+                .conditions
+                .iter()
+                .map(|it| it.value.as_deref().unwrap_or(&it.name))
+                .collect();
+            let check = |trace| {
+                let outlines = unpacked(trace, &[]);
+                is_near(&outlines, search.period.unwrap_or_default()).then_some(())?;
+                search.check(&if texts.is_empty() {
+                    outlines
+                } else {
+                    unpacked(trace, &texts)
+                })
+            };
+            for found in all().filter_map(check) {
                 if filling.takes(ITEM_BYTES) {
                     filling.answer.matches.push(found);
                 }
@@ -42,20 +62,23 @@ pub(crate) fn answer(store: &Store, about: &About, bytes_max: usize) -> TracesRe
         About::Traces(list) => {
             let ids = list.ids.iter().filter_map(|id| id.read());
             for trace in store.parts(ids) {
-                filling.spans(trace.iter().map(|span| &**span));
+                filling.encoded(|list| trace.iter().for_each(|span| list.extend(span.encoded())));
             }
         }
         About::Calls(period) => {
-            for trace in all().filter(|trace| is_near(trace, *period)) {
+            for trace in all()
+                .map(|trace| unpacked(trace, &[]))
+                .filter(|trace| is_near(trace, *period))
+            {
                 filling.spans(trace.iter().map(|span| outline(span)));
             }
         }
         About::Requests(period) => {
-            let spans = all().flat_map(|trace| trace.iter());
+            let spans = all().flatten().map(PackedSpan::outline);
             let is_in = |span: &Span| span.timestamp_us.is_some_and(|at_us| period.contains(at_us));
             for span in spans.filter(|span| is_request(span) && is_in(span)) {
                 let name = span.name.clone();
-                filling.spans([Span { name, ..outline(span) }]);
+                filling.spans([Span { name, ..outline(&span) }]);
             }
         }
     }
@@ -84,23 +107,30 @@ impl Filling {
         }
     }
 
-    /// Adds all of these spans, or none.
-    fn spans(&mut self, spans: impl IntoIterator<Item = impl std::borrow::Borrow<Span>>) {
+    fn spans(&mut self, spans: impl IntoIterator<Item = Span>) {
+        self.encoded(|list| spans.into_iter().for_each(|span| zipkin_proto::encode(&span, list)));
+    }
+
+    /// Keeps all of the spans that `add` adds, or none.
+    fn encoded(&mut self, add: impl FnOnce(&mut Vec<u8>)) {
         if self.answer.is_cut {
             return;
         }
         let before = self.answer.spans.len();
-        for span in spans {
-            zipkin_proto::encode(span.borrow(), &mut self.answer.spans);
-        }
+        add(&mut self.answer.spans);
         if !self.takes(self.answer.spans.len() - before) {
             self.answer.spans.truncate(before);
         }
     }
 }
 
+/// Returns the spans of a trace. Only those that contain one of `texts` have all their details.
+fn unpacked(trace: &[PackedSpan], texts: &[&str]) -> Vec<Arc<Span>> {
+    trace.iter().map(|span| Arc::new(span.with_any(texts))).collect()
+}
+
 /// Whether these spans can be a part of a trace that has begun in the period.
-fn is_near(part: &Trace, period: Period) -> bool {
+fn is_near(part: &[Arc<Span>], period: Period) -> bool {
     let wide = period.first_us.saturating_sub(MARGIN_US)..=period.last_us.saturating_add(MARGIN_US);
     started_us(part).is_none_or(|at_us| wide.contains(&at_us))
 }

@@ -16,7 +16,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
-/// The most that a member gets in one answer. The outlines of all spans in the default memory fit.
+/// The most that a member gets in one answer. That is the outlines of about 150,000 spans.
 const ANSWER_BYTES_MAX: usize = 12 << 20;
 
 /// The response is an encoded [`TracesResponse`]. It can be long, so the worker encodes and decodes it.
@@ -136,12 +136,10 @@ impl WorkerState {
         let (mut records, mut encoded) = (Records::of(source), Vec::new());
         for span in batch.spans {
             encoded.clear();
-            if self.journal.is_some() {
-                zipkin_proto::encode(&span, &mut encoded);
-            }
-            let outcome = self.store.add(source, span);
+            zipkin_proto::encode(&span, &mut encoded);
+            let outcome = self.store.add_encoded(source, &span, &encoded);
             count(outcome, 1);
-            if outcome == Outcome::Stored {
+            if outcome == Outcome::Stored && self.journal.is_some() {
                 records.add(&encoded);
             }
         }

@@ -24,6 +24,7 @@ mod grpc;
 mod journal;
 mod metrics;
 mod names;
+mod packed;
 mod proto;
 mod reader;
 mod search;

@@ -12,6 +12,10 @@ metric!(pub(crate) SPANS: IntCounterVec = register_int_counter_vec!(
     "Received spans, by outcome: stored, late (their trace has been deleted), invalid (no ids), too_long (their request is too large), trace_full (their trace is too large).",
     &["outcome"]
 ));
+metric!(pub(crate) IGNORED_MESSAGES: IntCounter = register_int_counter!(
+    "muster_collector_ignored_messages_total",
+    "Messages of agents that were accepted and dropped: metrics, logs, events and heartbeats."
+));
 metric!(pub(crate) BYTES: IntGauge = register_int_gauge!(
     "muster_collector_bytes",
     "Memory that the stored spans use, approximately."
@@ -29,6 +33,7 @@ metric!(pub(crate) UNSAVED: IntCounter = register_int_counter!(
 pub(crate) fn register() {
     LazyLock::force(&BYTES);
     LazyLock::force(&DISK_BYTES);
+    LazyLock::force(&IGNORED_MESSAGES);
     LazyLock::force(&UNSAVED);
     for outcome in Outcome::ALL {
         SPANS.with_label_values(&[outcome.label()]);

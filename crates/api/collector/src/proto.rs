@@ -1,4 +1,4 @@
-// Generated from proto/peer/collector.proto by `cargo xtask proto`. Hash: 56392a7cc18bbc6c
+// Generated from proto/peer/collector.proto by `cargo xtask proto`. Hash: f944b7dd787fb37e
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -94,6 +94,12 @@ pub(crate) struct TracesResponse {
     /// The answer had no room for everything. The oldest traces are missing.
     #[prost(bool, tag = "4")]
     pub is_cut: bool,
+    /// When the trace began that the member has stored first.
+    #[prost(fixed64, optional, tag = "5")]
+    pub oldest_us: ::core::option::Option<u64>,
+    /// Whether earlier ones have made room for newer ones.
+    #[prost(bool, tag = "6")]
+    pub has_deleted: bool,
 }
 /// What one part of a trace contributes to a search.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

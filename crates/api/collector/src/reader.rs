@@ -67,6 +67,7 @@ pub struct Reader<'c> {
     /// The other members that have answered so far.
     members: Vec<MemberId>,
     missing: BTreeMap<MemberId, Missing>,
+    since_us: Option<u64>,
     _turn: QueuePermit<'c>,
 }
 
@@ -81,8 +82,14 @@ impl<'c> Reader<'c> {
             transport: &*traces.transport,
             members: alive.into_iter().map(|(id, _)| id).collect(),
             missing: silent.into_iter().map(|(id, _)| (id, Missing::NoAnswer)).collect(),
+            since_us: None,
             _turn: turn,
         })
+    }
+
+    /// How far back the traces go, in microseconds since the Unix epoch, as of the last answer.
+    pub fn since_us(&self) -> Option<u64> {
+        self.since_us
     }
 
     /// Ends the reading. Returns the members whose spans are missing in what was read.
@@ -189,9 +196,18 @@ impl<'c> Reader<'c> {
                     Err(reason) => missing.extend([(id, reason)]),
                 }
             }
-            (join(answers), missing)
+            // Before the oldest trace of a full member, its spans are missing in those of the others.
+            let oldest = |only_full: bool| {
+                answers
+                    .iter()
+                    .filter(move |it| it.has_deleted || !only_full)
+                    .filter_map(|it| it.oldest_us)
+            };
+            let since_us = oldest(true).max().or_else(|| oldest(false).min());
+            (join(answers), missing, since_us)
         };
-        let (joined, missing) = self.collector.worker.run(Queue::Questions, joining).await?;
+        let (joined, missing, since_us) = self.collector.worker.run(Queue::Questions, joining).await?;
+        self.since_us = since_us;
         self.members
             .retain(|id| matches!(missing.get(id), None | Some(Missing::TooMany)));
         self.missing.extend(missing);

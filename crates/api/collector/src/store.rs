@@ -1,21 +1,22 @@
 //! The stored spans, in a limited memory.
 
+use crate::formats::zipkin_proto;
 use crate::names::Names;
+use crate::packed::{PackedSpan, Packer};
 use crate::proto::Id;
-use crate::trace::{Trace, local_name, remote_name};
+use crate::trace::{local_name, remote_name};
 use muster_runtime::{Source, SourceShare};
 use muster_telemetry::TraceId;
 use muster_telemetry::zipkin::Span;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::net::IpAddr;
-use std::sync::Arc;
 
 /// One trace can use this part of the memory. Otherwise a trace without an end would take the place of all others.
 const TRACE_SHARE: usize = 16;
 /// The deleted traces that are remembered. Their late spans would look like traces without a beginning.
 const DELETED_MAX: usize = 65_536;
 /// The memory that a span needs beside its own content: its part of maps and lists.
-const SPAN_OVERHEAD_BYTES: usize = 600;
+const SPAN_OVERHEAD_BYTES: usize = 200;
 
 /// What has become of a span.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,6 +57,7 @@ impl Outcome {
 pub(crate) struct Store {
     bytes_max: usize,
     share: SourceShare,
+    /// Without the dictionaries.
     bytes: usize,
     /// By number. The oldest has the lowest one.
     traces: BTreeMap<u64, StoredTrace>,
@@ -66,6 +68,7 @@ pub(crate) struct Store {
     /// What each source uses, except for those that may use everything.
     sources: HashMap<Source, OfSource>,
     names: Names,
+    packer: Packer,
     deleted: DeletedIds,
 }
 
@@ -81,8 +84,12 @@ struct StoredTrace {
     id: Key,
     /// Who has sent the first span. `None` if this source may use everything.
     source: Option<Source>,
+    /// What counts for its source: also the dictionaries that its spans have begun.
+    charged: usize,
+    /// The memory that its spans need while somebody reads them.
+    unpacked: usize,
     bytes: usize,
-    spans: Trace,
+    spans: Vec<PackedSpan>,
 }
 
 #[derive(Debug, Default)]
@@ -111,9 +118,9 @@ impl DeletedIds {
 }
 
 /// The approximate memory for a span. The index has its names, too.
-fn cost(span: &Span) -> usize {
+fn cost(span: &Span, packed: &PackedSpan) -> usize {
     let names = [span.name.as_deref(), local_name(span), remote_name(span)];
-    span.size() + names.into_iter().flatten().map(str::len).sum::<usize>() + SPAN_OVERHEAD_BYTES
+    packed.len() + names.into_iter().flatten().map(str::len).sum::<usize>() + SPAN_OVERHEAD_BYTES
 }
 
 impl Store {
@@ -127,13 +134,21 @@ impl Store {
             last_number: 0,
             sources: HashMap::new(),
             names: Names::default(),
+            packer: Packer::default(),
             deleted: DeletedIds::default(),
         }
     }
 
     /// Stores a span that `source` has sent. Deletes the oldest traces if the memory is full.
     pub(crate) fn add(&mut self, source: IpAddr, span: Span) -> Outcome {
-        let (id, cost) = (key(span.trace_id), cost(&span));
+        let mut encoded = Vec::new();
+        zipkin_proto::encode(&span, &mut encoded);
+        self.add_encoded(source, &span, &encoded)
+    }
+
+    /// The same with the encoding of the span.
+    pub(crate) fn add_encoded(&mut self, source: IpAddr, span: &Span, encoded: &[u8]) -> Outcome {
+        let (id, unpacked) = (key(span.trace_id), span.size() + SPAN_OVERHEAD_BYTES);
         if self.deleted.ids.contains(&id) {
             return Outcome::Late;
         }
@@ -144,16 +159,22 @@ impl Store {
             return Outcome::Late;
         };
         // The first span always has a place.
-        if trace.bytes > 0 && trace.bytes + cost > trace_bytes_max {
+        if trace.unpacked > 0 && trace.unpacked + unpacked > trace_bytes_max {
             return Outcome::TraceFull;
         }
-        self.names.add(&span);
+        self.names.add(span);
+        let dictionaries = self.packer.bytes();
+        let packed = self.packer.pack(source, span, encoded);
+        let cost = cost(span, &packed);
+        let charged = cost + self.packer.bytes() - dictionaries;
+        trace.charged += charged;
+        trace.unpacked += unpacked;
         trace.bytes += cost;
-        Arc::make_mut(&mut trace.spans).push(Arc::new(span));
+        trace.spans.push(packed);
         self.bytes += cost;
         let owner = trace.source;
         if let Some(used) = owner.and_then(|owner| self.sources.get_mut(&owner)) {
-            used.bytes += cost;
+            used.bytes += charged;
         }
         self.make_room(owner);
         Outcome::Stored
@@ -171,8 +192,10 @@ impl Store {
         let trace = StoredTrace {
             id,
             source,
+            charged: 0,
+            unpacked: 0,
             bytes: 0,
-            spans: Trace::default(),
+            spans: Vec::with_capacity(1),
         };
         self.traces.insert(number, trace);
         number
@@ -182,7 +205,7 @@ impl Store {
     /// those of others.
     fn make_room(&mut self, owner: Option<Source>) {
         let source_bytes_max = self.bytes_max / 100 * self.share.percent;
-        while self.bytes > self.bytes_max {
+        while self.bytes() > self.bytes_max {
             let used = owner.and_then(|owner| self.sources.get(&owner));
             let own = used.filter(|used| used.bytes > source_bytes_max);
             let oldest = own.and_then(|used| used.traces.first()).or(self.traces.keys().next());
@@ -198,12 +221,13 @@ impl Store {
         self.bytes -= trace.bytes;
         self.numbers.remove(&trace.id);
         self.deleted.add(trace.id);
-        for span in trace.spans.iter() {
-            self.names.remove(span);
+        for span in trace.spans {
+            self.names.remove(&span.outline());
+            self.packer.release(span);
         }
         let Some(source) = trace.source else { return };
         if let Some(used) = self.sources.get_mut(&source) {
-            used.bytes -= trace.bytes;
+            used.bytes -= trace.charged;
             used.traces.remove(&number);
             if used.traces.is_empty() {
                 self.sources.remove(&source);
@@ -213,7 +237,12 @@ impl Store {
 
     /// The memory that the traces use.
     pub(crate) fn bytes(&self) -> usize {
-        self.bytes
+        self.bytes + self.packer.bytes()
+    }
+
+    /// Whether traces have made room for newer ones.
+    pub(crate) fn has_deleted(&self) -> bool {
+        !self.deleted.order.is_empty()
     }
 
     pub(crate) fn names(&self) -> &Names {
@@ -221,12 +250,12 @@ impl Store {
     }
 
     /// All traces, the oldest first. Spans with a short id are apart from those with the long one.
-    pub(crate) fn traces(&self) -> impl DoubleEndedIterator<Item = &Trace> {
-        self.traces.values().map(|trace| &trace.spans)
+    pub(crate) fn traces(&self) -> impl DoubleEndedIterator<Item = &[PackedSpan]> {
+        self.traces.values().map(|trace| &*trace.spans)
     }
 
     /// The spans of these traces, under both forms of their ids.
-    pub(crate) fn parts(&self, ids: impl Iterator<Item = TraceId>) -> impl Iterator<Item = &Trace> {
+    pub(crate) fn parts(&self, ids: impl Iterator<Item = TraceId>) -> impl Iterator<Item = &[PackedSpan]> {
         let ranges = ids.map(key).flat_map(|(low, high)| {
             let long = if high == 0 {
                 (low, 1)..=(low, u64::MAX)
@@ -239,7 +268,7 @@ impl Store {
         let ranges: HashSet<_> = ranges.collect();
         let found = ranges.into_iter().flat_map(|range| self.numbers.range(range));
         let numbers: BTreeSet<u64> = found.map(|(_, number)| *number).collect();
-        numbers.into_iter().rev().map(|number| &self.traces[&number].spans)
+        numbers.into_iter().rev().map(|number| &*self.traces[&number].spans)
     }
 }
 
@@ -258,22 +287,24 @@ mod tests {
 
     /// A store for this many spans of [`of_trace`].
     fn store(spans: usize) -> Store {
-        Store::new(spans * cost(&of_trace(1)), SourceShare::default())
+        let mut one = Store::new(usize::MAX, SourceShare::default());
+        one.add(OTHER.into(), of_trace(1));
+        Store::new(spans * one.bytes(), SourceShare::default())
     }
 
     fn ids(store: &Store) -> Vec<u64> {
-        let ids = store.traces().map(|trace| trace[0].trace_id.low());
+        let ids = store.traces().map(|trace| trace[0].outline().trace_id.low());
         ids.collect()
     }
 
     #[test]
     fn the_oldest_traces_are_deleted_whole_and_their_late_spans_are_dropped() {
-        let mut store = store(32);
-        for id in 1..=32 {
+        let mut store = store(128);
+        for id in 1..=128 {
             assert_eq!(store.add(OTHER.into(), of_trace(id)), Outcome::Stored);
         }
         assert_eq!(store.add(OTHER.into(), of_trace(1)), Outcome::Stored);
-        assert_eq!(ids(&store), (2..=32).collect::<Vec<_>>());
+        assert_eq!(ids(&store), (2..=128).collect::<Vec<_>>());
         assert_eq!(store.add(OTHER.into(), of_trace(1)), Outcome::Late);
         assert!(store.bytes() <= store.bytes_max);
     }
@@ -292,7 +323,10 @@ mod tests {
         let traces: Vec<_> = store.traces().collect();
         assert!(traces.len() > 50 && traces.iter().all(|trace| trace.len() == 10));
         let stored = traces.iter().flat_map(|trace| trace.iter());
-        assert_eq!(store.bytes(), stored.map(|span| cost(span)).sum::<usize>());
+        assert_eq!(
+            store.bytes(),
+            stored.map(|span| cost(&span.outline(), span)).sum::<usize>()
+        );
     }
 
     #[test]
@@ -316,7 +350,8 @@ mod tests {
 
     #[test]
     fn a_trace_without_an_end_leaves_the_others_alone() {
-        let mut store = store(32);
+        let two = 2 * (of_trace(1).size() + SPAN_OVERHEAD_BYTES);
+        let mut store = Store::new(two * TRACE_SHARE, SourceShare::default());
         store.add(OTHER.into(), of_trace(1));
         let outcomes: Vec<_> = (0..4).map(|_| store.add(OTHER.into(), of_trace(2))).collect();
         assert_eq!(outcomes[..2], [Outcome::Stored; 2]);
@@ -338,6 +373,70 @@ mod tests {
         }
         assert!(store.numbers.is_empty() && store.sources.is_empty() && store.names().services().is_empty());
         assert_eq!((store.bytes, store.deleted.order.len()), (0, 3));
+    }
+
+    /// A span with 30 tags that all spans of its service have, and a few of its own.
+    fn long(random: &mut Random, trace: u64) -> Span {
+        let (mut span, service) = (of_trace(trace), random.below(3));
+        span.local_endpoint = serde_json::from_value(at(&format!("s{service}"))).ok();
+        let common = (0..30).map(|key| {
+            (
+                format!("resource.{key}"),
+                format!("{:x}", (service + 7).wrapping_pow(20 + key)),
+            )
+        });
+        span.tags = common.collect();
+        for key in 0..random.below(4) {
+            let words = [1, 1, 1, 900][random.below(4) as usize];
+            let value = (0..words).map(|_| random.below(1 << 40).to_string()).collect();
+            span.tags.insert(format!("own.{key}"), value);
+        }
+        span
+    }
+
+    struct Random(u64);
+
+    impl Random {
+        fn below(&mut self, end: u64) -> u64 {
+            self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            (self.0 >> 20) % end
+        }
+    }
+
+    #[test]
+    fn packed_spans_come_back_whole_within_the_memory_and_leave_nothing_behind() {
+        for seed in 0..10 {
+            let (mut random, mut sent) = (Random(seed), BTreeMap::<u64, Vec<u8>>::new());
+            let mut store = Store::new(400_000, SourceShare::default());
+            for step in 0..600 {
+                let trace = 1 + step / 2 + random.below(4);
+                let span = long(&mut random, trace);
+                if store.add([GREEDY, OTHER][random.below(2) as usize].into(), span.clone()) == Outcome::Stored {
+                    zipkin_proto::encode(&span, sent.entry(trace).or_default());
+                }
+                assert!(store.bytes() <= store.bytes_max);
+            }
+            assert!(store.has_deleted() && store.traces().count() > 10);
+            for trace in store.traces() {
+                let kept: Vec<_> = trace.iter().flat_map(PackedSpan::encoded).collect();
+                assert_eq!(kept, sent[&trace[0].outline().trace_id.low()], "seed {seed}");
+            }
+            for number in store.traces.keys().copied().collect::<Vec<_>>() {
+                store.delete(number);
+            }
+            assert!(store.bytes() == 0 && store.sources.is_empty(), "seed {seed}");
+        }
+    }
+
+    #[test]
+    fn what_the_spans_of_a_service_share_is_stored_once() {
+        let (mut store, mut span) = (store(10_000), long(&mut Random(1), 1));
+        span.tags.retain(|key, _| key.starts_with("resource"));
+        for trace in 1..=1_000 {
+            span.trace_id = TraceId::new(trace).unwrap();
+            store.add(OTHER.into(), span.clone());
+        }
+        assert!(span.size() > 2_000 && store.bytes() < 1_000 * 350, "{}", store.bytes());
     }
 
     #[test]

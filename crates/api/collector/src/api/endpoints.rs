@@ -28,7 +28,7 @@ pub fn apis(is_on: bool, state: Option<&Arc<Traces>>) -> [Api; 3] {
     [
         api(zipkin(), dialect::<false>(), &["/api/v2/", "/zipkin/api/v2/"]),
         api(skywalking(), dialect::<false>(), &["/v3/segment", "/v3/management/"]),
-        api(opentelemetry(), dialect::<true>(), &[OTLP]),
+        api(opentelemetry(), dialect::<true>(), &[OTLP, "/v1/metrics", "/v1/logs"]),
     ]
 }
 
@@ -96,16 +96,22 @@ fn skywalking() -> Routes<Traces> {
                 .named("skywalking_segments_receive", "Stores a list of segments of SkyWalking"),
         )
         .route(
-            receiving("/v3/management/keepAlive", spans::no_commands)
+            receiving("/v3/management/keepAlive", spans::ignore)
                 .also_at(&["/v3/management/reportProperties", "/v3/logs", "/v3/events"])
                 .named("skywalking_ignored", "Accepts what else SkyWalking's agents send"),
         )
 }
 
 fn opentelemetry() -> Routes<Traces> {
-    Routes::new().route(
-        receiving(OTLP, spans::receive_otlp).named("otlp_spans_receive", "Stores spans in OpenTelemetry's format"),
-    )
+    Routes::new()
+        .route(
+            receiving(OTLP, spans::receive_otlp).named("otlp_spans_receive", "Stores spans in OpenTelemetry's format"),
+        )
+        .route(
+            receiving("/v1/metrics", spans::ignore)
+                .also_at(&["/v1/logs"])
+                .named("otlp_ignored", "Accepts OpenTelemetry's metrics and logs"),
+        )
 }
 
 const TEXT: FailureBody = FailureBody {

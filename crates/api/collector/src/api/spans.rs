@@ -1,6 +1,7 @@
 //! Receives spans and stores them in the collector.
 
 use crate::formats::{Compression, Error, ExportResponse, Format, SpanPayload};
+use crate::metrics::IGNORED_MESSAGES;
 use crate::reader::Traces;
 use axum::extract::State;
 use bytes::Bytes;
@@ -43,7 +44,7 @@ pub(super) async fn receive_segment(
     body: Bytes,
 ) -> Result<Reply, Failure> {
     store(&traces, &caller, &headers, body, Format::Segment).await?;
-    Ok(no_commands().await)
+    Ok(no_commands())
 }
 
 pub(super) async fn receive_segments(
@@ -53,12 +54,21 @@ pub(super) async fn receive_segments(
     body: Bytes,
 ) -> Result<Reply, Failure> {
     store(&traces, &caller, &headers, body, Format::Segments).await?;
-    Ok(no_commands().await)
+    Ok(no_commands())
 }
 
 /// The answer to each request of SkyWalking's agents.
-pub(super) async fn no_commands() -> Reply {
+fn no_commands() -> Reply {
     Reply::rendered_json("{}".into())
+}
+
+/// Accepts what muster does not keep, because agents log each refusal. An empty answer means success in both protocols.
+pub(super) async fn ignore(headers: HeaderMap) -> Reply {
+    IGNORED_MESSAGES.inc();
+    match is_protobuf(&headers) {
+        true => Reply::of_type(PROTOBUF, Bytes::new()),
+        false => no_commands(),
+    }
 }
 
 /// An answer of OpenTelemetry's protocol, which has the content type of the request.

@@ -17,7 +17,7 @@ type Tags = BTreeMap<String, String>;
 const OK: i32 = 1;
 const ERROR: i32 = 2;
 /// The most attributes of a resource or scope that each of its spans gets as tags.
-const COMMON_TAGS_MAX: usize = 32;
+const COMMON_TAGS_MAX: usize = 128;
 
 /// The attributes that name the other side of a call, the best one first. One with an address has a second one with the port.
 const PEERS: [(&str, Option<&str>); 11] = [
@@ -56,10 +56,12 @@ pub(super) fn read(request: ExportRequest, batch: &mut Batch) {
     }
 }
 
-/// Limits the tags that many spans get a copy of.
+/// Limits the tags that many spans get a copy of. Those about the service come first.
 fn common(tags: Tags) -> Vec<(String, String)> {
     let short = tags.into_iter().filter(|(key, _)| key.len() <= NAME_BYTES_MAX);
-    let mut kept: Vec<_> = short.take(COMMON_TAGS_MAX).collect();
+    let mut kept: Vec<_> = short.collect();
+    kept.sort_by_key(|(key, _)| !key.starts_with("service."));
+    kept.truncate(COMMON_TAGS_MAX);
     kept.iter_mut().for_each(|(_, value)| cut(value, NAME_BYTES_MAX));
     kept
 }

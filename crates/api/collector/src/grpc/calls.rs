@@ -3,6 +3,7 @@
 use super::sender;
 use crate::collector::Collector;
 use crate::formats::{BODY_BYTES_MAX, Compression, Error, ExportResponse, Format, SpanPayload};
+use crate::metrics::IGNORED_MESSAGES;
 use bytes::{Buf, BufMut, Bytes};
 use futures_util::StreamExt;
 use http_body_util::{BodyStream, StreamBody};
@@ -108,6 +109,11 @@ fn format(path: &str) -> Result<Option<Format>, Status> {
     let name = packages.iter().find_map(|package| service.strip_prefix(package));
     match (name.unwrap_or(service), method) {
         ("opentelemetry.proto.collector.trace.v1.TraceService", "Export") => Ok(Some(Format::OpenTelemetry)),
+        (
+            "opentelemetry.proto.collector.metrics.v1.MetricsService"
+            | "opentelemetry.proto.collector.logs.v1.LogsService",
+            "Export",
+        ) => Ok(None),
         ("TraceSegmentReportService", "collect") => Ok(Some(Format::Segment)),
         ("TraceSegmentReportService", "collectInSync") => Ok(Some(Format::Segments)),
         (name, _) if IGNORED.contains(&name) => Ok(None),
@@ -196,7 +202,10 @@ impl Client {
                 break;
             };
             room.lock().complete(bytes.len())?;
-            let Some(format) = format else { continue };
+            let Some(format) = format else {
+                IGNORED_MESSAGES.inc();
+                continue;
+            };
             // A stream can outlive its login.
             self.check(headers).await?;
             rejected += self.store(format, bytes).await?;

@@ -7,7 +7,8 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use muster_http::HttpHandle;
 use muster_net::limiter::ConnectionLimiter;
-use muster_net::listener::{incoming, listen};
+use muster_net::listener::listen;
+use muster_net::proxies::Arrivals;
 use muster_net::tls::{self, Tls};
 use muster_runtime::{Shutdown, TaskKind, Tasks, Threads};
 use std::convert::Infallible;
@@ -71,11 +72,12 @@ impl GrpcPort {
 async fn accept(listener: TcpListener, config: GrpcConfig, shared: Arc<Shared>, stop: Shutdown, tasks: Tasks) {
     let state = shared.http.state();
     let limiter = ConnectionLimiter::new(config.connections_max, &state.config.source_share, state.clock.clone());
+    let mut arrivals = Arrivals::new(listener, state.config.source_share.proxies.clone());
     let log = |error| tracing::warn!(%error, "cannot accept a connection for spans");
     loop {
         let (stream, peer) = tokio::select! {
             () = stop.begun() => return,
-            accepted = incoming(&listener, log) => accepted,
+            accepted = arrivals.next(log) => accepted,
         };
         let client = Client::new(shared.clone(), peer.ip(), limiter.open(peer.ip()));
         let (tls, stop) = (config.tls.clone(), stop.clone());

@@ -49,6 +49,7 @@ pub(super) async fn list(call: Visit) -> Result<Reply, Failure> {
         services,
         operations: choices(operations, &query.operation),
         rows: found.iter().map(row).collect(),
+        since_ms: reader.since_us().map(|us| us / 1_000),
         missing: reader.finish(),
         address: own_address(&call),
         now_ms,
@@ -222,6 +223,10 @@ fn event(note: &Annotation, started_us: u64) -> SpanEvent {
         .filter(|all| all.len() == 1)
         .and_then(|mut all| all.pop_first());
     let (name, details) = parsed.unwrap_or_else(|| (note.value.clone(), Map::new()));
+    let text = |keys: [&str; 2]| keys.iter().find_map(|key| details.get(*key)?.as_str());
+    // In the words of OpenTelemetry, and of SkyWalking.
+    let cause = [["exception.type", "error.kind"], ["exception.message", "message"]].map(text);
+    let cause = cause.into_iter().flatten().collect::<Vec<_>>().join(": ");
     let line = |(key, value): (String, Value)| match value {
         Value::String(text) => format!("{key}: {text}"),
         other => format!("{key}: {other}"),
@@ -229,6 +234,7 @@ fn event(note: &Annotation, started_us: u64) -> SpanEvent {
     SpanEvent {
         offset_us: note.timestamp_us.saturating_sub(started_us),
         name,
+        cause,
         details: details.into_iter().map(line).collect::<Vec<_>>().join("\n"),
     }
 }
@@ -240,14 +246,23 @@ fn span(node: &Node, started_us: u64) -> SpanRow {
         .map(|kind| ("kind".to_owned(), format!("{kind:?}").to_lowercase()));
     let remote = remote_name(span).map(|name| ("remote".to_owned(), name.to_owned()));
     let tags = span.tags.iter().map(|(key, value)| (key.clone(), value.clone()));
+    let events: Vec<_> = span.annotations.iter().map(|note| event(note, started_us)).collect();
+    let failure = span.tags.get("error").map(|tag| {
+        let thrown = events.iter().map(|event| &event.cause).rfind(|cause| !cause.is_empty());
+        let text = thrown.unwrap_or(tag).lines().next().filter(|text| *text != "true");
+        text.unwrap_or_default()
+            .chars()
+            .take(SpanRow::FAILURE_CHARS_MAX)
+            .collect()
+    });
     SpanRow {
         depth: node.depth,
         service: text(local_name(span)),
         name: text(span.name.as_deref()),
         offset_us: span.timestamp_us.map_or(0, |at_us| at_us - started_us),
         duration_us: span.duration_us,
-        has_failed: has_failed(span),
+        failure,
         details: kind.into_iter().chain(remote).chain(tags).collect(),
-        events: span.annotations.iter().map(|note| event(note, started_us)).collect(),
+        events,
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::html::Texts;
 use crate::html::bars::short_id;
-use crate::html::format::{age, duration, link, search_field};
+use crate::html::format::{age, duration, link, search_field, time};
 use crate::html::frame::Frame;
 use crate::html::icons::icon;
 use crate::html::number::grouped;
@@ -112,6 +112,8 @@ pub(crate) struct TracesPage {
     /// The names of the spans of the chosen service.
     pub operations: Vec<String>,
     pub rows: Vec<TraceRow>,
+    /// How far back the stored traces go.
+    pub since_ms: Option<u64>,
     pub missing: MissingSpans,
     /// The address of this node, with `http://` or `https://`.
     pub address: String,
@@ -143,7 +145,10 @@ impl TracesPage {
                             }
                         } @else { div.none { h2 { (texts.nothing_found()) } } }
                     }
-                    p.first.dim { (texts.traces_are_kept()) }
+                    p.first.dim {
+                        @if let Some(since_ms) = self.since_ms { (texts.traces_since(&time(since_ms))) " " }
+                        (texts.traces_are_kept())
+                    }
                 }
             },
         )

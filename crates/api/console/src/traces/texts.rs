@@ -15,6 +15,7 @@ texts! {
     succeeded "ok" "成功"
     spans "Spans" "Span 数"
     operation "Operation" "操作"
+    span_start "starts after" "开始于"
     timeline "Timeline" "时间线"
     no_traces "No traces" "没有链路数据"
     how_to_send_traces "Send the spans of Zipkin, OpenTelemetry or SkyWalking to this address:" "将 Zipkin、OpenTelemetry 或 SkyWalking 的 Span 发送到以下地址："
@@ -29,6 +30,7 @@ texts! {
 }
 
 sentences! {
+    traces_since(time: &str) "The stored traces go back to {time}." "已保存的链路数据最早可追溯到 {time}。"
     spans_of_silent(member: u64) "Node {member} did not answer: its spans are missing." "节点 {member} 没有响应：缺少它的 Span。"
     spans_of_older(member: u64) "Node {member} runs an older release: its spans are missing." "节点 {member} 的版本较旧：缺少它的 Span。"
     spans_of_full(member: u64) "Node {member} has sent only its newest traces." "节点 {member} 只返回了最新的链路数据。"

@@ -2,16 +2,18 @@
 
 use super::search_view::{MissingSpans, missing_spans};
 use crate::html::Texts;
-use crate::html::format::{age, duration, link, or_dash};
+use crate::html::format::{age, duration, link, or_dash, time};
 use crate::html::frame::Frame;
 use crate::html::number::grouped;
-use crate::service::view::pairs;
 use maud::{Markup, html};
+use std::collections::HashMap;
 
 /// The width of the timeline in its own units.
 const WIDTH: u64 = 1_000;
 /// Deeper spans are not moved further to the right.
 const DEPTH_MAX: usize = 12;
+/// The colours for services in the style sheet.
+const COLOURS: usize = 8;
 /// The most steps of the time axis.
 const STEPS_MAX: u64 = 6;
 
@@ -25,10 +27,15 @@ pub(crate) struct SpanRow {
     /// Since the beginning of the trace.
     pub offset_us: u64,
     pub duration_us: Option<u64>,
-    pub has_failed: bool,
+    /// Why it has failed. The text can be empty.
+    pub failure: Option<String>,
     /// Tags, and the other side of a call.
     pub details: Vec<(String, String)>,
     pub events: Vec<SpanEvent>,
+}
+
+impl SpanRow {
+    pub(crate) const FAILURE_CHARS_MAX: usize = 300;
 }
 
 /// Something that has happened during a span, such as an exception.
@@ -37,6 +44,8 @@ pub(crate) struct SpanEvent {
     /// Since the beginning of the trace.
     pub offset_us: u64,
     pub name: String,
+    /// The type and the message of an exception.
+    pub cause: String,
     /// Any number of lines.
     pub details: String,
 }
@@ -64,6 +73,11 @@ impl TracePage {
         });
         let lines: Vec<_> = self.ticks().map(|us| format!("M{} 0v12", self.scaled(us))).collect();
         let grid = lines.concat();
+        let mut services = HashMap::new();
+        for row in &self.rows {
+            let next = services.len();
+            services.entry(&*row.service).or_insert(next % COLOURS);
+        }
         frame.around(
             &title,
             &html! {
@@ -75,18 +89,19 @@ impl TracePage {
                 p.sum {
                     b { (duration(self.duration_us)) }
                     span { (texts.spans()) " " (grouped(self.rows.len() + self.left_out)) }
+                    span { (time(self.started_ms)) }
                     (age(texts, self.started_ms, self.now_ms))
                     span.dim { (self.id) }
                 }
                 (missing_spans(texts, &self.missing))
-                div.card.first { table {
-                    thead { tr {
-                        th scope="col" { (texts.operation()) }
-                        th.num scope="col" { (texts.shortest()) }
-                        th.wide.meta scope="col" { span.hidden { (texts.timeline()) } (self.axis()) }
-                    } }
-                    tbody { @for row in &self.rows { (self.row(texts, row, &grid)) } }
-                } }
+                div.card.first.spans {
+                    div.span.dim {
+                        span { (texts.operation()) }
+                        span.num { (texts.shortest()) }
+                        span { span.hidden { (texts.timeline()) } (self.axis()) }
+                    }
+                    @for row in &self.rows { (self.row(texts, row, services[&*row.service], &grid)) }
+                }
                 @if self.left_out > 0 { p.centre.dim { (texts.left_out(&grouped(self.left_out))) } }
             },
         )
@@ -118,29 +133,38 @@ impl TracePage {
         }
     }
 
-    fn row(&self, texts: Texts, row: &SpanRow, grid: &str) -> Markup {
+    fn row(&self, texts: Texts, row: &SpanRow, colour: usize, grid: &str) -> Markup {
         // The clock of another service can be wrong, and the shortest span is a line.
         let start = self.scaled(row.offset_us).min(WIDTH - 2);
         let width = self.scaled(row.duration_us.unwrap_or(0)).clamp(2, WIDTH - start);
         html! {
-            tr {
-                th scope="row" {
-                    svg width=(12 * row.depth.min(DEPTH_MAX)) height="1" aria-hidden="true" {}
-                    b { (or_dash(texts, &row.service)) } " " (row.name) " "
-                    @if row.has_failed { span.ill { (texts.failed()) } " " }
-                    (pairs(&row.details, 0))
-                    @for event in &row.events {
-                        @let label = html! { span.dim { (duration(event.offset_us)) } " " span.pair { (event.name) } };
-                        @if event.details.is_empty() { p.event { (label) } } @else {
-                            details.more.event { summary { (label) } pre tabindex="0" { (event.details) } }
+            details class={ "service-" (colour) } {
+                summary.span {
+                    span.what {
+                        svg width=(12 * row.depth.min(DEPTH_MAX)) height="1" aria-hidden="true" {}
+                        b.name { (or_dash(texts, &row.service)) } " " span.name { (row.name) }
+                    }
+                    span.num { @match row.duration_us { Some(us) => (duration(us)), None => (texts.no_details()) } }
+                    svg.time .ill[row.failure.is_some()] viewBox={ "0 0 " (WIDTH) " 12" } preserveAspectRatio="none" aria-hidden="true" {
+                        path d=(grid) {}
+                        rect x=(start) width=(width) height="12" {}
+                    }
+                    @if let Some(failure) = &row.failure {
+                        span.why.ill {
+                            svg width=(12 * row.depth.min(DEPTH_MAX)) height="1" aria-hidden="true" {}
+                            b { (texts.failed()) } " " span.name { (failure) }
                         }
                     }
                 }
-                td.num { @match row.duration_us { Some(us) => (duration(us)), None => (texts.no_details()) } }
-                td.wide {
-                    svg.time .ill[row.has_failed] viewBox={ "0 0 " (WIDTH) " 12" } preserveAspectRatio="none" aria-hidden="true" {
-                        path d=(grid) {}
-                        rect x=(start) width=(width) height="12" {}
+                dl {
+                    div { dt { (texts.operation()) } dd { (row.name) } }
+                    div { dt { (texts.span_start()) } dd { (duration(row.offset_us)) } }
+                    @for (key, value) in &row.details { div { dt { (key) } dd { (value) } } }
+                }
+                @for event in &row.events {
+                    div.event {
+                        p { span.dim { (duration(event.offset_us)) } " " span.pair { (event.name) } }
+                        @if !event.details.is_empty() { pre tabindex="0" { (event.details) } }
                     }
                 }
             }
