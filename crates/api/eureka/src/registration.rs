@@ -130,7 +130,10 @@ impl Fields<'_> {
             Some(Value::Object(port)) => (port.get("$"), port.get("@enabled").and_then(scalar)),
             number => (number, None),
         };
-        let number = number.and_then(scalar).and_then(|text| text.trim().parse::<i32>().ok());
+        let number = match number.filter(|number| !number.is_null()) {
+            Some(number) => scalar(number).and_then(|text| text.trim().parse::<i32>().ok()),
+            None => Some(otherwise.number.into()),
+        };
         let number = number.and_then(|number| u16::try_from(number.max(0)).ok());
         Ok(Port {
             number: number.ok_or_else(unreadable)?,
@@ -205,14 +208,16 @@ impl Fields<'_> {
 
     fn status(&self) -> Status {
         let sent = self.text("status");
-        sent.map_or(Status::Up, |text| Status::parse(&text).unwrap_or(Status::Unknown))
+        sent.map_or(Status::Up, |text| {
+            Status::parse(&text.to_ascii_uppercase()).unwrap_or(Status::Unknown)
+        })
     }
 
     fn overridden(&self) -> Option<Status> {
         let sent = self
             .text("overriddenStatus")
             .or_else(|| self.text("overriddenstatus"))?;
-        Status::parse(&sent).filter(|status| *status != Status::Unknown)
+        Status::parse(&sent.to_ascii_uppercase()).filter(|status| *status != Status::Unknown)
     }
 
     fn texts(&self) -> Texts {

@@ -32,7 +32,7 @@ impl Status {
         }
     }
 
-    /// Only upper case is known, as in Eureka.
+    /// Only upper case is known, as in the parameters of Eureka.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|status| status.as_str() == text)
     }

@@ -10,6 +10,7 @@ mod auth;
 mod clients;
 mod configs;
 mod discovery;
+mod left_out;
 mod pages;
 mod result;
 mod state;
@@ -24,6 +25,14 @@ pub use state::Nacos;
 
 /// All versions of the API. `state` is `None` while the node starts.
 pub fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
-    let all = [v1::apis, v2::apis, v3::apis, auth::apis, configs::apis, discovery::apis];
+    let all = [
+        v1::apis,
+        v2::apis,
+        v3::apis,
+        auth::apis,
+        configs::apis,
+        discovery::apis,
+        left_out::apis,
+    ];
     all.into_iter().flat_map(|apis| apis(state)).collect()
 }

@@ -4,7 +4,7 @@
 //! the browser, but only to an address that the client has registered.
 
 use crate::audiences::audiences;
-use crate::failure::{code, failed};
+use crate::failure::{self, code, failed};
 use crate::issuer::url;
 use crate::page::{DENY, error_page, login_page};
 use crate::state::OAuth;
@@ -19,6 +19,8 @@ use muster_http::reply::Reply;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::sync::Arc;
+
+const UNKNOWN_TARGET: &str = "there is no such client, or it has not registered this redirect_uri";
 
 /// What a client asks a user for.
 #[derive(Deserialize, JsonSchema)]
@@ -112,7 +114,12 @@ impl<'a> Login<'a> {
     fn begin(oauth: &'a OAuth, headers: &'a HeaderMap, params: &'a AuthorizeParams) -> Result<Self, Failure> {
         let (client, named) = (&params.client_id, params.redirect_uri.as_deref());
         let Some(redirect_uri) = oauth.auth.redirect_uri(client, named) else {
-            return Err(Failure::Reply(Box::new(error_page(client, named))));
+            let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok());
+            let reply = match accepted.is_some_and(|kinds| kinds.contains("text/html")) {
+                true => error_page(client, named),
+                false => failure::error(StatusCode::BAD_REQUEST, "invalid_request", UNKNOWN_TARGET),
+            };
+            return Err(Failure::Reply(Box::new(reply)));
         };
         let login = Self {
             oauth,

@@ -34,7 +34,7 @@ pub(crate) const DIALECT: Dialect = Dialect {
     rejection: BODY,
 };
 
-fn error(status: StatusCode, code: &str, description: &str) -> Reply {
+pub(crate) fn error(status: StatusCode, code: &str, description: &str) -> Reply {
     // RFC 6749, 5.2 allows no others.
     let is_allowed = |letter: &char| matches!(letter, ' '..='~') && !['"', '\\'].contains(letter);
     let description: String = description.chars().filter(is_allowed).collect();

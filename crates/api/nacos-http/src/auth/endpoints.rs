@@ -63,18 +63,21 @@ static OF_V1: &[Endpoint] = &[
         .within(HASHING),
     Endpoint::post("/v1/auth/users/admin", PUBLIC, bare!(users::create_first_admin))
         .named("v1_first_admin", "Creates the first administrator")
+        .also_at(&["/v1/auth/admin"])
         .takes(&[&[FIRST_PASSWORD, BOOTSTRAP_TOKEN]])
         .answers(Json(first_admin))
         .fails_with(&[403, 409])
         .within(HASHING),
     Endpoint::post("/v1/auth/users", ADMIN_WRITE, rest!(users::create))
         .named("v1_user_create", "Creates a user")
+        .also_at(&["/v1/auth"])
         .takes(&[&[USERNAME, PASSWORD]])
         .answers(RestResult(text))
         .fails_with(&[403])
         .within(HASHING),
     Endpoint::put("/v1/auth/users", AUTHENTICATED, rest!(users::set_password))
         .named("v1_user_update", "Sets the password of a user")
+        .also_at(&["/v1/auth"])
         .takes(&[&[USERNAME, NEW_PASSWORD]])
         .answers(RestResult(text))
         .fails_with(&[403])
@@ -85,22 +88,26 @@ static OF_V1: &[Endpoint] = &[
         rest!(users::change_own_password),
     )
     .named("v1_user_password", "Changes the password of the sender")
+    .also_at(&["/v1/auth/password"])
     .takes(&[&[OLD_PASSWORD, NEW_PASSWORD]])
     .answers(RestResult(text))
     .fails_with(&[403, 429])
     .within(HASHING),
     Endpoint::delete("/v1/auth/users", ADMIN_WRITE, rest!(users::delete))
         .named("v1_user_delete", "Deletes a user")
+        .also_at(&["/v1/auth"])
         .takes(&[&[USERNAME]])
         .answers(RestResult(text))
         .fails_with(&[403]),
     Endpoint::get("/v1/auth/users", ADMIN_READ, bare!(users::list))
         .named("v1_user_list", "Lists users")
+        .also_at(&["/v1/auth"])
         .takes(&[&[USERNAME_ASKED], PAGES])
         .answers(Json(|| page(derived::<users::User>())))
         .fails_with(&[403]),
     Endpoint::get("/v1/auth/users/search", ADMIN_READ, bare!(users::search))
         .named("v1_user_search", "Lists the names of users that contain a text")
+        .also_at(&["/v1/auth/search"])
         .takes(&[&[NAME_FRAGMENT]])
         .answers(Json(|| list(text())))
         .fails_with(&[403]),

@@ -7,6 +7,7 @@ use super::version::Version::{V1, V2, V3};
 use super::{contents, gray, history, listeners, search, selectors, transfer};
 use crate::pages::page;
 use crate::state::{Endpoint, Nacos};
+use crate::v2::not_offered::QUOTAS;
 use crate::v2::parameters::{PAGE, PAGE_SIZE_100};
 use muster_config::BETA;
 use muster_config_files::ZipFormat;
@@ -22,8 +23,6 @@ use muster_wire::Parameter;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;
-
-const QUOTAS: &str = "the limits are settings of the nodes";
 
 /// The longest content with three characters for each byte, and its details. It also limits an uploaded zip file.
 const BODY_BYTES_MAX: usize = 7 << 20;

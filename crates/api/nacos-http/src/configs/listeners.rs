@@ -18,6 +18,8 @@ use tokio::time::Instant;
 
 /// Answered this much earlier than the client gives up, as in Nacos.
 const ANSWER_AHEAD: Duration = Duration::from_millis(500);
+/// Shortest time that a request waits, as in Nacos. Some scripts send seconds instead of milliseconds.
+const WAIT_MIN: Duration = Duration::from_secs(10);
 /// Longest time that a request waits. Clients ask for 30 s.
 pub(super) const WAIT_MAX: Duration = Duration::from_secs(60);
 
@@ -66,7 +68,11 @@ fn wait(call: &Call<'_>) -> Option<Duration> {
     }
     let wanted = call.header("Long-Pulling-Timeout")?.trim().parse().ok()?;
     let wait = Duration::from_millis(wanted).min(WAIT_MAX).saturating_sub(ANSWER_AHEAD);
-    (!wait.is_zero()).then_some(wait)
+    // muster's SDK lets its caller choose any time, and gives up soon after it.
+    let is_exact = call
+        .header("User-Agent")
+        .is_some_and(|agent| agent.starts_with("muster-sdk"));
+    Some(if is_exact { wait } else { wait.max(WAIT_MIN) }).filter(|wait| !wait.is_zero())
 }
 
 /// Lists the addresses that listen to a configuration, on all members.

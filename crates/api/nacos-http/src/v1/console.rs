@@ -19,8 +19,8 @@ pub(crate) fn state(state: &Stage, _: &HeaderMap) -> Reply {
 pub(crate) struct State {
     #[schemars(extend("enum" = ["true", "false"]))]
     auth_enabled: String,
-    #[schemars(extend("const" = "naming"))]
-    function_mode: &'static str,
+    /// Always `null`: the node has both services and configurations.
+    function_mode: Option<&'static str>,
     #[schemars(extend("const" = "false"))]
     login_page_enabled: &'static str,
     server_port: String,
@@ -39,7 +39,7 @@ pub(crate) fn server_state(state: &Stage) -> State {
     };
     State {
         auth_enabled: (state.config.access == Mode::Enforced).to_string(),
-        function_mode: "naming",
+        function_mode: None,
         login_page_enabled: "false",
         server_port: state.config.listen.port().to_string(),
         standalone_mode: mode,

@@ -24,6 +24,7 @@ use muster_http::text_errors::DIALECT;
 use muster_wire::schema::ServiceList;
 use muster_wire::{Parameter, v1};
 use serde_json::{Value, json};
+use std::borrow::Cow;
 use std::sync::Arc;
 
 const SERVICE: &[Parameter] = &[
@@ -84,12 +85,29 @@ fn namespace_done() -> Value {
 
 const OK: Answer = Text(|| just("ok"));
 
+/// Nacos 1 and 2 ignore a slash at the end of a path.
+fn without_last_slash(path: &str) -> Cow<'_, str> {
+    let is_of_nacos = |path: &&str| {
+        let below = ["/v1/", "/v2/"]
+            .into_iter()
+            .filter_map(|version| Some(path.split_once(version)?.1));
+        below
+            .flat_map(|below| below.split('/').next())
+            .any(|part| ["ns", "cs", "core", "console", "auth"].contains(&part))
+    };
+    match path.strip_suffix('/').filter(is_of_nacos) {
+        Some(shorter) => Cow::Owned(shorter.to_owned()),
+        None => Cow::Borrowed(path),
+    }
+}
+
 pub(crate) fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
     let api = |endpoints, dialect| Api::new(endpoints, state, dialect, Login::Nacos).documented("v1");
     vec![
         api(NAMING, NAMING_DIALECT).needs_serving().claims(&["/v1/ns/"]),
         api(CORE, DIALECT)
             .claims(&["/v1/"])
+            .rewrites(without_last_slash)
             .with_schemas(crate::result::schemas),
     ]
 }
@@ -256,8 +274,12 @@ static NAMING: &[Endpoint] = &[
             object([("list", list(derived::<v1::CatalogHost>())), ("count", count())])
         }))
         .fails_with(&[404]),
-    Endpoint::get("/v1/ns/operator/metrics", AUTHENTICATED, Sync(operator::metrics))
-        .named("operator_metrics", "Shows the status of the node")
+    Endpoint::get("/v1/ns/operator/metrics", PUBLIC, Sync(operator::metrics))
+        .reads_login()
+        .named(
+            "operator_metrics",
+            "Shows the status of the node, and with a login its counters",
+        )
         .unlimited()
         .also_at(&["/v1/ns/ops/metrics"])
         .takes(&[&[Parameter::flag("onlyStatus", "without the counters").or("false")]])
@@ -284,7 +306,7 @@ static NAMING: &[Endpoint] = &[
         Sync(|call| operator::set_log_level(call, Reply::ok())),
     )
     .named("log_level", "Sets a log level of this node")
-    .also_at(&["/v1/ns/ops/log", "/v1/core/ops/log"])
+    .also_at(&["/v1/ns/ops/log", "/v1/core/ops/log", "/v1/cs/ops/log"])
     .takes(&[&[LOG_NAME, LOG_LEVEL]])
     .answers(OK),
     Endpoint::get("/v1/ns/operator/servers", ADMIN_READ, Sync(operator::servers))
@@ -360,7 +382,7 @@ static CORE: &[Endpoint] = &[
         .named("core_health", "Shows whether this node is up")
         .unlimited()
         .answers(RestResult(|| one_of(&["UP", "STARTING"]))),
-    Endpoint::get("/v1/console/server/state", AUTHENTICATED, Always(console::state))
+    Endpoint::get("/v1/console/server/state", PUBLIC, Always(console::state))
         .named("console_state", "Shows version and mode of the node")
         .answers(Json(derived::<console::State>)),
     Endpoint::get("/v1/console/health/liveness", PUBLIC, Always(console::liveness))

@@ -2,10 +2,12 @@
 
 use crate::state::Call;
 use crate::v1::cluster::members;
+use muster_auth::Mode;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_http::schema::{boolean, component, count, described, object, or_null, text};
 use muster_http::unsupported::Unsupported;
+use muster_model::{Access, Resource};
 use muster_naming::{Counts, Switches};
 use muster_operations::switches::switch_object;
 use schemars::JsonSchema;
@@ -71,10 +73,16 @@ impl Metrics {
     }
 }
 
+/// Start scripts wait for the status without a login. They get nothing else.
+pub(crate) fn counts(call: &Call<'_>, only_status: bool) -> Option<Counts> {
+    let has_login = call.context.caller.allows(Access::Authenticated, Resource::Cluster);
+    (!only_status && (has_login || call.server.config.access != Mode::Enforced)).then(|| call.naming.counts())
+}
+
 /// Shows the status of the node, which clients read through `getServerStatus`. As in 1.4, the counters are left out only with
 /// `onlyStatus=true`, because dashboards read them.
 pub(crate) fn metrics(call: &Call<'_>) -> Result<Reply, Failure> {
-    let counts = (!call.form.is_true("onlyStatus")).then(|| call.naming.counts());
+    let counts = counts(call, call.form.is_true("onlyStatus"));
     let common = Metrics::new(call, counts.as_ref());
     let counters = counts.map(|counts| V1Counters {
         raft_notify_task_count: 0,

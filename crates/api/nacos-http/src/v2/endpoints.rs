@@ -162,8 +162,12 @@ static NAMING: &[Endpoint] = &[
     .refuses(LOCAL_SWITCH)
     .answers(OK)
     .while_closed(),
-    Endpoint::get("/v2/ns/operator/metrics", AUTHENTICATED, Sync(operator::metrics))
-        .named("v2_operator_metrics", "Shows the status of the node")
+    Endpoint::get("/v2/ns/operator/metrics", PUBLIC, Sync(operator::metrics))
+        .reads_login()
+        .named(
+            "v2_operator_metrics",
+            "Shows the status of the node, and with a login its counters",
+        )
         .also_at(&["/v2/ns/ops/metrics"])
         .takes(&[&[ONLY_STATUS]])
         .answers(Result(derived::<Metrics>)),

@@ -42,7 +42,12 @@ fn info(form: &Form<'_>) -> Result<NamespaceInfo, Refusal> {
 }
 
 pub(crate) async fn create(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (id, info) = (new_id(NEW_NAMESPACE.read(&call.form)?)?, info(&call.form)?);
+    create_with(call, NEW_NAMESPACE.read(&call.form)?).await
+}
+
+/// Without an id, the namespace gets a random one.
+pub(crate) async fn create_with(call: &Call<'_>, id: Option<&str>) -> Result<Reply, Failure> {
+    let (id, info) = (new_id(id)?, info(&call.form)?);
     call.naming.create_namespace(&call.context, &id, info).await?;
     Ok(result::success(&true))
 }

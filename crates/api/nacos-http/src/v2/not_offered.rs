@@ -5,3 +5,4 @@ pub(crate) const LOOKUP: &str = "members are found through the settings and Raft
 pub(crate) const RAFT: &str = "use transfer-leader and members below /v3/admin/muster/cluster";
 pub(crate) const LOADER: &str = "a node that stops moves its clients by itself";
 pub(crate) const RESPONSIBLE: &str = "clients can use every member";
+pub(crate) const QUOTAS: &str = "the limits are settings of the nodes";

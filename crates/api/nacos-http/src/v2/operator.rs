@@ -2,7 +2,7 @@
 
 use crate::result;
 use crate::state::Call;
-use crate::v1::operator::{Metrics, set_switch};
+use crate::v1::operator::{Metrics, counts, set_switch};
 use crate::v2::parameters::{DEBUG, ENTRY, ONLY_STATUS, VALUE};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -23,6 +23,6 @@ pub(crate) async fn update_switch(call: &Call<'_>) -> Result<Reply, Failure> {
 /// Shows the status of the node, with `onlyStatus=false` also the counters. CPU, load and memory are not measured and left out.
 pub(crate) fn metrics(call: &Call<'_>) -> Result<Reply, Failure> {
     let only_status = ONLY_STATUS.truth(&call.form)?.unwrap_or(true);
-    let counts = (!only_status).then(|| call.naming.counts());
+    let counts = counts(call, only_status);
     Ok(result::success(&json!(Metrics::new(call, counts.as_ref()))))
 }

@@ -4,7 +4,7 @@ use crate::pages::page;
 use crate::result;
 use crate::state::{Endpoint, Nacos};
 use crate::v1::cluster::Member;
-use crate::v1::console::State;
+use crate::v1::console::{self as v1_console, State};
 use crate::v1::health::{Checkers, known_checkers};
 use crate::v1::metadata::Updated;
 use crate::v1::namespaces::NamespaceRow;
@@ -15,7 +15,7 @@ use crate::v2::DIALECT;
 use crate::v2::clients::ClientDetail;
 use crate::v2::not_offered::*;
 use crate::v2::parameters::*;
-use crate::v3::{clients, cluster, instance, light, loader, service};
+use crate::v3::{clients, cluster, console, instance, light, loader, service};
 use muster_http::api::{Api, Login};
 use muster_http::call::Handler::{Always, NotOffered, Sync};
 use muster_http::call::future;
@@ -70,6 +70,7 @@ static NAMING: &[Endpoint] = &[
             "v3_instance_update",
             "Changes the fields of an instance that are sent, and merges metadata",
         )
+        .also_at(&["/v3/console/ns/instance"])
         .takes(&[ADDRESS, &[CLUSTER, WEIGHT_SENT, ENABLED_SENT, METADATA_MERGED]])
         .answers(OK),
     Endpoint::get("/v3/admin/ns/instance", READ, Sync(instance::detail))
@@ -87,6 +88,13 @@ static NAMING: &[Endpoint] = &[
         .named("v3_instance_list", "Lists the instances of a service")
         .takes(&[SERVICE_PARTS, &[CLUSTERS, HEALTHY_ONLY]])
         .answers(Result(|| list(derived::<v3::Host>())))
+        .fails_with(&[404])
+        .limits("clusterName", cluster_names),
+    Endpoint::get("/v3/console/ns/instance/list", READ, Sync(instance::page))
+        .expensive()
+        .named("v3_instance_page", "Lists a page of the instances of a service")
+        .takes(&[SERVICE_PARTS, &[CLUSTERS, PAGE, PAGE_SIZE_100]])
+        .answers(Result(|| page(derived::<v3::Host>())))
         .fails_with(&[404])
         .limits("clusterName", cluster_names),
     Endpoint::put(
@@ -107,23 +115,28 @@ static NAMING: &[Endpoint] = &[
     .answers(Result(derived::<Updated>)),
     Endpoint::post("/v3/admin/ns/service", WRITE, future!(v2::service::create))
         .named("v3_service_create", "Creates a service")
+        .also_at(&["/v3/console/ns/service"])
         .takes(&[SERVICE_PARTS, SETTINGS])
         .answers(OK),
     Endpoint::put("/v3/admin/ns/service", WRITE, future!(v2::service::update))
         .named("v3_service_update", "Changes the settings of a service")
+        .also_at(&["/v3/console/ns/service"])
         .takes(&[SERVICE_PARTS, SETTINGS])
         .answers(OK),
     Endpoint::get("/v3/admin/ns/service", READ, Sync(service::detail))
         .named("v3_service_detail", "Shows a service")
+        .also_at(&["/v3/console/ns/service"])
         .takes(&[SERVICE_PARTS])
         .answers(Result(derived::<v3::ServiceDetail>)),
     Endpoint::delete("/v3/admin/ns/service", WRITE, future!(v2::service::delete))
         .named("v3_service_delete", "Deletes a service without instances")
+        .also_at(&["/v3/console/ns/service"])
         .takes(&[SERVICE_PARTS])
         .answers(OK),
     Endpoint::get("/v3/admin/ns/service/list", READ, Sync(service::list))
         .expensive()
         .named("v3_service_list", "Lists services")
+        .also_at(&["/v3/console/ns/service/list"])
         .takes(&[&[
             NAMESPACE,
             NAME_PATTERN,
@@ -138,6 +151,7 @@ static NAMING: &[Endpoint] = &[
         })),
     Endpoint::get("/v3/admin/ns/service/subscribers", READ, future!(service::subscribers))
         .named("v3_subscribers", "Lists who subscribes to a service")
+        .also_at(&["/v3/console/ns/service/subscribers"])
         .takes(&[SERVICE_PARTS, &[PAGE, PAGE_SIZE_100, AGGREGATION]])
         .answers(Result(|| page(derived::<service::Subscriber>()))),
     Endpoint::get(
@@ -146,9 +160,11 @@ static NAMING: &[Endpoint] = &[
         Sync(|_| Ok(result::success(&SELECTOR_TYPES))),
     )
     .named("v3_selector_types", "Lists the supported selectors")
+    .also_at(&["/v3/console/ns/service/selector/types"])
     .answers(Result(|| list(one_of(&SELECTOR_TYPES)))),
     Endpoint::put("/v3/admin/ns/cluster", WRITE, future!(cluster::update))
         .named("v3_cluster_update", "Sets the health check of a cluster")
+        .also_at(&["/v3/console/ns/service/cluster"])
         .takes(&[
             SERVICE_PARTS,
             &[
@@ -194,8 +210,12 @@ static NAMING: &[Endpoint] = &[
     .refuses(LOCAL_SWITCH)
     .answers(OK)
     .while_closed(),
-    Endpoint::get("/v3/admin/ns/ops/metrics", AUTHENTICATED, Sync(v2::operator::metrics))
-        .named("v3_operator_metrics", "Shows the status of the node")
+    Endpoint::get("/v3/admin/ns/ops/metrics", PUBLIC, Sync(v2::operator::metrics))
+        .reads_login()
+        .named(
+            "v3_operator_metrics",
+            "Shows the status of the node, and with a login its counters",
+        )
         .takes(&[&[ONLY_STATUS]])
         .answers(Result(derived::<Metrics>)),
     Endpoint::put(
@@ -259,7 +279,7 @@ static NAMING: &[Endpoint] = &[
 
 /// Members, namespaces and the state of the node.
 static CORE: &[Endpoint] = &[
-    Endpoint::get("/v3/admin/core/state", AUTHENTICATED, Always(v2::console::state))
+    Endpoint::get("/v3/admin/core/state", PUBLIC, Always(v2::console::state))
         .named("v3_state", "Shows version and mode of the node")
         .answers(Result(derived::<State>)),
     Endpoint::get("/v3/admin/core/state/liveness", PUBLIC, Always(v2::console::liveness))
@@ -305,6 +325,7 @@ static CORE: &[Endpoint] = &[
     )
     .expensive()
     .named("v3_namespaces", "Lists the namespaces")
+    .also_at(&["/v3/console/core/namespace/list"])
     .answers(Result(|| list(derived::<NamespaceRow>()))),
     Endpoint::get(
         "/v3/admin/core/namespace",
@@ -313,6 +334,7 @@ static CORE: &[Endpoint] = &[
     )
     .expensive()
     .named("v3_namespace", "Shows a namespace")
+    .also_at(&["/v3/console/core/namespace"])
     .takes(&[&[NAMESPACE_ASKED]])
     .answers(Result(derived::<NamespaceRow>))
     .fails_with(&[404]),
@@ -327,6 +349,7 @@ static CORE: &[Endpoint] = &[
         .answers(Result(boolean)),
     Endpoint::put("/v3/admin/core/namespace", ADMIN_WRITE, future!(v2::namespaces::update))
         .named("v3_namespace_update", "Changes name and description of a namespace")
+        .also_at(&["/v3/console/core/namespace"])
         .takes(&[&[NAMESPACE_ASKED, NAMESPACE_NAME, NAMESPACE_DESCRIPTION]])
         .answers(Result(boolean))
         .fails_with(&[404]),
@@ -335,6 +358,7 @@ static CORE: &[Endpoint] = &[
             "v3_namespace_delete",
             "Deletes name and description of a namespace; its services stay",
         )
+        .also_at(&["/v3/console/core/namespace"])
         .takes(&[&[NAMESPACE_ASKED]])
         .answers(Result(boolean))
         .fails_with(&[404]),
@@ -370,8 +394,40 @@ static CORE: &[Endpoint] = &[
         Sync(|call| set_log_level(call, result::ok())),
     )
     .named("v3_core_log_level", "Sets a log level of this node")
+    .also_at(&["/v3/admin/cs/ops/log"])
     .takes(&[&[LOG_NAME, LOG_LEVEL]])
     .answers(OK),
+    Endpoint::post(
+        "/v3/console/core/namespace",
+        ADMIN_WRITE,
+        future!(console::create_namespace),
+    )
+    .named("v3_console_namespace_create", "Creates a namespace")
+    .takes(&[&[console::CUSTOM_ID, NAMESPACE_NAME, NAMESPACE_DESCRIPTION]])
+    .answers(Result(boolean)),
+    Endpoint::get("/v3/console/core/namespace/exist", READ, Sync(console::has_namespace))
+        .expensive()
+        .named("v3_console_namespace_exists", "Answers whether a namespace exists")
+        .takes(&[&[console::CUSTOM_ID]])
+        .answers(Result(boolean)),
+    Endpoint::get("/v3/console/core/cluster/nodes", ADMIN_READ, Sync(console::nodes))
+        .named("v3_console_nodes", "Lists the members")
+        .takes(&[&[console::KEYWORD]])
+        .answers(Result(|| list(derived::<Member>()))),
+    Endpoint::get("/v3/console/server/state", PUBLIC, Always(v1_console::state))
+        .named("v3_console_state", "Shows version and mode of the node")
+        .answers(Answer::Json(derived::<State>)),
+    Endpoint::get(
+        "/v3/console/server/announcement",
+        PUBLIC,
+        Always(|_, _| result::success(&"")),
+    )
+    .named(
+        "v3_console_announcement",
+        "Shows the notes for Nacos's console: there are none",
+    )
+    .also_at(&["/v3/console/server/guide"])
+    .answers(Result(|| just(""))),
     Endpoint::get("/v3/console/health/liveness", PUBLIC, Always(v2::console::liveness))
         .named("v3_liveness", "Checks that the process runs")
         .answers(OK),

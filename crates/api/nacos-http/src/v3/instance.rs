@@ -1,5 +1,6 @@
 //! `/v3/admin/ns/instance`, where it differs from v2.
 
+use crate::pages::{self, PageRequest};
 use crate::result;
 use crate::state::Call;
 use crate::v2::instance::{apply, existing, sent_fields};
@@ -46,11 +47,30 @@ pub(crate) async fn partial(call: &Call<'_>) -> Result<Reply, Failure> {
 
 /// Lists the instances of all or some clusters, including disabled ones.
 pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
+    let healthy_only = HEALTHY_ONLY.truth(&call.form)?.unwrap_or(false);
+    answer_hosts(call, healthy_only, |hosts| Ok(result::success(&hosts)))
+}
+
+/// The same for Nacos's console.
+pub(crate) fn page(call: &Call<'_>) -> Result<Reply, Failure> {
+    let page = PageRequest::read(call)?;
+    answer_hosts(call, false, |hosts| {
+        pages::check(call, hosts.len())?;
+        Ok(result::success(
+            &page.answer(hosts.len(), page.of(hosts.into_iter()).collect()),
+        ))
+    })
+}
+
+fn answer_hosts(
+    call: &Call<'_>,
+    healthy_only: bool,
+    answer: impl FnOnce(Vec<v3::Host<'_>>) -> Result<Reply, Failure>,
+) -> Result<Reply, Failure> {
     let service = v2::service(&call.form)?;
     let asked = v2::CLUSTERS.read(&call.form)?.unwrap_or("");
     check_cluster_filter(asked)?;
     let clusters: Vec<&str> = asked.split(',').filter(|name| !name.is_empty()).collect();
-    let healthy_only = HEALTHY_ONLY.truth(&call.form)?.unwrap_or(false);
     let snapshot = call.naming.snapshot(&call.context, &service)?;
     // Nacos has no code of its own for these.
     let not_found = |text: String| Err(Failure::detailed(StatusCode::NOT_FOUND, Code::Server, text));
@@ -69,5 +89,5 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         .filter(|instance| instance.healthy || !healthy_only)
         .map(|instance| v3::Host::new(&service, instance))
         .collect();
-    Ok(result::success(&hosts))
+    answer(hosts)
 }

@@ -2,6 +2,7 @@
 
 mod clients;
 mod cluster;
+mod console;
 mod endpoints;
 mod instance;
 mod light;
