@@ -328,6 +328,7 @@ impl Listeners {
             principal: Principal::Anonymous,
             datagram_bytes_max: 64 * 1024,
             takes_deltas: false,
+            reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };
         let (snapshot, _) = naming.subscribe(context, key, info).expect("everything is allowed");

@@ -20,7 +20,7 @@ use muster_wire::grpc::{
 };
 use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashMap};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Waker};
@@ -283,6 +283,12 @@ impl Connection {
     /// Whether the client has asked for pushes that contain only what has changed.
     pub(crate) fn takes_deltas(&self) -> bool {
         self.with_setup(|setup| setup.request.takes_deltas())
+    }
+
+    /// Clients that do not find their own address report the loopback, which does not count.
+    pub(crate) fn reported_ip(&self) -> Option<IpAddr> {
+        let ip: IpAddr = self.with_setup(|setup| setup.client_ip.parse().ok())?;
+        (!ip.is_unspecified() && (!ip.is_loopback() || self.peer.ip().is_loopback())).then_some(ip)
     }
 
     /// Whether a stream was set up for naming.

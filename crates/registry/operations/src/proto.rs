@@ -66,6 +66,9 @@ pub struct SubscriberRecord {
     pub last_push: ::core::option::Option<PushRecord>,
     #[prost(bool, tag = "11")]
     pub is_too_large: bool,
+    /// With the address that the client reports, if that is not the target.
+    #[prost(string, optional, tag = "12")]
+    pub shown: ::core::option::Option<::prost::alloc::string::String>,
 }
 /// The newest list that was pushed to a subscriber.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

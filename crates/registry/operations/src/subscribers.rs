@@ -46,6 +46,8 @@ pub struct SubscriberKey {
 /// What a subscriber reports about itself, and what it has received.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SubscriberInfo {
+    /// See [`SubscriptionStatus::shown_address`].
+    pub shown: SocketAddr,
     pub agent: Box<str>,
     pub app: Box<str>,
     /// Whether it is connected by gRPC. Others get datagrams, and poll.
@@ -193,6 +195,7 @@ pub fn local(push: &Push, query: &Query) -> Subscribers {
             clusters: listed.key.clusters.clone(),
         };
         let info = SubscriberInfo {
+            shown: listed.shown_address(),
             agent: listed.info.agent.clone(),
             app: listed.info.app.clone(),
             connected: matches!(listed.key.target, Target::Connection { .. }),
@@ -209,7 +212,7 @@ pub fn local(push: &Push, query: &Query) -> Subscribers {
     };
     let found = found
         .into_iter()
-        .filter(|listed| query.is_about(listed.key.target.address()));
+        .filter(|listed| query.is_about(listed.key.target.address()) || query.is_about(listed.shown_address()));
     found.map(entry).collect()
 }
 
@@ -329,6 +332,7 @@ fn encode(MemberSubscriptions { subscribers, head }: &MemberSubscriptions) -> By
             failures: info.failures,
             last_push: info.last_push.map(PushRecord::from),
             is_too_large: info.is_too_large,
+            shown: (info.shown != key.target).then(|| info.shown.to_string()),
         }
         .encode_length_delimited_to_vec();
         // The head needs some bytes, too.
@@ -367,7 +371,7 @@ fn decode(mut answer: Bytes, query: &Query) -> Result<MemberSubscriptions, Decod
             return Err(DecodeError::NotAsked);
         }
         // A member of an older version names the subscribers at all addresses.
-        if query.is_about(key.target) {
+        if query.is_about(key.target) || query.is_about(info.shown) {
             subscribers.insert(key, info);
         }
     }
@@ -383,7 +387,9 @@ impl Record {
             target: self.target.parse().map_err(|_| DecodeError::Unusable("address"))?,
             clusters: self.clusters.into(),
         };
+        let shown = self.shown.map_or(Ok(key.target), |shown| shown.parse());
         let info = SubscriberInfo {
+            shown: shown.map_err(|_| DecodeError::Unusable("address"))?,
             agent: self.agent.into(),
             app: self.app.into(),
             connected: self.connected,
@@ -431,6 +437,11 @@ mod tests {
                 clusters: "".into(),
             };
             let info = SubscriberInfo {
+                shown: if place == 2 {
+                    "10.9.0.1:80".parse().unwrap()
+                } else {
+                    key.target
+                },
                 agent: "a".into(),
                 app: "b".into(),
                 connected: place.is_multiple_of(2),
@@ -508,6 +519,7 @@ mod tests {
                 principal: Principal::Anonymous,
                 datagram_bytes_max: 0,
                 takes_deltas: false,
+                reported_ip: None,
                 source: std::net::Ipv4Addr::LOCALHOST.into(),
             };
             bed.naming.subscribe(&bed.context(), key, info).unwrap();

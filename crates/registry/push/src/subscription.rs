@@ -2,7 +2,7 @@
 
 use crate::Target;
 use muster_model::{Principal, ServiceKey};
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -33,6 +33,8 @@ pub struct SubscriptionInfo {
     pub datagram_bytes_max: usize,
     /// Whether the client can apply the difference between two lists. Only for connections.
     pub takes_deltas: bool,
+    /// The address that a connected client reports for itself. Nobody has checked it, so it is only shown.
+    pub reported_ip: Option<IpAddr>,
     /// The address that the request came from. It counts against the share of this address, while the target of datagrams
     /// can be any address.
     pub source: IpAddr,
@@ -107,4 +109,12 @@ pub struct Counts {
     pub acked: u64,
     /// Deliveries without an ack after their last attempt.
     pub failed: u64,
+}
+
+impl SubscriptionStatus {
+    /// The address to show. Behind a load balancer, that of the connection says nothing about the client.
+    pub fn shown_address(&self) -> SocketAddr {
+        let target = self.key.target.address();
+        SocketAddr::new(self.info.reported_ip.unwrap_or(target.ip()), target.port())
+    }
 }

@@ -19,13 +19,13 @@ fn state(report: &MemberSubscriptions, info: &SubscriberInfo) -> Delivery {
 pub(crate) fn delivery(
     member: MemberId,
     report: &MemberSubscriptions,
-    (key, info): (&SubscriberKey, &SubscriberInfo),
+    (_, info): (&SubscriberKey, &SubscriberInfo),
 ) -> DeliveryRow {
     let push = info.last_push.filter(|push| push.list_ms == report.head.newest_ms);
     let sent = push.and_then(|push| push.sent_after);
     let acked = push.and_then(|push| push.acked_after);
     DeliveryRow {
-        address: key.target.to_string(),
+        address: info.shown.to_string(),
         application: info.app.to_string(),
         member: member.0,
         delivery: state(report, info),

@@ -7,7 +7,7 @@ use super::view::{MapEdge, MapNode, Relation};
 use muster_collector::Link;
 use muster_model::ServiceKey;
 use muster_naming::ServiceOverview;
-use muster_operations::subscribers::{SubscriberInfo, SubscriberKey, Subscribers};
+use muster_operations::subscribers::{SubscriberInfo, Subscribers};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -63,21 +63,21 @@ impl Graph {
         }
         for (key, info) in subscribers {
             let Some(used) = keys.get(&key.service) else { continue };
-            let user = graph.user(key, info, &hosts);
+            let user = graph.user(info, &hosts);
             graph.connect(user, *used).is_declared = true;
         }
         graph
     }
 
     /// The node that a subscriber belongs to.
-    fn user(&mut self, key: &SubscriberKey, info: &SubscriberInfo, hosts: &HashMap<&str, HashSet<usize>>) -> usize {
+    fn user(&mut self, info: &SubscriberInfo, hosts: &HashMap<&str, HashSet<usize>>) -> usize {
         // Nacos's clients send `unknown` if nobody has named the application.
         let app = Some(&*info.app).filter(|app| !["", "unknown"].contains(app));
         let known = app.and_then(|app| self.by_name.get(&app.to_lowercase()));
         if let Some(known) = known {
             return *known;
         }
-        let host = key.target.ip().to_canonical().to_string();
+        let host = info.shown.ip().to_canonical().to_string();
         match hosts.get(&*host) {
             // With several services at one address, each of them could be the subscriber.
             Some(there) if there.len() == 1 => there.iter().copied().next().unwrap_or_default(),
@@ -200,6 +200,7 @@ mod tests {
     use super::*;
     use muster_model::Kind;
     use muster_naming::testing::{Testbed, instance, service, service_in};
+    use muster_operations::subscribers::SubscriberKey;
 
     /// `shop` and `bank` have an address each, `mail` and `print` share one.
     async fn services(bed: &Testbed) -> Vec<ServiceOverview> {
@@ -229,6 +230,7 @@ mod tests {
             clusters: "".into(),
         };
         let info = SubscriberInfo {
+            shown: key.target,
             agent: "a".into(),
             app: app.into(),
             connected: true,
@@ -284,6 +286,14 @@ mod tests {
         );
         let batch = shown.nodes.iter().find(|node| node.name == "batch").unwrap();
         assert_eq!(batch.state, None);
+    }
+
+    #[tokio::test]
+    async fn a_subscriber_behind_a_balancer_is_the_service_at_the_address_that_it_reports() {
+        let (mut key, info) = subscriber("bank", "10.0.0.2:5000", "unknown");
+        key.target = "10.0.0.99:5000".parse().unwrap();
+        let graph = Graph::declared(&services(&Testbed::start()).await, &[(key, info)].into());
+        assert_eq!(edges(&graph.most_connected(10)), ["Shop>bank Declared"]);
     }
 
     #[tokio::test]

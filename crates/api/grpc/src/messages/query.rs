@@ -87,6 +87,7 @@ fn info(call: &Call<'_>) -> SubscriptionInfo {
         principal: call.context.caller.principal.clone(),
         datagram_bytes_max: usize::MAX,
         takes_deltas: call.connection.takes_deltas(),
+        reported_ip: call.connection.reported_ip(),
         source: call.connection.peer.ip(),
     }
 }

@@ -159,6 +159,7 @@ impl Rig {
             principal: Principal::Anonymous,
             datagram_bytes_max: usize::MAX,
             takes_deltas: false,
+            reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };
         self.bed.naming.subscribe(&self.bed.context(), key, info).unwrap();

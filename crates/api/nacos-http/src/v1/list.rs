@@ -108,6 +108,7 @@ fn subscribe(
         principal: call.context.caller.principal.clone(),
         datagram_bytes_max: agent.datagram_bytes_max(),
         takes_deltas: false,
+        reported_ip: None,
         source: call.peer.ip(),
     };
     let (snapshot, subscribed) = call.naming.subscribe(&call.context, key, info)?;

@@ -238,13 +238,13 @@ pub(crate) struct Subscriber {
 
 fn subscriber((key, info): (&SubscriberKey, &SubscriberInfo)) -> Subscriber {
     Subscriber {
-        addr_str: key.target.to_string(),
+        addr_str: info.shown.to_string(),
         agent: info.agent.to_string(),
         app: info.app.to_string(),
         cluster: key.clusters.to_string(),
-        ip: key.target.ip().to_string(),
+        ip: info.shown.ip().to_string(),
         namespace_id: key.service.namespace().as_str().to_owned(),
-        port: key.target.port(),
+        port: info.shown.port(),
         service_name: grouped_name(&key.service).to_string(),
     }
 }

@@ -151,7 +151,7 @@ pub(crate) fn subscribed(call: &Call<'_>) -> Result<Reply, Failure> {
         namespace: listed.key.service.namespace().as_str(),
         service_name: listed.key.service.name().as_str(),
         subscriber_info: SubscriberInfo {
-            addr: listed.key.target.to_string(),
+            addr: listed.shown_address().to_string(),
             agent: &listed.info.agent,
             app: &listed.info.app,
         },
@@ -184,7 +184,7 @@ pub(crate) fn subscribers(call: &Call<'_>) -> Result<Reply, Failure> {
     let all = clients::subscribers(call, &service, &filter)?;
     let rows = all.iter().map(|(client_id, listed)| ClientAddress {
         client_id,
-        ip: listed.key.target.address().ip().to_string(),
+        ip: listed.shown_address().ip().to_string(),
         port: listed.key.target.address().port(),
     });
     Ok(result::success(&rows.collect::<Vec<_>>()))

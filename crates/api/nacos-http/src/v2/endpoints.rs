@@ -16,7 +16,7 @@ use muster_http::call::Handler::{Always, NotOffered, Sync};
 use muster_http::call::future;
 use muster_http::endpoint::Answer::{Json, Result, Text};
 use muster_http::endpoint::ResponseDoc::{Also, As};
-use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, PUBLIC, READ, WRITE};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Answer, PUBLIC, READ, WRITE};
 use muster_http::schema::{
     boolean, cluster_names, component, count, derived, described, just, list, object, one_of, or_null, see_response,
     text,

@@ -43,7 +43,7 @@ pub(crate) struct Subscriber<'a> {
 
 fn subscriber<'a>(client_id: &'a str, listed: &'a SubscriptionStatus) -> Subscriber<'a> {
     Subscriber {
-        address: listed.key.target.to_string(),
+        address: listed.shown_address().to_string(),
         agent: &listed.info.agent,
         app_name: &listed.info.app,
         client_id,

@@ -65,7 +65,7 @@ pub(crate) fn page(call: &Call<'_>) -> Result<Reply, Failure> {
 fn answer_hosts(
     call: &Call<'_>,
     healthy_only: bool,
-    answer: impl FnOnce(Vec<v3::Host<'_>>) -> Result<Reply, Failure>,
+    answer: impl FnOnce(Vec<v3::Host>) -> Result<Reply, Failure>,
 ) -> Result<Reply, Failure> {
     let service = v2::service(&call.form)?;
     let asked = v2::CLUSTERS.read(&call.form)?.unwrap_or("");

@@ -79,9 +79,9 @@ fn subscriber<'a>((key, info): (&'a SubscriberKey, &'a SubscriberInfo)) -> Subsc
         agent: &info.agent,
         app_name: &info.app,
         group_name: key.service.group().as_str(),
-        ip: key.target.ip().to_string(),
+        ip: info.shown.ip().to_string(),
         namespace_id: key.service.namespace().as_str(),
-        port: key.target.port(),
+        port: info.shown.port(),
         service_name: key.service.name().as_str(),
     }
 }

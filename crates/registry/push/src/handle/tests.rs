@@ -101,6 +101,7 @@ impl Node {
             principal: Principal::Anonymous,
             datagram_bytes_max: 65_507,
             takes_deltas: false,
+            reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };
         self.push.subscribe(key, info, &self.lists.newest(service))
@@ -121,6 +122,7 @@ impl Node {
             principal: Principal::Anonymous,
             datagram_bytes_max: 0,
             takes_deltas: false,
+            reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };
         self.push.subscribe(key, info, &self.lists.newest(service))
@@ -357,6 +359,7 @@ async fn one_source_leaves_half_of_the_subscriptions_to_others() {
             principal: Principal::Anonymous,
             datagram_bytes_max: 65_507,
             takes_deltas: false,
+            reported_ip: None,
             source: source.into(),
         };
         node.push.subscribe(key, info, &node.lists.newest(&a)) == SubscribeOutcome::Refused

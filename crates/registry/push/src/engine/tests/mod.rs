@@ -65,6 +65,7 @@ fn info() -> SubscriptionInfo {
         principal: Principal::Anonymous,
         datagram_bytes_max: 65_507,
         takes_deltas: false,
+        reported_ip: None,
         source: std::net::Ipv4Addr::LOCALHOST.into(),
     }
 }
