@@ -148,7 +148,7 @@ def main():
             list(yaml.load_all(path.read_text(), StrictLoader))
     check_alerts()
     check_scaling(MANIFEST.read_text())
-    manifests = [MANIFEST.read_text()]
+    manifests = [MANIFEST.read_text(), (FOLDER / "proxies/ingress.yaml").read_text()]
     if shutil.which("helm"):
         run("helm", "lint", "--strict", CHART)
         expected, created = objects(manifests[0]), objects(run("helm", "template", "muster", CHART))

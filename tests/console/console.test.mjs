@@ -8,13 +8,13 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer as createWebsite } from 'node:http'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test as runTest } from 'node:test'
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
-import { startBalancer, startProvider } from './provider.mjs'
+import { signIn, startBalancer, startProvider } from './provider.mjs'
+import { freePort, LONG, until } from './rig.mjs'
 
 const { MUSTER, CHROMIUM, SCREENSHOTS, FIGURES } = process.env
 const installed = createRequire(new URL('.cache/package.json', import.meta.url))
@@ -22,8 +22,6 @@ const { chromium } = installed('playwright-core')
 const AXE = readFileSync(installed.resolve('axe-core/axe.min.js'), 'utf8')
 const AXE_TAGS = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa']
 
-// The end of every wait. Longer than anything takes on a busy machine.
-const LONG = 120_000
 // Some calls of the browser have no end of their own.
 const test = (name, run, options = {}) => runTest(name, { timeout: 5 * LONG, ...options }, run)
 
@@ -51,29 +49,6 @@ async function keepChanging(count, change, isDone) {
     await new Promise(done => setTimeout(done, begun + 100 * tenth - performance.now()))
   }
   return made / (performance.now() - begun) * 1000
-}
-
-// Returns a port for three nodes. It is below those that the system gives to connections, so that none takes it before its node does.
-async function freePort() {
-  const isFree = port => new Promise(done => {
-    const server = createServer().once('error', () => done(false))
-    server.listen(port, '127.0.0.1', () => server.close(() => done(true)))
-  })
-  for (let first = 10_000 + process.pid * 100 % 18_000; first < 30_000; first += 100) {
-    const all = [0, 10, 20].flatMap(node => [0, 1000, 1001].map(offset => first + node + offset))
-    if ((await Promise.all(all.map(isFree))).every(Boolean)) return first
-  }
-  throw new Error('no ports are free')
-}
-
-// Also ends if `isTrue` never answers.
-async function until(what, isTrue) {
-  const late = new Promise(done => setTimeout(done, LONG, 'late').unref())
-  for (let is; is !== 'late'; await new Promise(done => setTimeout(done, 100))) {
-    is = await Promise.race([isTrue().catch(() => false), late])
-    if (is === true) return
-  }
-  throw new Error(`${what} did not happen within ${LONG / 1000} s`)
 }
 
 // A request to `web`, for which it has asked `search` without success, and one for which it has asked nobody.
@@ -607,13 +582,6 @@ test('people sign in at an identity provider through any node, and a local admin
     const tab = await context.newPage()
     await tab.goto(ui + path, { waitUntil: 'commit' })
     return tab
-  }
-  const signIn = async (tab, person) => {
-    await tab.getByRole('link', { name: 'Sign in with Acme' }).click()
-    await tab.getByPlaceholder('Enter any login').fill(person)
-    await tab.getByPlaceholder('and password').fill('any')
-    await tab.getByRole('button', { name: 'Sign-in' }).click()
-    await tab.getByRole('button', { name: 'Continue' }).click()
   }
 
   const tab = await visit('access?tab=roles')

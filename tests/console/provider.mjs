@@ -33,3 +33,12 @@ export const startBalancer = portOf => listen('127.0.0.1', (asked, answer) => {
   const passed = request({ host: '127.0.0.1', port: portOf(path), path, method, headers }, got => got.pipe(answer.writeHead(got.statusCode, got.headers)))
   asked.pipe(passed.on('error', () => answer.destroy()))
 })
+
+// From the page to sign in, where the provider has the name Acme.
+export async function signIn(tab, person) {
+  await tab.getByRole('link', { name: 'Sign in with Acme' }).click()
+  await tab.getByPlaceholder('Enter any login').fill(person)
+  await tab.getByPlaceholder('and password').fill('any')
+  await tab.getByRole('button', { name: 'Sign-in' }).click()
+  await tab.getByRole('button', { name: 'Continue' }).click()
+}

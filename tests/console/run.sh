@@ -21,5 +21,7 @@ if [ "$(cat .cache/stamp 2> /dev/null)" != "$now" ]; then
   (cd .cache && npm ci --ignore-scripts --no-bin-links --no-audit --no-fund)
   echo "$now" > .cache/stamp
 fi
+# nginx and HAProxy.
+../infra/install.sh
 # The limit is for all tests together. Each one has its own.
-exec node --test --test-timeout=1500000 --test-reporter=spec "$@" console.test.mjs
+exec node --test --test-timeout=1500000 --test-reporter=spec "$@" console.test.mjs proxies.test.mjs

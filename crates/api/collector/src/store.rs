@@ -378,7 +378,8 @@ mod tests {
     /// A span with 30 tags that all spans of its service have, and a few of its own.
     fn long(random: &mut Random, trace: u64) -> Span {
         let (mut span, service) = (of_trace(trace), random.below(3));
-        span.local_endpoint = serde_json::from_value(at(&format!("s{service}"))).ok();
+        span.local_endpoint =
+            self::span(json!({ "id": "a", "localEndpoint": at(&format!("s{service}")) })).local_endpoint;
         let common = (0..30).map(|key| {
             (
                 format!("resource.{key}"),

@@ -16,11 +16,7 @@ fn state(report: &MemberSubscriptions, info: &SubscriberInfo) -> Delivery {
 }
 
 /// Which list a subscriber has.
-pub(crate) fn delivery(
-    member: MemberId,
-    report: &MemberSubscriptions,
-    (_, info): (&SubscriberKey, &SubscriberInfo),
-) -> DeliveryRow {
+pub(crate) fn delivery(member: MemberId, report: &MemberSubscriptions, info: &SubscriberInfo) -> DeliveryRow {
     let push = info.last_push.filter(|push| push.list_ms == report.head.newest_ms);
     let sent = push.and_then(|push| push.sent_after);
     let acked = push.and_then(|push| push.acked_after);

@@ -61,7 +61,7 @@ pub(super) async fn show_one(call: Visit) -> Result<Reply, Failure> {
         .flat_map(|(id, report)| {
             report
                 .subscribers
-                .iter()
+                .values()
                 .map(move |subscriber| delivery(id, report, subscriber))
         })
         .collect();

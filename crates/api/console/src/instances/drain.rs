@@ -110,7 +110,7 @@ impl Progress {
                 .subscribers
                 .iter()
                 .filter(|(_, info)| !info.acked_ms.is_some_and(has_confirmed));
-            missing.extend(waiting.map(|subscriber| {
+            missing.extend(waiting.map(|(_, subscriber)| {
                 let row = delivery(*id, report, subscriber);
                 DeliveryRow {
                     // The newest list of this member can still have the instances.

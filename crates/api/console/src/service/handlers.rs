@@ -111,7 +111,7 @@ async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
             let shown = found.into_iter().skip(skipped).take(ServicePage::SIZE);
             view.subscribers = shown
                 .map(|(key, SubscriberReport { member, report, info })| SubscriberRow {
-                    push: delivery(member, report, (key, info)),
+                    push: delivery(member, report, info),
                     client: info.agent.to_string(),
                     clusters: key.clusters.to_string(),
                     is_connected: info.connected,

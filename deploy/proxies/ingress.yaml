@@ -1,0 +1,21 @@
+# The console and the HTTP APIs of ../kubernetes/muster.yaml. The readiness probe of the pods asks /health/ready.
+# gRPC clients use the Service, because an Ingress does not keep their connections apart.
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  name: muster
+  # For ingress-nginx: a long poll waits for up to 60 s, and the nodes limit the size of uploads. Traefik needs no annotations.
+  annotations:
+    nginx.ingress.kubernetes.io/proxy-read-timeout: "600"
+    nginx.ingress.kubernetes.io/proxy-body-size: "0"
+spec:
+  tls:
+    - { hosts: [registry.example], secretName: registry-tls }
+  rules:
+    - host: registry.example
+      http:
+        paths:
+          - path: /
+            pathType: Prefix
+            backend:
+              service: { name: muster, port: { name: http } }
