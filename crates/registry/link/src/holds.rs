@@ -35,12 +35,15 @@ pub(crate) struct Holds {
     /// The originals at Nacos.
     listed: BTreeMap<InstanceKey, Instance>,
     held: BTreeMap<InstanceKey, Hold>,
+    /// While Nacos cannot be read: how long its instances stay.
+    keep: Option<Duration>,
 }
 
 impl Holds {
     /// Takes the originals that Nacos lists. Of several at one address, a healthy one counts. After a failure of Nacos, the
     /// clients that it does not list get the time to register again.
     pub(crate) fn read(&mut self, mut originals: Vec<Instance>, now: Instant) {
+        self.keep = None;
         originals.sort_by_key(|instance| instance.healthy);
         self.listed = originals.into_iter().map(|it| (it.key.clone(), it)).collect();
         for (key, hold) in &mut self.held {
@@ -70,6 +73,7 @@ impl Holds {
 
     /// Nacos cannot be read any more. Its instances stay for the time `keep`.
     pub(crate) fn lost(&mut self, now: Instant, keep: Duration) {
+        self.keep = Some(keep);
         for hold in self.held.values_mut().filter(|hold| hold.is_read) {
             (hold.is_read, hold.until) = (false, hold.until.max(hold.since + keep));
         }
@@ -81,9 +85,9 @@ impl Holds {
     }
 
     /// Ends the holds that are not needed any more. `is_here` says whether an instance is registered in muster. Returns whether any
-    /// has ended.
+    /// has ended or changed its reason.
     pub(crate) fn settle(&mut self, now: Instant, is_here: impl Fn(&InstanceKey) -> bool) -> bool {
-        let before = self.held.len();
+        let (before, mut has_changed) = (self.held.len(), false);
         self.held.retain(|key, hold| {
             let is_listed = self.listed.contains_key(key);
             let has_ended = match hold.reason {
@@ -93,9 +97,17 @@ impl Holds {
             if hold.reason != Reason::ToNacos && is_here(key) {
                 hold.until = hold.until.min(now + SPREAD);
             }
+            // A client that was asked to move and is not here may use Nacos.
+            if let Some(keep) = self.keep
+                && hold.reason != Reason::Unconfirmed
+                && now >= hold.until
+                && !is_here(key)
+            {
+                (hold.reason, hold.until, has_changed) = (Reason::Unconfirmed, hold.since + keep, true);
+            }
             !has_ended && now < hold.until
         });
-        self.held.len() < before
+        has_changed || self.held.len() < before
     }
 
     pub(crate) fn holds(&self, key: &InstanceKey) -> bool {
@@ -148,6 +160,21 @@ mod tests {
     fn after(holds: &mut Holds, start: Instant, seconds: u64, is_here: bool) -> Option<CopyOf> {
         holds.settle(start + Duration::from_secs(seconds), |_| is_here);
         holds.copies().first().and_then(|copy| CopyOf::instance(copy))
+    }
+
+    #[test]
+    fn an_instance_stays_listed_if_nacos_fails_while_its_client_is_asked_to_move() {
+        for reason in [Reason::ToMuster, Reason::ToNacos] {
+            for (is_here, copy) in [(false, LISTED), (true, None)] {
+                let (mut holds, start) = listing_one();
+                holds.hold(one(), reason, start, HOLD);
+                holds.lost(start, Duration::from_secs(3_600));
+                assert_eq!(after(&mut holds, start, 1, false), MOVING);
+                assert_eq!(after(&mut holds, start, 31, is_here), copy);
+                assert_eq!(after(&mut holds, start, 3_599, false), copy);
+                assert_eq!(after(&mut holds, start, 3_600, false), None);
+            }
+        }
     }
 
     #[test]
