@@ -167,12 +167,7 @@ impl Source {
         }
         let issued: Value = serde_json::from_slice(&answer.1).unwrap_or_default();
         let Some(text) = issued["accessToken"].as_str() else {
-            return Err(login_error(
-                url,
-                &user,
-                answer.0,
-                &reason(&answer.1).replace(&password, "***"),
-            ));
+            return Err(login_error(url, [&user, &password], answer.0, &reason(&answer.1)));
         };
         let issued = token.insert(Token {
             text: text.into(),
@@ -354,7 +349,7 @@ fn failing(url: &str, status: u16, text: &str) -> Error {
     ))
 }
 
-fn login_error(url: &str, user: &str, status: u16, text: &str) -> Error {
+fn login_error(url: &str, [user, password]: [&str; 2], status: u16, text: &str) -> Error {
     match status {
         404 | 501 => Error::Denied(format!(
             "{url} has no login; check the address and the prefix, or leave out the user"
@@ -364,7 +359,9 @@ fn login_error(url: &str, user: &str, status: u16, text: &str) -> Error {
             "{url} refuses the login of {user} with 500 and no reason; check the password, and then the log of Nacos"
         )),
         // Nacos 2.3 to 2.5 report an unknown user with 500.
-        _ if is_sick(status) && !text.contains(&format!("User {user} not found")) => failing(url, status, text),
+        _ if is_sick(status) && !text.contains(&format!("User {user} not found")) => {
+            failing(url, status, &text.replace(password, "***"))
+        }
         _ => Error::Denied(format!("{url} refuses the login of {user}; check the password")),
     }
 }
@@ -412,6 +409,13 @@ mod tests {
     }
 
     #[test]
+    fn a_password_is_hidden_in_an_answer_and_does_not_change_its_meaning() {
+        let error = |text| login_error("http://a:1", ["admin", "admin"], 500, text);
+        assert!(matches!(error("caused: User admin not found;"), Error::Denied(_)));
+        assert!(error("cannot parse password=admin").to_string().ends_with("=***"));
+    }
+
+    #[test]
     fn a_failing_server_is_no_wrong_password() {
         for (status, text, is_denied) in [
             (503, "", false),
@@ -420,7 +424,7 @@ mod tests {
             (500, "No message available", true),
             (500, "caused: User ann not found;", true),
         ] {
-            let error = login_error("http://a:1", "ann", status, text);
+            let error = login_error("http://a:1", ["ann", "secret"], status, text);
             assert_eq!(matches!(error, Error::Denied(_)), is_denied, "{error}");
         }
     }
