@@ -12,6 +12,8 @@ use std::time::Instant;
 
 /// For the last writes of a restore, and for clocks that differ.
 const MARGIN_MS: u64 = 60_000;
+/// The reader stores questions at the same time, and of two writes to a merge base, one fails.
+const TRIES: usize = 3;
 
 async fn write(node: &Node, key: &str, value: Option<String>) -> Result<(), Error> {
     let (key, value) = (key.to_owned(), value.map(Into::into));
@@ -41,6 +43,15 @@ pub(crate) async fn begin(node: &Node, deadline: Instant) -> Result<Option<Strin
 }
 
 pub(crate) async fn end(node: &Node, key: &str) -> Result<(), Error> {
+    for _ in 1..TRIES {
+        if try_to_end(node, key).await.is_ok() {
+            return Ok(());
+        }
+    }
+    try_to_end(node, key).await
+}
+
+async fn try_to_end(node: &Node, key: &str) -> Result<(), Error> {
     let persistent = &node.parts.persistent;
     persistent.read_barrier(node.deadline()).await.map_err(Error::failed)?;
     let Some(begun) = persistent.value(key).map(|it| it.revision) else {
