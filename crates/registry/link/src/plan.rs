@@ -8,7 +8,7 @@ use crate::record::Record;
 use crate::{Error, configs, status, stored};
 use muster_admin_model::migration::{MigrationPlan, NacosNamespace};
 use muster_auth::{Mode, Request};
-use muster_model::ServiceKey;
+use muster_model::{Instance, ServiceKey};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -153,6 +153,7 @@ async fn survey_services(
                         listed.cluster_name = Some(cluster.clone());
                         let instance = listed.parse()?;
                         addresses.insert(stored::base_name(&key, &instance.key));
+                        refusals.extend(conflict(node, &key, &instance));
                         let checked = node.parts.naming.check_registration(&key, &instance);
                         checked.map_err(|error| match error {
                             muster_naming::Error::MetadataTooLong { .. } => {
@@ -170,6 +171,14 @@ async fn survey_services(
         }
     }
     Ok(addresses)
+}
+
+/// Returns a note if muster has a persistent instance with other values at the address of one of Nacos.
+fn conflict(node: &Node, service: &ServiceKey, listed: &Instance) -> Option<String> {
+    let own = stored::digest(node.parts.persistent.service(service)?.instances.get(&listed.key)?);
+    let (address, name) = (&listed.key, stored::name_of(service));
+    (own != stored::digest(listed))
+        .then(|| format!("persistent instance {address} of {name}: the sides differ, so it waits for a decision"))
 }
 
 async fn survey_configs(
