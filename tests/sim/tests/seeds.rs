@@ -132,3 +132,53 @@ fn a_restored_nacos_2_5_rolls_nothing_back_in_muster() {
 fn the_instances_of_an_overloaded_nacos_3_stay_listed() {
     migrate(4, "overloaded");
 }
+
+#[test]
+fn a_link_does_not_end_because_a_nacos_with_clients_is_cut_off() {
+    migrate(2, "cut-off");
+}
+
+#[test]
+fn a_beta_release_that_nacos_has_lost_waits_for_a_person_also_after_a_failed_read() {
+    migrate(3, "beta-lost-unread");
+}
+
+#[test]
+fn settings_and_beta_releases_that_both_sides_have_changed_wait_for_a_person() {
+    migrate(4, "both-edited");
+}
+
+#[test]
+fn a_change_right_after_a_large_restore_is_copied_as_usual() {
+    migrate(4, "large-restore");
+}
+
+#[test]
+fn it_is_not_safe_while_a_restore_runs() {
+    migrate(3, "long-restore");
+}
+
+#[test]
+fn a_lost_configuration_and_its_beta_release_are_decided_together() {
+    migrate(2, "beta-lost");
+}
+
+#[test]
+fn a_beta_release_that_changed_while_the_link_was_down_waits_for_a_person() {
+    migrate(2, "beta-unwatched");
+}
+
+#[test]
+fn the_status_says_why_the_accounts_cannot_be_read() {
+    migrate(3, "accounts-unread");
+}
+
+#[test]
+fn the_plan_names_a_persistent_instance_that_differs() {
+    migrate(3, "instance-differs");
+}
+
+#[test]
+fn a_link_does_not_end_if_nacos_has_run_unread_before_it_stopped() {
+    migrate(2, "failed-and-off");
+}

@@ -115,10 +115,11 @@ fn joined<'a>(node: &Node, accounts: &'a Accounts) -> BTreeMap<String, Account<'
 /// Reads the accounts of Nacos for [`undecided`].
 pub(crate) async fn read(reader: &Reader, nacos: &Nacos) -> Result<(), Error> {
     let accounts = match reader.source.has_login() {
-        true => nacos.accounts().await?,
-        false => Accounts::default(),
+        true => nacos.accounts().await,
+        false => Ok(Accounts::default()),
     };
-    *reader.accounts.lock() = Some(Arc::new(accounts));
+    reader.health.lock().accounts_failure = accounts.as_ref().err().cloned();
+    *reader.accounts.lock() = Some(Arc::new(accounts?));
     Ok(())
 }
 

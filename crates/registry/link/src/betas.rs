@@ -2,7 +2,7 @@
 
 use crate::decisions;
 use crate::merge::{Doubt, MergeBase, StoredBase};
-use crate::nacos::configs::md5;
+use crate::nacos::configs::{AUTHOR, md5};
 use crate::reader::Connection;
 use crate::{Error, metrics};
 use muster_admin_model::migration::Side;
@@ -11,7 +11,7 @@ use muster_model::ConfigKey;
 
 pub(crate) const START: &str = "beta/";
 
-/// `doubt` is that about the main content. Most versions of Nacos keep no history of beta releases.
+/// `doubt` says why a change may be a loss. Most versions of Nacos keep no history of beta releases.
 pub(crate) async fn follow(link: Connection<'_>, key: &ConfigKey, doubt: Option<Doubt>) -> Result<(), Error> {
     let mut beta = None;
     for tenant in link.nacos.tenants(key) {
@@ -22,7 +22,9 @@ pub(crate) async fn follow(link: Connection<'_>, key: &ConfigKey, doubt: Option<
     let digest = beta
         .as_ref()
         .map(|(draft, addresses)| md5(&format!("{addresses} {}", draft.content)));
-    if decisions::may_take(link.node, &stored, digest.as_deref(), doubt).await? {
+    let grays = parts.configs.grays(&context, key).map_err(Error::failed)?;
+    let own = grays.iter().find(|it| it.is_beta() && it.author != AUTHOR);
+    if decisions::may_take(link.node, &stored, own.map(|it| &*it.md5), digest.as_deref(), doubt).await? {
         let written = match &beta {
             Some((draft, addresses)) => {
                 let gray = Gray::beta(addresses).map_err(Error::failed)?;

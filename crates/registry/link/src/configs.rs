@@ -149,7 +149,12 @@ async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, E
         let entry = node.parts.configs.query(&node.context(), key).ok()?;
         Digests::joined(entry.as_ref().map(Digests::of_entry).as_ref())
     };
-    match permitted(node, &stored, Finding { step, digests, doubt }, own_now).await? {
+    let permitted = permitted(node, &stored, Finding { step, digests, doubt }, own_now).await;
+    if doubt == Some(Doubt::NotInHistory) && matches!(permitted, Err(Error::Undecided(_))) {
+        // So that a person sees both questions together. After a failure, this one follows the decision.
+        let _ = betas::follow(link, key, doubt).await;
+    }
+    match permitted? {
         Step::Equal if base.as_ref() == other => {
             next.lost_version = stored.base.lost_version;
             // A restore can bring back rows that Nacos has removed.
@@ -180,9 +185,16 @@ async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, E
         .as_ref()
         .is_some_and(|it| it.doubt == Doubt::NotInHistory)
         || next.history < stored.base.history;
+    let is_unwatched = base.is_some() && !reader.with_config(key, |state| state.is_beta_watched);
+    let doubt = has_gone_back
+        .then_some(Doubt::NotInHistory)
+        .or(is_unwatched.then_some(Doubt::Unwatched));
     // First, because the new merge base does not tell that any more.
-    let followed = betas::follow(link, key, has_gone_back.then_some(Doubt::NotInHistory)).await;
-    stored.replace(next, persistent, node.deadline()).await?;
+    let followed = betas::follow(link, key, doubt).await;
+    reader.with_config(key, |state| state.is_beta_watched |= followed.is_ok() || base.is_none());
+    if !has_gone_back || matches!(followed, Ok(()) | Err(Error::Undecided(_))) {
+        stored.replace(next, persistent, node.deadline()).await?;
+    }
     followed?;
     Ok(is_shown)
 }

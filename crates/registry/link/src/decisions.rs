@@ -66,20 +66,24 @@ pub(crate) async fn permitted(
     Err(Error::Undecided(doubt.to_string()))
 }
 
-/// As [`permitted`], for something that is copied only to muster. Changes in muster do not count, except those of a restore.
+/// As [`permitted`], for something that is copied only to muster. `own` is the digest in muster, if there is something to lose. A change
+/// of it counts only if Nacos has one, too, or if it comes from a restore.
 pub(crate) async fn may_take(
     node: &Node,
     stored: &StoredBase,
+    own: Option<&str>,
     nacos: Option<&str>,
     doubt: Option<Doubt>,
 ) -> Result<bool, Error> {
     let base = stored.base.digest.as_deref();
     let restored = stored.base.question.as_ref().filter(|it| it.doubt == Doubt::Restored);
-    let own = restored.map_or(base, |it| it.sides[0].as_deref());
+    let own = own.filter(|_| nacos != base).or(base);
+    let own = restored.map_or(own, |it| it.sides[0].as_deref());
+    let step = PendingWrites::default().step(base, own, nacos);
     let finding = Finding {
-        step: PendingWrites::default().step(base, own, nacos),
+        step,
         digests: [base, own, nacos],
-        doubt,
+        doubt: doubt.or((step == Step::Conflict).then_some(Doubt::BothChanged)),
     };
     Ok(permitted(node, stored, finding, || own.map(str::to_owned)).await? == Step::ToMuster)
 }

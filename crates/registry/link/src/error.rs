@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 const NO_CONNECTION: &str = "cannot reach Nacos at";
+/// How the HTTP client reports a timeout.
+const TIMED_OUT: &str = "no answer within";
 
 /// Why a request to the link, or one of the link to Nacos, has failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Deserialize, Serialize)]
@@ -49,7 +51,8 @@ impl Error {
 
     /// Whether there is no Nacos at the address.
     pub(crate) fn is_absence(&self) -> bool {
-        matches!(self, Self::IsMuster(_)) || matches!(self, Self::Unreachable(text) if text.starts_with(NO_CONNECTION))
+        matches!(self, Self::IsMuster(_))
+            || matches!(self, Self::Unreachable(text) if text.starts_with(NO_CONNECTION) && !text.contains(TIMED_OUT))
     }
 
     /// Whether muster may lack something that Nacos has.

@@ -218,8 +218,12 @@ impl Link {
             member if member == node.id() || is_idle => Box::pin(own_status(roles, purpose)).await,
             member if purpose == Purpose::Command => peers::ask(node, member, &PeerRequest::Status).await,
             member => match peers::ask(node, member, &PeerRequest::StatusFor(purpose)).await {
-                // Version 0.2.0 knows only this request.
-                Err(_) => peers::ask(node, member, &PeerRequest::Status).await,
+                // Version 0.2.0 knows only this request, whose answer does not tell whether it was safe to stop Nacos.
+                Err(_) => {
+                    let mut report: MigrationReport = peers::ask(node, member, &PeerRequest::Status).await?;
+                    report.may_run |= purpose == Purpose::Finish;
+                    Ok(report)
+                }
                 answer => answer,
             },
         }
@@ -262,7 +266,7 @@ impl Link {
 }
 
 /// Checks that nobody needs the link. A Nacos that is switched off has no clients, but what muster lacked then still counts. One
-/// that hangs can have changes that nobody has read.
+/// that hangs, or was lost before it was safe, can have changes that nobody has read.
 fn check_unneeded(report: &MigrationReport) -> Result<(), Error> {
     let link = report.status.nacos.as_ref().ok_or(Error::NoLink)?;
     let is_off = link.error.is_some() && !report.may_run;

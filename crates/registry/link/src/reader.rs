@@ -22,6 +22,8 @@ const DIFFERS_AFTER: Duration = Duration::from_secs(10);
 const COPYING_READ_EVERY: Duration = Duration::from_secs(1);
 const DIFFERING_READ_EVERY: Duration = Duration::from_secs(10);
 const UNDECIDED_READ_EVERY: Duration = Duration::from_secs(60);
+/// A Nacos that fails for longer without refusing connections still runs, and may accept changes.
+const STOPS_WITHIN: Duration = Duration::from_secs(5);
 
 /// Whether both sides agree about a service or a configuration.
 #[derive(Default)]
@@ -146,6 +148,8 @@ pub(crate) struct Config {
     /// At Nacos.
     pub(crate) md5: Option<String>,
     pub(crate) is_listened: bool,
+    /// Whether its beta release was compared since the link has connected.
+    pub(crate) is_beta_watched: bool,
 }
 
 #[derive(Default)]
@@ -158,6 +162,8 @@ pub(crate) struct Health {
     pub(crate) has_listed: [bool; 2],
     /// Whether each service was compared once since the link has connected.
     pub(crate) has_read_services: bool,
+    /// Why the last read of the accounts has failed.
+    pub(crate) accounts_failure: Option<Error>,
 }
 
 /// The clients at Nacos.
@@ -190,6 +196,9 @@ pub(crate) struct Reader {
     pub(crate) recheck: Notify,
     /// When that was last begun and ended.
     pub(crate) rechecked: watch::Sender<Option<(Instant, Instant)>>,
+    /// Whether the last status for which all servers have answered has said that Nacos is not needed, and Nacos has not run
+    /// unread since then.
+    pub(crate) was_safe: Mutex<bool>,
 }
 
 /// The index of the services in the pairs above, and that of the configurations.
@@ -237,6 +246,7 @@ impl Reader {
             namespaces: Mutex::default(),
             recheck: Notify::new(),
             rechecked: watch::Sender::new(None),
+            was_safe: false.into(),
         }
     }
 
@@ -308,7 +318,10 @@ impl Reader {
             .values_mut()
             .for_each(|service| service.holds.lost(now, keep));
         let mut health = self.health.lock();
-        let (_, known) = health.failure.get_or_insert((now, None));
+        let (since, known) = health.failure.get_or_insert((now, None));
+        if !error.is_absence() && now > *since + STOPS_WITHIN {
+            *self.was_safe.lock() = false;
+        }
         if known.is_none() {
             tracing::warn!(%error, "cannot read Nacos; its instances stay listed");
         }

@@ -66,6 +66,20 @@ pub(crate) async fn clients_at_nacos(source: &Arc<Source>) -> Clients {
 }
 
 pub(crate) async fn status(reader: &Reader, purpose: Purpose) -> MigrationReport {
+    let mut report = checked_report(reader, purpose).await;
+    let mut was_safe = reader.was_safe.lock();
+    let is_failure = |kind| matches!(kind, MissingKind::Unreachable | MissingKind::UnknownClients);
+    if report.reasons(is_failure).is_empty() {
+        // A page also asks while Nacos stops, which fails some comparisons.
+        let counts = |kind| purpose != Purpose::Page || !*was_safe || kind == MissingKind::Clients;
+        *was_safe = report.reasons(counts).is_empty();
+    }
+    // A Nacos behind a broken network looks like one that is switched off.
+    report.may_run |= purpose == Purpose::Finish && !*was_safe;
+    report
+}
+
+async fn checked_report(reader: &Reader, purpose: Purpose) -> MigrationReport {
     let node = &reader.node;
     let mut kept = reader.clients.lock().await;
     let at_nacos = match kept.as_ref().filter(|(at, _)| node.now() < *at + CLIENTS_KEPT) {
@@ -113,19 +127,28 @@ fn report(
         report.undecided.extend(accounts::undecided(node, accounts));
     }
     let is_reachable = reader.health.lock().failure.is_none();
-    let ((services, lacking), configs) = (services(reader, is_reachable), configs(reader));
+    let ((services, lacking), mut configs) = (services(reader, is_reachable), configs(reader));
     let lacks = |config: &&Config| config.lack.counts(is_reachable);
     let lacking_configs = reader.configs.lock().values().filter(lacks).count();
     let lacking_configs = lacking_configs.max(undecided_configs) + reader.refused[CONFIGS].lock().len();
     let delay_ms = reader.delay().as_millis() as u64;
     let health = reader.health.lock();
+    let accounts_failure = health.accounts_failure.as_ref().filter(|_| is_reachable);
+    configs.extend(accounts_failure.map(|error| LinkedConfig {
+        name: "users and roles".to_owned(),
+        state: Agreement::Differs,
+        note: Some(format!("they cannot be read: {error}")),
+        lost_version: None,
+    }));
     let states = || {
         services
             .iter()
             .map(|it| it.state)
             .chain(configs.iter().map(|it| it.state))
     };
-    let is_read = is_read && accounts.is_some() && health.has_listed == [true; 2];
+    let has_accounts = accounts.is_some() && accounts_failure.is_none();
+    // What a restore changes in accounts, settings and beta releases is known only at its end.
+    let is_read = is_read && !node.is_restoring() && has_accounts && health.has_listed == [true; 2];
     let error = health.failure.as_ref().and_then(|(_, error)| error.as_ref());
     let counts = [
         (MissingKind::Unreachable, usize::from(error.is_some())),

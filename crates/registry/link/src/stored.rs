@@ -65,7 +65,10 @@ pub(crate) async fn settings(
     let digest = digest.as_deref();
     let is_watched = link.reader.with_service(service, |state| state.are_settings_watched);
     let doubt = (base.is_some() && !is_watched).then_some(Doubt::Unwatched);
-    if decisions::may_take(link.node, &stored, digest, doubt).await? {
+    let own = persistent
+        .service(service)
+        .and_then(|own| settings_digest(&own.settings));
+    if decisions::may_take(link.node, &stored, own.as_deref(), digest, doubt).await? {
         copy_settings(link, service, settings).await?;
     }
     stored

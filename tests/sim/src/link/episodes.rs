@@ -31,7 +31,7 @@ pub const EPISODES: [&str; 11] = [
 
 type AccountChange = fn(&mut Accounts);
 
-async fn wait(seconds: u64) {
+pub(super) async fn wait(seconds: u64) {
     sleep(Duration::from_secs(seconds)).await;
 }
 
@@ -57,7 +57,7 @@ impl Stage {
             "nacos-restored" | "nacos-emptied" => self.restore_nacos(episode == "nacos-emptied").await?,
             "muster-restored" => self.restore_muster().await?,
             "there-and-back" => self.move_there_and_back().await?,
-            _ => anyhow::bail!("there is no such episode"),
+            case => self.play_case(case).await?,
         }
         self.settle_and_decide().await?;
         if !self.nacos_lists.load(Ordering::Relaxed) {
@@ -254,6 +254,9 @@ impl Stage {
         ensure!(grays.len() == 1, "safe is true: the beta release is missing");
         self.restore_beta_and_settings().await?;
         self.change_accounts().await?;
+        if self.below(2) == 0 {
+            self.switch_off().await;
+        }
         self.own.link.finish(false).await.context("a safe link can be removed")
     }
 
@@ -298,7 +301,7 @@ impl Stage {
         Ok(())
     }
 
-    async fn until_safe(&self) -> anyhow::Result<()> {
+    pub(super) async fn until_safe(&self) -> anyhow::Result<()> {
         let mut reasons = Vec::new();
         for _ in 0..60 {
             reasons = self.own.link.status().await?.reasons(|_| true);

@@ -7,6 +7,7 @@
 //! - A restore or a loss of data on one side does not reach the other one, until a person decides.
 //! - When `status` says that Nacos is not needed, both sides are equal.
 
+mod cases;
 mod clients;
 mod cluster;
 mod episodes;
@@ -21,7 +22,7 @@ use crate::random::Random;
 use anyhow::ensure;
 use clients::{Client, Clients};
 use cluster::Cluster;
-use muster_admin_model::migration::{NacosSource, Side};
+use muster_admin_model::migration::Side;
 use muster_runtime::Clock;
 use muster_storage::testing::FaultyDisk;
 use muster_testkit::nacos::{FakeNacos, VERSIONS};
@@ -125,14 +126,8 @@ async fn migrate(stage: &Stage, episodes: &[&str]) -> anyhow::Result<()> {
         let first = stage.clients.0.lock()[0].clone();
         first.write(stage.remote(), "PUT", false);
     }
-    let source = NacosSource {
-        from: "nacos:8848".to_owned(),
-        user: Some("nacos".to_owned()),
-        password: Some("nacos".to_owned()),
-        ..NacosSource::default()
-    };
     let (muster, nacos) = (stage.values(Side::Muster), stage.values(Side::Nacos));
-    let plan = stage.own.link.start(source, &stage.request()).await?;
+    let plan = stage.own.link.start(wire::source(), &stage.request()).await?;
     for item in items::ITEMS
         .iter()
         .filter(|item| !muster[item].is_empty() && nacos[item].is_empty())

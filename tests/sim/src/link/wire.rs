@@ -6,6 +6,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt, Full};
 use hyper::{Method, Request};
+use muster_admin_model::migration::NacosSource;
 use muster_link::{Channel, Error, Network, Requests};
 use muster_testkit::nacos::{Answer, FakeNacos, TOKEN};
 use parking_lot::Mutex;
@@ -26,6 +27,19 @@ pub(super) enum Weather {
     /// So many of a thousand requests get 503. Some of them are carried out nevertheless.
     Failing(u64),
     Silent,
+    /// Connections are refused.
+    Off,
+    /// HTTP requests with this in their path or parameters get 503.
+    FailingWith(&'static str),
+}
+
+pub(super) fn source() -> NacosSource {
+    NacosSource {
+        from: "nacos:8848".to_owned(),
+        user: Some("nacos".to_owned()),
+        password: Some("nacos".to_owned()),
+        ..NacosSource::default()
+    }
 }
 
 /// The fake Nacos, with what happens on the way to it.
@@ -61,6 +75,9 @@ impl Remote {
             return None;
         }
         sleep(delay()).await;
+        if weather == Weather::Off {
+            return None;
+        }
         let fails = matches!(weather, Weather::Failing(per_mille) if self.random.lock().chance(per_mille));
         let is_done = !fails || self.random.lock().one_in(3);
         let answer = is_done.then(act).filter(|_| !fails);
@@ -85,13 +102,21 @@ impl Network for Wire {
                 .map(|(name, value)| (name.as_str(), text(value.as_bytes())))
                 .collect();
             let act = || {
+                if matches!(*self.0.weather.lock(), Weather::FailingWith(part) if path.contains(part) || query.contains(part))
+                {
+                    return (503, "overloaded".to_owned());
+                }
                 self.0.ledger.lock().passed(path, query, head.method == Method::GET);
                 self.0
                     .nacos
                     .lock()
                     .http(head.method.as_str(), &format!("{path}?{query}"), &headers)
             };
-            let (status, body) = self.0.pass(HTTP_TIMEOUT, act).await.ok_or("no answer")?;
+            let reason = match *self.0.weather.lock() {
+                Weather::Off => "connection refused",
+                _ => "no answer within 15s",
+            };
+            let (status, body) = self.0.pass(HTTP_TIMEOUT, act).await.ok_or(reason)?;
             Ok((status, body.into()))
         })
     }

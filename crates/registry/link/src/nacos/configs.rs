@@ -21,6 +21,8 @@ const ENCRYPTED: &str = "cipher-";
 /// The tenant of the default namespace from Nacos 3 on. Before, it is a second one beside the empty tenant: gRPC clients with
 /// `namespace=public` use it.
 const PUBLIC: &str = "public";
+/// The author of the versions that the link writes in muster.
+pub(crate) const AUTHOR: &str = "Nacos";
 
 pub(crate) fn md5(text: &str) -> String {
     format!("{:032x}", u128::from_be_bytes(Md5::digest(text).into()))
@@ -79,7 +81,7 @@ fn draft(json: &Value) -> ConfigDraft {
         effect: json["effect"].as_str().map(str::to_owned),
         schema: json["schema"].as_str().map(str::to_owned),
         data_key: detail("encryptedDataKey"),
-        author: Some("Nacos".to_owned()),
+        author: Some(AUTHOR.to_owned()),
     }
 }
 

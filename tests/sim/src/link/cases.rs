@@ -1,0 +1,240 @@
+//! Episodes with a fixed course. No seed draws them: a test names each one.
+
+use super::clients::GROUP;
+use super::episodes::wait;
+use super::items::{self, Change, ITEMS, Item};
+use super::stage::Stage;
+use super::wire::{Weather, source};
+use anyhow::{bail, ensure};
+use futures_util::future::try_join_all;
+use muster_admin_model::migration::{MissingKind, Side};
+use muster_config::{Expect, Gray};
+use muster_model::{ConfigDraft, ConfigKey, MemberId, ServiceSettings};
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+const WITH_BETA: Item = ITEMS[4];
+
+fn draft(content: &str) -> ConfigDraft {
+    ConfigDraft {
+        content: content.to_owned(),
+        ..ConfigDraft::default()
+    }
+}
+
+impl Stage {
+    pub(super) async fn play_case(&self, case: &str) -> anyhow::Result<()> {
+        match case {
+            "cut-off" => self.finish_while_cut_off().await,
+            "failed-and-off" => self.finish_after_failures().await,
+            "beta-lost" => self.lose_beta(false).await,
+            "beta-lost-unread" => self.lose_beta(true).await,
+            "beta-unwatched" => self.change_beta_unwatched().await,
+            "accounts-unread" => self.fail_accounts().await,
+            "instance-differs" => self.plan_with_difference().await,
+            "both-edited" => self.edit_beta_and_settings().await,
+            "large-restore" => self.restore_many().await,
+            "long-restore" => self.ask_during_restore().await,
+            _ => bail!("there is no such episode"),
+        }
+    }
+
+    pub(super) async fn switch_off(&self) {
+        self.nacos_lists.store(false, Ordering::Relaxed);
+        *self.remote().weather.lock() = Weather::Off;
+        wait(5).await;
+    }
+
+    /// Checks that exactly these differences wait for a person, and resolves them.
+    async fn resolve_all(&self, names: &[&str], keep: Side) -> anyhow::Result<()> {
+        let undecided = self.own.link.status().await?.undecided;
+        let named: Vec<_> = undecided.iter().map(|it| (&*it.state, &*it.name)).collect();
+        ensure!(
+            named.iter().map(|it| &it.1).eq(names),
+            "a person is asked about {names:?}: {named:?} are named"
+        );
+        Ok(self.own.link.resolve(keep, &named, &self.request()).await?)
+    }
+
+    fn publish_beta_at_nacos(&self) {
+        let form = [
+            ("tenant", "dev"),
+            ("group", GROUP),
+            ("dataId", WITH_BETA.id()),
+            ("content", "theirs"),
+            ("betaIps", "127.2.0.1"),
+        ];
+        self.remote().ask("POST", "/v1/cs/configs", &form);
+    }
+
+    async fn finish_while_cut_off(&self) -> anyhow::Result<()> {
+        let listener = self.remote().nacos.lock().connect("127.3.0.1", "reports");
+        self.move_all(Side::Muster).await?;
+        wait(40).await;
+        let reasons = self.own.link.status().await?.reasons(|_| true);
+        ensure!(
+            reasons == ["clients that use Nacos: 1"],
+            "one client is left: {reasons:?}"
+        );
+        self.switch_off().await;
+        ensure!(
+            self.own.link.finish(false).await.is_err(),
+            "a link that is needed stays"
+        );
+        self.remote().nacos.lock().disconnect(&listener);
+        *self.remote().weather.lock() = Weather::Calm;
+        Ok(())
+    }
+
+    async fn finish_after_failures(&self) -> anyhow::Result<()> {
+        self.move_all(Side::Muster).await?;
+        self.nacos_lists.store(false, Ordering::Relaxed);
+        for (weather, seconds) in [(Weather::Failing(1_000), 12), (Weather::Silent, 40), (Weather::Calm, 0)] {
+            self.until_safe().await?;
+            *self.remote().weather.lock() = weather;
+            wait(seconds).await;
+            self.switch_off().await;
+            let ended = self.own.link.finish(false).await;
+            ensure!(
+                ended.is_ok() == (weather == Weather::Calm),
+                "a link ends only if all was read: {ended:?} after {weather:?}"
+            );
+            *self.remote().weather.lock() = Weather::Calm;
+        }
+        self.own.link.start(source(), &self.request()).await?;
+        Ok(())
+    }
+
+    async fn lose_beta(&self, is_unread: bool) -> anyhow::Result<()> {
+        self.write(WITH_BETA, Side::Nacos, Change::Content).await;
+        self.settle_and_decide().await?;
+        let backup = self.remote().nacos.lock().database.clone();
+        self.publish_beta_at_nacos();
+        self.write(WITH_BETA, Side::Nacos, Change::Content).await;
+        self.settle_and_decide().await?;
+        self.remote().nacos.lock().database = backup;
+        if !is_unread {
+            wait(35).await;
+            return self
+                .resolve_all(&["beta/dev/G/e", "config/dev/G/e"], Side::Muster)
+                .await;
+        }
+        *self.remote().weather.lock() = Weather::FailingWith("beta=true");
+        wait(35).await;
+        let recovering = async {
+            wait(5).await;
+            *self.remote().weather.lock() = Weather::Calm;
+            wait(5).await;
+        };
+        tokio::join!(self.resolve_all(&["config/dev/G/e"], Side::Muster), recovering).0?;
+        self.resolve_all(&["beta/dev/G/e"], Side::Nacos).await
+    }
+
+    async fn change_beta_unwatched(&self) -> anyhow::Result<()> {
+        self.write(WITH_BETA, Side::Nacos, Change::Content).await;
+        self.settle_and_decide().await?;
+        self.switch_off().await;
+        self.publish_beta_at_nacos();
+        *self.remote().weather.lock() = Weather::Calm;
+        wait(5).await;
+        self.resolve_all(&["beta/dev/G/e"], Side::Muster).await
+    }
+
+    async fn fail_accounts(&self) -> anyhow::Result<()> {
+        *self.remote().weather.lock() = Weather::FailingWith("/auth/permission");
+        let link = self.own.link.status().await?.status.nacos.unwrap_or_default();
+        *self.remote().weather.lock() = Weather::Calm;
+        let row = link.configs.iter().find(|it| it.name == "users and roles");
+        let note = row.and_then(|it| it.note.as_ref());
+        ensure!(note.is_some_and(|it| it.contains("503")), "a failure is named: {row:?}");
+        Ok(())
+    }
+
+    async fn plan_with_difference(&self) -> anyhow::Result<()> {
+        self.write(ITEMS[6], Side::Nacos, Change::Content).await;
+        self.settle_and_decide().await?;
+        self.switch_off().await;
+        for side in [Side::Muster, Side::Nacos] {
+            self.write(ITEMS[5], side, Change::Content).await;
+        }
+        *self.remote().weather.lock() = Weather::Calm;
+        let mut notes = self.own.link.plan(source(), &self.request()).await?.notes;
+        notes.retain(|note| note.contains("the sides differ"));
+        ensure!(
+            matches!(&notes[..], [note] if note.contains(ITEMS[5].id())),
+            "the plan names what differs: {notes:?}"
+        );
+        Ok(())
+    }
+
+    async fn edit_beta_and_settings(&self) -> anyhow::Result<()> {
+        for item in [WITH_BETA, ITEMS[5]] {
+            self.write(item, Side::Nacos, Change::Content).await;
+        }
+        self.settle_and_decide().await?;
+        let (core, context) = (&self.own.core, self.cluster.context());
+        let (key, gray) = (WITH_BETA.key().expect("a configuration"), Gray::beta("127.2.0.2")?);
+        core.configs
+            .publish_gray(&context, &key, &gray, &draft("ours"), Expect::Any)
+            .await?;
+        let settings = ServiceSettings {
+            protect_threshold: 0.1,
+            ..ServiceSettings::default()
+        };
+        core.naming
+            .update_service(&context, &items::service(), settings)
+            .await?;
+        self.publish_beta_at_nacos();
+        let mut form = items::service_form("db");
+        form.push(("protectThreshold", "0.2"));
+        self.remote().ask("PUT", "/v1/ns/service", &form);
+        wait(20).await;
+        self.resolve_all(&["beta/dev/G/e", "settings/public/G@@db"], Side::Nacos)
+            .await?;
+        let grays = core.configs.grays(&self.cluster.context(), &key)?;
+        ensure!(&*grays[0].content == "theirs", "a decision is carried out");
+        Ok(())
+    }
+
+    /// The reader and the restoring node store their questions at the same time.
+    async fn restore_many(&self) -> anyhow::Result<()> {
+        let (core, context) = (&self.own.core, self.cluster.context());
+        let key = |number| ConfigKey::parse("dev", GROUP, &format!("many-{number}"));
+        let keys = (10..90).map(key).collect::<Result<Vec<_>, _>>()?;
+        for (from, to) in [(3, 1), (3, 2)] {
+            self.cluster
+                .network
+                .delay(MemberId(from), MemberId(to), Duration::from_millis(20));
+        }
+        let old = draft("old");
+        let restoring = try_join_all(
+            keys.iter()
+                .rev()
+                .map(|key| core.configs.publish(&context, key, &old, Expect::Any)),
+        );
+        self.own.link.during_restore(context.deadline, restoring).await??;
+        self.cluster.network.heal();
+        self.write(ITEMS[3], Side::Muster, Change::Content).await;
+        wait(5).await;
+        let names: Vec<_> = keys.iter().map(|key| format!("config/{key}")).collect();
+        let names: Vec<_> = names.iter().map(String::as_str).collect();
+        self.resolve_all(&names, Side::Nacos).await
+    }
+
+    async fn ask_during_restore(&self) -> anyhow::Result<()> {
+        let link = &self.own.link;
+        let asking = async {
+            wait(1).await;
+            link.status().await
+        };
+        let missing = link
+            .during_restore(self.cluster.context().deadline, asking)
+            .await??
+            .missing();
+        ensure!(
+            missing.iter().any(|it| it.kind == MissingKind::Unread),
+            "safe is true: during a restore, only {missing:?} are missing"
+        );
+        Ok(())
+    }
+}
