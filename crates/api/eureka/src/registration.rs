@@ -35,7 +35,7 @@ impl Registration {
     /// # Errors
     /// [`Refusal::Invalid`] with the text of Eureka.
     pub(crate) fn read(content_type: &str, body: &[u8], app: &str, now_ms: u64) -> Result<Self, Refusal> {
-        let sent = match content_type {
+        let sent = match content_type.to_ascii_lowercase() {
             json if json.contains("json") => from_json(body).ok_or_else(unreadable)?,
             xml if xml.contains("xml") => from_xml(body).ok_or_else(unreadable)?,
             _ => return Err(Refusal::UnknownType),
@@ -86,6 +86,12 @@ fn scalar(value: &Value) -> Option<String> {
     }
 }
 
+/// Reads an `int` of Java. Some languages write each number with a fraction, such as `80.0`.
+fn int(text: &str) -> Option<i32> {
+    let text = text.trim();
+    text.strip_suffix(".0").unwrap_or(text).parse().ok()
+}
+
 struct Fields<'a>(&'a Map<String, Value>);
 
 impl Fields<'_> {
@@ -101,8 +107,7 @@ impl Fields<'_> {
 
     /// A number that fits into an `int` of Java. Because of a larger one, its clients would lose the whole registry.
     fn int(&self, name: &str) -> Option<u32> {
-        let number: i32 = self.text(name)?.trim().parse().ok()?;
-        u32::try_from(number).ok()
+        u32::try_from(int(&self.text(name)?)?).ok()
     }
 
     fn object(&self, name: &str) -> Option<Fields<'_>> {
@@ -130,14 +135,17 @@ impl Fields<'_> {
             Some(Value::Object(port)) => (port.get("$"), port.get("@enabled").and_then(scalar)),
             number => (number, None),
         };
-        let number = match number.filter(|number| !number.is_null()) {
-            Some(number) => scalar(number).and_then(|text| text.trim().parse::<i32>().ok()),
+        let number = match number {
+            Some(blank) if blank.is_null() || blank == "" => Some(0),
+            Some(number) => scalar(number).and_then(|text| int(&text)),
             None => Some(otherwise.number.into()),
         };
         let number = number.and_then(|number| u16::try_from(number.max(0)).ok());
         Ok(Port {
             number: number.ok_or_else(unreadable)?,
-            enabled: enabled.map_or(otherwise.enabled, |enabled| enabled.eq_ignore_ascii_case("true")),
+            enabled: enabled.map_or(otherwise.enabled, |enabled| {
+                enabled == "1" || enabled.eq_ignore_ascii_case("true")
+            }),
         })
     }
 
@@ -208,16 +216,14 @@ impl Fields<'_> {
 
     fn status(&self) -> Status {
         let sent = self.text("status");
-        sent.map_or(Status::Up, |text| {
-            Status::parse(&text.to_ascii_uppercase()).unwrap_or(Status::Unknown)
-        })
+        sent.map_or(Status::Up, |text| Status::parse(&text).unwrap_or(Status::Unknown))
     }
 
     fn overridden(&self) -> Option<Status> {
         let sent = self
             .text("overriddenStatus")
             .or_else(|| self.text("overriddenstatus"))?;
-        Status::parse(&sent.to_ascii_uppercase()).filter(|status| *status != Status::Unknown)
+        Status::parse(&sent).filter(|status| *status != Status::Unknown)
     }
 
     fn texts(&self) -> Texts {
@@ -251,7 +257,9 @@ fn from_json(body: &[u8]) -> Option<Value> {
     if values(body) > NODES_MAX as usize {
         return None;
     }
-    serde_json::from_slice(body).ok()
+    // Eureka skips the byte order mark that tools on Windows write, and does not read beyond the first value.
+    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
+    serde_json::Deserializer::from_slice(body).into_iter().next()?.ok()
 }
 
 /// The value that the same registration has in JSON.
@@ -265,7 +273,14 @@ fn from_xml(body: &[u8]) -> Option<Value> {
         return None;
     }
     let document = Document::parse_with_options(text, options).ok()?;
-    element(document.root_element(), 0)
+    let mut instance = element(document.root_element(), 0)?;
+    // Eureka ignores the case of a status only in XML.
+    for name in ["status", "overriddenstatus"] {
+        if let Some(Value::String(status)) = instance.get_mut(name) {
+            status.make_ascii_uppercase();
+        }
+    }
+    Some(instance)
 }
 
 fn element(node: roxmltree::Node<'_, '_>, depth: usize) -> Option<Value> {
@@ -279,11 +294,13 @@ fn element(node: roxmltree::Node<'_, '_>, depth: usize) -> Option<Value> {
     for child in node.children().filter(roxmltree::Node::is_element) {
         members.insert(names::key(child.tag_name().name()), element(child, depth + 1)?);
     }
-    let text = node.text().unwrap_or_default();
+    let parts = node.children().filter(roxmltree::Node::is_text);
+    let text: String = parts.filter_map(|part| part.text()).collect();
     let is_metadata = node.parent().is_some_and(|parent| parent.has_tag_name("metadata"));
-    let text = if is_metadata { text } else { text.trim() };
+    let text = if is_metadata { &text } else { text.trim() };
     let has_elements = members.keys().any(|name| !name.starts_with('@'));
-    match (has_elements, members.is_empty()) {
+    let is_text = members.is_empty() || !(text.is_empty() || members.contains_key("@enabled"));
+    match (has_elements, is_text) {
         (false, true) => return Some(text.into()),
         (false, false) if !text.is_empty() => {
             members.insert("$".to_owned(), text.into());
