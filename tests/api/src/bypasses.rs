@@ -41,7 +41,7 @@ async fn paths_that_only_look_like_an_endpoint_are_none() {
     let rig = furnished().await;
     let token = bearer(rig.admin_token().await);
     for path in [
-        "/v1/auth/users/",
+        "/v1/auth/users//",
         "/v1//auth/users",
         "/v1/./auth/users",
         "/v1/x/..;/auth/users",
@@ -49,8 +49,6 @@ async fn paths_that_only_look_like_an_endpoint_are_none() {
         "/v1/auth%2fusers",
         "/v1/auth/%75sers",
         "/V1/auth/users",
-        "/v1/cs/ops/derby",
-        "/v1/cs/ops/data/removal",
     ] {
         let answer = ask(&rig, "GET", &format!("/nacos{path}?pageNo=1&pageSize=9"), &token).await;
         assert_eq!(answer.status, 404, "{path}");

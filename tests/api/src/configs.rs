@@ -109,7 +109,13 @@ async fn a_long_poll_answers_when_the_configuration_changes() {
         .await
         .is(200, "a.yaml%02G%01");
     poll(&rig, &md5, "").await.is(200, "");
-    poll(&rig, &md5, "Long-Pulling-Timeout: 600\r\n").await.is(200, "");
+    poll(
+        &rig,
+        &md5,
+        "Long-Pulling-Timeout: 600\r\nUser-Agent: muster-sdk:v0.2.0\r\n",
+    )
+    .await
+    .is(200, "");
     let (told, answer) = tokio::sync::oneshot::channel();
     let polling = rig.clone();
     rig.tasks.spawn("poll", TaskKind::Contained, async move {
@@ -137,6 +143,40 @@ async fn requests_that_would_wait_beyond_the_limit_are_refused() {
     others.grow_anyway(1 << 20);
     let refused = poll(&rig, &md5, "Long-Pulling-Timeout: 30000\r\n").await;
     assert_eq!(refused.status, 503, "{}", refused.body);
+}
+
+#[tokio::test]
+async fn a_long_poll_that_names_its_time_in_seconds_waits_for_a_change() {
+    let rig = Rig::open().await;
+    let change = async {
+        while rig.states().nacos.config_polls.used() == 0 {
+            tokio::task::yield_now().await;
+        }
+        publish(&rig, "one").await;
+    };
+    let wait = async {
+        poll(&rig, "", "Long-Pulling-Timeout: 30\r\n")
+            .await
+            .is(200, "a.yaml%02G%01")
+    };
+    tokio::join!(wait, change);
+}
+
+#[tokio::test]
+async fn the_metrics_of_an_address_show_only_its_copies() {
+    let rig = Rig::open().await;
+    publish(&rig, "one").await;
+    let md5 = rig.call("GET", CONFIG).await.header("content-md5").unwrap().to_owned();
+    let look = async {
+        while rig.states().nacos.config_polls.used() == 0 {
+            tokio::task::yield_now().await;
+        }
+        let path = "/v3/admin/cs/metrics/cluster?dataId=a.yaml&groupName=G";
+        assert_eq!(rig.data(&format!("{path}&ip=127.0.0.1")).await["copies"][0]["md5"], md5);
+        assert!(rig.data(&format!("{path}&ip=127.0.0.2")).await["copies"][0].is_null());
+        publish(&rig, "two").await;
+    };
+    tokio::join!(poll(&rig, &md5, "Long-Pulling-Timeout: 30000\r\n"), look);
 }
 
 #[tokio::test]

@@ -37,6 +37,7 @@ mod sdk_shapes;
 mod services;
 mod subscribers;
 mod tls;
+mod tools;
 mod traces;
 mod unsupported;
 mod v2_bad_input;

@@ -128,7 +128,9 @@ async fn send(rig: &Rig, endpoint: &Endpoint, path: &str, parameters: &str) -> G
 async fn ask(rig: &Rig, method: &str, target: &str, body: &str) -> Got {
     let length = body.len();
     // Only an administrator can manage accounts.
-    let is_about_accounts = target.contains("/auth/") || target.contains("/muster/access/");
+    let is_about_accounts = ["/auth/", "/v1/auth", "/muster/access/"]
+        .iter()
+        .any(|part| target.contains(part));
     let login = match is_about_accounts {
         true => format!("Authorization: Bearer {}\r\n", rig.admin_token().await),
         false => String::new(),
@@ -158,7 +160,12 @@ pub(crate) fn filled(endpoint: &Endpoint, with: impl Fn(&Parameter) -> bool) -> 
         .parameters()
         .filter(|parameter| parameter.place == ParameterPlace::Form && with(parameter))
         .filter_map(|parameter| {
-            let example = example(endpoint, parameter)?;
+            let example = example(endpoint, parameter).or_else(|| match parameter.name {
+                "customNamespaceId" | "service" | "user" if parameter.required => Some("orders".into()),
+                "side" | "keep" => Some("muster".into()),
+                "differences" => Some("differs orders".into()),
+                _ => None,
+            })?;
             let text = example.as_str().map_or_else(|| example.to_string(), str::to_owned);
             Some(format!("{}={}", parameter.name, escaped(&text)))
         })
@@ -309,12 +316,13 @@ async fn every_get_answers_as_described() {
             conforms(&document, operation, &answer);
             well += usize::from(answer.status == 200);
         }
-        // These endpoints need an OAuth2 client, its token, or an administrator.
+        // These endpoints need an OAuth2 client, its token, an administrator, or a link with Nacos.
         let needs_more = [
             "oauth_login_page",
             "oauth_userinfo",
             "oauth_check_token_get",
             "admin_snapshot_save",
+            "admin_migration_clients",
         ]
         .contains(&endpoint.name);
         if endpoint.is_offered() && !needs_more {

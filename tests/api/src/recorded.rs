@@ -234,6 +234,7 @@ impl Line {
 fn stable_part(answer: &Answer) -> String {
     let mut headers = BTreeSet::new();
     for (name, value) in answer.head.lines().filter_map(|line| line.split_once(": ")) {
+        let name = &*name.to_ascii_lowercase();
         match name {
             // `routing.rs` checks `Allow`.
             "date" | "content-length" | "allow" => false,

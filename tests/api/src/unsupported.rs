@@ -77,7 +77,7 @@ async fn blank_and_false_values_select_the_default_operation() {
 }
 
 #[tokio::test]
-async fn a_read_with_a_tag_gets_the_main_content_where_nacos_falls_back_to_it() {
+async fn only_some_reads_with_an_unknown_tag_get_the_main_content() {
     let rig = with_live_configuration().await;
     let by_header = call_with_header(&rig, "GET", V1, "Vipserver-Tag: x").await;
     by_header.is(200, "live");
@@ -85,7 +85,7 @@ async fn a_read_with_a_tag_gets_the_main_content_where_nacos_falls_back_to_it() 
         (V1, 404),
         ("/v2/cs/config?dataId=a&group=G", 404),
         ("/v1/cs/configs?dataId=a&group=G&show=all", 200),
-        ("/v3/admin/cs/config?dataId=a&groupName=G", 200),
+        ("/v3/admin/cs/config?dataId=a&groupName=G", 404),
         ("/v3/client/cs/config?dataId=a&groupName=G", 200),
     ] {
         let found = rig.call("GET", &format!("{path}&tag=x")).await;

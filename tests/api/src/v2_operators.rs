@@ -98,7 +98,7 @@ async fn health_is_set_by_hand_where_no_checker_runs() {
     assert_eq!((mysql.status, &mysql.json()["code"]), (400, &json!(20_002)));
     let unknown = cluster.replace("serviceName=svc", "serviceName=nobody");
     let refused = rig.form("PUT", &unknown, r#"healthChecker={"type":"TCP"}"#).await;
-    assert_eq!((refused.status, &refused.json()["code"]), (400, &json!(21_008)));
+    assert_eq!((refused.status, &refused.json()["code"]), (400, &json!(30_000)));
 }
 
 #[tokio::test]

@@ -9,7 +9,6 @@ use muster_http::text_errors;
 use std::sync::Arc;
 
 const AI: &str = "muster is no registry for AI";
-const CONSOLE: &str = "muster has its own console at /ui/";
 const DATABASE: &str = "muster has no SQL database; use `muster snapshot` and `muster config import`";
 const INTERNAL: &str = "muster cannot be a member of a cluster of Nacos; use `muster migrate`";
 const LABELS: &str = "muster has no CMDB";
@@ -73,7 +72,6 @@ static V1: &[Endpoint] = &[
         "/v1/ns/ops/cluster/state",
         "/v1/ns/catalog/rt/service",
         "/v1/core/ops/idInfo",
-        "/v1/cs/health",
     ]),
     refused("/v1/ns/api/allDomNames", "Serves clients before Nacos 1.0", OLD_CLIENTS)
         .also_at(&["/v1/ns/api/clientBeat", "/v1/ns/api/srvIPXT"]),
@@ -85,12 +83,6 @@ static V1: &[Endpoint] = &[
     refused("/v1/cs/metrics/cluster", "Asks clients for their copies", LISTENERS).also_at(&["/v1/cs/metrics/current"]),
     refused("/v1/cs/capacity", "Shows or sets a quota", QUOTAS),
     refused("/v1/cmdb/ops/label", "Shows a label of the CMDB", LABELS),
-    refused(
-        "/v1/console/server/announcement",
-        "Shows the notes for Nacos's console",
-        CONSOLE,
-    )
-    .also_at(&["/v1/console/server/guide"]),
 ];
 
 static V2: &[Endpoint] = &[
@@ -104,13 +96,7 @@ static V2: &[Endpoint] = &[
 
 static V3: &[Endpoint] = &[
     refused("/v3/admin/cs/ops/derby", "Works on Nacos's database", DATABASE)
-        .also_at(&["/v3/admin/cs/ops/derby/import", "/v3/admin/cs/ops/localCache"]),
-    refused(
-        "/v3/admin/cs/metrics/cluster",
-        "Asks clients for their copies",
-        LISTENERS,
-    )
-    .also_at(&["/v3/admin/cs/metrics/ip"]),
+        .also_at(&["/v3/admin/cs/ops/derby/import"]),
     refused("/v3/admin/ai/mcp", "Manages MCP servers and agents", AI).also_at(&[
         "/v3/admin/ai/mcp/list",
         "/v3/admin/ai/a2a",

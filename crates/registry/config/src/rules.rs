@@ -11,8 +11,8 @@ const APP_CHARS_MAX: usize = 128;
 const TAGS_MAX: usize = 5;
 /// As in Nacos.
 const TAG_CHARS_MAX: usize = 64;
-/// For `usage` and `effect`, as in Nacos.
-const REMARK_CHARS_MAX: usize = 32;
+/// For `usage` and `effect`. Nacos allows 32, but programs that were written for muster send more.
+const REMARK_CHARS_MAX: usize = 1_024;
 /// As in Nacos.
 const SCHEMA_CHARS_MAX: usize = 32_768;
 /// The length of Nacos's column.
@@ -29,7 +29,7 @@ pub(crate) fn check_key(key: &ConfigKey) -> Result<(), Error> {
         .any(|name| matches!(*name, "." | ".."))
     {
         true => Err(Error::Invalid(
-            "group and id of a configuration must not be . or ..".to_owned(),
+            "group and dataId of a configuration must not be . or ..".to_owned(),
         )),
         false => Ok(()),
     }
@@ -100,8 +100,8 @@ mod tests {
         refused(|draft| draft.content.push('x'), "11 bytes, more than 10");
         refused(|draft| draft.app = Some("a".repeat(129)), "application");
         refused(|draft| draft.description = Some("a".repeat(129)), "description");
-        refused(|draft| draft.usage = Some("a".repeat(33)), "use");
-        refused(|draft| draft.effect = Some("a".repeat(33)), "effect");
+        refused(|draft| draft.usage = Some("a".repeat(1_025)), "use");
+        refused(|draft| draft.effect = Some("a".repeat(1_025)), "effect");
         refused(|draft| draft.schema = Some("a".repeat(32_769)), "schema");
         refused(|draft| draft.data_key = Some("a\nb".to_owned()), "data key");
         refused(|draft| draft.tags = Some("t".repeat(65)), "64 characters");

@@ -117,10 +117,35 @@ pub(super) fn v3_client_get(call: &Call<'_>) -> Result<Reply, Failure> {
     }))
 }
 
-/// Returns a configuration as operators read it.
+/// Returns a configuration as operators read it, or the version that `tag` names.
 pub(super) fn v3_detail(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (key, entry) = main_content(call, V3)?;
+    let (key, entry) = match given(&call.form, "tag") {
+        None => main_content(call, V3)?,
+        wanted => {
+            let key = V3.key(call)?;
+            let grays = call.api.configs.grays(&call.context, &key)?;
+            let found = grays.into_iter().find(|entry| tag(entry) == wanted);
+            (key, found.ok_or_else(|| not_found(MISSING))?)
+        }
+    };
     Ok(result::success(&V3.detail(&key, &entry)))
+}
+
+/// Nacos's console API answers `null` where its admin API answers 404.
+pub(super) fn null_if_missing(answer: Result<Reply, Failure>) -> Result<Reply, Failure> {
+    match answer {
+        Err(Failure::Detailed {
+            code: Code::ResourceNotFound,
+            ..
+        }) => Ok(result::success(&())),
+        other => other,
+    }
+}
+
+/// Waits until this node has all acknowledged writes. Nacos reloads its cache from its database for that.
+pub(super) async fn catch_up(call: &Call<'_>) -> Result<Reply, Failure> {
+    call.naming.read_barrier(&call.context).await?;
+    Ok(result::success(&"Local cache updated from store successfully!"))
 }
 
 pub(super) fn v1_detail(call: &Call<'_>) -> Result<Reply, Failure> {

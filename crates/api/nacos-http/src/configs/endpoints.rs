@@ -115,6 +115,7 @@ fn counts() -> Value {
     let names = || list(object([("dataId", text()), ("group", text())]));
     object([
         ("succCount", count()),
+        ("reason?", text()),
         ("skipCount?", count()),
         ("skipData?", names()),
         ("failData?", names()),
@@ -247,7 +248,6 @@ static OF_V3: &[Endpoint] = &[
         .takes(&[names::V3])
         .answers(Json(|| with_any_code(derived::<contents::ClientConfig>()))),
     Endpoint::get("/v3/admin/cs/config", READ, Sync(contents::v3_detail))
-        .also_at(&["/v3/console/cs/config"])
         .named("v3_config_get", "Shows a configuration")
         .takes(&[names::V3])
         .answers(Result(v3_detail))
@@ -289,7 +289,6 @@ static OF_V3: &[Endpoint] = &[
         READ,
         Sync(|call| gray::show(call, V3, BETA)),
     )
-    .also_at(&["/v3/console/cs/config/beta"])
     .named("v3_config_beta", "Shows a beta release")
     .takes(&[names::V3])
     .answers(Result(v3_detail))
@@ -384,6 +383,35 @@ static OF_V3: &[Endpoint] = &[
         .named("v3_config_names", "Lists the configurations of a namespace")
         .takes(&[&[NAMESPACE]])
         .answers(Result(|| list(v3_row()))),
+    Endpoint::get(
+        "/v3/console/cs/config",
+        READ,
+        Sync(|call| contents::null_if_missing(contents::v3_detail(call))),
+    )
+    .named("v3_console_config_get", "Shows a configuration, or null")
+    .takes(&[names::V3])
+    .answers(Result(|| or_null(v3_detail()))),
+    Endpoint::get(
+        "/v3/console/cs/config/beta",
+        READ,
+        Sync(|call| contents::null_if_missing(gray::show(call, V3, BETA))),
+    )
+    .named("v3_console_config_beta", "Shows a beta release, or null")
+    .takes(&[names::V3])
+    .answers(Result(|| or_null(v3_detail()))),
+    Endpoint::get("/v3/admin/cs/metrics/cluster", READ, future!(listeners::copies))
+        .also_at(&["/v3/admin/cs/metrics/ip"])
+        .named("v3_config_copies", "Shows the MD5 of each copy at an address")
+        .takes(&[&[ADDRESS], names::V3])
+        .answers(Result(|| {
+            object([
+                ("complete", boolean()),
+                ("copies", list(texts_and("clientVersion md5", []))),
+            ])
+        })),
+    Endpoint::post("/v3/admin/cs/ops/localCache", ADMIN_WRITE, future!(contents::catch_up))
+        .named("v3_config_catch_up", "Waits until this node has all writes")
+        .answers(Result(text)),
     Endpoint::get("/v3/admin/cs/capacity", ADMIN_READ, NotOffered(QUOTAS)).named("config_disabled", "Shows a quota"),
     Endpoint::post("/v3/admin/cs/capacity", ADMIN_WRITE, NotOffered(QUOTAS)).named("config_disabled", "Sets a quota"),
 ];

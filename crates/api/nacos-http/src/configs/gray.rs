@@ -108,7 +108,7 @@ pub(super) fn show(call: &Call<'_>, version: Version, name: &str) -> Result<Repl
         return match (version, name) {
             (Version::V1, _) => Ok(version.wrapped(&())),
             (_, BETA) => Err(not_found("Config is not in beta.")),
-            _ => Err(not_found("the configuration has no gray version of this name")),
+            _ => Err(not_found("Config gray version not found.")),
         };
     };
     let expression = gray.rule.expression();

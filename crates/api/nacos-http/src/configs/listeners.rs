@@ -104,6 +104,25 @@ pub(super) async fn of_address(call: &Call<'_>, version: Version) -> Result<Repl
     Ok(answer(version, "ip", &found, name))
 }
 
+/// Shows which copies of a configuration the clients with an address have, on all members.
+pub(super) async fn copies(call: &Call<'_>) -> Result<Reply, Failure> {
+    let host = Host::parse(ADDRESS.value(&call.form)?.trim()).map_err(Refusal::from)?;
+    // Here, Nacos reports a missing name as invalid.
+    for name in ["dataId", "groupName"] {
+        call.form
+            .required(name)
+            .map_err(|missing| Refusal::Text(missing.to_string()))?;
+    }
+    let (key, store) = (Version::V3.key(call)?, &call.api.configs);
+    let _turn = call.server.listings.turn_to_ask(call.peer.ip()).await?;
+    let found = config_listeners::of_config(&call.api.operations, call.naming, store, &call.context, &key).await?;
+    let at_host = found.clients.iter().filter(|one| one.client.address == host.as_str());
+    let copies: Vec<_> = at_host
+        .map(|one| json!({ "clientVersion": one.client.agent, "md5": one.md5 }))
+        .collect();
+    Ok(Version::V3.answer(&json!({ "complete": found.unreachable.is_empty(), "copies": copies })))
+}
+
 fn answer(version: Version, query: &str, found: &Delivery, name: impl Fn(&ListenerStatus) -> String) -> Reply {
     // In reverse, so that an outdated copy wins if several clients have the same name.
     let copies: BTreeMap<_, _> = found.clients.iter().rev().map(|one| (name(one), &one.md5)).collect();

@@ -35,8 +35,16 @@ const NOTHING_SELECTED: u32 = 100_006;
 
 type Items = Vec<(ConfigKey, ConfigDraft)>;
 
-fn failed(code: u32, message: &str) -> Reply {
-    Reply::json(&json!({ "code": code, "message": message, "data": { "succCount": 0 } }))
+/// Tools compare `message` with Nacos's text for the code, so the details are in `reason`.
+fn failed(code: u32, reason: &str) -> Reply {
+    let message = match code {
+        BAD_METADATA => "Imported metadata is invalid",
+        UNREADABLE => "Failed to parse data",
+        EMPTY => "Imported file data is empty",
+        NOTHING_SELECTED => "No configuration selected",
+        _ => reason,
+    };
+    Reply::json(&json!({ "code": code, "message": message, "data": { "succCount": 0, "reason": reason } }))
 }
 
 /// Returns a zip file with the configurations of a namespace that have the `ids` of the request, or else match its filters.

@@ -59,3 +59,8 @@ pub(crate) fn readiness(state: &Stage, _: &HeaderMap) -> Reply {
         Reply::text(StatusCode::INTERNAL_SERVER_ERROR, NOT_READY)
     }
 }
+
+/// The status is always 200, as in Nacos.
+pub(crate) fn config_health(state: &Stage, _: &HeaderMap) -> Reply {
+    Reply::text(StatusCode::OK, if state.readiness().ready { "UP" } else { "DOWN" })
+}

@@ -15,7 +15,7 @@ use muster_http::call::Handler::{Always, Sync};
 use muster_http::call::future;
 use muster_http::endpoint::Answer::{Json, RestResult, Text};
 use muster_http::endpoint::ResponseDoc::Also;
-use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, PUBLIC, READ, WRITE};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Answer, PUBLIC, READ, WRITE};
 use muster_http::reply::Reply;
 use muster_http::schema::{
     any_of, boolean, count, derived, described, just, list, map, number, object, one_of, or_null, rest_result, text,
@@ -85,19 +85,29 @@ fn namespace_done() -> Value {
 
 const OK: Answer = Text(|| just("ok"));
 
-/// Nacos 1 and 2 ignore a slash at the end of a path.
-fn without_last_slash(path: &str) -> Cow<'_, str> {
-    let is_of_nacos = |path: &&str| {
-        let below = ["/v1/", "/v2/"]
-            .into_iter()
-            .filter_map(|version| Some(path.split_once(version)?.1));
-        below
-            .flat_map(|below| below.split('/').next())
-            .any(|part| ["ns", "cs", "core", "console", "auth"].contains(&part))
-    };
-    match path.strip_suffix('/').filter(is_of_nacos) {
-        Some(shorter) => Cow::Owned(shorter.to_owned()),
-        None => Cow::Borrowed(path),
+/// Nacos 1 and 2 ignore a slash at the end of a path. Scripts also send a second one at its start, after an address that ends with one.
+fn without_spare_slashes(path: &str) -> Cow<'_, str> {
+    const OF_NACOS: [&str; 11] = [
+        "/v1/cmdb/",
+        "/v1/ns/",
+        "/v1/cs/",
+        "/v1/core/",
+        "/v1/console/",
+        "/v1/auth/",
+        "/v2/ns/",
+        "/v2/cs/",
+        "/v2/core/",
+        "/v2/console/",
+        "/actuator/",
+    ];
+    let rest = path
+        .strip_prefix('/')
+        .filter(|rest| rest.starts_with('/'))
+        .unwrap_or(path);
+    let rest = rest.strip_suffix('/').unwrap_or(rest);
+    match rest.len() < path.len() && OF_NACOS.iter().any(|part| path.contains(part)) {
+        true => Cow::Owned(rest.to_owned()),
+        false => Cow::Borrowed(path),
     }
 }
 
@@ -107,7 +117,7 @@ pub(crate) fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
         api(NAMING, NAMING_DIALECT).needs_serving().claims(&["/v1/ns/"]),
         api(CORE, DIALECT)
             .claims(&["/v1/"])
-            .rewrites(without_last_slash)
+            .rewrites(without_spare_slashes)
             .with_schemas(crate::result::schemas),
     ]
 }
@@ -233,13 +243,9 @@ static NAMING: &[Endpoint] = &[
                 ("subscribers", list(derived::<service::Subscriber>())),
             ])
         })),
-    Endpoint::get(
-        "/v1/ns/service/selector/types",
-        AUTHENTICATED,
-        Sync(service::selector_types),
-    )
-    .named("selector_types", "Lists the supported selectors")
-    .answers(RestResult(|| list(one_of(&service::SELECTOR_TYPES)))),
+    Endpoint::get("/v1/ns/service/selector/types", PUBLIC, Sync(service::selector_types))
+        .named("selector_types", "Lists the supported selectors")
+        .answers(RestResult(|| list(one_of(&service::SELECTOR_TYPES)))),
     Endpoint::get("/v1/ns/catalog/services", READ, Sync(catalog::services))
         .expensive()
         .named("catalog_services", "Lists services for a console")
@@ -343,7 +349,7 @@ static NAMING: &[Endpoint] = &[
             &[Parameter::flag("healthy", "the new health, also as valid").required()],
         ])
         .answers(OK),
-    Endpoint::get("/v1/ns/health/checkers", AUTHENTICATED, Sync(health::checkers))
+    Endpoint::get("/v1/ns/health/checkers", PUBLIC, Sync(health::checkers))
         .named("health_checkers", "Lists the supported health checks")
         .answers(Json(derived::<health::Checkers>)),
     Endpoint::put("/v1/ns/cluster", WRITE, future!(health::update_cluster))
@@ -385,6 +391,20 @@ static CORE: &[Endpoint] = &[
     Endpoint::get("/v1/console/server/state", PUBLIC, Always(console::state))
         .named("console_state", "Shows version and mode of the node")
         .answers(Json(derived::<console::State>)),
+    Endpoint::get(
+        "/v1/console/server/announcement",
+        PUBLIC,
+        Always(|_, _| cluster::rest_result(&"")),
+    )
+    .named(
+        "console_announcement",
+        "Shows the notes for Nacos's console: there are none",
+    )
+    .also_at(&["/v1/console/server/guide"])
+    .answers(RestResult(|| just(""))),
+    Endpoint::get("/v1/cs/health", PUBLIC, Always(console::config_health))
+        .named("config_health", "Shows whether the node is ready")
+        .answers(Text(|| one_of(&["UP", "DOWN"]))),
     Endpoint::get("/v1/console/health/liveness", PUBLIC, Always(console::liveness))
         .named("console_liveness", "Checks that the process runs")
         .answers(Text(|| just("OK"))),

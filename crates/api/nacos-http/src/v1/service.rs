@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 /// Parses a protection threshold.
 pub(crate) fn threshold(text: &str) -> Result<f32, Refusal> {
-    let value: f32 = text.parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
+    let value: f32 = text.trim().parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
     if (0.0..=1.0).contains(&value) {
         Ok(value)
     } else {

@@ -18,7 +18,7 @@ pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {
     v2::cluster(form)?;
     match call.naming.set_health(&call.context, &service, &key, healthy).await {
         Err(Error::InstanceNotFound { .. }) if call.naming.ephemeral().instance(&service, &key).is_some() => {
-            let text = "the health of an ephemeral instance follows from its beats or its connection";
+            let text = "health check is still working: an ephemeral instance is checked by its beats or its connection";
             Err(Failure::detailed(StatusCode::BAD_REQUEST, Code::Server, text))
         }
         outcome => Ok(outcome.map(|()| result::ok())?),

@@ -6,7 +6,8 @@ use crate::state::Call;
 use crate::v2::clients::{ClientDetail, filter, kind, requested};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{Instance, ServiceKey};
+use muster_membership::Responsibility;
+use muster_model::{ClientId, Instance, ServiceKey};
 use muster_push::SubscriptionStatus;
 use muster_wire::v2;
 use schemars::JsonSchema;
@@ -113,4 +114,26 @@ pub(crate) fn subscribers(call: &Call<'_>) -> Result<Reply, Failure> {
     let all = clients::subscribers(call, &service, &filter)?;
     let rows = all.iter().map(|(id, listed)| subscriber(id, listed));
     Ok(result::success(&rows.collect::<Vec<_>>()))
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+pub(crate) struct Responsible<'a> {
+    /// `null` while this node sees no majority.
+    responsible_server: Option<&'a str>,
+}
+
+/// Shows the member that ends the lease of an instance that sends beats.
+pub(crate) fn responsible(call: &Call<'_>) -> Result<Reply, Failure> {
+    let client = ClientId::of_address(&v2::instance_key(&call.form)?);
+    let view = call.naming.membership().view();
+    let id = match view.responsible_for(&client) {
+        Responsibility::Here => Some(view.local),
+        Responsibility::At(id) => Some(id),
+        Responsibility::Unknown => None,
+    };
+    let member = view.members.iter().find(|seen| Some(seen.member.id) == id);
+    let responsible_server = member.map(|seen| seen.member.client_address.as_str());
+    Ok(result::success(&Responsible { responsible_server }))
 }

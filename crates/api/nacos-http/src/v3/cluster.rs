@@ -3,11 +3,14 @@
 use crate::result;
 use crate::state::Call;
 use crate::v2::parameters::{CHECK_PORT, CHECKER, CLUSTER_REQUIRED, SERVICE_METADATA, USE_INSTANCE_PORT};
+use hyper::StatusCode;
+use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::ClusterSettings;
+use muster_naming::Error;
 use muster_operations::switches::switch_object;
-use muster_wire::{Refusal, parse_checker, v2};
+use muster_wire::{Refusal, grouped_name, parse_checker, v2};
 
 /// Sets how the persistent instances of a cluster are checked.
 pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {
@@ -21,10 +24,18 @@ pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {
         checker: parse_checker(CHECKER.value(form)?)?,
         metadata: v2::metadata(&SERVICE_METADATA, form)?.unwrap_or_default(),
     };
-    call.naming
+    match call
+        .naming
         .set_cluster(&call.context, &service, &cluster, settings)
-        .await?;
-    Ok(result::ok())
+        .await
+    {
+        // Nacos does not use its code for a missing service here.
+        Err(Error::ServiceNotFound(service)) => {
+            let text = format!("service not found: {}", grouped_name(&service));
+            Err(Failure::detailed(StatusCode::BAD_REQUEST, Code::Server, text))
+        }
+        outcome => Ok(outcome.map(|()| result::ok())?),
+    }
 }
 
 /// Fields that have another name in v3.

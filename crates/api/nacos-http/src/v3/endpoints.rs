@@ -90,7 +90,11 @@ static NAMING: &[Endpoint] = &[
         .answers(Result(|| list(derived::<v3::Host>())))
         .fails_with(&[404])
         .limits("clusterName", cluster_names),
-    Endpoint::get("/v3/console/ns/instance/list", READ, Sync(instance::page))
+    Endpoint::delete("/v3/console/ns/instance", WRITE, future!(console::deregister))
+        .named("v3_console_deregister", "Deregisters a persistent instance")
+        .takes(&[ADDRESS])
+        .answers(OK),
+    Endpoint::any("/v3/console/ns/instance/list", READ, Sync(instance::page))
         .expensive()
         .named("v3_instance_page", "Lists a page of the instances of a service")
         .takes(&[SERVICE_PARTS, &[CLUSTERS, PAGE, PAGE_SIZE_100]])
@@ -210,12 +214,8 @@ static NAMING: &[Endpoint] = &[
     .refuses(LOCAL_SWITCH)
     .answers(OK)
     .while_closed(),
-    Endpoint::get("/v3/admin/ns/ops/metrics", PUBLIC, Sync(v2::operator::metrics))
-        .reads_login()
-        .named(
-            "v3_operator_metrics",
-            "Shows the status of the node, and with a login its counters",
-        )
+    Endpoint::get("/v3/admin/ns/ops/metrics", AUTHENTICATED, Sync(v2::operator::metrics))
+        .named("v3_operator_metrics", "Shows the status of the node")
         .takes(&[&[ONLY_STATUS]])
         .answers(Result(derived::<Metrics>)),
     Endpoint::put(
@@ -273,8 +273,13 @@ static NAMING: &[Endpoint] = &[
     )
     .takes(&[SERVICE_PARTS, FILTER])
     .answers(Result(|| list(derived::<clients::Subscriber>()))),
-    Endpoint::get("/v3/admin/ns/client/distro", ADMIN_READ, NotOffered(RESPONSIBLE))
-        .named("v3_disabled", "Shows the member that is responsible for a client"),
+    Endpoint::get("/v3/admin/ns/client/distro", ADMIN_READ, Sync(clients::responsible))
+        .named(
+            "v3_client_responsible",
+            "Shows the member that is responsible for a client",
+        )
+        .takes(&[&[muster_wire::v2::IP, muster_wire::v2::PORT]])
+        .answers(Result(derived::<clients::Responsible>)),
 ];
 
 /// Members, namespaces and the state of the node.
@@ -408,7 +413,7 @@ static CORE: &[Endpoint] = &[
     Endpoint::get("/v3/console/core/namespace/exist", READ, Sync(console::has_namespace))
         .expensive()
         .named("v3_console_namespace_exists", "Answers whether a namespace exists")
-        .takes(&[&[console::CUSTOM_ID]])
+        .takes(&[&[console::CUSTOM_ID.required()]])
         .answers(Result(boolean)),
     Endpoint::get("/v3/console/core/cluster/nodes", ADMIN_READ, Sync(console::nodes))
         .named("v3_console_nodes", "Lists the members")
