@@ -49,5 +49,6 @@ pub async fn record(commit: &str, program: &Program, source: &Path) -> anyhow::R
     let folder = workspace().join("tests/upgrade/releases").join(commit);
     fs::create_dir_all(&folder)?;
     interfaces::record(program, source, &folder).await?;
+    interfaces::statuses::record(program, &folder).await?;
     fixtures::record(program, &folder).await
 }

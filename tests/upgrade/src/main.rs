@@ -1,6 +1,7 @@
 //! Runs released programs. `cargo xtask upgrade` builds them and calls this program.
 
 use clap::Parser;
+use muster_upgrade::interfaces::statuses;
 use muster_upgrade::program::Program;
 use muster_upgrade::rolling;
 use std::path::PathBuf;
@@ -9,6 +10,8 @@ use std::path::PathBuf;
 enum Command {
     /// Upgrade clusters of a released program to that of this workspace, and roll them back
     Upgrade { program: PathBuf },
+    /// Record only the statuses again, into the folder of a release
+    Statuses { program: PathBuf, folder: PathBuf },
     /// Record the interfaces and the files of a release
     Record {
         commit: String,
@@ -22,6 +25,7 @@ enum Command {
 async fn main() -> anyhow::Result<()> {
     match Command::parse() {
         Command::Upgrade { program } => rolling::run(&Program::at(&program)?).await,
+        Command::Statuses { program, folder } => statuses::record(&Program::at(&program)?, &folder).await,
         Command::Record {
             commit,
             program,

@@ -6,7 +6,7 @@ use muster_testkit::{cluster_prepared, eventually};
 use muster_upgrade::api::{Api, WITHIN};
 use muster_upgrade::content::{self, Content};
 use muster_upgrade::fixtures::{self, BACKUP, BACKUP_KEY, COLLECTOR, ENCRYPTED_BACKUP, EXPORT};
-use muster_upgrade::interfaces::{self, Interfaces, SETTINGS};
+use muster_upgrade::interfaces::{self, Interfaces, SETTINGS, statuses};
 use muster_upgrade::program::Program;
 use muster_upgrade::{releases, workspace};
 use std::path::{Path, PathBuf};
@@ -58,16 +58,41 @@ fn every_released_item_of_the_sdk_exists_with_its_signature() -> anyhow::Result<
         .try_for_each(|release| check_kept(release, &["sdk"], &current))
 }
 
-#[tokio::test]
-async fn every_released_route_field_of_an_answer_and_metric_exists() -> anyhow::Result<()> {
+#[test]
+fn every_released_route_field_of_an_answer_and_metric_exists() -> anyhow::Result<()> {
     let program = Program::current()?;
     let check = async |release: PathBuf| {
         let current = interfaces::of_node(&program, &workspace(), Some(&Interfaces::read(&release)?)).await?;
         let kinds = ["route", "answer", "request", "grpc", "output", "metric"];
         check_kept(&release, &kinds, &current)
     };
-    // Each one mostly waits.
-    try_join_all(releases()?.into_iter().map(check)).await.map(drop)
+    let run = |release| {
+        tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()?
+            .block_on(check(release))
+    };
+    // Each one mostly waits. It needs a thread, because its commands block, and requests of the others would time out.
+    std::thread::scope(|scope| {
+        let threads: Vec<_> = releases()?
+            .into_iter()
+            .map(|release| scope.spawn(move || run(release)))
+            .collect();
+        threads
+            .into_iter()
+            .try_for_each(|thread| thread.join().expect("a check has panicked"))
+    })
+}
+
+#[tokio::test]
+async fn the_requests_of_every_release_get_the_same_statuses_and_codes() -> anyhow::Result<()> {
+    let (program, releases) = (Program::current()?, releases()?);
+    let replays = releases.iter().map(|release| statuses::changed(&program, release));
+    let mut changed = try_join_all(replays).await?.concat();
+    let corrected = std::fs::read_to_string(workspace().join("tests/upgrade/corrected.txt"))?;
+    changed.retain(|change| !corrected.lines().any(|line| line == change));
+    ensure!(changed.is_empty(), "changed:\n{}", changed.join("\n"));
+    Ok(())
 }
 
 fn text(path: &Path) -> String {

@@ -11,7 +11,7 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 /// The order of the requests to one path: POST can create again what DELETE has removed.
-const METHODS: [&str; 5] = ["GET", "PUT", "PATCH", "DELETE", "POST"];
+pub(super) const METHODS: [&str; 5] = ["GET", "PUT", "PATCH", "DELETE", "POST"];
 
 /// Starts a node, and returns the interfaces of the kinds `route`, `answer`, `request` (other routes), `grpc`, `output` and `metric`.
 /// It sends the requests that `released` has recorded, or else one for each operation in the OpenAPI document of the node.
@@ -65,7 +65,7 @@ pub async fn of_node(program: &Program, source: &Path, released: Option<&Interfa
 }
 
 /// Creates the administrator, and the service `ledger` with a persistent instance.
-async fn prepare(program: &Program, cluster: &Cluster) -> anyhow::Result<Api> {
+pub(super) async fn prepare(program: &Program, cluster: &Cluster) -> anyhow::Result<Api> {
     let api = if program.has_records() {
         Api::first_admin(cluster).await?
     } else {

@@ -5,6 +5,7 @@ mod commands;
 mod metrics;
 mod requests;
 mod sdk;
+pub mod statuses;
 
 pub use answers::of_node;
 pub use commands::of_program;
