@@ -46,11 +46,17 @@ fn enabled(rig: &Rig) -> usize {
 #[tokio::test]
 async fn the_start_page_redirects_browsers_to_the_console_and_not_programs() {
     let rig = Rig::open().await;
-    for path in ["/", "/nacos", "/nacos/", "/nacos/index.html", "/nacos/ui/"] {
+    for (path, target) in [
+        ("/", "nacos/ui/services"),
+        ("/nacos", "nacos/ui/services"),
+        ("/nacos/", "ui/services"),
+        ("/nacos/index.html", "ui/services"),
+        ("/nacos/ui/", "services"),
+    ] {
         let answer = get(&rig, path, HTML).await;
         assert_eq!(
             (answer.status, answer.header("location")),
-            (302, Some("/nacos/ui/services")),
+            (302, Some(target)),
             "{path}"
         );
         let status = if path.len() <= "/nacos/".len() { 200 } else { 404 };
@@ -207,8 +213,9 @@ async fn the_cookie_of_a_login_is_valid_only_for_pages() {
         (303, Some("service?name=orders"))
     );
     let cookie = right.header("set-cookie").unwrap();
+    // Without a path, a browser keeps it for the folder of the form.
     assert!(
-        cookie.contains("Path=/nacos/ui/;") && cookie.contains("HttpOnly; SameSite=Strict"),
+        !cookie.contains("Path=") && cookie.contains("HttpOnly; SameSite=Strict"),
         "{cookie}"
     );
     let cookie = format!("Cookie: {}\r\n", cookie.split(';').next().unwrap());

@@ -435,10 +435,12 @@ async fn each_call_at_the_port_for_grpc_needs_a_login() {
         ("/opentelemetry.proto.collector.trace.v1.TraceService/Export", Code::Ok),
         ("/skywalking.v3.TraceSegmentReportService/collect", Code::Ok),
         ("/skywalking.v3.ManagementService/keepAlive", Code::Ok),
+        ("/opentelemetry.proto.collector.logs.v1.LogsService/Export", Code::Ok),
         (
-            "/opentelemetry.proto.collector.logs.v1.LogsService/Export",
-            Code::Unimplemented,
+            "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export",
+            Code::Ok,
         ),
+        ("/jaeger.api_v2.CollectorService/PostSpans", Code::Unimplemented),
     ] {
         for login in ["", "no-token", "nobody:secret"] {
             assert_eq!(
@@ -450,5 +452,67 @@ async fn each_call_at_the_port_for_grpc_needs_a_login() {
         for login in [&*token, "ann:secret"] {
             assert_eq!(call(&port, method, login).await, allowed, "{method}");
         }
+    }
+}
+
+#[tokio::test]
+async fn metrics_and_logs_of_opentelemetry_get_an_empty_answer_in_their_format() {
+    let rig = Rig::open().await;
+    for path in ["/v1/metrics", "/v1/logs"] {
+        send_to(&rig, path, "Content-Type: application/x-protobuf\r\n", b"\x0a\x00")
+            .await
+            .is(200, "");
+        send_to(&rig, path, "Content-Type: application/json\r\n", b"{}")
+            .await
+            .is(200, "{}");
+    }
+}
+
+#[tokio::test]
+async fn the_version_of_a_service_is_kept_and_found_among_too_many_attributes() {
+    let rig = Rig::open().await;
+    let keys = (0..200)
+        .map(|number| format!("host.{number}"))
+        .chain(["service.version".to_owned()]);
+    let attributes: Vec<_> = keys
+        .map(|key| json!({ "key": key, "value": { "stringValue": "1.2" } }))
+        .collect();
+    let mut body: Value = serde_json::from_str(OTLP).unwrap();
+    body["resourceSpans"][0]["resource"]["attributes"] = attributes.into();
+    send_to(
+        &rig,
+        "/v1/traces",
+        "Content-Type: application/json\r\n",
+        body.to_string().as_bytes(),
+    )
+    .await;
+    let found = get(
+        &rig,
+        &format!("traces?endTs={AFTER_MS}&annotationQuery=service.version%3D1.2"),
+    )
+    .await;
+    assert_eq!(found.json()[0][0]["tags"]["service.version"], "1.2");
+}
+
+#[tokio::test]
+async fn the_console_says_how_far_back_the_traces_go() {
+    let page = furnished().await.get_root("/nacos/ui/traces").await.body;
+    assert!(page.contains("The stored traces go back to 2026-12-17 16:22"), "{page}");
+}
+
+#[tokio::test]
+async fn only_a_named_proxy_can_say_that_a_sender_is_in_an_open_network() {
+    for (proxy, forwarded, status) in [
+        ("127.0.0.1", "127.0.0.7", 202),
+        ("127.0.0.2", "127.0.0.7", 401),
+        ("127.0.0.1", "127.0.0.7, 127.0.0.8", 401),
+    ] {
+        let rig = Rig::enforced_with(|config| {
+            config.span_networks = Networks::parse(&["127.0.0.7".to_owned()]).unwrap();
+            config.source_share.proxies = Networks::parse(&[proxy.to_owned()]).unwrap();
+        })
+        .await;
+        let answer = send(&rig, &format!("X-Forwarded-For: {forwarded}\r\n"), PY_ZIPKIN.as_bytes()).await;
+        assert_eq!(answer.status, status, "{proxy}: {forwarded}");
     }
 }

@@ -19,7 +19,7 @@ texts! {
     timeline "Timeline" "时间线"
     no_traces "No traces" "没有链路数据"
     how_to_send_traces "Send the spans of Zipkin, OpenTelemetry or SkyWalking to this address:" "将 Zipkin、OpenTelemetry 或 SkyWalking 的 Span 发送到以下地址："
-    traces_are_kept "muster keeps traces for hours, not for weeks: new ones replace the oldest." "muster 只保存数小时的链路数据，不适合长期存储：新数据会覆盖最旧的数据。"
+    traces_are_kept "When the memory for traces is full, new ones replace the oldest." "muster 只保存最新的链路数据，不适合长期存储：新数据会覆盖最旧的数据。"
     all_operations "all operations" "全部操作"
     download_trace "Download JSON" "下载 JSON"
     statistics "Statistics" "统计"

@@ -85,6 +85,9 @@ fn draft(json: &Value) -> ConfigDraft {
     }
 }
 
+/// Nacos refuses the whole publication if `use` or `effect` is longer.
+const USE_CHARS_MAX: usize = 32;
+
 /// The details of a configuration, as parameters of a publication. Nacos would reset a type that is left out, and keep some
 /// other details.
 fn details(entry: &Entry) -> impl Iterator<Item = (&'static str, &str)> {
@@ -101,7 +104,16 @@ fn details(entry: &Entry) -> impl Iterator<Item = (&'static str, &str)> {
     details
         .into_iter()
         .filter(|(name, value)| !value.is_empty() || !["type", "encryptedDataKey"].contains(name))
-        .map(|(name, value)| (name, value.as_str()))
+        .map(|(name, value)| match name {
+            "use" | "effect" => (
+                name,
+                &value[..value
+                    .char_indices()
+                    .nth(USE_CHARS_MAX)
+                    .map_or(value.len(), |(at, _)| at)],
+            ),
+            _ => (name, value.as_str()),
+        })
 }
 
 impl Nacos {
