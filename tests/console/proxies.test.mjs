@@ -119,7 +119,9 @@ for (const [name, { proxy, tls, path = '', source = '127.0.0.1' }] of Object.ent
       await tab.locator('tbody tr', { hasText: user }).waitFor()
     }
     await createUser('anna')
-    for (const host of ['other.test', 'wiki.acme.test', HOST]) assert.equal(await sentFrom(t, context, host, `${ui}account?kind=user`), 403, host)
+    for (const host of ['other.test', 'wiki.acme.test', HOST]) {
+      for (const page of ['account?kind=user', 'sign-out']) assert.equal(await sentFrom(t, context, host, ui + page), 403, `${host} ${page}`)
+    }
     assert.equal(await sentFrom(t, context, 'other.test', `${ui}sign-in?username=nacos&password=local`), 403)
 
     await tab.getByRole('button', { name: 'nacos' }).click()

@@ -214,6 +214,8 @@ async fn a_web_page_or_a_proxy_cannot_create_the_first_administrator() {
         let answer: Answer = rig.raw(request.as_bytes()).await;
         assert_eq!(answer.status, 403, "{headers}: {}", answer.body);
     }
+    let of_nginx = b"POST /nacos/v3/auth/user/admin HTTP/1.0\r\nHost: 127.0.0.1:8848\r\nContent-Length: 0\r\n\r\n";
+    assert_eq!(rig.raw(of_nginx).await.status, 403);
     assert_eq!(rig.call("POST", "/v3/auth/user/admin").await.status, 200);
 }
 

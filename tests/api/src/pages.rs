@@ -1076,3 +1076,18 @@ async fn a_page_that_the_browser_has_is_not_sent_again() {
     rig.register("orders", "10.0.0.3:80", Kind::Ephemeral).await;
     assert_eq!(get(&rig, page, &known).await.status, 200);
 }
+
+#[tokio::test]
+async fn without_access_control_only_the_script_of_the_console_changes_something_behind_a_proxy() {
+    let rig = furnished(Rig::open().await).await;
+    let script = "Muster-Console: 1\r\n";
+    for (host, header, left) in [
+        ("127.0.0.5:3000", "", 2),
+        ("rebound.example", script, 2),
+        ("127.0.0.5:8080", script, 1),
+    ] {
+        let headers = format!("Origin: http://{host}\r\nCookie: muster_site=1\r\n{header}");
+        post(&rig, "instance", &headers, DISABLE).await;
+        assert_eq!(enabled(&rig), left, "{headers}");
+    }
+}

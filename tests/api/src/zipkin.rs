@@ -516,3 +516,18 @@ async fn only_a_named_proxy_can_say_that_a_sender_is_in_an_open_network() {
         assert_eq!(answer.status, status, "{proxy}: {forwarded}");
     }
 }
+
+#[tokio::test]
+async fn an_answer_has_a_limit_also_if_its_spans_take_little_memory() {
+    let rig = Rig::open().await;
+    let stack = "a".repeat(49_000);
+    for batch in 0..10 {
+        let span = |trace: u32| json!({ "traceId": format!("{:x}", 30 * batch + trace), "id": "1", "timestamp": AFTER_MS * 1_000, "tags": { "stack": stack } });
+        send(&rig, "", Value::from_iter((1..=30).map(span)).to_string().as_bytes())
+            .await
+            .is(202, "");
+    }
+    let answer = get(&rig, &format!("traces?endTs={AFTER_MS}&limit=300")).await;
+    assert!((200..300).contains(&answer.json().as_array().unwrap().len()));
+    assert!(answer.header("warning").is_some());
+}

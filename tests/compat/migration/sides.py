@@ -14,7 +14,15 @@ from urllib.parse import urlencode
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "compare"))
 import servers
-from testkit import LONG_LEASE, Answer, Server, eventually, free_port, node_arguments, send
+from testkit import (
+    LONG_LEASE,
+    Answer,
+    Server,
+    eventually,
+    free_port,
+    node_arguments,
+    send,
+)
 
 COMPAT = servers.COMPAT
 GRPC_OFFSET = 1000

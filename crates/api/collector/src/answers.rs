@@ -27,7 +27,8 @@ pub(crate) fn answer(store: &Store, about: &About, bytes_max: usize) -> TracesRe
     filling.answer.oldest_us = store
         .traces()
         .next()
-        .and_then(|trace| started_us(&unpacked(trace, &[])));
+        .and_then(|trace| started_us(&unpacked(trace, &[])))
+        .max(store.last_deleted_us());
     match about {
         About::Services(_) => filling.names(store.names().services()),
         About::SpanNames(service) => filling.names(store.names().spans_of(service)),
@@ -36,7 +37,13 @@ pub(crate) fn answer(store: &Store, about: &About, bytes_max: usize) -> TracesRe
             let values = all()
                 .flat_map(|trace| trace.iter())
                 .filter_map(|span| span.with_any(&[key]).tags.remove(key));
-            filling.names(values.collect::<BTreeSet<_>>());
+            let mut distinct = BTreeSet::new();
+            for value in values {
+                if !distinct.contains(&value) && filling.takes(ITEM_BYTES + value.len()) {
+                    distinct.insert(value);
+                }
+            }
+            filling.answer.names.extend(distinct);
         }
         About::Search(search) => {
             let texts: Vec<_> = search

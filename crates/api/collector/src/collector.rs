@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 /// The most that a member gets in one answer. That is the outlines of about 150,000 spans.
-const ANSWER_BYTES_MAX: usize = 12 << 20;
+pub(crate) const ANSWER_BYTES_MAX: usize = 12 << 20;
 
 /// The response is an encoded [`TracesResponse`]. It can be long, so the worker encodes and decodes it.
 pub(crate) const RPC: Rpc<TracesRequest, Bytes> = Rpc {

@@ -325,11 +325,6 @@ mod tests {
         let new = FaultyDisk::new(1);
         save(&mut open(&new).0, &whole, Clock::system().now());
         let written = new.read(FIRST.as_ref());
-        std::fs::write(
-            concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/journal-v2.spans"),
-            &written,
-        )
-        .unwrap(); // ONCE
         for file in fixtures.into_iter().chain([&*written]) {
             let (disk, mut found) = (FaultyDisk::new(1), Vec::new());
             disk.create(FIRST.as_ref()).unwrap().write_at(0, file).unwrap();

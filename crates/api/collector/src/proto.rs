@@ -1,4 +1,4 @@
-// Generated from proto/peer/collector.proto by `cargo xtask proto`. Hash: f944b7dd787fb37e
+// Generated from proto/peer/collector.proto by `cargo xtask proto`. Hash: 53f842fa463df3b2
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -94,7 +94,7 @@ pub(crate) struct TracesResponse {
     /// The answer had no room for everything. The oldest traces are missing.
     #[prost(bool, tag = "4")]
     pub is_cut: bool,
-    /// When the trace began that the member has stored first.
+    /// From when on the member has all its traces.
     #[prost(fixed64, optional, tag = "5")]
     pub oldest_us: ::core::option::Option<u64>,
     /// Whether earlier ones have made room for newer ones.

@@ -1,7 +1,7 @@
 //! Asks all members about their spans, and joins their answers.
 
 use crate::answers::answer;
-use crate::collector::{Collector, RPC, WorkerState};
+use crate::collector::{ANSWER_BYTES_MAX, Collector, RPC, WorkerState};
 use crate::dependencies::{Link, dependencies};
 use crate::formats::zipkin_proto;
 use crate::proto::traces_request::About;
@@ -64,6 +64,7 @@ pub struct Traces {
 pub struct Reader<'c> {
     collector: &'c Collector,
     transport: &'c dyn Transport,
+    local: MemberId,
     /// The other members that have answered so far.
     members: Vec<MemberId>,
     missing: BTreeMap<MemberId, Missing>,
@@ -80,6 +81,7 @@ impl<'c> Reader<'c> {
         Ok(Self {
             collector,
             transport: &*traces.transport,
+            local: traces.naming.membership().view().local,
             members: alive.into_iter().map(|(id, _)| id).collect(),
             missing: silent.into_iter().map(|(id, _)| (id, Missing::NoAnswer)).collect(),
             since_us: None,
@@ -179,14 +181,17 @@ impl<'c> Reader<'c> {
         let request = &TracesRequest {
             about: Some(about.clone()),
         };
-        let transport = self.transport;
+        let (transport, local) = (self.transport, self.local);
         let calls = self.members.iter().copied().map(|id| async move {
             let response = RPC.call(transport, id, request, MEMBER_WAIT).await;
             (id, response.map_err(|error| reason(&error)))
         });
         let told = join_all(calls.collect::<Vec<_>>()).await;
         let joining = move |kept: &mut WorkerState| {
-            let (mut answers, mut missing) = (vec![answer(&kept.store, &about, usize::MAX)], BTreeMap::new());
+            // Unpacked, the spans can be many times as large as the store.
+            let own = answer(&kept.store, &about, ANSWER_BYTES_MAX.max(kept.store.bytes() / 2));
+            let mut missing = BTreeMap::from_iter(own.is_cut.then_some((local, Missing::TooMany)));
+            let mut answers = vec![own];
             for (id, body) in told {
                 match body.and_then(|body| TracesResponse::decode(body).map_err(|_| Missing::NoAnswer)) {
                     Ok(answer) => {

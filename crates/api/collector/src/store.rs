@@ -17,6 +17,8 @@ const TRACE_SHARE: usize = 16;
 const DELETED_MAX: usize = 65_536;
 /// The memory that a span needs beside its own content: its part of maps and lists.
 const SPAN_OVERHEAD_BYTES: usize = 200;
+/// A span counts with at least this part of its unpacked size. That limits the time of a search.
+const COMPRESSION_MAX: usize = 32;
 
 /// What has become of a span.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -70,6 +72,7 @@ pub(crate) struct Store {
     names: Names,
     packer: Packer,
     deleted: DeletedIds,
+    last_deleted_us: Option<u64>,
 }
 
 type Key = (u64, u64);
@@ -120,7 +123,9 @@ impl DeletedIds {
 /// The approximate memory for a span. The index has its names, too.
 fn cost(span: &Span, packed: &PackedSpan) -> usize {
     let names = [span.name.as_deref(), local_name(span), remote_name(span)];
-    packed.len() + names.into_iter().flatten().map(str::len).sum::<usize>() + SPAN_OVERHEAD_BYTES
+    packed.len().max(span.size() / COMPRESSION_MAX)
+        + names.into_iter().flatten().map(str::len).sum::<usize>()
+        + SPAN_OVERHEAD_BYTES
 }
 
 impl Store {
@@ -136,6 +141,7 @@ impl Store {
             names: Names::default(),
             packer: Packer::default(),
             deleted: DeletedIds::default(),
+            last_deleted_us: None,
         }
     }
 
@@ -222,7 +228,9 @@ impl Store {
         self.numbers.remove(&trace.id);
         self.deleted.add(trace.id);
         for span in trace.spans {
-            self.names.remove(&span.outline());
+            let outline = span.outline();
+            self.last_deleted_us = outline.timestamp_us;
+            self.names.remove(&outline);
             self.packer.release(span);
         }
         let Some(source) = trace.source else { return };
@@ -243,6 +251,11 @@ impl Store {
     /// Whether traces have made room for newer ones.
     pub(crate) fn has_deleted(&self) -> bool {
         !self.deleted.order.is_empty()
+    }
+
+    /// The time of the span that was deleted last. Sources within their share can still have older ones.
+    pub(crate) fn last_deleted_us(&self) -> Option<u64> {
+        self.last_deleted_us
     }
 
     pub(crate) fn names(&self) -> &Names {

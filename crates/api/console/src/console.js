@@ -78,7 +78,7 @@ async function load(url, body, headers = {}) {
   busy?.abort()
   const own = busy = new AbortController(), signal = AbortSignal.any([own.signal, AbortSignal.timeout(20_000)])
   try {
-    const answer = await fetch(url, body ? { method: 'POST', body } : { signal, headers })
+    const answer = await fetch(url, body ? { method: 'POST', body, headers: { 'Muster-Console': 1 } } : { signal, headers })
     return { answer, page: new DOMParser().parseFromString(await answer.text(), 'text/html') }
   } catch (e) {
     return e.name === 'AbortError' ? undefined : null

@@ -58,6 +58,8 @@ pub fn is_local(call: &CheckedRequest<'_>) -> bool {
     });
     call.peer.ip().to_canonical().is_loopback()
         && is_this_machine
+        // With its defaults, nginx adds no header, but it uses this version.
+        && call.version != hyper::Version::HTTP_10
         && !has(header::ORIGIN.as_str())
         && !OF_PROXIES.into_iter().any(has)
 }

@@ -22,6 +22,7 @@ pub struct CheckedRequest<'a> {
     /// The parameters of path, query and body.
     pub form: Form<'a>,
     pub uri: &'a Uri,
+    pub version: hyper::Version,
     /// The body, if it is no form.
     pub body: &'a Bytes,
     pub headers: &'a HeaderMap,

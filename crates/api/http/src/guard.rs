@@ -320,6 +320,7 @@ impl Guard {
             auth,
             form,
             uri: &head.uri,
+            version: head.version,
             body: &request.body,
             headers: &head.headers,
             peer: request.peer,

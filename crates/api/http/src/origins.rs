@@ -28,6 +28,8 @@ use std::net::Ipv4Addr;
 pub const SITE_COOKIE: &str = "muster_site";
 /// Has the [`proof`] of the origin at which somebody has signed in.
 pub const ORIGIN_COOKIE: &str = "muster_origin";
+/// The script of the console sends it. A page of another origin has to ask the node first, which refuses.
+const SCRIPT_HEADER: &str = "muster-console";
 
 /// Binds a login to an origin. Other hosts of the same site can set cookies, but they do not know the token.
 pub fn proof(token: &str, origin: &str) -> String {
@@ -91,17 +93,20 @@ fn is_console(headers: &HeaderMap, endpoint: Option<&Endpoint>, config: &Config)
         return false;
     };
     let is_of_site = cookie(headers, SITE_COOKIE).is_some();
-    if config.access != Mode::Enforced {
-        // Another port of the node's own machine belongs to the same site.
-        let is_neighbour = host != name_of(host) && name_of(host).eq_ignore_ascii_case(name_of(asked));
-        return is_of_site && (is_listed || is_own_name(asked, config.access) && !is_neighbour);
-    }
-    match endpoint.is_some_and(|endpoint| endpoint.access == Access::Public) {
-        true => is_of_site,
-        false => {
-            session_token(headers).is_some_and(|token| cookie(headers, ORIGIN_COOKIE) == Some(&proof(token, origin)))
+    let public = endpoint.filter(|endpoint| endpoint.access == Access::Public);
+    let is_in_session = match session_token(headers) {
+        Some(token) if public.is_none_or(|endpoint| !endpoint.path.ends_with("/sign-in")) => {
+            cookie(headers, ORIGIN_COOKIE) == Some(&proof(token, origin))
         }
+        // Other hosts of the same site pass, too. They gain nothing, because they can also set the cookie of a login of their own.
+        _ => public.is_some() && is_of_site,
+    };
+    if config.access == Mode::Enforced {
+        return is_in_session;
     }
+    // Nothing checks the token here, so it proves nothing for a change.
+    let is_own = headers.contains_key(SCRIPT_HEADER) || public.is_some() && is_in_session;
+    is_of_site && (is_listed || is_own && is_own_name(asked, config.access))
 }
 
 /// Returns a host without its port.

@@ -219,8 +219,8 @@ pub(crate) fn subscribers(
         .subscriptions_to(service)
         .into_iter()
         .filter(|listed| {
-            let at = listed.key.target.address();
-            filter.matches(&at.ip().to_string(), at.port())
+            let known = [listed.key.target.address(), listed.shown_address()];
+            known.iter().any(|at| filter.matches(&at.ip().to_string(), at.port()))
         })
         .filter_map(|listed| {
             let name = match listed.key.target {

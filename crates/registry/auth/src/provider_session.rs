@@ -53,6 +53,9 @@ impl Claims {
     }
 }
 
+/// A line of the audit is short, and one long list must not hide the other claims.
+const LIST_CHARS_MAX: usize = 80;
+
 /// Names the claims that have arrived, as rules name them. Lists come first and with their values, because groups and roles are lists.
 fn claim_names(told: &[Value]) -> String {
     let mut open: Vec<_> = told.iter().map(|claims| (String::new(), claims)).collect();
@@ -60,7 +63,7 @@ fn claim_names(told: &[Value]) -> String {
     while let Some((path, value)) = open.pop() {
         match value {
             Value::Object(all) => open.extend(all.iter().map(|(name, it)| (format!("{path}.{name}"), it))),
-            Value::Array(_) => drop(found.insert((false, format!("{path}={value}")))),
+            Value::Array(_) => drop(found.insert((false, format!("{path}={:.LIST_CHARS_MAX$}", value.to_string())))),
             _ => drop(found.insert((true, path))),
         }
     }

@@ -14,7 +14,7 @@ pub fn told(members: &Members) -> Vec<MemberSubscribers> {
     let member = |(id, told): (&MemberId, &Result<MemberSubscriptions, String>)| {
         let MemberSubscriptions { subscribers, head } = told.as_ref().unwrap_or(&silent);
         let subscribers = subscribers.iter().map(|(key, info)| Subscriber {
-            address: key.target.to_string(),
+            address: info.shown.to_string(),
             app: info.app.to_string(),
             agent: info.agent.to_string(),
             clusters: key.clusters.to_string(),

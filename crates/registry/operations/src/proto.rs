@@ -1,4 +1,4 @@
-// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: 64f86613b37a1c28
+// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: b4f8f9377f41c00f
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 

@@ -110,7 +110,7 @@ pub(super) async fn sign_out(call: Visit) -> Result<Reply, Failure> {
             sign_in_page(&call, Some(reason)).with_status(status)
         }
     };
-    Ok(reply.with_header(header::SET_COOKIE, no_session(&call)))
+    Ok(without_session(&call, reply))
 }
 
 /// Returns the local user whose login has ended.
@@ -135,7 +135,7 @@ fn signed_out() -> Failure {
 /// Changes the password of the visitor. All logins with the old one end, also this one.
 pub(super) async fn save_password(call: Visit) -> Result<Reply, Failure> {
     match set_password(&call).await {
-        Ok(()) => Ok(see_other("sign-in").with_header(header::SET_COOKIE, no_session(&call))),
+        Ok(()) => Ok(without_session(&call, see_other("sign-in"))),
         Err(failure) => show_again(failure, |refused| {
             Ok(page(change_password(&frame(&call, None), Some(&refused))))
         }),
@@ -164,9 +164,14 @@ pub(super) async fn set_options(call: Visit) -> Result<Reply, Failure> {
     Ok(see_other(text("to")).with_header(header::SET_COOKIE, cookie(&call, OPTIONS_COOKIE, &value, OPTIONS_KEPT)))
 }
 
-/// Removes the cookie of a login.
-fn no_session(call: &Visit) -> HeaderValue {
-    cookie(call, SESSION_COOKIE, "", Duration::ZERO)
+/// Removes the cookie of a login, also one that version 0.2.0 has set with a path.
+fn without_session(call: &Visit, reply: Reply) -> Reply {
+    let prefix = call.server.config.prefix.trim_end_matches('/');
+    let with_path = HeaderValue::try_from(format!("{SESSION_COOKIE}=; Path={prefix}/ui/; Max-Age=0"));
+    let cookies = [cookie(call, SESSION_COOKIE, "", Duration::ZERO)]
+        .into_iter()
+        .chain(with_path);
+    cookies.fold(reply, |reply, cookie| reply.with_header(header::SET_COOKIE, cookie))
 }
 
 /// A cookie that no script can read, and that browsers send only with requests that the console itself starts.
