@@ -87,3 +87,14 @@ async fn a_namespace_without_an_id_gets_one_and_one_without_a_name_can_be_used()
     assert_eq!(mine.0.len(), 36, "a UUID: {}", mine.0);
     assert!(all.iter().any(|(id, name, _)| id == "used" && name == "used"));
 }
+
+#[tokio::test]
+async fn the_console_api_needs_no_prefix_and_counts_the_configurations_of_a_namespace() {
+    let rig = Rig::open().await;
+    rig.call("POST", "/v1/cs/configs?dataId=a&group=g&content=1")
+        .await
+        .is(200, "true");
+    let path = "/v3/console/core/namespace?namespaceId=public";
+    assert_eq!(rig.get_root(path).await.json()["data"]["configCount"], 1);
+    assert_eq!(Rig::enforced().await.get_root(path).await.status, 403);
+}

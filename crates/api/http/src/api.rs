@@ -43,6 +43,7 @@ pub struct Api {
     pub needs_serving: bool,
     pub tag: Option<&'static str>,
     pub claimed: &'static [&'static str],
+    pub(crate) unprefixed: &'static [&'static str],
     pub rewrite: Option<Rewrite>,
     pub(crate) schemas: Schemas,
     pub fallback: Option<Fallback>,
@@ -65,6 +66,7 @@ impl Api {
             needs_serving: false,
             tag: None,
             claimed: &[],
+            unprefixed: &[],
             rewrite: None,
             schemas: Vec::new,
             fallback: None,
@@ -98,6 +100,12 @@ impl Api {
     /// Requests that reach no endpoint get errors in the format of this API if their paths start so. The longest start wins.
     pub fn claims(mut self, starts: &'static [&'static str]) -> Self {
         self.claimed = starts;
+        self
+    }
+
+    /// Paths that start so also work without the prefix.
+    pub fn also_unprefixed(mut self, starts: &'static [&'static str]) -> Self {
+        self.unprefixed = starts;
         self
     }
 

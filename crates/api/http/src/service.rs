@@ -87,6 +87,9 @@ struct Routing {
     /// The routes of [`Endpoint::shortcut`](crate::endpoint::Endpoint::shortcut) with their paths. The router has them, too.
     shortcuts: Vec<(String, Route)>,
     rewrites: Vec<Rewrite>,
+    /// See [`Api::also_unprefixed`].
+    unprefixed: Vec<&'static str>,
+    prefix: String,
 }
 
 impl Routing {
@@ -117,6 +120,8 @@ impl Routing {
         Self {
             shortcuts: shortcuts.map(with_path).collect(),
             rewrites: apis.iter().filter_map(|api| api.rewrite).collect(),
+            unprefixed: apis.iter().flat_map(|api| api.unprefixed).copied().collect(),
+            prefix: prefix.trim_end_matches('/').to_owned(),
             guard,
             router,
         }
@@ -131,15 +136,21 @@ impl Routing {
 
     /// A layer of the router cannot do this, because it runs after the routing.
     fn rewritten(&self, mut request: Request<Incoming>) -> Request<Incoming> {
+        let uri = request.uri();
+        let mut path = Cow::Borrowed(uri.path());
+        if self.unprefixed.iter().any(|start| path.starts_with(start)) {
+            path = format!("{}{path}", self.prefix).into();
+        }
         for rewrite in &self.rewrites {
-            let uri = request.uri();
-            if let Cow::Owned(path) = rewrite(uri.path())
-                && path != uri.path()
-                // If the new path is too long, the request keeps the old one.
-                && let Ok(uri) = Uri::try_from(format!("{path}?{}", uri.query().unwrap_or_default()))
-            {
-                *request.uri_mut() = uri;
+            if let Cow::Owned(new) = rewrite(&path) {
+                path = new.into();
             }
+        }
+        // If the new path is too long, the request keeps the old one.
+        if path != uri.path()
+            && let Ok(uri) = Uri::try_from(format!("{path}?{}", uri.query().unwrap_or_default()))
+        {
+            *request.uri_mut() = uri;
         }
         request
     }

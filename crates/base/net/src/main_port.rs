@@ -4,6 +4,7 @@
 //! protocol gets the connection as if it had accepted it itself, and applies its own limits, certificates and rules for plaintext.
 
 use crate::metrics::TLS_REFUSED;
+use crate::proxies::warn_of_unnamed_proxy;
 use crate::tls::{HANDSHAKE, HANDSHAKE_WAIT, Protocol};
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -46,7 +47,10 @@ async fn look(stream: &TcpStream) -> io::Result<Protocol> {
                 let length = stream.peek(&mut hello).await?;
                 of_hello(&hello[..length])
             }
-            length => of_plaintext(&first[..length]),
+            length => {
+                warn_of_unnamed_proxy(stream, first);
+                of_plaintext(&first[..length])
+            }
         };
         if let Some(protocol) = found {
             return Ok(protocol);

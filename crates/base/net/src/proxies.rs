@@ -8,6 +8,7 @@ use muster_model::Networks;
 use ppp::{v1, v2};
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Once;
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
 use tokio::net::{TcpListener, TcpStream};
@@ -104,6 +105,16 @@ async fn read_header(stream: &mut TcpStream) -> io::Result<Option<SocketAddr>> {
         // The socket stays readable, so nothing tells when more bytes have arrived.
         tokio::time::sleep(pause).await;
         pause *= 2;
+    }
+}
+
+/// Warns once if the `first` bytes of a connection belong to a header that nobody has read. The proxy itself gets only an empty 400.
+pub(crate) fn warn_of_unnamed_proxy(stream: &TcpStream, first: [u8; 4]) {
+    static WARNED: Once = Once::new();
+    if (V1_START.starts_with(&first) || v2::PROTOCOL_PREFIX.starts_with(&first))
+        && let Ok(proxy) = stream.peer_addr()
+    {
+        WARNED.call_once(|| tracing::warn!(%proxy, "the PROXY protocol is refused; add the proxy to sources.proxies"));
     }
 }
 

@@ -150,6 +150,7 @@ impl Settings {
             .chain(&self.dns.listen)
             .chain(&self.collector.grpc_listen)
             .any(|address| !address.ip().to_canonical().is_loopback())
+            || !self.sources.proxies.is_empty()
     }
 
     pub fn access_mode(&self) -> Mode {
@@ -552,5 +553,13 @@ mod tests {
             ..Settings::default()
         };
         assert_ne!(other.cluster_hash(), Settings::default().cluster_hash());
+    }
+
+    #[test]
+    fn a_named_proxy_turns_access_control_on() {
+        let mut settings = Settings::default();
+        assert_eq!(settings.access_mode(), Mode::Open);
+        settings.sources.proxies = vec!["127.0.0.1".to_owned()];
+        assert_eq!(settings.access_mode(), Mode::Enforced);
     }
 }

@@ -156,16 +156,16 @@ impl TracePage {
                         }
                     }
                 }
-                dl {
-                    div { dt { (texts.operation()) } dd { (row.name) } }
-                    div { dt { (texts.span_start()) } dd { (duration(row.offset_us)) } }
-                    @for (key, value) in &row.details { div { dt { (key) } dd { (value) } } }
-                }
                 @for event in &row.events {
                     div.event {
                         p { span.dim { (duration(event.offset_us)) } " " span.pair { (event.name) } }
                         @if !event.details.is_empty() { pre tabindex="0" { (event.details) } }
                     }
+                }
+                dl {
+                    div { dt { (texts.operation()) } dd { (row.name) } }
+                    div { dt { (texts.span_start()) } dd { (duration(row.offset_us)) } }
+                    @for (key, value) in &row.details { div { dt { (key) } dd { (value) } } }
                 }
             }
         }

@@ -28,11 +28,11 @@ pub(crate) struct NamespaceRow {
 }
 
 /// A namespace in Nacos's form. `public_id` is the id of `public`: empty in 1.4 and 2.x, `public` in 3.x.
-pub(crate) fn row(id: &str, namespace: &Namespace, public_id: &str) -> NamespaceRow {
+fn row(id: &str, namespace: &Namespace, configs: Option<&usize>, public_id: &str) -> NamespaceRow {
     let is_public = id == PUBLIC;
     let info = namespace.info.as_ref();
     NamespaceRow {
-        config_count: 0,
+        config_count: configs.copied().unwrap_or(0),
         namespace: if is_public { public_id } else { id }.to_owned(),
         namespace_desc: info.map(|info| info.description.clone()),
         namespace_show_name: info.map_or(id, |info| &info.name).to_owned(),
@@ -42,15 +42,19 @@ pub(crate) fn row(id: &str, namespace: &Namespace, public_id: &str) -> Namespace
     }
 }
 
+pub(crate) fn one_row(call: &Call<'_>, id: &NamespaceId, namespace: &Namespace, public_id: &str) -> NamespaceRow {
+    let configs = call.api.configs.namespaces(&call.context);
+    row(id.as_str(), namespace, configs.get(id), public_id)
+}
+
 /// All namespaces in which the caller may read something, `public` first.
 pub(crate) fn rows(call: &Call<'_>, public_id: &str) -> Result<Vec<NamespaceRow>, Error> {
     let mut all: Vec<_> = call.naming.list_namespaces(&call.context)?.into_iter().collect();
     all.sort_by_key(|(id, _)| id.as_str() != PUBLIC);
     let configs = call.api.configs.namespaces(&call.context);
-    let rows = all.iter().map(|(id, namespace)| NamespaceRow {
-        config_count: configs.get(id).copied().unwrap_or(0),
-        ..row(id.as_str(), namespace, public_id)
-    });
+    let rows = all
+        .iter()
+        .map(|(id, namespace)| row(id.as_str(), namespace, configs.get(id), public_id));
     Ok(rows.collect())
 }
 
@@ -68,7 +72,7 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     if call.form.optional("show") == Some("all") {
         let id = v1::namespace(&call.form)?;
         let namespace = find(call, id.as_str())?.unwrap_or_default();
-        return Ok(Reply::json(&row(id.as_str(), &namespace, "")));
+        return Ok(Reply::json(&one_row(call, &id, &namespace, "")));
     }
     Ok(rest_result(rows(call, "")?))
 }

@@ -2,7 +2,7 @@
 
 use crate::result;
 use crate::state::Call;
-use crate::v1::namespaces::{find, row, rows};
+use crate::v1::namespaces::{find, one_row, rows};
 use crate::v2::parameters::{NAMESPACE_ASKED, NAMESPACE_DESCRIPTION, NAMESPACE_NAME, NEW_NAMESPACE};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -19,7 +19,7 @@ pub(crate) fn list(call: &Call<'_>, public_id: &str) -> Result<Reply, Failure> {
 pub(crate) fn one(call: &Call<'_>, public_id: &str) -> Result<Reply, Failure> {
     let id = id(&call.form)?;
     match find(call, id.as_str())? {
-        Some(namespace) => Ok(result::success(&row(id.as_str(), &namespace, public_id))),
+        Some(namespace) => Ok(result::success(&one_row(call, &id, &namespace, public_id))),
         None => Err(Error::NamespaceNotFound(id).into()),
     }
 }

@@ -33,7 +33,13 @@ const OK: Answer = Result(|| just("ok"));
 
 pub(crate) fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
     let api = |endpoints| Api::new(endpoints, state, DIALECT, Login::Nacos).documented("v3");
-    vec![api(NAMING).needs_serving(), api(CORE).claims(&["/v3/"])]
+    vec![
+        api(NAMING).needs_serving(),
+        api(CORE)
+            // The console of Nacos 3 has no prefix.
+            .also_unprefixed(&["/v3/console/", "/v3/auth/user/login"])
+            .claims(&["/v3/"]),
+    ]
 }
 
 static NAMING: &[Endpoint] = &[
