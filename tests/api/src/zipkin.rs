@@ -519,7 +519,8 @@ async fn only_a_named_proxy_can_say_that_a_sender_is_in_an_open_network() {
 
 #[tokio::test]
 async fn an_answer_has_a_limit_also_if_its_spans_take_little_memory() {
-    let rig = Rig::open().await;
+    let rig = Rig::with(|config| config.request_bytes_max = 64 << 20).await;
+    rig.serve();
     let stack = "a".repeat(49_000);
     for batch in 0..10 {
         let span = |trace: u32| json!({ "traceId": format!("{:x}", 30 * batch + trace), "id": "1", "timestamp": AFTER_MS * 1_000, "tags": { "stack": stack } });
