@@ -396,3 +396,16 @@ async fn the_chinese_console_explains_in_chinese_what_cannot_be_imported() {
         assert!(page.contains(expected), "{file}: {page}");
     }
 }
+
+#[tokio::test]
+async fn an_impossible_name_and_an_empty_clone_without_a_target_get_400_as_in_nacos_3() {
+    let rig = Rig::open().await;
+    assert_eq!(
+        rig.call("GET", "/v3/client/cs/config?dataId=.&groupName=g")
+            .await
+            .status,
+        400
+    );
+    let clone = b"POST /nacos/v3/admin/cs/config/clone HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\n[]";
+    assert_eq!(rig.raw(clone).await.json()["code"], 10_000);
+}

@@ -32,6 +32,9 @@ pub fn read_zip(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
         (None, Some(text)) => (Metadata::parse_old(&text?, limits)?, ZipFormat::Old),
         (None, None) => (Metadata::default(), ZipFormat::Old),
     };
+    if format == ZipFormat::New && metadata.listed.is_empty() {
+        return Err(Error::Metadata("it lists no configuration".to_owned()));
+    }
     let mut collector = Collector::default();
     for (path, bytes) in entries {
         let path = decoded(&path);

@@ -200,14 +200,40 @@ fn element(fields: Element<'_>) -> String {
     let present = fields
         .into_iter()
         .filter(|(_, value)| value.is_some_and(|it| !it.is_empty()));
-    // A string of JSON is also one of YAML.
-    let lines = present.map(|(key, value)| format!("{key}: {}\n", serde_json::json!(value)));
+    let lines = present.map(|(key, value)| format!("{key}: {}\n", scalar(value.unwrap_or_default())));
     format!("- {}", lines.collect::<Vec<_>>().join("  "))
+}
+
+/// Writes a simple name without quotes, as Nacos does.
+fn scalar(text: &str) -> String {
+    let is_name = text.starts_with(|first: char| first.is_ascii_alphabetic())
+        && text.chars().all(|it| it.is_ascii_alphanumeric() || "_.-".contains(it));
+    let keywords = [
+        "null", "true", "false", "yes", "no", "on", "off", "y", "n", "nan", "inf", "infinity",
+    ];
+    match is_name && !keywords.iter().any(|word| word.eq_ignore_ascii_case(text)) {
+        true => text.to_owned(),
+        // A string of JSON is also one of YAML.
+        false => serde_json::json!(text).to_string(),
+    }
 }
 
 fn list<'a>(name: &str, elements: impl Iterator<Item = Element<'a>>) -> String {
     match elements.map(element).collect::<String>() {
         text if text.is_empty() => text,
         text => format!("{name}:\n{text}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_names_that_yaml_reads_as_text_lose_their_quotes() {
+        assert_eq!(scalar("app-1.yaml"), "app-1.yaml");
+        for text in ["007", "No", "null", "a: b", "a #b"] {
+            assert_eq!(scalar(text), format!("{text:?}"));
+        }
     }
 }

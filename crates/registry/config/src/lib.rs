@@ -57,6 +57,7 @@ pub use listener::Listener;
 pub use listeners::ListenerInfo;
 pub use options::{NOTE_CHARS_MAX, WriteOptions};
 pub use promotion::Promotion;
+pub use rules::check_key;
 pub use search::{Page, Search};
 pub use store::Store;
 pub use usage::Limits;

@@ -22,7 +22,9 @@ const DATA_KEY_CHARS_MAX: usize = 1_024;
 ///
 /// # Errors
 /// [`Error::Invalid`].
-pub(crate) fn check_key(key: &ConfigKey) -> Result<(), Error> {
+/// # Errors
+/// A new configuration cannot have this name.
+pub fn check_key(key: &ConfigKey) -> Result<(), Error> {
     // Clients and exports use both as the names of files.
     match [key.group.as_str(), key.id.as_str()]
         .iter()

@@ -93,11 +93,10 @@ pub(super) struct ClientConfig<'a> {
 
 /// Returns a configuration as clients without a full SDK read it. A missing one is no failure of HTTP.
 pub(super) fn v3_client_get(call: &Call<'_>) -> Result<Reply, Failure> {
-    let Some(entry) = call
-        .api
-        .configs
-        .query_as(&call.context, &V3.key(call)?, &client(call))?
-    else {
+    let key = V3.key(call)?;
+    let Some(entry) = call.api.configs.query_as(&call.context, &key, &client(call))? else {
+        // Only here, because the data of an older release can have such names.
+        muster_config::check_key(&key)?;
         let code = Code::ResourceNotFound;
         return Ok(Reply::json(
             &json!({ "code": code as u32, "message": code.text(), "data": null }),

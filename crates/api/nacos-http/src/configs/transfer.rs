@@ -163,6 +163,10 @@ pub(super) async fn clone(call: &Call<'_>, version: Version) -> Result<Reply, Fa
     let wanted: Vec<Option<Cloned>> = serde_json::from_slice(call.body).map_err(unreadable)?;
     let wanted: Vec<_> = wanted.into_iter().flatten().collect();
     if wanted.is_empty() {
+        // Nacos 3 checks this first. With a selection, muster takes the default namespace.
+        if !matches!(version, Version::V1) && target_names.iter().all(|name| call.form.verbatim(name).is_none()) {
+            return Err(Refusal::Missing("namespaceId or targetNamespaceId").into());
+        }
         return Ok(failed(NOTHING_SELECTED, "no configuration is selected"));
     }
     let source = named_namespace(&call.form, source_names)?;
