@@ -394,7 +394,7 @@ static CORE: &[Endpoint] = &[
     Endpoint::get(
         "/v1/console/server/announcement",
         PUBLIC,
-        Always(|_, _| cluster::rest_result(&"")),
+        Always(|_, _| cluster::rest_result("")),
     )
     .named(
         "console_announcement",
