@@ -244,6 +244,8 @@ fn compare(path: &str, expected: &Value, actual: &Value, found: &mut Vec<String>
             }
         }
         _ if expected == actual => {}
+        // Up to 0.2.0, this is a constant for a single namespace, and says nothing about the data.
+        _ if path.ends_with(".data.configCount") && expected == 0 && actual.is_u64() => {}
         _ => found.push(format!("{path} is {actual}, not {expected}")),
     }
 }
