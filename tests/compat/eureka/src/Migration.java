@@ -76,8 +76,6 @@ public final class Migration {
         });
         Report.run("status_crosses", () -> {
             allShow(instance, "OUT_OF_SERVICE");
-            // muster has the status from one server. A removal before its next round with the other one is undone: see docs/known-issues.md.
-            Thread.sleep(5000);
             for (String status : List.of("UP", "OUT_OF_SERVICE", "UP")) {
                 Apps.send(status.equals("UP") ? "DELETE" : "PUT", "http://" + Registry.node(2) + "/eureka" + instance + "/status?value=" + status,
                         Registry.AUTHORIZATION);

@@ -37,7 +37,7 @@ use muster_membership::View;
 use muster_naming::{Context, Naming};
 use muster_runtime::{Clock, TaskKind, Tasks, blocking, long_work};
 use muster_wire::Form;
-use overrides::{Id, Overrides, id_of};
+use overrides::{Id, Inbox, Overrides, id_of};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -69,7 +69,9 @@ impl Eureka {
         tasks: &Tasks,
     ) {
         let mut all = Vec::new();
-        for server in servers {
+        let (servers, inboxes): (Vec<_>, Vec<_>) = servers.into_iter().map(|it| (it, Inbox::default())).unzip();
+        for (nth, server) in servers.into_iter().enumerate() {
+            let mut other_inboxes = inboxes.clone();
             let progress = Arc::new(Progress::new(server.url.clone()));
             all.push(progress.clone());
             let link = Link {
@@ -79,6 +81,8 @@ impl Eureka {
                 server,
                 progress,
                 memory: ServerState::default(),
+                inbox: other_inboxes.remove(nth),
+                other_inboxes,
             };
             tasks.spawn_until_shutdown("eureka-server", TaskKind::Contained, link.run());
         }
@@ -107,6 +111,8 @@ struct Link {
     server: Server,
     progress: Arc<Progress>,
     memory: ServerState,
+    inbox: Inbox,
+    other_inboxes: Vec<Inbox>,
 }
 
 /// What a node knows of a server while it replicates.
@@ -161,6 +167,7 @@ impl Link {
     async fn run(mut self) {
         let mut pause = PAUSE;
         loop {
+            self.memory.overrides.receive(&self.inbox);
             let state = if is_chosen(&self.naming.membership().view()) {
                 self.round().await
             } else {
@@ -272,6 +279,11 @@ impl Link {
                 let id = (registration.app.clone(), id.clone());
                 self.memory.overrides.agree(id, registration.details.overridden);
             }
+            let overridden = registration
+                .details
+                .overridden
+                .filter(|_| !is_known)
+                .map(|_| (registration.app.clone(), id.clone()));
             let accepted = if is_known || copies.len() < self.server.copies_max {
                 copies.insert((registration.app.clone(), id.clone()));
                 self.eureka.copy(&request, registration, &snapshot).await
@@ -280,6 +292,8 @@ impl Link {
             };
             if let Err(why) = accepted {
                 unusable.push(Unusable { id, why });
+            } else if let Some(id) = overridden {
+                self.announce(&id);
             }
             // There may be thousands, and nothing above waits.
             tokio::task::yield_now().await;
@@ -307,6 +321,7 @@ impl Link {
             // A server stores no override that equals the status of the client.
             let is_same = |own: &Status| instance["status"] == own.as_str();
             let theirs = overrides::read(&instance).or(entry.overridden().filter(is_same));
+            self.memory.overrides.receive(&self.inbox);
             if self.memory.overrides.is_news(&entry, theirs) {
                 let change = theirs.map_or(StatusChange::Remove(None), StatusChange::Set);
                 // After a failure, the next list shows it again.
@@ -317,11 +332,20 @@ impl Link {
                         .current()
                         .find(&app, &id)
                         .and_then(|it| it.overridden());
-                    self.memory.overrides.agree((app, id), taken);
+                    let id = (app, id);
+                    self.announce(&id);
+                    self.memory.overrides.agree(id, taken);
                 }
             }
         }
         Ok(())
+    }
+
+    /// Tells the other links that this one has taken an override.
+    fn announce(&self, id: &Id) {
+        for inbox in &self.other_inboxes {
+            inbox.lock().insert(id.clone());
+        }
     }
 
     fn warn_of(&mut self, unusable: &[Unusable]) {

@@ -6,8 +6,9 @@ use crate::batch::Verb;
 use crate::entry::Entry;
 use crate::snapshot::Snapshot;
 use crate::status::Status;
+use parking_lot::Mutex;
 use serde_json::Value;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 /// The application and the id of an instance.
@@ -25,10 +26,16 @@ pub(super) fn read(instance: &Value) -> Option<Status> {
     text.and_then(Status::parse).filter(|status| *status != Status::Unknown)
 }
 
+/// The instances whose overrides were taken from another server. Servers replicate, so this one can have them too, and must hear of a
+/// removal even if it follows at once.
+pub(super) type Inbox = Arc<Mutex<HashSet<Id>>>;
+
 /// The overrides that this cluster and a server had in common last.
 #[derive(Default)]
 pub(super) struct Overrides {
     agreed: HashMap<Id, Status>,
+    /// The server can have any override for these, until it has got that of this cluster.
+    unknown: HashSet<Id>,
     /// Whether to send all of them again.
     is_in_doubt: bool,
 }
@@ -41,7 +48,17 @@ impl Overrides {
             .flatten()
     }
 
+    fn is_unknown(&self, entry: &Entry) -> bool {
+        !self.unknown.is_empty() && self.unknown.contains(&id_of(entry))
+    }
+
+    /// Empties the inbox. An older snapshot can lack these overrides, and must not be used afterwards.
+    pub(super) fn receive(&mut self, inbox: &Inbox) {
+        self.unknown.extend(inbox.lock().drain());
+    }
+
     pub(super) fn agree(&mut self, id: Id, status: Option<Status>) {
+        self.unknown.remove(&id);
         match status {
             Some(status) => self.agreed.insert(id, status),
             None => self.agreed.remove(&id),
@@ -62,7 +79,10 @@ impl Overrides {
                 .find(app, id)
                 .is_some_and(|it| !is_in_doubt || it.overridden().is_none())
         });
-        let changed = snapshot.entries().filter(|entry| entry.overridden() != self.get(entry));
+        self.unknown.retain(|(app, id)| snapshot.find(app, id).is_some());
+        let changed = snapshot
+            .entries()
+            .filter(|entry| entry.overridden() != self.get(entry) || self.is_unknown(entry));
         let verb = |entry: &Entry| {
             entry
                 .overridden()
@@ -74,7 +94,7 @@ impl Overrides {
     /// Whether the override has changed only at the server, which has `theirs`.
     pub(super) fn is_news(&self, entry: &Entry, theirs: Option<Status>) -> bool {
         let agreed = self.get(entry);
-        theirs != agreed && entry.overridden() == agreed
+        theirs != agreed && entry.overridden() == agreed && !self.is_unknown(entry)
     }
 }
 
@@ -121,5 +141,15 @@ mod tests {
             overrides.doubt();
             assert_eq!(due(&mut overrides, &snapshot), [verb]);
         }
+    }
+
+    #[test]
+    fn a_status_that_came_from_another_server_and_was_removed_at_once_is_removed_at_this_one_too() {
+        let (mut overrides, (up, entry)) = (Overrides::default(), registry(true));
+        overrides.receive(&Arc::new(Mutex::new([id_of(&entry)].into())));
+        assert!(!overrides.is_news(&entry, SET));
+        assert_eq!(due(&mut overrides, &up), [Verb::DeleteStatusOverride]);
+        overrides.agree(id_of(&entry), None);
+        assert_eq!(due(&mut overrides, &up), []);
     }
 }
