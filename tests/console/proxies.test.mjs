@@ -72,15 +72,14 @@ function start(t, [program, ...words], errors = 'ignore') {
 }
 
 // Returns the status for a form of another host, which the browser sends with all cookies that it may.
-async function sentFrom(t, context, host, action) {
+async function sentFrom(t, tab, host, action) {
   const form = `<form method="post" action="${action}"><button>Win</button></form>`
   const website = createServer((_, answer) => answer.setHeader('Content-Type', 'text/html').end(form)).listen(0, '127.0.0.1')
   t.after(() => website.close().closeAllConnections())
   await once(website, 'listening')
-  const tab = await context.newPage()
   await tab.goto(`http://${host}:${website.address().port}/`)
   const [answer] = await Promise.all([tab.waitForResponse(action), tab.getByRole('button').click()])
-  await tab.close()
+  await tab.waitForURL(url => url.href === action)
   return answer.status()
 }
 
@@ -119,10 +118,12 @@ for (const [name, { proxy, tls, path = '', source = '127.0.0.1' }] of Object.ent
       await tab.locator('tbody tr', { hasText: user }).waitFor()
     }
     await createUser('anna')
+    // It stays open: Chromium can ignore the request to close a tab that has just navigated, and that wait has no timeout.
+    const other = await context.newPage()
     for (const host of ['other.test', 'wiki.acme.test', HOST]) {
-      for (const page of ['account?kind=user', 'sign-out']) assert.equal(await sentFrom(t, context, host, ui + page), 403, `${host} ${page}`)
+      for (const page of ['account?kind=user', 'sign-out']) assert.equal(await sentFrom(t, other, host, ui + page), 403, `${host} ${page}`)
     }
-    assert.equal(await sentFrom(t, context, 'other.test', `${ui}sign-in?username=nacos&password=local`), 403)
+    assert.equal(await sentFrom(t, other, 'other.test', `${ui}sign-in?username=nacos&password=local`), 403)
 
     await tab.getByRole('button', { name: 'nacos' }).click()
     await tab.getByRole('button', { name: 'Sign out' }).click()
