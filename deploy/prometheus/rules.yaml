@@ -120,6 +120,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "muster and Nacos differ; run muster migrate status"
+      # The age alone is no fault: a node writes no backup while nothing changes.
+      - alert: MusterBackupFails
+        expr: muster_backup_failing > 0 or (muster_backup_interval_seconds > 0 and muster_backup_newest_seconds == 0)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "the backups of {{ $labels.instance }} fail; see its log"
       - alert: MusterPanic
         expr: increase(muster_panics_total[10m]) > 0
         labels: { severity: warning }

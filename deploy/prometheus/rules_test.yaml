@@ -343,3 +343,47 @@ tests:
           - exp_labels: { severity: warning, job: registry, instance: b }
             exp_annotations:
               summary: "b does not serve clients, because a majority has gone on without it"
+
+  - name: backups that fail or never begin fire, and an old backup of unchanged data, a short failure or no schedule does not
+    interval: 1m
+    input_series:
+      - series: muster_backup_failing{job="registry", instance="fails"}
+        values: 1x30
+      - series: muster_backup_interval_seconds{job="registry", instance="fails"}
+        values: 60x30
+      - series: muster_backup_newest_seconds{job="registry", instance="fails"}
+        values: 1x30
+      - series: muster_backup_failing{job="registry", instance="never"}
+        values: 0x30
+      - series: muster_backup_interval_seconds{job="registry", instance="never"}
+        values: 60x30
+      - series: muster_backup_newest_seconds{job="registry", instance="never"}
+        values: 0x30
+      - series: muster_backup_failing{job="registry", instance="unchanged"}
+        values: 0x30
+      - series: muster_backup_interval_seconds{job="registry", instance="unchanged"}
+        values: 60x30
+      - series: muster_backup_newest_seconds{job="registry", instance="unchanged"}
+        values: 1x30
+      - series: muster_backup_failing{job="registry", instance="short"}
+        values: 0x15 1x15
+      - series: muster_backup_interval_seconds{job="registry", instance="short"}
+        values: 60x30
+      - series: muster_backup_newest_seconds{job="registry", instance="short"}
+        values: 1x30
+      - series: muster_backup_failing{job="registry", instance="unset"}
+        values: 0x30
+      - series: muster_backup_interval_seconds{job="registry", instance="unset"}
+        values: 0x30
+      - series: muster_backup_newest_seconds{job="registry", instance="unset"}
+        values: 0x30
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: MusterBackupFails
+        exp_alerts:
+          - exp_labels: { severity: warning, job: registry, instance: fails }
+            exp_annotations:
+              summary: "the backups of fails fail; see its log"
+          - exp_labels: { severity: warning, job: registry, instance: never }
+            exp_annotations:
+              summary: "the backups of never fail; see its log"

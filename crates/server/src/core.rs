@@ -304,6 +304,7 @@ fn report_state(membership: &Membership, naming: &Naming) {
         applied_index: Some(naming.raft_status().applied_index),
         ephemeral_instances: Some(naming.ephemeral().counts().instances as u64),
         subscriptions: Some(naming.push().subscriptions_count() as u64),
+        backup: crate::metrics::backup_report(),
     }));
 }
 

@@ -3,7 +3,7 @@
 //! - [`settings`] reads the settings from defaults, a file, the environment and flags.
 //! - [`node`] runs one node: the listeners for clients, and the [`core`] behind them.
 //! - [`shutdown`] has the steps of a graceful stop.
-//! - [`snapshot_command`] saves the data of a cluster and restores it.
+//! - [`snapshot_command`] saves the data of a cluster and restores it. `backup` saves it at an interval.
 //! - [`doctor`] says what is wrong with a cluster or a data folder.
 //! - [`dev`] runs a cluster of three nodes on this machine.
 //!
@@ -12,6 +12,7 @@
 mod access;
 mod addresses;
 pub mod apis;
+mod backup;
 pub mod core;
 pub mod dev;
 pub mod doctor;
@@ -21,6 +22,7 @@ mod logging;
 mod metrics;
 mod node;
 mod reload;
+pub mod saved_configs;
 mod sealed;
 pub mod server_command;
 pub mod settings;

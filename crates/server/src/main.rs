@@ -105,7 +105,7 @@ fn run() -> ExitCode {
         Top::Server(flags) => in_runtime(async { code_of(server_command::run(flags).await) }),
         Top::Dev(flags) => in_runtime(async { code_of(dev::run(flags).await) }),
         Top::Key(KeyCommand::New) => code_of(print_new_key()),
-        Top::Operator(command) => in_runtime(muster_cli::run(command)),
+        Top::Operator(command) => in_runtime(muster_cli::run(command, muster_server::saved_configs::read)),
         Top::Snapshot { connection, command } => in_runtime(async {
             connection.extend_login().await;
             code_of(snapshot_command::run(command, &connection).await)

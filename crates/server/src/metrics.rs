@@ -1,5 +1,6 @@
 //! Metrics of the process.
 
+use muster_membership::BackupReport;
 use muster_runtime::metric;
 use prometheus::{
     Gauge, IntCounter, IntGauge, IntGaugeVec, Opts, register_gauge, register_int_counter, register_int_gauge,
@@ -24,6 +25,18 @@ metric!(pub(crate) OPEN_FILES_MAX: IntGauge = register_int_gauge!(
     "muster_open_files_max",
     "The limit of open files and sockets of the process"
 ));
+metric!(pub(crate) BACKUP_INTERVAL: IntGauge = register_int_gauge!(
+    "muster_backup_interval_seconds",
+    "The time between two scheduled backups, or 0 if this node writes none"
+));
+metric!(pub(crate) BACKUP_NEWEST: IntGauge = register_int_gauge!(
+    "muster_backup_newest_seconds",
+    "The Unix time of the newest backup of this node, or 0 if it has not read it back. It stays while no data changes"
+));
+metric!(pub(crate) BACKUP_FAILING: IntGauge = register_int_gauge!(
+    "muster_backup_failing",
+    "1 if the last scheduled backup has failed, or has not ended within five minutes"
+));
 
 /// The configured limit for HTTP and for gRPC, or less if the system does not allow so many open files.
 ///
@@ -44,6 +57,17 @@ pub(crate) static CONNECTIONS_MAX: LazyLock<[[IntGauge; 2]; 2]> = LazyLock::new(
 /// Registers the counter of panics, and the metrics of crates that do not register them on their own.
 pub(crate) fn register() {
     LazyLock::force(&PANICS);
+    for gauge in [&BACKUP_INTERVAL, &BACKUP_NEWEST, &BACKUP_FAILING] {
+        LazyLock::force(gauge);
+    }
     muster_consensus::metrics::register();
     muster_dns::metrics::register();
+}
+
+/// Returns what the console shows about the backups of this node. `None` if they are off.
+pub(crate) fn backup_report() -> Option<BackupReport> {
+    (BACKUP_INTERVAL.get() > 0).then(|| BackupReport {
+        newest_ms: Some(BACKUP_NEWEST.get() as u64 * 1_000).filter(|at_ms| *at_ms > 0),
+        failing: BACKUP_FAILING.get() > 0,
+    })
 }

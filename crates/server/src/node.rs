@@ -2,6 +2,7 @@
 
 use crate::addresses::ready_peers;
 use crate::apis::{self, States};
+use crate::backup::{self, Backups};
 use crate::core::{Core, World};
 use crate::listeners::Listeners;
 use crate::settings::Settings;
@@ -165,6 +166,7 @@ impl Node {
             Threads::start("muster-peers", cores.div_ceil(CORES_PER_PEER_THREAD)).context("cannot start threads")?;
         let peer_tasks = tasks.on(peer_threads.runtime());
         let (eureka_servers, webhook) = (settings.eureka_servers()?, settings.webhook()?);
+        backup::read_key(settings.backup.key_file.as_deref())?;
         let limits = limits::raise_open_files(limits::ConnectionLimits {
             http: settings.http.connections_max,
             grpc: settings.grpc.connections_max,
@@ -220,13 +222,21 @@ impl Node {
                 .spawn_until_shutdown("watchdog", TaskKind::Contained, feeding);
         }
         let leader_wait = Duration::from_millis(settings.leader_wait_ms);
-        let opening = node.clone().open(begun, leader_wait, webhook, eureka_servers);
+        let backups = Backups::new(settings).await?;
+        let opening = node.clone().open(begun, leader_wait, webhook, eureka_servers, backups);
         node.tasks.spawn("opening", TaskKind::Critical, opening);
         Ok(node)
     }
 
     /// Waits until the node has loaded its state, and then answers clients. `begun` is the time when it has started.
-    async fn open(self, begun: Instant, leader_wait: Duration, webhook: Option<Webhook>, eureka_servers: Vec<Server>) {
+    async fn open(
+        self,
+        begun: Instant,
+        leader_wait: Duration,
+        webhook: Option<Webhook>,
+        eureka_servers: Vec<Server>,
+        backups: Option<Backups>,
+    ) {
         let (core, http, tasks) = (&self.core, &self.listeners.http, &self.tasks);
         let eureka = Arc::new(LazyEureka::new(core.naming.clone(), self.clock.clone()));
         let loading = async {
@@ -269,6 +279,10 @@ impl Node {
         metrics::START_SECONDS.set(took.as_secs_f64());
         systemd::notify_started("ready");
         tracing::info!(took_ms = took.as_millis() as u64, "ready");
+        if let Some(backups) = backups {
+            let saving = backups.run(core.clone(), self.clock.clone());
+            tasks.spawn_until_shutdown("backups", TaskKind::Contained, saving);
+        }
         let offering = async move { auth.offer_bootstrap_token().await };
         tasks.spawn_until_shutdown("bootstrap token", TaskKind::Contained, offering);
     }

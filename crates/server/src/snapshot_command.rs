@@ -170,12 +170,21 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
     }
 }
 
+const PARTLY: &str = "a part may be restored; `muster snapshot diff` shows the rest, and a second run adds it (with --overwrite if it asks for that)";
+const NEEDS_ADMIN: &str = "a file over 32 MiB needs the login of an administrator, also without access control";
+
 /// A restore needs many writes.
 fn interrupted(error: Error) -> anyhow::Error {
     match error {
-        Error::OutcomeUnknown { .. } | Error::Refused { status: 500.., .. } => anyhow!(error).context(
-            "a part may be restored; `muster snapshot diff` shows the rest, and a second run adds it (with --overwrite if it asks for that)",
-        ),
+        Error::Refused {
+            status: 503,
+            ref message,
+            ..
+        } if message.contains("long requests") => anyhow!(error).context(NEEDS_ADMIN),
+        // A node that refuses a long body closes the connection, so its answer can get lost.
+        Error::OutcomeUnknown { .. } => anyhow!(error).context(format!("{PARTLY}; {NEEDS_ADMIN}")),
+        Error::Refused { status: 500.., .. } => anyhow!(error).context(PARTLY),
+        Error::Refused { status: 413, .. } => anyhow!(error).context(NEEDS_ADMIN),
         other => other.into(),
     }
 }
@@ -227,7 +236,7 @@ fn read_file(path: &Path, key: Option<&Path>) -> anyhow::Result<SavedState> {
     read(file, key).with_context(|| path.display().to_string())
 }
 
-fn read(file: Vec<u8>, key: Option<&Path>) -> anyhow::Result<SavedState> {
+pub(crate) fn read(file: Vec<u8>, key: Option<&Path>) -> anyhow::Result<SavedState> {
     let content = match (is_sealed(&file), key) {
         (true, Some(key)) => SealKey::read(key)?.open(&file)?,
         (true, None) => bail!("the file is encrypted: name its key with --key"),

@@ -43,7 +43,7 @@ pub(crate) fn routes() -> Routes<Admin> {
                     "admin_snapshot_restore",
                     "Writes the snapshot in the body into the cluster",
                 )
-                .reads(BodyKind::LongBytes)
+                .reads(BodyKind::Snapshot)
                 .fails_with(&[403, 409, 504])
                 .within(SNAPSHOT_WAIT),
         )

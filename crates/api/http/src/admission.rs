@@ -8,6 +8,8 @@ use crate::endpoint::{BodyKind, Endpoint, HandlerKind};
 use crate::failure::Failure;
 use crate::metrics::{HTTP_CONNECTIONS, HTTP_REFUSED};
 use crate::origins;
+use crate::sender::is_admin;
+use crate::stage::Stage;
 use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt;
 use hyper::body::Body;
@@ -26,15 +28,22 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
+use tokio::sync::Semaphore;
 
 /// How long a body may take to arrive.
 const BODY_WAIT: Duration = Duration::from_secs(30);
+/// The same for the snapshot of an administrator. It leaves a minute of the timeout of a restore.
+const SNAPSHOT_WAIT: Duration = Duration::from_secs(240);
+/// No larger state is read.
+const SNAPSHOT_BYTES_MAX: usize = u32::MAX as usize;
 
 /// What all connections together may use.
 pub(crate) struct Limits {
     pub(crate) connections: Arc<ConnectionLimiter>,
     request_bytes: Arc<Quota>,
     request_rate: Arc<RequestRate>,
+    /// Held by the one request that `request_bytes` does not count.
+    snapshot_turn: Arc<Semaphore>,
 }
 
 /// An open connection of a client.
@@ -44,6 +53,7 @@ pub(crate) struct ClientConnection {
     pub(crate) request_bytes: Arc<RequestBytes>,
     all_request_bytes: Arc<Quota>,
     request_rate: Arc<RequestRate>,
+    snapshot_turn: Arc<Semaphore>,
     pub(crate) last_token: LastToken,
 }
 
@@ -61,6 +71,7 @@ impl Limits {
         Self {
             connections: ConnectionLimiter::new(config.connections_max, &config.source_share, clock.clone()),
             request_bytes: Quota::new(config.request_bytes_max, &config.source_share),
+            snapshot_turn: Arc::new(Semaphore::new(1)),
             request_rate: Arc::new(RequestRate::new(&config.source_share, clock.clone())),
         }
     }
@@ -73,6 +84,7 @@ impl Limits {
             request_bytes: Arc::new(RequestBytes::new(self.request_bytes.clone(), peer.ip())),
             all_request_bytes: self.request_bytes.clone(),
             request_rate: self.request_rate.clone(),
+            snapshot_turn: self.snapshot_turn.clone(),
             last_token: LastToken::default(),
         })
     }
@@ -94,8 +106,9 @@ impl ClientConnection {
         source: IpAddr,
         head: &Parts,
         body: impl Body<Data = Bytes> + Unpin,
-        config: &Config,
+        stage: &Stage,
     ) -> Result<Bytes, NotAdmitted> {
+        let config = &stage.config;
         if !has_one_host(head) {
             return Err(refused(StatusCode::BAD_REQUEST, "host", HOST));
         }
@@ -131,6 +144,7 @@ impl ClientConnection {
             }
             BodyKind::FormOrFile | BodyKind::Bytes => self.read_body(body, bytes_max).await,
             BodyKind::LongBytes => self.read_body(body, config.request_bytes_max).await,
+            BodyKind::Snapshot => Box::pin(self.read_snapshot(source, head, body, stage)).await,
         };
         self.open.client_waits();
         body
@@ -173,15 +187,49 @@ impl ClientConnection {
         .await
     }
 
-    async fn read_body(&self, body: impl Body<Data = Bytes> + Unpin, bytes_max: usize) -> Result<Bytes, NotAdmitted> {
+    /// Reads a snapshot. Its sender is identified first, because only an administrator may exceed the memory for requests.
+    async fn read_snapshot(
+        &self,
+        source: IpAddr,
+        head: &Parts,
+        body: impl Body<Data = Bytes> + Unpin,
+        stage: &Stage,
+    ) -> Result<Bytes, NotAdmitted> {
+        let length = body.size_hint();
+        let is_short = length
+            .upper()
+            .is_some_and(|bytes| bytes <= stage.config.body_bytes_max as u64);
+        if is_short || !is_admin(stage, head, source).await {
+            return self.read_body(body, stage.config.request_bytes_max).await;
+        }
+        let turn = self.snapshot_turn.clone().try_acquire_owned();
+        let busy = |_| refused(StatusCode::SERVICE_UNAVAILABLE, "request_bytes", SNAPSHOT);
+        self.request_bytes.exempt(turn.map_err(busy)?);
+        self.read_within(body, SNAPSHOT_BYTES_MAX, SNAPSHOT_WAIT).await
+    }
+
+    fn read_body(
+        &self,
+        body: impl Body<Data = Bytes> + Unpin,
+        bytes_max: usize,
+    ) -> impl Future<Output = Result<Bytes, NotAdmitted>> {
+        self.read_within(body, bytes_max, BODY_WAIT)
+    }
+
+    async fn read_within(
+        &self,
+        body: impl Body<Data = Bytes> + Unpin,
+        bytes_max: usize,
+        limit: Duration,
+    ) -> Result<Bytes, NotAdmitted> {
         if body.size_hint().lower() > bytes_max as u64 {
             return Err(NotAdmitted::Malformed(Rejection::BodyTooLarge { bytes_max }));
         }
         if body.is_end_stream() {
             return Ok(Bytes::new());
         }
-        let read = tokio::time::timeout(BODY_WAIT, collect(body, bytes_max)).await;
-        let read = read.unwrap_or(Err(Rejection::BodyTooSlow { limit: BODY_WAIT }));
+        let read = tokio::time::timeout(limit, collect(body, bytes_max)).await;
+        let read = read.unwrap_or(Err(Rejection::BodyTooSlow { limit }));
         match self.request_bytes.refused() {
             Some(full) if read.is_err() => Err(no_room(full)),
             _ => read.map_err(NotAdmitted::Malformed),
@@ -210,6 +258,7 @@ async fn collect(mut body: impl Body<Data = Bytes> + Unpin, bytes_max: usize) ->
 }
 
 const HOST: &str = "the request needs exactly one Host header";
+const SNAPSHOT: &str = "another snapshot is being restored; try again later";
 const RATE: &str = "your address sends too many requests in a second; see the setting sources.requests_per_second_max";
 const ORIGIN: &str = "web pages of this origin may not send this request; see the setting http.allowed_origins";
 const PAGE_ORIGIN: &str = "this request does not seem to come from the console; load the page again, and sign in again. \

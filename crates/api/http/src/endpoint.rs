@@ -85,6 +85,8 @@ pub enum BodyKind {
     Bytes,
     /// The same, limited only by the memory for all requests.
     LongBytes,
+    /// The same, but one administrator at a time may send as much as a cluster can hold.
+    Snapshot,
 }
 
 /// A response that the OpenAPI document describes in a special way.

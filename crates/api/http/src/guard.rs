@@ -122,7 +122,7 @@ impl Guard {
         let replying = pin!(async {
             let endpoint = routed.ok().map(Route::endpoint);
             let body = match client
-                .admit(endpoint, is_page, peer.ip(), &head, body, &self.stage.config)
+                .admit(endpoint, is_page, peer.ip(), &head, body, &self.stage)
                 .await
             {
                 Ok(body) => body,
@@ -428,7 +428,7 @@ fn form<'r>(route: &Route, request: &'r CompleteRequest<'_>) -> Form<'r> {
     let query = request.head.uri.query().filter(|_| !endpoint.only_body);
     let body: &[u8] = match endpoint.body {
         BodyKind::Form | BodyKind::FormOrFile => request.fields.as_ref().unwrap_or(&request.body),
-        BodyKind::Bytes | BodyKind::LongBytes => &[],
+        BodyKind::Bytes | BodyKind::LongBytes | BodyKind::Snapshot => &[],
     };
     let mut form = Form::parse(query.unwrap_or("").as_bytes(), body);
     // axum's extractors refuse a value that is not UTF-8. A form reads it as any other parameter.

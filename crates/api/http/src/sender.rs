@@ -8,11 +8,12 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use cookie::Cookie;
 use hyper::header::{self, HeaderMap, HeaderName};
+use hyper::http::request::Parts;
 use muster_auth::{Credentials, LastToken, LoginError, Mode};
 use muster_model::{Access, Caller};
 use muster_naming::Context;
 use muster_wire::Form;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -57,6 +58,17 @@ pub(crate) async fn identify(
         Node::Starting(_) => return Err(stage.starting()),
     }
     Ok(context)
+}
+
+/// Whether the head of a request has the token of an administrator, whatever the mode of access control is.
+pub(crate) async fn is_admin(stage: &Stage, head: &Parts, source: IpAddr) -> bool {
+    let form = Form::parse(head.uri.query().unwrap_or("").as_bytes(), &[]);
+    let (Node::Serving { auth, .. }, Some(token)) = (&stage.node, sent_token(&head.headers, &form)) else {
+        return false;
+    };
+    let deadline = stage.clock.now() + stage.config.write_timeout;
+    let caller = auth.identify(Credentials::Token(token), source, deadline).await;
+    caller.is_ok_and(|caller| caller.permissions.is_admin())
 }
 
 /// The permission that a request needs.

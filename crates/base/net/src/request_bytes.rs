@@ -5,6 +5,7 @@ use parking_lot::Mutex;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use tokio::sync::OwnedSemaphorePermit;
 
 /// Requests up to this length take nothing from the quota. Almost all are shorter.
 const UNCOUNTED_BYTES_MAX: usize = 8 * 1_024;
@@ -21,6 +22,7 @@ pub struct RequestBytes {
 struct Reservation {
     permit: Option<Permit>,
     refused: Option<Full>,
+    exemption: Option<OwnedSemaphorePermit>,
 }
 
 impl RequestBytes {
@@ -38,6 +40,13 @@ impl RequestBytes {
         self.counted.lock().refused
     }
 
+    /// Stops counting the current request, and holds `turn` until its response. The caller limits its length.
+    pub fn exempt(&self, turn: OwnedSemaphorePermit) {
+        // So that `responded` ends the exemption, however little arrives.
+        self.received.fetch_add(UNCOUNTED_BYTES_MAX + 1, Ordering::Relaxed);
+        self.counted.lock().exemption = Some(turn);
+    }
+
     /// Records that the client has its response. Its next request begins.
     pub fn responded(&self) {
         if self.received.swap(0, Ordering::Relaxed) > UNCOUNTED_BYTES_MAX {
@@ -52,6 +61,9 @@ impl RequestBytes {
             return true;
         }
         let counted = &mut *self.counted.lock();
+        if counted.exemption.is_some() {
+            return counted.refused.is_none();
+        }
         let taken = match &mut counted.permit {
             Some(permit) => permit.grow(bytes),
             none => self
@@ -70,6 +82,18 @@ mod tests {
     use crate::client_stream::ClientStream;
     use muster_runtime::SourceShare;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    #[test]
+    fn an_exemption_ends_with_its_request() {
+        let bytes = RequestBytes::new(Quota::new(100_000, &SourceShare::default()), [10, 0, 0, 1].into());
+        let turn = Arc::new(tokio::sync::Semaphore::new(1));
+        for length in [0, 200_000] {
+            bytes.exempt(turn.clone().try_acquire_owned().unwrap());
+            assert!(bytes.receive(length));
+            bytes.responded();
+        }
+        assert!(!bytes.receive(200_000));
+    }
 
     #[tokio::test]
     async fn a_long_request_is_cut_when_the_quota_is_used_up_and_a_short_one_is_not() {

@@ -35,7 +35,7 @@ pub use command::{
     AccessCommand, ClientCommand, ClientSettingsArgs, ClusterCommand, Command, EditCommand, InstanceCommand,
     PermissionArgs, PermissionCommand, RoleCommand, ServiceCommand, Targets, UserCommand,
 };
-pub use config::{ConfigCommand, WriteArgs};
+pub use config::{ConfigCommand, ReadBackup, WriteArgs};
 pub use connection::{Connection, move_options};
 pub use migrate::{ClientArgs, KeptSide, MigrateCommand, SourceArgs};
 pub use old_server::refuse_old_server;
@@ -45,10 +45,10 @@ use output::Output;
 use std::process::ExitCode;
 
 /// Runs a command and returns its exit code.
-pub async fn run(command: Command) -> ExitCode {
+pub async fn run(command: Command, read_backup: ReadBackup) -> ExitCode {
     let connection = command.connection().clone();
     let mut output = Output::to_stdout(connection.output);
-    match execute(command, &connection, &mut output).await {
+    match execute(command, read_backup, &connection, &mut output).await {
         Ok(()) => ExitCode::SUCCESS,
         // Only commands that do nothing but print end in this way.
         Err(error) if output::is_broken_pipe(&error) => ExitCode::SUCCESS,
@@ -59,7 +59,12 @@ pub async fn run(command: Command) -> ExitCode {
     }
 }
 
-async fn execute(command: Command, connection: &Connection, output: &mut Output) -> anyhow::Result<()> {
+async fn execute(
+    command: Command,
+    read_backup: ReadBackup,
+    connection: &Connection,
+    output: &mut Output,
+) -> anyhow::Result<()> {
     if !matches!(command, Command::Login { .. }) {
         connection.extend_login().await;
     }
@@ -77,7 +82,7 @@ async fn execute(command: Command, connection: &Connection, output: &mut Output)
                 changes::list(&query, output).await
             }
         }
-        Command::Config { command, .. } => config::run(*command, connection, &client, output).await,
+        Command::Config { command, .. } => config::run(*command, read_backup, connection, &client, output).await,
         Command::Cluster { command, .. } => cluster::run(command, &client, output).await,
         Command::Export { .. } => transfer::export(&client, output).await,
         Command::Import {

@@ -7,7 +7,7 @@ use crate::answers::{
 use crate::client::Client;
 use crate::error::Error;
 use crate::naming::{content_parameters, grouped_name, key_parameters, metadata_json};
-use crate::servers::{Call, Repeat};
+use crate::servers::{Call, Repeat, SNAPSHOT};
 use bytes::Bytes;
 use hyper::Method;
 use muster_admin_model::envelopes::{Instances, NewLeader, NewLevel, Subscribers};
@@ -36,7 +36,6 @@ const NAMESPACES: &str = "/v1/console/namespaces";
 const SERVICE_CLUSTER: &str = "/v1/ns/cluster";
 const METRICS: &str = "/actuator/prometheus";
 const CHANGES: &str = "/v3/admin/muster/changes";
-const SNAPSHOT: &str = "/v3/admin/muster/snapshot";
 
 /// A new member first copies the log. Servers wait up to 60 s for that.
 const MEMBER_CHANGE_TIMEOUT: Duration = Duration::from_secs(65);

@@ -23,6 +23,10 @@ pub const AGENT: &str = concat!("muster-sdk:v", env!("CARGO_PKG_VERSION"));
 /// The largest answer that is read. It has room for more than 1,000,000 short instances.
 const ANSWER_BYTES_MAX: usize = 256 << 20;
 
+/// The answer at this path contains all data of a cluster, so it may be as large as a snapshot that a node restores.
+pub(crate) const SNAPSHOT: &str = "/v3/admin/muster/snapshot";
+const SNAPSHOT_BYTES_MAX: usize = u32::MAX as usize;
+
 /// The most that is read of an answer that only says why a request was refused.
 const REFUSAL_BYTES_MAX: usize = 64 * 1_024;
 
@@ -261,7 +265,11 @@ impl Servers {
                 Err(error) => return Attempt::NoAnswer(explain(&error)),
             };
             let status = response.status();
-            match Limited::new(response.into_body(), ANSWER_BYTES_MAX).collect().await {
+            let bytes_max = match call.path {
+                SNAPSHOT => SNAPSHOT_BYTES_MAX,
+                _ => ANSWER_BYTES_MAX,
+            };
+            match Limited::new(response.into_body(), bytes_max).collect().await {
                 Ok(body) => Attempt::Answered(status, body.to_bytes()),
                 Err(error) => Attempt::NoAnswer(error.to_string()),
             }

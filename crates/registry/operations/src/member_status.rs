@@ -3,7 +3,7 @@
 use crate::operations::Operations;
 use muster_admin_model::answers;
 use muster_consensus::{RaftMember, Role, Status};
-use muster_membership::{MemberInfo, MemberView, Report, View};
+use muster_membership::{BackupReport, MemberInfo, MemberView, Report, View};
 use muster_model::{Member, MemberId};
 use muster_naming::Naming;
 use std::collections::BTreeMap;
@@ -33,6 +33,7 @@ pub struct MemberStatus {
     /// These are only for the console.
     pub ephemeral_instances: Option<u64>,
     pub subscriptions: Option<u64>,
+    pub backup: Option<BackupReport>,
 }
 
 impl From<MemberStatus> for answers::MemberStatus {
@@ -95,6 +96,7 @@ pub fn of_cluster(
         applied_index: Some(status.applied_index),
         ephemeral_instances: Some(naming.ephemeral().counts().instances as u64),
         subscriptions: Some(naming.push().subscriptions_count() as u64),
+        ..naming.membership().own_report().unwrap_or_default()
     });
     members(status, view, &known, operations.parts.clock.now())
 }
@@ -129,6 +131,7 @@ fn members(status: &Status, view: &View, known: &BTreeMap<MemberId, MemberInfo>,
             ping_error: known.and_then(|known| known.ping_error.clone()),
             ephemeral_instances: counted.and_then(|report| report.ephemeral_instances),
             subscriptions: counted.and_then(|report| report.subscriptions),
+            backup: counted.and_then(|report| report.backup),
         }
     };
     let seen = view.members.iter().map(|seen| status_of(&seen.member, Some(seen)));
@@ -209,6 +212,7 @@ mod tests {
                 applied_index: Some(5),
                 ephemeral_instances: Some(7),
                 subscriptions: None,
+                backup: None,
             }),
             ping_error: None,
         };

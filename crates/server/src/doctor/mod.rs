@@ -2,6 +2,7 @@
 //!
 //! It is not part of `muster_cli`, because it reads the files of a node.
 
+mod backups;
 mod disabled;
 mod folder;
 mod nodes;

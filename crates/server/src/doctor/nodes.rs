@@ -1,6 +1,6 @@
 //! Examines a running cluster. Every member is asked, because each one knows best about itself.
 
-use super::{disabled, switches};
+use super::{backups, disabled, switches};
 use futures_util::future::join_all;
 use muster_cli::Connection;
 use muster_runtime::Clock;
@@ -34,7 +34,7 @@ struct NodeReport {
     write_error: Option<String>,
 }
 
-/// Returns a sentence for each problem, and one about the feature level if a node reports it.
+/// Returns a sentence for each problem, and lines about the backups and the feature level.
 pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<String>, Option<String>)> {
     let client = connection.client()?;
     let ClusterStatus { local, members, .. } = client.cluster_status().await?;
@@ -70,7 +70,12 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
         .iter()
         .filter_map(|node| node.told.as_ref().ok()?.status.feature_level.as_ref());
     let highest = levels.max_by_key(|level| (level.cluster, level.known));
-    Ok((found, highest.map(muster_cli::explain_level)))
+    let metrics = nodes
+        .iter()
+        .filter_map(|node| Some((node.id, &node.told.as_ref().ok()?.metrics)));
+    let mut notes = backups::notes(metrics, now_ms / 1_000);
+    notes.extend(highest.map(muster_cli::explain_level));
+    Ok((found, Some(notes.join("\n"))))
 }
 
 async fn ask(connection: &Connection, address: &str) -> anyhow::Result<NodeReport> {
@@ -289,6 +294,10 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
             "the checkpoint of member {id} was damaged when it started, and was rebuilt: check its disk, and then delete \
              state.damaged in its data folder"
         ),
+    );
+    add(
+        metric("muster_backup_failing") > 0.0,
+        format!("the backups of member {id} fail: its log gives the reason"),
     );
     let undelivered =
         ["refused", "lost"].map(|outcome| metric(&format!("muster_webhook_events_total{{outcome=\"{outcome}\"}}")));

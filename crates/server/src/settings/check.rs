@@ -77,6 +77,7 @@ impl Settings {
         self.check_features(&mut wrong);
         let Problems(mut wrong) = wrong;
         wrong.extend(issuers::check(&self.access.issuers, self.access.issuer.as_deref()));
+        wrong.extend(self.backup.check(&self.data_dir));
         wrong.extend(self.dns.check());
         wrong.extend(self.tls.check());
         wrong.extend(self.check_peer());

@@ -4,6 +4,7 @@
 //! their source. [`Settings::check`] checks the values. Further methods of [`Settings`] create the configuration of
 //! each crate.
 
+mod backup;
 mod check;
 mod dns;
 mod issuers;

@@ -1,5 +1,6 @@
 //! Prints the settings: the current ones for `--print-config`, and the description of all for `docs/config.md`.
 
+use super::backup::BackupSettings;
 use super::dns::DnsSettings;
 use super::issuers::IssuerSettings;
 use super::layers::Layers;
@@ -33,6 +34,7 @@ fn sections() -> Vec<(&'static str, &'static [&'static str], &'static [Field])> 
         "push": PushSettings,
         "naming": NamingSettings,
         "config_store": ConfigStoreSettings,
+        "backup": BackupSettings,
         "collector": CollectorSettings,
         "webhook": WebhookSettings,
         "log": LogSettings,

@@ -1,5 +1,6 @@
 //! Declares all settings, in sections.
 
+use super::backup::BackupSettings;
 use super::dns::DnsSettings;
 use super::issuers::IssuerSettings;
 use super::member_list::MemberList;
@@ -91,6 +92,7 @@ section! {
         push: PushSettings = PushSettings::default(),
         naming: NamingSettings = NamingSettings::default(),
         config_store: ConfigStoreSettings = ConfigStoreSettings::default(),
+        backup: BackupSettings = BackupSettings::default(),
         collector: CollectorSettings = CollectorSettings::default(),
         webhook: WebhookSettings = WebhookSettings::default(),
         log: LogSettings = LogSettings::default(),
@@ -131,7 +133,8 @@ section! {
         /// The largest body of a request.
         body_bytes_max: usize = 1024 * 1024,
         /// The memory in bytes for long requests that have not arrived completely or are not answered. When it is used up, long
-        /// requests are answered 503. Requests below 8 KiB do not count.
+        /// requests are answered 503. Requests below 8 KiB do not count, nor does the one backup of up to 4 GiB that an
+        /// administrator restores.
         request_bytes_max: usize = 64 * 1024 * 1024,
         /// The most open connections. A new one replaces one that is idle or slow. If there is none, requests are answered 503,
         /// except those for `/health/live`, `/health/ready` and `/metrics`.

@@ -91,6 +91,14 @@ impl Membership {
         }
     }
 
+    /// Returns what this node reports about itself.
+    pub fn own_report(&self) -> Option<crate::report::Report> {
+        match &self.source {
+            Source::Pings(pinger) => pinger.reporter.get().map(|report| report()),
+            Source::Fixed(_) => None,
+        }
+    }
+
     /// Returns what this node knows about each other member, for operators.
     pub fn known(&self) -> BTreeMap<MemberId, MemberInfo> {
         match &self.source {

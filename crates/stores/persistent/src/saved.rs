@@ -59,6 +59,18 @@ impl SavedState {
         snapshot::read(&mut BufReader::new(decompressed)).map(Self::of)
     }
 
+    /// Whether `bytes` begin as a saved state.
+    pub fn is_format_of(bytes: &[u8]) -> bool {
+        let mut start = [0; snapshot::MAGIC.len()];
+        bytes.starts_with(snapshot::MAGIC)
+            || GzDecoder::new(bytes).read_exact(&mut start).is_ok() && start == *snapshot::MAGIC
+    }
+
+    /// Returns a hash of all that a restore writes.
+    pub fn hash(&self) -> u64 {
+        self.0.hash()
+    }
+
     /// Returns the bytes that [`SavedState::read`] reads.
     ///
     /// # Errors

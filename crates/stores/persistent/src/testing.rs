@@ -250,3 +250,10 @@ pub(crate) fn at(index: u64) -> Applied {
         note: Bytes::from(format!("members at {index}")),
     }
 }
+
+/// Returns a state that has only one switch, with this value.
+pub fn saved_with_switch(value: &str) -> crate::SavedState {
+    let mut state = crate::state::ReplicatedState::default();
+    Arc::make_mut(&mut state.switches).insert("switch".to_owned(), value.to_owned());
+    crate::SavedState::of(state)
+}

@@ -6,6 +6,9 @@ use crate::html::texts::{sentences, texts};
 texts! {
     not_ready "not ready" "未就绪"
     silent "no answer" "无响应"
+    newest_backup "Newest backup:" "最新备份："
+    no_backup "No verified backup" "没有已验证的备份"
+    backups_fail "Backups fail. The log of the node gives the reason." "备份失败，原因见该节点的日志。"
     lag "Lag" "落后条目"
     lag_is "Committed changes that the node has not applied yet" "已提交但该节点尚未应用的变更数"
     skew "Clock" "时钟偏差"

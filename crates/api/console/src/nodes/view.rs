@@ -2,7 +2,7 @@
 
 use super::charts::charts;
 use crate::html::Texts;
-use crate::html::format::{link, time_ago};
+use crate::html::format::{age, link, time_ago};
 use crate::html::frame::{Frame, TRAVELLING_MS};
 use crate::html::icons::icon;
 use crate::html::notice::FormError;
@@ -26,6 +26,7 @@ pub(crate) struct NodesPage {
     pub leader: Option<u64>,
     /// Whether this node reaches a majority.
     pub quorum: bool,
+    pub now_ms: u64,
     pub nodes: Vec<NodeRow>,
     pub services: usize,
     pub ephemeral: usize,
@@ -109,6 +110,13 @@ impl NodesPage {
                     b { (node.id) } " " span.dim { (host) ":" wbr; (port) }
                     @if let Some(ms) = node.last_seen_ms.filter(|_| !node.alive) {
                         p.reason.(tone) { (texts.last_seen(&ago(ms))) }
+                    }
+                    @if let Some(backup) = node.backup {
+                        @match backup.newest_ms {
+                            Some(at_ms) => p.reason.dim { (texts.newest_backup()) " " (age(texts, at_ms, self.now_ms)) },
+                            None => p.reason.warn { (texts.no_backup()) },
+                        }
+                        @if backup.failing { p.reason.ill { (texts.backups_fail()) } }
                     }
                     @for reason in reasons {
                         p.reason.(if is_ready { "warn" } else { tone }) { (texts.reason_of(reason)) }

@@ -40,7 +40,10 @@ pub fn body(endpoint: &Endpoint) -> Option<Value> {
     if let Some(schema) = endpoint.description().and_then(|typed| typed.body.as_ref()) {
         return Some(json!({ "required": true, "content": { "application/json": { "schema": schema } } }));
     }
-    if matches!(endpoint.body, BodyKind::Bytes | BodyKind::LongBytes) {
+    if matches!(
+        endpoint.body,
+        BodyKind::Bytes | BodyKind::LongBytes | BodyKind::Snapshot
+    ) {
         let schema = json!({ "type": "string", "format": "binary" });
         return Some(json!({ "required": true, "content": { "application/octet-stream": { "schema": schema } } }));
     }

@@ -121,16 +121,13 @@ pub enum ConfigCommand {
         #[command(flatten)]
         note: NoteArgs,
     },
-    /// Import a zip export of Nacos, an SQL dump of its database, or a folder. Checks everything before it writes
+    /// Import a zip export of Nacos, an SQL dump of its database, a folder, or configurations of a backup. Checks everything before it writes
     Import {
-        /// The file or folder, or - for standard input
-        source: PathBuf,
+        #[command(flatten)]
+        source: SourceOptions,
         /// Import a folder although its files have syntax errors
         #[arg(long)]
         no_check: bool,
-        /// With --namespace, also overwrite configurations in the other namespaces of a dump or folder
-        #[arg(long)]
-        all_namespaces: bool,
         #[command(flatten)]
         options: ImportArgs,
     },
@@ -333,6 +330,20 @@ pub struct GrayVersion {
     pub(super) gray: Option<String>,
     #[command(flatten)]
     pub(super) waiting: WaitArgs,
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct SourceOptions {
+    /// The file or folder, or - for standard input
+    pub(super) source: PathBuf,
+    /// Take only these out of a backup: ID or GROUP/ID, in which * is any text
+    pub(super) pattern: Option<String>,
+    /// The key, if the backup is encrypted
+    #[arg(long, value_name = "FILE")]
+    pub(super) key: Option<PathBuf>,
+    /// With --namespace, also overwrite configurations in the other namespaces of a dump or folder. Read all namespaces of a backup
+    #[arg(long)]
+    pub(super) all_namespaces: bool,
 }
 
 #[derive(Clone, Debug, Args)]

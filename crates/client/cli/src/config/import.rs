@@ -6,11 +6,10 @@ use super::target::{check_options, content_of, show_diff};
 use crate::Format;
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
-use muster_config_files::{Bundle, Limits, Namespace, check_syntax, read_folder};
+use muster_config_files::{Bundle, Namespace, check_syntax};
 use muster_model::{ConfigKey, NamespaceId};
 use muster_sdk::configs::{BATCH_MAX, ConfigItem, GrayRelease, ImportEffect, ImportPolicy, ImportReport, ImportStep};
 use muster_sdk::{Client, ConfigWriter};
-use muster_text::Source;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -18,17 +17,8 @@ use std::path::Path;
 /// A request ends when its contents have reached this size.
 pub(crate) const BATCH_BYTES: usize = 2 << 20;
 
-/// Reads a file or a folder, and checks the syntax of its contents. What it has for the default namespace goes to `target`.
-pub(super) fn read(source: &Path, target: &NamespaceId, no_check: bool) -> anyhow::Result<Bundle> {
-    let bundle = match source.is_dir() {
-        true => read_folder(source, Limits::LOCAL),
-        false => {
-            let file = muster_text::read_bytes(Source::argument(source), Limits::LOCAL.bytes)?;
-            muster_config_files::read(&file, Limits::LOCAL)
-        }
-    };
-    let mut bundle = bundle.with_context(|| source.display().to_string())?;
-    bundle.place(target);
+/// Checks the syntax of the contents that were read from `source`.
+pub(super) fn check(bundle: &Bundle, source: &Path, no_check: bool) -> anyhow::Result<()> {
     let mut is_valid = true;
     for item in bundle.items.iter().filter(|_| !no_check) {
         let format = item.draft.format.as_deref().unwrap_or_default();
@@ -42,7 +32,7 @@ pub(super) fn read(source: &Path, target: &NamespaceId, no_check: bool) -> anyho
         is_valid || !source.is_dir(),
         "nothing is imported (--no-check imports it anyway)"
     );
-    Ok(bundle)
+    Ok(())
 }
 
 /// Imports a bundle. If the user has `named` a namespace, an import that would replace configurations in others is refused.

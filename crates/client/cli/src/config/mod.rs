@@ -7,12 +7,14 @@ mod gray;
 mod import;
 mod lists;
 mod publish;
+mod source;
 mod target;
 mod versions;
 
 pub use command::{ConfigCommand, WriteArgs};
 pub(crate) use import::{BATCH_BYTES, note_imported_grays};
 pub(crate) use lists::{all_of, item_of};
+pub use source::ReadBackup;
 pub(crate) use target::check_options;
 
 use crate::connection::Connection;
@@ -24,6 +26,7 @@ use target::Target;
 
 pub(crate) async fn run(
     command: ConfigCommand,
+    read_backup: ReadBackup,
     connection: &Connection,
     client: &Client,
     output: &mut Output,
@@ -82,11 +85,12 @@ pub(crate) async fn run(
         C::Import {
             source,
             no_check,
-            all_namespaces,
             options,
         } => {
-            let bundle = import::read(&source, &connection.namespace, no_check)?;
-            let named = Some(&connection.namespace).filter(|it| !all_namespaces && **it != NamespaceId::public());
+            let bundle = source::read(&source, connection, read_backup)?;
+            import::check(&bundle, &source.source, no_check)?;
+            let named =
+                Some(&connection.namespace).filter(|it| !source.all_namespaces && **it != NamespaceId::public());
             import::run(bundle, named, options, client, output).await
         }
         C::Export {

@@ -1,0 +1,62 @@
+//! Reads the source of `muster config import`, and selects from it.
+
+use super::command::SourceOptions;
+use crate::connection::Connection;
+use anyhow::{Context, ensure};
+use muster_config_files::{Bundle, Limits, read_folder};
+use muster_model::matches_wildcards;
+use muster_text::Source;
+use std::path::Path;
+
+/// Returns the configurations in a backup, or `None` for another file. The path is that of its key. Only the server knows this format.
+pub type ReadBackup = fn(&[u8], Option<&Path>) -> anyhow::Result<Option<Bundle>>;
+
+/// Returns the selected configurations, each in the namespace that it is imported into.
+pub(super) fn read(
+    options: &SourceOptions,
+    connection: &Connection,
+    read_backup: ReadBackup,
+) -> anyhow::Result<Bundle> {
+    let (source, namespace) = (&*options.source, &connection.namespace);
+    let name = || source.display().to_string();
+    let (mut bundle, is_backup) = if source.is_dir() {
+        (read_folder(source, Limits::LOCAL).with_context(name)?, false)
+    } else {
+        let file = muster_text::read_bytes(Source::argument(source), Limits::LOCAL.bytes)?;
+        match read_backup(&file, options.key.as_deref()).with_context(name)? {
+            Some(bundle) => (bundle, true),
+            None => (
+                muster_config_files::read(&file, Limits::LOCAL).with_context(name)?,
+                false,
+            ),
+        }
+    };
+    if !is_backup {
+        let is_whole = options.pattern.is_none() && options.key.is_none();
+        ensure!(is_whole, "{} is no backup, so it takes no pattern and no --key", name());
+        bundle.place(namespace);
+        return Ok(bundle);
+    }
+    let pattern = options.pattern.as_deref().unwrap_or("*");
+    let group = connection.group.as_ref().map_or("*", |group| group.as_str());
+    let (group, id) = pattern.split_once('/').unwrap_or((group, pattern));
+    let wanted = format!(
+        "{}/{group}/{id}",
+        if options.all_namespaces {
+            "*"
+        } else {
+            namespace.as_str()
+        }
+    );
+    bundle
+        .items
+        .retain(|item| matches_wildcards(&wanted, &item.key(namespace).to_string()));
+    bundle
+        .skipped
+        .retain(|skipped| matches_wildcards(&wanted, &skipped.name));
+    ensure!(
+        bundle != Bundle::default(),
+        "the backup has no configuration {wanted}; --namespace or --all-namespaces says where to look"
+    );
+    Ok(bundle)
+}

@@ -1,0 +1,112 @@
+//! Scheduled backups. `series` writes and rotates the files. The metrics hold the outcome, also for `doctor` and the console.
+
+mod name;
+mod series;
+#[cfg(test)]
+mod tests;
+
+use crate::core::Core;
+use crate::metrics::{BACKUP_FAILING, BACKUP_INTERVAL, BACKUP_NEWEST};
+use crate::sealed::SealKey;
+use crate::settings::Settings;
+use anyhow::{Context, anyhow, ensure};
+use muster_persistent::SavedState;
+use muster_runtime::{Clock, background, blocking};
+use muster_storage::{Identity, RealDisk};
+use series::{Policy, Series};
+use std::path::{Path, PathBuf};
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// As for `muster snapshot save`.
+const LEADER_WAIT: Duration = Duration::from_secs(15);
+/// A backup that takes longer counts as failing until it ends. It is the timeout of `muster snapshot save`.
+const HANGS_AFTER: Duration = Duration::from_secs(300);
+/// The pause after a failure doubles between these two.
+const RETRY_MS_MIN: u64 = 1_000;
+const RETRY_MS_MAX: u64 = 300_000;
+
+/// The task that writes the backups of a node.
+pub(crate) struct Backups {
+    series: Series,
+    key_file: Option<PathBuf>,
+    interval_ms: u64,
+}
+
+impl Backups {
+    /// Returns `None` if backups are off. The data folder must have its identity. This does not touch `backup.dir`, so a node also
+    /// starts while that mount hangs.
+    pub(crate) async fn new(settings: &Settings) -> anyhow::Result<Option<Self>> {
+        let Some(dir) = &settings.backup.dir else {
+            return Ok(None);
+        };
+        let raft = settings.consensus().data_dir;
+        let identity = blocking(move || Identity::load(&RealDisk, &raft)).await??;
+        let identity = identity.context("the data folder has no identity")?;
+        let policy = Policy {
+            interval_ms: settings.backup.interval_ms,
+            keep: settings.backup.keep,
+            reserve_bytes: settings.raft.disk_reserve_bytes,
+        };
+        BACKUP_INTERVAL.set((policy.interval_ms / 1_000) as i64);
+        Ok(Some(Self {
+            series: Series::new(Arc::new(RealDisk), dir, identity.member, identity.marker, policy),
+            key_file: settings.backup.key_file.clone(),
+            interval_ms: policy.interval_ms,
+        }))
+    }
+
+    /// Never returns, and can be cancelled at any time.
+    pub(crate) async fn run(self, core: Core, clock: Clock) {
+        let mut retry_ms = 0;
+        loop {
+            let outcome = self.update(&core, &clock).await;
+            BACKUP_FAILING.set(outcome.is_err().into());
+            retry_ms = match &outcome {
+                Ok(_) => 0,
+                Err(error) => {
+                    tracing::error!(error = format!("{error:#}"), "backup failed");
+                    (retry_ms * 2).clamp(RETRY_MS_MIN, RETRY_MS_MAX).min(self.interval_ms)
+                }
+            };
+            tokio::time::sleep(Duration::from_millis(outcome.unwrap_or(retry_ms))).await;
+        }
+    }
+
+    /// Returns the milliseconds until the next update.
+    async fn update(&self, core: &Core, clock: &Clock) -> anyhow::Result<u64> {
+        let state = current_state(core, clock).await?;
+        let (mut series, key_file, now_ms) = (self.series.clone(), self.key_file.clone(), clock.wall_ms());
+        // The shutdown does not wait for this thread.
+        let mut work = pin!(background(move || {
+            // Each time, so that the key in the file opens the newest backup.
+            let key = read_key(key_file.as_deref())?;
+            let updated = series.update(&state, key.as_ref(), now_ms);
+            BACKUP_NEWEST.set((series.newest_ms.unwrap_or(0) / 1_000) as i64);
+            updated.with_context(|| format!("backup.dir {}", series.folder.display()))
+        }));
+        if let Ok(done) = tokio::time::timeout(HANGS_AFTER, &mut work).await {
+            return done?;
+        }
+        BACKUP_FAILING.set(1);
+        tracing::error!("a backup does not end; check the disk of backup.dir");
+        // A second thread would hang, too.
+        work.await?
+    }
+}
+
+/// Reads the key of the setting `backup.key_file`.
+pub(crate) fn read_key(file: Option<&Path>) -> anyhow::Result<Option<SealKey>> {
+    file.map(SealKey::read).transpose().context("backup.key_file")
+}
+
+/// Returns a state with all acknowledged writes. Old or diverged data must not displace a backup.
+async fn current_state(core: &Core, clock: &Clock) -> anyhow::Result<SavedState> {
+    core.persistent.read_barrier(clock.now() + LEADER_WAIT).await?;
+    let state = core.persistent.saved();
+    ensure!(core.consensus.check_state().await, "other members hold different data");
+    let ready = core.naming.check_ready();
+    ready.map_err(|readiness| anyhow!("this node is not ready: {}", readiness.reasons.join("; ")))?;
+    Ok(state)
+}

@@ -1,0 +1,154 @@
+//! Scheduled backups, and what is restored from them.
+
+use crate::configs::{expect, run};
+use crate::process::{Process, muster};
+use muster_testkit::Random;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+fn start(folder: &Path) -> Process {
+    fs::write(folder.join("key"), "7".repeat(64)).unwrap();
+    Process::start(&[
+        format!("--set=backup.dir={}/backups", folder.display()),
+        format!("--set=backup.key_file={}/key", folder.display()),
+        "--set=backup.interval_ms=1000".to_owned(),
+        "--set=backup.keep=1".to_owned(),
+    ])
+}
+
+/// Waits for the backup with this number of configurations.
+fn backup_with(node: &mut Process, configs: u64, folder: &Path) -> PathBuf {
+    loop {
+        let file = PathBuf::from(node.line("backup written")["file"].as_str().unwrap());
+        let mut inspect = muster();
+        inspect.args(["snapshot", "inspect", "--output=json", "--key=key"]);
+        let printed = inspect.arg(&file).current_dir(folder).output().unwrap().stdout;
+        // A newer backup may have replaced the file.
+        if serde_json::from_slice(&printed).is_ok_and(|it: serde_json::Value| it["records"]["config"] == configs) {
+            return file;
+        }
+    }
+}
+
+#[test]
+fn a_new_cluster_with_the_same_settings_keeps_the_backup_of_the_lost_one_and_restores_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let mut lost = start(folder);
+    run(&lost, "instance register ledger 10.0.0.1:80 --persistent", true);
+    for what in [
+        "a --content one",
+        "a --content gray --percent 5",
+        "b --content two",
+        "a --content three --namespace dev",
+    ] {
+        run(&lost, &format!("config set {what}"), true);
+    }
+    let file = backup_with(&mut lost, 3, folder);
+    drop(lost);
+
+    let mut new = start(folder);
+    for count in 1..=2 {
+        run(&new, &format!("config set new{count} --content x"), true);
+        backup_with(&mut new, count, folder);
+    }
+    assert!(new.ask("GET", "/nacos/ui/nodes", "").contains("Newest backup"));
+    fs::copy(file, new.data_dir().join("old")).unwrap();
+    fs::copy(folder.join("key"), new.data_dir().join("key")).unwrap();
+    expect(
+        &new,
+        &[
+            ("config import old a", false, "name its key with --key"),
+            ("config import old c* --key key", false, "no configuration public/*/c*"),
+            (
+                "config import old a --key key --dry-run",
+                true,
+                "gray version is not imported",
+            ),
+            (
+                "config import old --key key --all-namespaces --dry-run",
+                true,
+                "3 to create",
+            ),
+            ("config import old DEF*/a --key key --namespace dev", true, "1 created"),
+            ("config get a --namespace dev", true, "three"),
+            ("config get a", false, ""),
+            ("snapshot restore old --key key", true, "1 persistent instances"),
+            ("snapshot diff old --key key", true, "the cluster has everything"),
+            ("doctor", true, "the newest backup of member 1 is"),
+        ],
+    );
+}
+
+#[test]
+fn a_node_that_cannot_write_backups_serves_says_so_and_tries_again() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("backups"), "no folder").unwrap();
+    let mut node = start(folder.path());
+    assert!(node.line("backup failed")["error"].to_string().contains("backup.dir"));
+    run(&node, "config set a --content one", true);
+    assert!(run(&node, "doctor", false).contains("the backups of member 1 fail"));
+    assert!(node.ask("GET", "/nacos/ui/nodes", "").contains("Backups fail"));
+    fs::remove_file(folder.path().join("backups")).unwrap();
+    backup_with(&mut node, 1, folder.path());
+}
+
+#[test]
+fn a_setting_for_backups_that_cannot_work_is_refused_by_name() {
+    let folder = tempfile::tempdir().unwrap();
+    for settings in [
+        "keep=3",
+        "dir=data/b",
+        "dir=b keep=0",
+        "dir=b interval_ms=5",
+        "dir=b key_file=b/k",
+        "dir=b key_file=missing",
+    ] {
+        let mut server = muster();
+        server.args(["server", "--listen=127.0.0.1:0", "--end-with-stdin"]);
+        server.args(settings.split(' ').map(|it| format!("--set=backup.{it}")));
+        let ended = server.current_dir(&folder).stdin(Stdio::null()).output().unwrap();
+        let (said, key) = (
+            String::from_utf8_lossy(&ended.stderr),
+            settings.rsplit([' ', '=']).nth(1).unwrap(),
+        );
+        assert!(
+            !ended.status.success() && said.contains(&format!("backup.{key}")),
+            "{said}"
+        );
+    }
+}
+
+#[test]
+fn only_an_administrator_restores_a_backup_that_exceeds_the_memory_for_requests() {
+    let old = Process::start(&[]);
+    let letters: Vec<_> = Random::new(1)
+        .bytes(1_000_000)
+        .iter()
+        .map(|byte| b'0' + byte % 64)
+        .collect();
+    fs::write(old.data_dir().join("long"), letters).unwrap();
+    run(&old, "config set a long", true);
+    run(&old, "snapshot save backup", true);
+    fs::write(old.data_dir().join("password"), "secret\n").unwrap();
+
+    let new =
+        Process::start(&["--set=http.body_bytes_max=50000", "--set=http.request_bytes_max=200000"].map(str::to_owned));
+    for (command, succeeds) in [
+        ("snapshot restore backup", false),
+        ("snapshot restore backup --token wrong", false),
+        ("user first-admin", true),
+        ("login nacos", true),
+        ("snapshot restore backup", true),
+        ("snapshot restore backup", true),
+        ("config history a", true),
+    ] {
+        let mut muster = muster();
+        muster.args(command.split(' ')).args(["--server", &new.http]);
+        muster.current_dir(old.data_dir()).env("HOME", old.data_dir());
+        let password = fs::File::open(old.data_dir().join("password")).unwrap();
+        let ended = muster.stdin(password).output().unwrap();
+        assert_eq!(ended.status.success(), succeeds, "{command}: {ended:?}");
+    }
+}
