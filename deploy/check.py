@@ -25,6 +25,8 @@ ALL_OPTIONS = """
 nodes: 5
 scaling: false
 tlsSecret: muster-tls
+storageKeySecret: muster-storage-key
+backupClaim: backups
 settings: { MUSTER_LOG__FORMAT: text, MUSTER_EPHEMERAL__INSTANCES_MAX: 1000000 }
 resources: { requests: { cpu: 1, memory: 1Gi } }
 access: OBSERVE
@@ -70,7 +72,8 @@ def check_settings(manifest):
     """Checks that the nodes get the settings of `ALL_OPTIONS`. Helm 4 refuses two variables with the same name."""
     [node] = objects(manifest)["StatefulSet", "muster"]["spec"]["template"]["spec"]["containers"]
     settings = [(variable["name"], variable["value"]) for variable in node["env"]]
-    for name, value in {"MUSTER_LOG__FORMAT": "text", "MUSTER_EPHEMERAL__INSTANCES_MAX": "1000000"}.items():
+    keys = dict.fromkeys(["MUSTER_STORAGE__KEY_FILE", "MUSTER_BACKUP__KEY_FILE"], "/etc/muster/storage/storage.key")
+    for name, value in {"MUSTER_LOG__FORMAT": "text", "MUSTER_EPHEMERAL__INSTANCES_MAX": "1000000", **keys}.items():
         if [given for key, given in settings if key == name] != [value]:
             sys.exit(f"the chart does not set {name} to {value}: {settings}")
 
@@ -81,7 +84,7 @@ def check_pod(manifest: str) -> None:
     found = (sorted(pod["affinity"]), [volume["name"] for volume in pod["volumes"]], pod["securityContext"])
     kept = {"fsGroupChangePolicy": "OnRootMismatch", "seccompProfile": {"type": "RuntimeDefault"}}
     security = kept | {"runAsUser": 1000670000, "runAsNonRoot": False}
-    if found != (["nodeAffinity", "podAntiAffinity"], ["cluster-key", "tls", "scratch"], security):
+    if found != (["nodeAffinity", "podAntiAffinity"], ["cluster-key", "tls", "storage-key", "backups", "scratch"], security):
         sys.exit(f"the chart does not merge the value pod: {found}")
 
 

@@ -36,6 +36,9 @@ x-environment: &environment
   # MUSTER_TLS__CERTIFICATE: /etc/muster/tls/tls.crt
   # MUSTER_TLS__KEY: /etc/muster/tls/tls.key
   # MUSTER_TLS__HTTP: "off"
+  # To encrypt the data, add "FOLDER:/etc/muster/storage:ro" to the volumes of each node. The folder belongs on another disk than the
+  # data, and has a file storage.key that user 8848 can read. See docs/encryption.md.
+  # MUSTER_STORAGE__KEY_FILE: /etc/muster/storage/storage.key
 
 services:
   # Makes the shared key of the nodes at the first start.

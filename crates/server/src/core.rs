@@ -8,7 +8,7 @@ use anyhow::Context;
 use muster_auth::Auth;
 use muster_consensus::{Consensus, Files, Level, Role, StateMachine};
 use muster_ephemeral::{Ephemeral, Loading};
-use muster_membership::{Membership, Report};
+use muster_membership::{Membership, Report, StorageReport};
 use muster_model::{Member, MemberId};
 use muster_naming::{Changes, Naming};
 use muster_persistent::Persistent;
@@ -19,6 +19,7 @@ use muster_transport::Transport;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 
 /// The interval for checking the addresses of the members when the group does not change.
 const FOLLOW_EVERY: Duration = Duration::from_secs(1);
@@ -57,6 +58,8 @@ pub struct Core {
     pub naming: Naming,
     pub auth: Auth,
     pub configs: muster_config::Store,
+    /// What this node tells the other members about its data folder.
+    pub(crate) storage: watch::Sender<Option<StorageReport>>,
     clock: Clock,
     tasks: Tasks,
 }
@@ -135,7 +138,8 @@ impl Core {
             rights: Arc::new(AccessRights(auth.clone())),
         };
         let naming = Naming::start(changes, components, &tasks);
-        report_state(&membership, &naming);
+        let storage = watch::Sender::default();
+        report_state(&membership, &naming, storage.subscribe());
         let configs = muster_config::Store::start(
             settings.configs(),
             naming.rights().clone(),
@@ -153,6 +157,7 @@ impl Core {
             naming,
             auth,
             configs,
+            storage,
             clock,
             tasks,
         })
@@ -296,7 +301,7 @@ fn peers_of(members: &[Member]) -> Vec<(MemberId, String)> {
 }
 
 /// Tells the other members how this node is, so that each of them can show the whole cluster.
-fn report_state(membership: &Membership, naming: &Naming) {
+fn report_state(membership: &Membership, naming: &Naming, storage: watch::Receiver<Option<StorageReport>>) {
     let naming = naming.clone();
     membership.report_with(Arc::new(move || Report {
         version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -304,6 +309,7 @@ fn report_state(membership: &Membership, naming: &Naming) {
         applied_index: Some(naming.raft_status().applied_index),
         ephemeral_instances: Some(naming.ephemeral().counts().instances as u64),
         subscriptions: Some(naming.push().subscriptions_count() as u64),
+        storage: storage.borrow().clone(),
         backup: crate::metrics::backup_report(),
     }));
 }

@@ -16,6 +16,8 @@ mod backup;
 pub mod core;
 pub mod dev;
 pub mod doctor;
+mod encryption;
+mod key_file;
 mod limits;
 mod listeners;
 mod logging;

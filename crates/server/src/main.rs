@@ -59,6 +59,9 @@ enum Top {
         /// Examine the data folder of a node that does not run
         #[arg(long, value_name = "DIR")]
         data_dir: Option<PathBuf>,
+        /// The key file, if that folder is encrypted
+        #[arg(long, value_name = "FILE", requires = "data_dir")]
+        key: Option<PathBuf>,
         #[command(flatten)]
         connection: muster_cli::Connection,
     },
@@ -110,11 +113,15 @@ fn run() -> ExitCode {
             connection.extend_login().await;
             code_of(snapshot_command::run(command, &connection).await)
         }),
-        Top::Doctor { connection, data_dir } => in_runtime(async {
+        Top::Doctor {
+            connection,
+            data_dir,
+            key,
+        } => in_runtime(async {
             if data_dir.is_none() {
                 connection.extend_login().await;
             }
-            code_of(doctor::run(data_dir.as_deref(), &connection).await)
+            code_of(doctor::run(data_dir.as_deref(), key.as_deref(), &connection).await)
         }),
         Top::Completion { shell } => {
             let mut script = Vec::new();

@@ -4,6 +4,7 @@ use crate::addresses::ready_peers;
 use crate::apis::{self, States};
 use crate::backup::{self, Backups};
 use crate::core::{Core, World};
+use crate::encryption;
 use crate::listeners::Listeners;
 use crate::settings::Settings;
 use crate::shutdown::{Deadlines, Parts, run_steps, steps};
@@ -18,7 +19,6 @@ use muster_model::MemberId;
 use muster_net::tls::Members;
 use muster_operations::webhook::Webhook;
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks, Threads};
-use muster_storage::{RealDisk, SledTables};
 use muster_transport::Transport;
 use muster_transport::grpc::{GrpcTransport, Handshake, Plaintext};
 use muster_udp::UdpPush;
@@ -165,6 +165,7 @@ impl Node {
         let peer_threads =
             Threads::start("muster-peers", cores.div_ceil(CORES_PER_PEER_THREAD)).context("cannot start threads")?;
         let peer_tasks = tasks.on(peer_threads.runtime());
+        let folder = encryption::check(settings).await?;
         let (eureka_servers, webhook) = (settings.eureka_servers()?, settings.webhook()?);
         backup::read_key(settings.backup.key_file.as_deref())?;
         let limits = limits::raise_open_files(limits::ConnectionLimits {
@@ -186,12 +187,13 @@ impl Node {
         let udp_settings = settings.udp();
         let udp_listen = udp_settings.listen;
         let udp = UdpPush::bind(udp_settings).with_context(|| format!("udp.listen {udp_listen}"))?;
+        encryption::convert(&folder, settings).await?;
         let transport = bind_peers(settings, &peer_tasks).await?;
         muster_collector::join(listeners.collector.as_ref(), &transport);
 
         let world = World {
-            disk: Arc::new(RealDisk),
-            tables: Arc::new(SledTables),
+            disk: folder.disk.clone(),
+            tables: folder.tables.clone(),
             transport: transport.clone(),
             clock: clock.clone(),
             sink: Arc::new(SinkRouter::new(
@@ -202,6 +204,8 @@ impl Node {
             peer_tasks,
         };
         let core = Core::start(settings, world).await?;
+        let reporting = encryption::report(folder, settings.storage.key_file.clone(), core.storage.clone());
+        tasks.spawn_until_shutdown("storage keys", TaskKind::Contained, reporting);
         let starting = apis::starting(listeners.collector.is_some());
         listeners.http.load(core.naming.clone(), starting);
         udp.receive_acks(core.push.clone(), &tasks);

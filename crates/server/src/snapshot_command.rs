@@ -10,7 +10,7 @@ use muster_persistent::{ConfigChange, Difference, SavedState, Summary};
 use muster_runtime::Clock;
 use muster_runtime::system;
 use muster_sdk::Error;
-use muster_sdk::answers::Restored;
+use muster_sdk::answers::{MemberStatus, Restored};
 use std::collections::HashSet;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -25,6 +25,9 @@ pub enum SnapshotCommand {
         /// Encrypt the file with the key in this file, which `muster key new` has made
         #[arg(long, value_name = "FILE")]
         key: Option<PathBuf>,
+        /// Write a plain file, although the cluster encrypts its data folders
+        #[arg(long, conflicts_with = "key")]
+        plain: bool,
         /// Save what this node has, although there is no leader. The last changes before the loss of the leader may be missing
         #[arg(long)]
         without_leader: bool,
@@ -71,10 +74,25 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
         SnapshotCommand::Save {
             file,
             key,
+            plain,
             without_leader,
         } => {
             let key = key.as_deref().map(SealKey::read).transpose()?;
-            let bytes = connection.client()?.snapshot(!without_leader).await?;
+            let client = connection.client()?;
+            let bytes = client.snapshot(!without_leader).await?;
+            if key.is_none()
+                && !plain
+                && client
+                    .cluster_status()
+                    .await?
+                    .members
+                    .iter()
+                    .any(MemberStatus::encrypts)
+            {
+                bail!(
+                    "the cluster encrypts its data: encrypt the file with --key, or confirm a plain one with --plain"
+                );
+            }
             // So that nobody finds out only when the file is needed.
             let summary = read(bytes.to_vec(), None)?.summary();
             let content = match key {

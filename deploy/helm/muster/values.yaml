@@ -27,6 +27,13 @@ clusterKeySecret: muster-cluster-key
 # MUSTER_TLS__HTTP to tls, because the probes of Kubernetes have no client certificate.
 tlsSecret: ""
 
+# A secret with the file storage.key, which encrypts the disks of the nodes and the backups. After a change of the secret, restart the
+# pods. See docs/encryption.md.
+storageKeySecret: ""
+
+# An existing PersistentVolumeClaim for scheduled backups, which all nodes can mount (ReadWriteMany).
+backupClaim: ""
+
 # With enforced, clients have to log in. For a running fleet, begin with observe. docs/access-control.md describes both, and how to create
 # the first administrator.
 access: enforced

@@ -1,8 +1,9 @@
 //! Nodes that hold different persistent data notice it and heal (G14).
 
+use crate::encryption::{cluster_with, folders_with};
 use anyhow::{Context, ensure};
 use muster_cluster::metric;
-use muster_testkit::{Cluster, cluster, eventually, muster};
+use muster_testkit::{Cluster, eventually, muster};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -14,7 +15,7 @@ const CONFIGS: &str = "/nacos/v1/cs/configs";
 async fn publish(cluster: &Cluster, node: u64, name: &str, count: usize) {
     for number in 0..count {
         let id = format!("{name}-{number}");
-        let config = [("dataId", &*id), ("group", "G"), ("content", "x")];
+        let config = [("dataId", &*id), ("group", "G"), ("content", "a password")];
         let address = cluster.address(node);
         let publishing = || async { cluster.http().post(&address, CONFIGS, &config).await?.ok() };
         eventually(SOON, "a configuration is published", publishing)
@@ -65,10 +66,10 @@ fn run(cluster: &Cluster, arguments: &[&str]) -> (bool, String) {
 }
 
 /// A follower loses ten writes that it has acknowledged, and elects the member that never had them. Nothing in its files shows the
-/// loss.
+/// loss. The data folders are encrypted.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_with_writes_that_the_cluster_has_lost_reloads_and_the_operator_gets_them_back() {
-    let mut cluster = cluster(3).await.unwrap();
+    let mut cluster = cluster_with("1", &[]).await.unwrap();
     cluster.voters(SOON).await.unwrap();
     let holder = cluster.leader(SOON).await.unwrap();
     let (behind, reverted) = (holder % 3 + 1, (holder + 1) % 3 + 1);
@@ -116,13 +117,15 @@ async fn a_node_with_writes_that_the_cluster_has_lost_reloads_and_the_operator_g
     let folder = data_dir(&cluster, holder).join("raft/diverged");
     let file = fs::read_dir(&folder).unwrap().next().unwrap().unwrap().path();
     let file = file.to_str().unwrap();
-    let (_, differences) = run(&cluster, &["snapshot", "diff", file]);
+    assert_eq!(folders_with(&cluster, holder, "a password"), [""; 0]);
+    let key = format!("--key={}", data_dir(&cluster, holder).with_extension("key").display());
+    let (_, differences) = run(&cluster, &["snapshot", "diff", file, &key]);
     assert_eq!(
         differences.lines().filter(|line| line.contains("lost-")).count(),
         10,
         "{differences}"
     );
-    let (is_restored, output) = run(&cluster, &["snapshot", "restore", "--only-missing", file]);
+    let (is_restored, output) = run(&cluster, &["snapshot", "restore", "--only-missing", file, &key]);
     assert!(is_restored, "{output}");
     fs::remove_dir_all(folder).unwrap();
     eventually(SOON, "all nodes have all writes, and the warning ends", || async {

@@ -10,6 +10,7 @@ mod crowds;
 mod cuts;
 mod disks;
 mod divergence;
+mod encryption;
 mod file_faults;
 mod hostile;
 mod kills;

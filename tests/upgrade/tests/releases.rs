@@ -147,6 +147,41 @@ async fn the_data_folder_of_every_release_opens_with_all_its_content() -> anyhow
     open_data_folders(|_| Ok(())).await
 }
 
+#[tokio::test]
+async fn the_first_encrypted_format_opens_and_folders_keep_their_content_when_their_key_changes() -> anyhow::Result<()>
+{
+    let [encrypted, release] =
+        ["encrypted", "releases/0eb7c47b"].map(|name| workspace().join("tests/upgrade").join(name));
+    let (key, file) = (
+        std::fs::read_to_string(release.join(BACKUP_KEY))?,
+        tempfile::NamedTempFile::new()?,
+    );
+    let setting = format!("--set=storage.key_file={}", file.path().display());
+    // The way back decrypts every file.
+    for (fixture, keys) in [(&encrypted, format!("none\n{key}")), (&release, key)] {
+        std::fs::write(&file, keys)?;
+        let mut cluster = cluster_prepared(1, &[COLLECTOR, &setting], |node| {
+            fixtures::unpack(fixture, &node.data_dir)
+        })
+        .await?;
+        check_content(Api::of(&cluster, 1), &fixtures::content(&release)?).await?;
+        cluster.stop(1).await?;
+        let log = cluster.node(1).log();
+        ensure!(
+            log.contains("rewriting") && !log.contains("ERROR") && !log.contains("damaged"),
+            "{log}"
+        );
+        Program::current()?.run(&[
+            "doctor",
+            "--data-dir",
+            &text(&cluster.node(1).data_dir),
+            "--key",
+            &text(file.path()),
+        ])?;
+    }
+    Ok(())
+}
+
 /// With a checkpoint, a node does not need to read the snapshot.
 #[tokio::test]
 async fn the_snapshot_and_the_log_of_every_release_have_all_its_content() -> anyhow::Result<()> {

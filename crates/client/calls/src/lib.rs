@@ -25,6 +25,19 @@
 //!
 //! [`ServiceClient::snapshot`] shows the state of all that, and counts what happened.
 //!
+//! # When an instance is left out
+//!
+//! - One pause of an instance is forgotten within a second. An instance that stays slow gets a trial call at growing intervals, up to
+//!   about 30 s.
+//! - An instance gets no calls for 10 s after 5 failures in a row, or if its share of failures in its latest 20 or 100 calls is 30 points
+//!   above that of the others. The time doubles if the instance is still bad. The more often the others fail, the more failures it takes.
+//!   If all instances fail together, none is left out.
+//! - If an instance does not answer for 250 ms, the client tries to open a connection to it, at most once in a second. If that fails for
+//!   500 ms, for example because the network to its zone is cut, it gets no calls, either. Idempotent calls that wait for it go to another
+//!   instance. Others go on waiting until their timeout.
+//! - At most half of the instances are left out in these ways, so that the others are not overloaded. If more cannot be reached, some calls
+//!   begin there, and the idempotent ones go on to another instance after less than a second.
+//!
 //! # Blocking code
 //!
 //! A function that blocks its thread delays everything else in an async program. Hystrix gives such calls a small thread pool for each

@@ -126,7 +126,42 @@ fn show(status: &ClusterStatus, output: &mut Output) -> anyhow::Result<()> {
     for sentence in status.members.iter().filter_map(explain) {
         output.line(&sentence)?;
     }
+    for sentence in explain_keys(&status.members)
+        .into_iter()
+        .chain(key_problems(&status.members))
+    {
+        output.line(&sentence)?;
+    }
     Ok(())
+}
+
+/// Names the key of each data folder, if any is encrypted.
+pub fn explain_keys(members: &[MemberStatus]) -> Option<String> {
+    let key = |it: &MemberStatus| format!("member {} {}", it.id, it.storage_key.as_deref().unwrap_or("unknown"));
+    let keys: Vec<_> = members.iter().map(key).collect();
+    members
+        .iter()
+        .any(MemberStatus::encrypts)
+        .then(|| format!("keys of the data folders: {}", keys.join(", ")))
+}
+
+/// Says which members have plain files, or need another key than the first one in their file.
+pub fn key_problems(members: &[MemberStatus]) -> Vec<String> {
+    let mut problems = Vec::new();
+    for member in members {
+        let (id, warnings) = (member.id, &member.storage_warnings);
+        problems.extend(warnings.iter().map(|warning| format!("member {id}: {warning}")));
+        if warnings.is_empty()
+            && member.storage_key.is_some()
+            && !member.encrypts()
+            && members.iter().any(MemberStatus::encrypts)
+        {
+            problems.push(format!(
+                "member {id} has a plain data folder, although others encrypt theirs: see storage.key_file"
+            ));
+        }
+    }
+    problems
 }
 
 /// Says whether the nodes can still go back to an older binary.
@@ -187,6 +222,8 @@ mod tests {
             applied_index: None,
             lag: None,
             ping_error: None,
+            storage_key: None,
+            storage_warnings: Vec::new(),
         };
         assert_eq!((state_of(&member), explain(&member)), ("ready", None));
         member.ready = false;

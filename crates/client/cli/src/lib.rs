@@ -30,7 +30,7 @@ mod transfer;
 mod why;
 
 pub use clock_face::{past_time, time_of_day};
-pub use cluster::explain_level;
+pub use cluster::{explain_keys, explain_level, key_problems};
 pub use command::{
     AccessCommand, ClientCommand, ClientSettingsArgs, ClusterCommand, Command, EditCommand, InstanceCommand,
     PermissionArgs, PermissionCommand, RoleCommand, ServiceCommand, Targets, UserCommand,

@@ -89,6 +89,18 @@ pub struct MemberStatus {
     pub applied_index: Option<u64>,
     pub lag: Option<u64>,
     pub ping_error: Option<String>,
+    /// The fingerprint of the key of its data folder, or `none`. Null if the member does not tell.
+    pub storage_key: Option<String>,
+    /// What an operator has to do for the encryption of its data folder.
+    #[serde(default)]
+    pub storage_warnings: Vec<String>,
+}
+
+impl MemberStatus {
+    /// Whether the member is known to encrypt its data folder.
+    pub fn encrypts(&self) -> bool {
+        self.storage_key.as_ref().is_some_and(|key| key != "none")
+    }
 }
 
 /// One page of a list of services.

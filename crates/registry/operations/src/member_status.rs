@@ -3,7 +3,7 @@
 use crate::operations::Operations;
 use muster_admin_model::answers;
 use muster_consensus::{RaftMember, Role, Status};
-use muster_membership::{BackupReport, MemberInfo, MemberView, Report, View};
+use muster_membership::{BackupReport, MemberInfo, MemberView, Report, StorageReport, View};
 use muster_model::{Member, MemberId};
 use muster_naming::Naming;
 use std::collections::BTreeMap;
@@ -30,6 +30,7 @@ pub struct MemberStatus {
     pub lag: Option<u64>,
     /// Why it does not answer.
     pub ping_error: Option<String>,
+    pub storage: Option<StorageReport>,
     /// These are only for the console.
     pub ephemeral_instances: Option<u64>,
     pub subscriptions: Option<u64>,
@@ -54,6 +55,8 @@ impl From<MemberStatus> for answers::MemberStatus {
             applied_index: member.applied_index,
             lag: member.lag,
             ping_error: member.ping_error,
+            storage_key: member.storage.as_ref().map(|it| it.key.clone()),
+            storage_warnings: member.storage.map(|it| it.warnings).unwrap_or_default(),
         }
     }
 }
@@ -131,6 +134,7 @@ fn members(status: &Status, view: &View, known: &BTreeMap<MemberId, MemberInfo>,
             ping_error: known.and_then(|known| known.ping_error.clone()),
             ephemeral_instances: counted.and_then(|report| report.ephemeral_instances),
             subscriptions: counted.and_then(|report| report.subscriptions),
+            storage: counted.and_then(|report| report.storage.clone()),
             backup: counted.and_then(|report| report.backup),
         }
     };
@@ -213,6 +217,7 @@ mod tests {
                 ephemeral_instances: Some(7),
                 subscriptions: None,
                 backup: None,
+                storage: None,
             }),
             ping_error: None,
         };

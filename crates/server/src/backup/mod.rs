@@ -98,7 +98,9 @@ impl Backups {
 
 /// Reads the key of the setting `backup.key_file`.
 pub(crate) fn read_key(file: Option<&Path>) -> anyhow::Result<Option<SealKey>> {
-    file.map(SealKey::read).transpose().context("backup.key_file")
+    file.map(|file| SealKey::read(file).map(SealKey::only_first))
+        .transpose()
+        .context("backup.key_file")
 }
 
 /// Returns a state with all acknowledged writes. Old or diverged data must not displace a backup.

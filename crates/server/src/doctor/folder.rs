@@ -1,17 +1,17 @@
 //! Examines the data folder of a node that does not run, with the checks of a start.
 
+use crate::encryption;
 use crate::settings::Settings;
 use anyhow::{Context, bail, ensure};
 use muster_consensus::{Files, Findings, StartError};
 use muster_persistent::Persistent;
-use muster_storage::{Disk, Identity, Position, RealDisk, SledTables, inspect_snapshots, random_id};
+use muster_storage::{DataFolder, Identity, Position, Tables, inspect_snapshots, random_id};
 use std::fs::{self, File, TryLockError};
 use std::io;
 use std::path::Path;
-use std::sync::Arc;
 
 /// Returns a sentence for each problem. Changes nothing in the folder.
-pub(super) fn examine(folder: &Path) -> anyhow::Result<Vec<String>> {
+pub(super) fn examine(folder: &Path, key: Option<&Path>) -> anyhow::Result<Vec<String>> {
     let raft = folder.join("raft");
     ensure!(raft.is_dir(), "{} is not the data folder of a node", folder.display());
     // A running node holds this lock.
@@ -20,9 +20,9 @@ pub(super) fn examine(folder: &Path) -> anyhow::Result<Vec<String>> {
     {
         bail!("a node is running in this folder: examine it with --server");
     }
-    let disk = Arc::new(RealDisk);
+    let DataFolder { disk, tables, .. } = encryption::unlock(folder, key, "--key")?;
     let mut problems = Vec::new();
-    let checkpoint = match checkpoint_position(folder) {
+    let checkpoint = match checkpoint_position(&*tables, folder) {
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
             problems
                 .push("the checkpoint in the folder state is damaged and will not be used: check the disk".to_owned());
@@ -60,7 +60,7 @@ pub(super) fn examine(folder: &Path) -> anyhow::Result<Vec<String>> {
 }
 
 /// Reads a copy of the checkpoint, because sled changes the files that it opens.
-fn checkpoint_position(folder: &Path) -> io::Result<Option<Position>> {
+fn checkpoint_position(tables: &dyn Tables, folder: &Path) -> io::Result<Option<Position>> {
     if !folder.join("state").exists() {
         return Ok(None);
     }
@@ -70,7 +70,7 @@ fn checkpoint_position(folder: &Path) -> io::Result<Option<Position>> {
     };
     muster_runtime::system::create_private_folder(&config.data_dir)?;
     let found = copy_folder(&folder.join("state"), &config.data_dir.join("state"))
-        .and_then(|()| Persistent::checkpoint_position(&SledTables, &config));
+        .and_then(|()| Persistent::checkpoint_position(tables, &config));
     fs::remove_dir_all(&config.data_dir)?;
     found
 }
@@ -133,7 +133,13 @@ fn about_identity(identity: &Identity) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use muster_storage::RealDisk;
     use muster_storage::{LogConfig, RaftLog};
+    use std::sync::Arc;
+
+    fn examine(folder: &Path) -> anyhow::Result<Vec<String>> {
+        super::examine(folder, None)
+    }
 
     #[test]
     fn a_damaged_or_deleted_log_is_found_and_nothing_is_changed() {

@@ -17,9 +17,9 @@ use std::path::Path;
 ///
 /// # Errors
 /// There are problems, or nothing could be examined.
-pub async fn run(data_dir: Option<&Path>, connection: &Connection) -> anyhow::Result<()> {
+pub async fn run(data_dir: Option<&Path>, key: Option<&Path>, connection: &Connection) -> anyhow::Result<()> {
     let (problems, note) = match data_dir {
-        Some(folder) => (folder::examine(folder)?, None),
+        Some(folder) => (folder::examine(folder, key)?, None),
         None => nodes::examine(connection).await?,
     };
     let mut output = io::stdout();

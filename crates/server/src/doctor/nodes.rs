@@ -34,11 +34,12 @@ struct NodeReport {
     write_error: Option<String>,
 }
 
-/// Returns a sentence for each problem, and lines about the backups and the feature level.
+/// Returns a sentence for each problem, and lines about the backups, the keys and the feature level.
 pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<String>, Option<String>)> {
     let client = connection.client()?;
     let ClusterStatus { local, members, .. } = client.cluster_status().await?;
     let is_member = members.iter().any(|member| member.id == local);
+    let (keys, key_problems) = (muster_cli::explain_keys(&members), muster_cli::key_problems(&members));
     let nodes = join_all(members.into_iter().map(async |member| {
         Node {
             id: member.id,
@@ -57,6 +58,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let client = ready.map_or(Ok(client), |node| connection.client_of_member(&node.address))?;
     let now_ms = Clock::system().wall_ms();
     let mut found = problems(&nodes, now_ms / 1_000);
+    found.extend(key_problems);
     if !is_member {
         found.push(format!(
             "node {local}, which you have asked, is not a member of the cluster: stop it, or add it"
@@ -74,6 +76,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
         .iter()
         .filter_map(|node| Some((node.id, &node.told.as_ref().ok()?.metrics)));
     let mut notes = backups::notes(metrics, now_ms / 1_000);
+    notes.extend(keys);
     notes.extend(highest.map(muster_cli::explain_level));
     Ok((found, Some(notes.join("\n"))))
 }

@@ -27,6 +27,7 @@ fn sections() -> Vec<(&'static str, &'static [&'static str], &'static [Field])> 
         "access": AccessSettings,
         "peer": PeerSettings,
         "udp": UdpSettings,
+        "storage": StorageSettings,
         "raft": RaftSettings,
         "persistent": PersistentSettings,
         "ephemeral": EphemeralSettings,

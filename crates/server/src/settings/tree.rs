@@ -85,6 +85,7 @@ section! {
         access: AccessSettings = AccessSettings::default(),
         peer: PeerSettings = PeerSettings::default(),
         udp: UdpSettings = UdpSettings::default(),
+        storage: StorageSettings = StorageSettings::default(),
         raft: RaftSettings = RaftSettings::default(),
         persistent: PersistentSettings = PersistentSettings::default(),
         ephemeral: EphemeralSettings = EphemeralSettings::default(),
@@ -277,6 +278,15 @@ section! {
         instances_max: usize = muster_ephemeral::Config::default().instances_max,
         /// Whether to keep a copy in `data_dir`, for a restart of the whole cluster.
         warm_copy: bool = true,
+    }
+}
+
+section! {
+    /// [Encryption](encryption.md) of the data folder.
+    StorageSettings {
+        /// A file outside of `data_dir` with keys of `muster key new`, one in each line. The first encrypts, and all decrypt. A first line
+        /// `none` goes back to plain files. A start rewrites the files that have another key. Unset: the files are plain.
+        key_file: Option<PathBuf> = None,
     }
 }
 

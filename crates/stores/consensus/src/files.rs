@@ -139,6 +139,19 @@ impl Files {
         })
     }
 
+    /// Checks that `member` may change `folder` with this program, and returns its identity. Blocks.
+    ///
+    /// # Errors
+    /// The folder belongs to another member, needs a newer program, or cannot be read.
+    pub fn check_owner(disk: &dyn Disk, folder: &Path, member: u64) -> Result<Option<Identity>, StartError> {
+        let identity = Identity::load(disk, folder).map_err(identity_error(folder))?;
+        check_folder(disk, folder)?;
+        match identity.map(|own| own.member) {
+            Some(found) if found != member => Err(refused(IdentityError::OtherMember { found, asked: member })),
+            _ => Ok(identity),
+        }
+    }
+
     /// Whether the log was set aside, and the other members have not sent their data yet. A state that this member still has
     /// is old, and must not be used.
     pub fn lost_log(&self) -> bool {
@@ -162,16 +175,9 @@ impl<'a> Opening<'a> {
     fn open(self) -> Result<Files, StartError> {
         let (disk, folder) = (&*self.disk, self.folder);
         disk.create_folder(folder).map_err(io_error(folder))?;
-        let mut identity = Identity::load(disk, folder).map_err(identity_error(folder))?;
-        check_folder(disk, folder)?;
-        if let Some(own) = identity {
-            if own.member != self.member {
-                let (found, asked) = (own.member, self.member);
-                return Err(refused(IdentityError::OtherMember { found, asked }));
-            }
-            if own.discards_log {
-                identity = Some(discard_log(disk, folder, own).map_err(io_error(folder))?);
-            }
+        let mut identity = Files::check_owner(disk, folder, self.member)?;
+        if let Some(own) = identity.filter(|own| own.discards_log) {
+            identity = Some(discard_log(disk, folder, own).map_err(io_error(folder))?);
         }
         let mut opened = self.open_replicated(identity);
         let mut damage = None;

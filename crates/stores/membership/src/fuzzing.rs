@@ -25,6 +25,7 @@ pub fn sample() -> Bytes {
             applied_index: Some(7),
             ephemeral_instances: Some(20),
             subscriptions: Some(3),
+            storage: None,
             backup: None,
         }),
     };

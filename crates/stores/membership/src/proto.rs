@@ -1,4 +1,4 @@
-// Generated from proto/peer/membership.proto by `cargo xtask proto`. Hash: 588e3ed0596b3b07
+// Generated from proto/peer/membership.proto by `cargo xtask proto`. Hash: 27c7e15136c20021
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -37,4 +37,30 @@ pub struct Report {
     /// The subscriptions of clients that use the member.
     #[prost(uint64, optional, tag = "5")]
     pub subscriptions: ::core::option::Option<u64>,
+    /// Absent if the member writes no scheduled backups.
+    #[prost(message, optional, tag = "6")]
+    pub backup: ::core::option::Option<BackupReport>,
+    /// Members before version 0.3.0 do not send it.
+    #[prost(message, optional, tag = "7")]
+    pub storage: ::core::option::Option<StorageReport>,
+}
+/// The scheduled backups of a member.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BackupReport {
+    /// The time of the newest one, if the member has read it back.
+    #[prost(uint64, optional, tag = "1")]
+    pub newest_ms: ::core::option::Option<u64>,
+    /// Whether the last one has failed or hangs.
+    #[prost(bool, tag = "2")]
+    pub failing: bool,
+}
+/// The encryption of the data folder of a member.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StorageReport {
+    /// The fingerprint of the key of its files, or "none".
+    #[prost(string, tag = "1")]
+    pub key: ::prost::alloc::string::String,
+    /// What an operator has to do.
+    #[prost(string, repeated, tag = "2")]
+    pub warnings: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }

@@ -1,6 +1,6 @@
 //! What members report about themselves with each ping, for operators. No decision depends on it.
 
-pub use crate::proto::{BackupReport, Report};
+pub use crate::proto::{BackupReport, Report, StorageReport};
 use std::sync::Arc;
 
 /// Returns the report of this node. Called for each ping.

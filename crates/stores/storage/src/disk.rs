@@ -1,5 +1,6 @@
 //! The file system as a trait, so that tests can lose data, write only a part, and fail.
 
+use crate::cipher::Keys;
 use muster_runtime::system;
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io;
@@ -125,6 +126,11 @@ pub trait Disk: Send + std::marker::Sync + 'static {
     /// # Errors
     /// Disk errors.
     fn space(&self, folder: &Path) -> io::Result<Space>;
+
+    /// The keys for the log, which encrypts its entries itself.
+    fn keys(&self) -> Keys {
+        Keys::default()
+    }
 
     /// How long the next write or sync takes in simulated time. Zero for a real disk, which takes real time.
     fn pause(&self) -> Duration {

@@ -14,6 +14,8 @@ const MAGIC: &[u8; 8] = b"MUSTERID";
 /// The version of a folder below feature level 3. From then on the version is the level, because the releases before that
 /// level refuse every other version. The layout is the same.
 const VERSION: u8 = 1;
+/// Added to the version while files can be encrypted. Releases that would take those for damage refuse such a folder.
+const ENCRYPTED: u8 = 0x80;
 /// Magic, version, member, marker, flags, crc.
 const LENGTH: usize = 8 + 1 + 8 + 8 + 1 + 4;
 const REJOINING: u8 = 1;
@@ -80,7 +82,9 @@ impl Identity {
     /// # Errors
     /// As [`Identity::load`].
     pub fn required_level(disk: &dyn Disk, folder: &Path) -> Result<u32, IdentityError> {
-        Ok(Self::read(disk, folder)?.map_or(VERSION, |(_, version)| version).into())
+        Ok(Self::read(disk, folder)?
+            .map_or(VERSION, |(_, version)| version & !ENCRYPTED)
+            .into())
     }
 
     /// Makes binaries that do not know feature `level` refuse `folder`.
@@ -91,9 +95,22 @@ impl Identity {
         let _writing = WRITING.lock();
         let level = u8::try_from(level).map_err(io::Error::other)?;
         match Self::read(disk, folder).map_err(io::Error::other)? {
-            Some((identity, version)) if version < level => identity.write(disk, folder, level),
+            Some((identity, version)) if version & !ENCRYPTED < level => {
+                identity.write(disk, folder, level | (version & ENCRYPTED))
+            }
             Some(_) => Ok(()),
             None => Err(io::Error::other(IdentityError::IdentityMissing)),
+        }
+    }
+
+    /// Marks whether `folder` can have encrypted files. A new identity gets the mark when it is stored.
+    pub(crate) fn set_encrypted(disk: &dyn Disk, folder: &Path, is_encrypted: bool) -> io::Result<()> {
+        let _writing = WRITING.lock();
+        match Self::read(disk, folder).map_err(io::Error::other)? {
+            Some((identity, version)) if (version & ENCRYPTED != 0) != is_encrypted => {
+                identity.write(disk, folder, version ^ ENCRYPTED)
+            }
+            _ => Ok(()),
         }
     }
 
@@ -134,7 +151,7 @@ impl Identity {
             Ok(Some((_, version))) => version,
             Err(IdentityError::Io(error)) => return Err(error),
             // The member requires its level again when it starts.
-            Ok(None) | Err(_) => VERSION,
+            Ok(None) | Err(_) => VERSION | disk.keys().current().map_or(0, |_| ENCRYPTED),
         };
         self.write(disk, folder, version)
     }

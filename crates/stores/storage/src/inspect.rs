@@ -1,5 +1,6 @@
 //! Looks at the files of a stopped member as its next start would, without changing them.
 
+use crate::cipher::Keys;
 use crate::disk::{Disk, DiskFile, Space};
 use crate::log::{LogError, LogState, recover_state};
 use crate::snapshots::damaged_snapshots;
@@ -95,6 +96,10 @@ impl Disk for DryRunDisk {
 
     fn sync_folder(&self, _: &Path) -> io::Result<()> {
         Ok(())
+    }
+
+    fn keys(&self) -> Keys {
+        self.disk.keys()
     }
 
     fn space(&self, folder: &Path) -> io::Result<Space> {

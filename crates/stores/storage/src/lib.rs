@@ -16,10 +16,14 @@
 //! All but the last reach the disk through [`Disk`], the last one through [`Tables`]. [`testing::FaultyDisk`] implements
 //! both for tests: it loses what was not synced, writes only a part, runs full, fails to sync, and loses power.
 //!
+//! With [`Keys`], a [`DataFolder`] encrypts what passes through both.
+//!
 //! This crate does not depend on openraft. Positions, votes and entries are plain values of its own.
 
+mod cipher;
 mod data_folder;
 mod disk;
+mod encryption;
 mod identity;
 mod inspect;
 mod log;
@@ -30,8 +34,10 @@ mod snapshots;
 mod tables;
 pub mod testing;
 
+pub use cipher::{Fingerprint, Key, Keys};
 pub use data_folder::prepare_data_folder;
 pub use disk::{Disk, DiskFile, RealDisk, Space};
+pub use encryption::{DataFolder, decrypt_file, is_encrypted_file};
 pub use identity::{Identity, IdentityError};
 pub use inspect::{DryRunDisk, inspect_log, inspect_snapshots};
 pub use log::{Done, Doubt, LogConfig, LogEntry, LogError, LogState, OnFatal, Position, RaftLog, Reading, Sync, Vote};

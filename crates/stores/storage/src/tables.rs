@@ -82,4 +82,15 @@ pub trait Tables: Send + Sync + 'static {
     /// # Errors
     /// [`TableError`].
     fn start_over(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError>;
+
+    /// Replaces a closed table by a new one. Unlike [`StateTable::replace`], it leaves no byte of the old records in any file.
+    ///
+    /// # Errors
+    /// [`TableError`].
+    fn recreate(
+        &self,
+        config: &TableConfig,
+        records: &mut dyn Iterator<Item = TableRecord>,
+        seal: &[u8],
+    ) -> Result<(), TableError>;
 }

@@ -99,6 +99,12 @@ containers:
       {{- if .Values.tlsSecret }}
       - { name: tls, mountPath: /etc/muster/tls, readOnly: true }
       {{- end }}
+      {{- if .Values.storageKeySecret }}
+      - { name: storage-key, mountPath: /etc/muster/storage, readOnly: true }
+      {{- end }}
+      {{- if .Values.backupClaim }}
+      - { name: backups, mountPath: /var/backups/muster }
+      {{- end }}
 volumes:
   # The shared key of the nodes. A changed secret is used within two minutes, without a restart.
   - name: cluster-key
@@ -106,5 +112,13 @@ volumes:
   {{- if .Values.tlsSecret }}
   - name: tls
     secret: { secretName: {{ .Values.tlsSecret }}, defaultMode: 0440 }
+  {{- end }}
+  {{- with .Values.storageKeySecret }}
+  - name: storage-key
+    secret: { secretName: {{ . }}, defaultMode: 0440 }
+  {{- end }}
+  {{- with .Values.backupClaim }}
+  - name: backups
+    persistentVolumeClaim: { claimName: {{ . }} }
   {{- end }}
 {{- end }}

@@ -14,6 +14,15 @@
   {{- $_ := set $settings "MUSTER_TLS__CERTIFICATE" "/etc/muster/tls/tls.crt" }}
   {{- $_ := set $settings "MUSTER_TLS__KEY" "/etc/muster/tls/tls.key" }}
 {{- end }}
+{{- if .Values.storageKeySecret }}
+  {{- $_ := set $settings "MUSTER_STORAGE__KEY_FILE" "/etc/muster/storage/storage.key" }}
+{{- end }}
+{{- if .Values.backupClaim }}
+  {{- $_ := set $settings "MUSTER_BACKUP__DIR" "/var/backups/muster" }}
+  {{- with get $settings "MUSTER_STORAGE__KEY_FILE" }}
+    {{- $_ := set $settings "MUSTER_BACKUP__KEY_FILE" . }}
+  {{- end }}
+{{- end }}
 {{- /* Helm 4 refuses two variables with the same name, so these values replace those above. */}}
 {{- range $key, $value := .Values.settings }}
   {{- $_ := set $settings $key $value }}

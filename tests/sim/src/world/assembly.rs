@@ -8,6 +8,7 @@ use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
 use muster_server::core::{Core, World};
 use muster_server::settings::{Layers, Settings};
 use muster_storage::testing::FaultyDisk;
+use muster_storage::{DataFolder, Keys};
 use muster_transport::Transport;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,6 +22,7 @@ pub(super) struct Given {
     pub(super) founders: Vec<Member>,
     pub(super) level: Level,
     pub(super) disk: FaultyDisk,
+    pub(super) keys: Keys,
     pub(super) clock: Clock,
     pub(super) transport: Arc<dyn Transport>,
     pub(super) listeners: Arc<Listeners>,
@@ -74,15 +76,18 @@ pub(super) async fn start(given: Given) -> anyhow::Result<Parts> {
         founders,
         level,
         disk,
+        keys,
         clock,
         transport,
         listeners,
     } = given;
     let settings = settings(&member, &founders).context("settings")?;
     let tasks = Tasks::new(Shutdown::new());
+    let folder = DataFolder::new(Arc::new(disk.clone()), Arc::new(disk), &settings.data_dir, keys);
+    folder.convert()?;
     let world = World {
-        disk: Arc::new(disk.clone()),
-        tables: Arc::new(disk),
+        disk: folder.disk,
+        tables: folder.tables,
         transport,
         clock: clock.clone(),
         sink: listeners.clone(),

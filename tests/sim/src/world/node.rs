@@ -10,7 +10,7 @@ use muster_consensus::Level;
 use muster_model::{Member, MemberId};
 use muster_persistent::Transaction;
 use muster_runtime::Clock;
-use muster_storage::testing::FaultyDisk;
+use muster_storage::testing::{FaultyDisk, KeyFile};
 use muster_transport::{Handler, HandlerError, Route};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, OnceLock};
@@ -24,6 +24,8 @@ const WALL_START_MS: u64 = 1_790_000_000_000;
 pub struct Node {
     pub member: Member,
     pub disk: FaultyDisk,
+    /// It keeps the old keys, because a disk can go back in time.
+    keys: KeyFile,
     founders: Vec<Member>,
     seed: u64,
     runs: u32,
@@ -64,6 +66,7 @@ impl Node {
     pub fn new(member: Member, founders: Vec<Member>, seed: u64) -> Self {
         Self {
             disk: FaultyDisk::new(seed),
+            keys: KeyFile::new(seed),
             belongs: founders.contains(&member),
             member,
             founders,
@@ -126,6 +129,7 @@ impl Node {
             founders: self.founders.clone(),
             level: self.level,
             disk: self.disk.mount(),
+            keys: self.keys.edit(),
             clock: clock.clone(),
             transport: end.clone(),
             listeners: listeners.clone(),

@@ -6,6 +6,8 @@ use crate::html::texts::{sentences, texts};
 texts! {
     not_ready "not ready" "未就绪"
     silent "no answer" "无响应"
+    encrypted_with "Encrypted with key" "已加密，密钥指纹"
+    not_encrypted "The data folder is not encrypted" "数据目录未加密"
     newest_backup "Newest backup:" "最新备份："
     no_backup "No verified backup" "没有已验证的备份"
     backups_fail "Backups fail. The log of the node gives the reason." "备份失败，原因见该节点的日志。"

@@ -95,6 +95,7 @@ impl NodesPage {
             (false, _) => ("ill", "down", texts.silent(), node.ping_error.as_slice()),
         };
         let is_ready = node.alive && node.ready;
+        let encrypts = |row: &NodeRow| row.member.storage.as_ref().is_some_and(|it| it.key != "none");
         let is_off = node.skew_ms.unsigned_abs() > SKEW_MS_USUAL;
         let count =
             |of: Option<u64>| html! { @match of { Some(of) => (grouped(of as usize)), None => (texts.no_details()) } };
@@ -110,6 +111,14 @@ impl NodesPage {
                     b { (node.id) } " " span.dim { (host) ":" wbr; (port) }
                     @if let Some(ms) = node.last_seen_ms.filter(|_| !node.alive) {
                         p.reason.(tone) { (texts.last_seen(&ago(ms))) }
+                    }
+                    @if let Some(storage) = &node.storage {
+                        @if encrypts(row) {
+                            p.reason.dim { (texts.encrypted_with()) " " (storage.key) }
+                        } @else if self.nodes.iter().any(encrypts) {
+                            p.reason.warn { (texts.not_encrypted()) }
+                        }
+                        @for warning in &storage.warnings { p.reason.warn lang="en" { (warning) } }
                     }
                     @if let Some(backup) = node.backup {
                         @match backup.newest_ms {

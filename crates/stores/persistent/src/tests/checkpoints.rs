@@ -36,6 +36,15 @@ impl Tables for Watched {
         Ok(self.around(SledTables.open(config)?))
     }
 
+    fn recreate(
+        &self,
+        config: &TableConfig,
+        records: &mut dyn Iterator<Item = TableRecord>,
+        seal: &[u8],
+    ) -> Result<(), TableError> {
+        SledTables.recreate(config, records, seal)
+    }
+
     fn start_over(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError> {
         Ok(self.around(SledTables.start_over(config)?))
     }

@@ -10,6 +10,7 @@ use super::memtable::MemTable;
 use super::queue::{Batch, Job, Queue};
 use super::record::Encoder;
 use super::segment::{Place, Segment, segment_name};
+use crate::cipher::Encryptor;
 use crate::disk::{Disk, DiskFile, create_file};
 use crate::metrics;
 use crate::random_id::random_id;
@@ -33,6 +34,7 @@ struct Active {
     number: u64,
     id: u64,
     file: Arc<dyn DiskFile>,
+    encryptor: Option<Encryptor>,
     /// Offset of the next record. Invariant: `synced <= length`.
     length: u64,
     synced: u64,
@@ -108,7 +110,8 @@ impl Flusher {
     fn begin_segment(&mut self, number: u64) -> io::Result<()> {
         let path = self.config.folder.join(segment_name(number));
         let id = random_id();
-        let mut head = Vec::new();
+        let encryptor = self.disk.keys().encryptor()?;
+        let mut head = encryptor.as_ref().map(Encryptor::header).unwrap_or_default();
         let mut encoder = Encoder {
             segment_id: id,
             buffer: &mut head,
@@ -129,12 +132,14 @@ impl Flusher {
             id,
             path,
             file: file.clone(),
+            decryptor: encryptor.as_ref().map(Encryptor::decryptor),
         };
         self.memtable.lock().segments.insert(number, segment);
         self.active = Some(Active {
             number,
             id,
             file,
+            encryptor,
             length,
             synced: length,
         });
@@ -199,7 +204,7 @@ impl Flusher {
                 Job::Append { entries, .. } => {
                     for entry in entries {
                         let start = encoder.buffer.len();
-                        encoder.entry(entry);
+                        encoder.entry(entry, active.encryptor.as_mut());
                         let place = Place {
                             segment: active.number,
                             offset: active.length + start as u64,

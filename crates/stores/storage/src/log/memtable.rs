@@ -227,7 +227,7 @@ impl Lookup {
         let mut bytes = vec![0; place.length as usize];
         segment.file.read_at(place.offset, &mut bytes)?;
         match record::decode(segment.id, &Bytes::from(bytes)) {
-            Some((Record::Entry(entry), _)) if entry.position == position => Ok(entry),
+            Some((Record::Entry(entry), _)) if entry.position == position => segment.decrypt(entry),
             _ => Err(io::Error::new(
                 io::ErrorKind::InvalidData,
                 format!(

@@ -16,6 +16,7 @@
 //! 5. A start that removes the end of the log, or finds less than was synced, reports a [`Doubt`].
 
 mod config;
+mod convert;
 mod entry;
 mod flusher;
 mod marks;
@@ -28,6 +29,7 @@ mod segment;
 mod tests;
 
 pub use config::{LogConfig, Sync};
+pub(crate) use convert::convert;
 pub use entry::{LogEntry, LogState, Position, Vote};
 pub use flusher::OnFatal;
 pub use marks::Doubt;

@@ -6,11 +6,15 @@
 //! crc      = crc32(id, length, kind, body)        the id is random, so that bytes of another segment are never valid
 //! ```
 //!
+//! In an encrypted segment, the header of the key comes first, and the payloads of entries are encrypted. The checksums cover the
+//! stored bytes, so that recovery decrypts nothing.
+//!
 //! Each write starts with a *batch* record. It says how much of the segment was synced when the write began. So
 //! recovery can tell an incomplete last write from damage: bytes below the mark of any later batch were acknowledged,
 //! and must be valid.
 
 use super::entry::{LogEntry, Position, Vote};
+use crate::cipher::Encryptor;
 use bytes::Bytes;
 
 pub(super) const MAGIC: &[u8; 8] = b"MUSTLOG1";
@@ -66,11 +70,14 @@ impl Encoder<'_> {
         self.frame(BATCH, |buffer| buffer.extend_from_slice(&synced_to.to_le_bytes()));
     }
 
-    pub(super) fn entry(&mut self, entry: &LogEntry) {
+    pub(super) fn entry(&mut self, entry: &LogEntry, encryptor: Option<&mut Encryptor>) {
         self.frame(ENTRY, |buffer| {
-            put_position(buffer, entry.position);
-            buffer.push(entry.tag);
-            buffer.extend_from_slice(&entry.payload);
+            let head = entry_head(entry);
+            buffer.extend_from_slice(&head);
+            match encryptor {
+                Some(encryptor) => encryptor.record(&head, &entry.payload, buffer),
+                None => buffer.extend_from_slice(&entry.payload),
+            }
         });
     }
 
@@ -172,6 +179,17 @@ fn checksum(segment_id: u64, length: u32, content: &[u8]) -> u32 {
     hasher.finalize()
 }
 
+/// Encodes position and tag. An encrypted payload belongs to them.
+pub(super) fn entry_head(LogEntry { position, tag, .. }: &LogEntry) -> [u8; 25] {
+    let mut head = [*tag; 25];
+    head[..24].copy_from_slice(
+        [position.term, position.leader, position.index]
+            .map(u64::to_le_bytes)
+            .as_flattened(),
+    );
+    head
+}
+
 fn put_position(buffer: &mut Vec<u8>, position: Position) {
     for number in [position.term, position.leader, position.index] {
         buffer.extend_from_slice(&number.to_le_bytes());
@@ -200,7 +218,7 @@ mod tests {
         fn an_encoded_entry_decodes_to_the_same_entry(term: u64, leader: u64, index: u64, tag: u8, payload: Vec<u8>, segment_id: u64) {
             let entry = LogEntry { position: Position { term, leader, index }, tag, payload: payload.into() };
             let mut buffer = Vec::new();
-            Encoder { segment_id, buffer: &mut buffer }.entry(&entry);
+            Encoder { segment_id, buffer: &mut buffer }.entry(&entry, None);
             let bytes = Bytes::from(buffer);
             prop_assert_eq!(decode(segment_id, &bytes), Some((Record::Entry(entry), bytes.len())));
             prop_assert_eq!(decode(segment_id ^ 1, &bytes), None);

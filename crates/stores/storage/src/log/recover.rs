@@ -3,8 +3,8 @@
 use super::entry::{LogEntry, Position};
 use super::marks::{Doubt, Mark};
 use super::memtable::MemTable;
-use super::record::{self, HEADER_BYTES, Record};
-use super::segment::{Place, Segment, segment_name, segment_numbers};
+use super::record::{self, Record};
+use super::segment::{Place, Segment, decode_headers, segment_name, segment_numbers};
 use crate::disk::Disk;
 use bytes::Bytes;
 use std::io;
@@ -98,11 +98,9 @@ pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) ->
 fn is_unfinished(disk: &dyn Disk, path: &Path) -> Result<bool, LogError> {
     let file = disk.open(path)?;
     let length = file.length()?;
-    let mut header = [0; HEADER_BYTES];
-    if length >= HEADER_BYTES as u64 {
-        file.read_at(0, &mut header)?;
-    }
-    if record::decode_header(&header).is_some() {
+    let mut head = vec![0; length.min(HEAD_BYTES_MAX) as usize];
+    file.read_at(0, &mut head)?;
+    if decode_headers(&head).is_some() {
         return Ok(false);
     }
     if length > HEAD_BYTES_MAX {
@@ -117,10 +115,10 @@ fn replay(disk: &dyn Disk, path: PathBuf, number: u64, is_last: bool, replayed: 
     let mut bytes = vec![0; file.length()? as usize];
     file.read_at(0, &mut bytes)?;
     let bytes = Bytes::from(bytes);
-    let Some(id) = record::decode_header(&bytes) else {
+    let Some((key, id, mut at)) = decode_headers(&bytes) else {
         return Err(damaged(path, 0, "the header is damaged"));
     };
-    let mut at = HEADER_BYTES;
+    let decryptor = key.map(|key| disk.keys().decryptor(&key)).transpose()?;
     while at < bytes.len() {
         let Some((found, length)) = record::decode(id, &bytes.slice(at..)) else {
             break;
@@ -151,7 +149,12 @@ fn replay(disk: &dyn Disk, path: PathBuf, number: u64, is_last: bool, replayed: 
     // After a crash of the process these bytes may be only in the memory of the kernel. From here on they count as
     // stored.
     file.sync()?;
-    let segment = Segment { id, path, file };
+    let segment = Segment {
+        id,
+        path,
+        file,
+        decryptor,
+    };
     replayed.torn = (!rest.is_empty()).then(|| (segment.clone(), valid));
     memtable.segments.insert(number, segment);
     Ok(())

@@ -1,5 +1,8 @@
 //! The files of the log. Their names are numbers and not first indexes, because a truncation lets an index occur again.
 
+use super::entry::LogEntry;
+use super::record;
+use crate::cipher::{self, Decryptor, Header};
 use crate::disk::{Disk, DiskFile};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -11,6 +14,28 @@ pub(super) struct Segment {
     pub(super) id: u64,
     pub(super) path: PathBuf,
     pub(super) file: Arc<dyn DiskFile>,
+    pub(super) decryptor: Option<Decryptor>,
+}
+
+impl Segment {
+    /// Returns a stored entry with its plain payload.
+    pub(super) fn decrypt(&self, mut entry: LogEntry) -> io::Result<LogEntry> {
+        if let Some(decryptor) = &self.decryptor {
+            entry.payload = decryptor.record(&record::entry_head(&entry), &entry.payload)?.into();
+        }
+        Ok(entry)
+    }
+}
+
+/// Returns the key of a segment if it has one, its id, and the offset of its first record.
+pub(super) fn decode_headers(bytes: &[u8]) -> Option<(Option<Header>, u64, usize)> {
+    let key = Header::decode(bytes);
+    let start = key.map_or(0, |_| cipher::HEADER_BYTES);
+    Some((
+        key,
+        record::decode_header(&bytes[start..])?,
+        start + record::HEADER_BYTES,
+    ))
 }
 
 /// Where a record is stored.

@@ -247,7 +247,7 @@ fn a_missing_segment_refuses_to_start() {
 
 fn a_log_with_the_highest_index_does_not_open() {
     let entry = entry(u64::MAX);
-    let records: [&dyn Fn(&mut record::Encoder<'_>); 2] = [&|segment| segment.entry(&entry), &|segment| {
+    let records: [&dyn Fn(&mut record::Encoder<'_>); 2] = [&|segment| segment.entry(&entry, None), &|segment| {
         segment.purge(entry.position)
     }];
     for put in records {

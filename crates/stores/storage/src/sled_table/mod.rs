@@ -3,6 +3,7 @@
 //! ```text
 //! <dir>/            the files of sled
 //! <dir>.lock        locked while the table is open
+//! <dir>.new         the table that is about to replace it
 //! <dir>.damaged     the last damaged table
 //! ```
 //! A checkpoint is one atomic batch, which contains the changed records and the seal, and a sync. A large checkpoint is
@@ -72,6 +73,34 @@ impl Tables for SledTables {
     fn start_over(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError> {
         Ok(Box::new(SledTable::start_over(config)?))
     }
+
+    fn recreate(
+        &self,
+        config: &TableConfig,
+        records: &mut dyn Iterator<Item = TableRecord>,
+        seal: &[u8],
+    ) -> Result<(), TableError> {
+        let (dir, lock) = (&config.dir, lock(&config.dir)?);
+        let new = TableConfig {
+            dir: sibling(dir, "new"),
+            ..*config
+        };
+        remove_dir_if_there(&new.dir).map_err(|source| io_error(&new.dir, source))?;
+        let (mut table, _) = SledTable::open_any(&new, lock)?;
+        table.replace(records, seal)?;
+        table.sync()?;
+        table.db = GuardedDb(None);
+        let (old, parent) = (sibling(dir, "unfinished"), dir.parent().unwrap_or(Path::new(".")));
+        let swap = || {
+            system::sync_folder(parent)?;
+            fs::rename(dir, &old)?;
+            fs::rename(&new.dir, dir)?;
+            system::sync_folder(parent)?;
+            fs::remove_dir_all(&old)?;
+            system::sync_folder(parent)
+        };
+        swap().map_err(|source| io_error(dir, source))
+    }
 }
 
 #[derive(Debug)]
@@ -130,6 +159,13 @@ impl SledTable {
 
     /// Opens the table. Replaces it by an empty one if its last checkpoint is incomplete.
     fn open_locked(config: &TableConfig, lock: File) -> Result<Self, TableError> {
+        // A crash may have interrupted `recreate`.
+        let new = sibling(&config.dir, "new");
+        let finished = match new.exists() && !config.dir.exists() {
+            true => fs::rename(&new, &config.dir),
+            false => remove_dir_if_there(&new),
+        };
+        finished.map_err(|source| io_error(&new, source))?;
         let aside = sibling(&config.dir, "unfinished");
         let removed = || remove_dir_if_there(&aside).map_err(|source| io_error(&config.dir, source));
         removed()?;

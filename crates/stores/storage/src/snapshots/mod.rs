@@ -306,6 +306,8 @@ impl SnapshotReceiver {
     /// [`io::ErrorKind::InvalidData`] if it is damaged, and disk errors.
     pub fn finish(mut self) -> io::Result<SnapshotFile> {
         self.draft.write_out()?;
+        // An encrypted file can be read only after that.
+        self.draft.file.sync()?;
         let verified = verify(&*self.snapshots.disk, &self.draft.path)?;
         self.snapshots.keep(self.draft, verified.meta)
     }

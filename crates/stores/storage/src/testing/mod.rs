@@ -8,8 +8,10 @@
 
 mod disk;
 mod kept_table;
+mod keys;
 mod random;
 mod table;
 
 pub use disk::FaultyDisk;
+pub use keys::{KeyFile, key};
 pub use random::Random;

@@ -142,6 +142,15 @@ impl Tables for FaultyDisk {
         self.open_table(config, |_| {})
     }
 
+    fn recreate(
+        &self,
+        config: &TableConfig,
+        records: &mut dyn Iterator<Item = TableRecord>,
+        seal: &[u8],
+    ) -> Result<(), TableError> {
+        self.start_over(config)?.replace(records, seal)
+    }
+
     fn start_over(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError> {
         self.open_table(config, |table| *table = KeptTable::default())
     }

@@ -8,6 +8,8 @@
 //! - every committed entry in the log or in a complete snapshot,
 //! - a checkpoint that matches an earlier state.
 //!
+//! Every second member has a key file, which changes between its starts.
+//!
 //! A failure prints its seed. `MUSTER_POWER_SEED=<seed> cargo test -p muster-storage --test power` repeats it.
 //! `MUSTER_POWER_MEMBERS` sets the number of members, 125 by default.
 

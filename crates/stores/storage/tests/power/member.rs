@@ -2,9 +2,9 @@
 
 use crate::model::{Committed, Log, Records, body};
 use bytes::Bytes;
-use muster_storage::testing::{FaultyDisk, Random};
+use muster_storage::testing::{FaultyDisk, KeyFile, Random};
 use muster_storage::{
-    Disk, Done, Identity, LogConfig, LogEntry, Position, RaftLog, Reading, SnapshotMeta, Snapshots, StateTable,
+    DataFolder, Done, Identity, LogConfig, LogEntry, Position, RaftLog, Reading, SnapshotMeta, Snapshots, StateTable,
     TableChanges, TableConfig, TableError, Tables, Vote,
 };
 use std::io::{self, Read, Write};
@@ -61,6 +61,7 @@ impl Counts {
 
 pub(crate) struct Member {
     disk: FaultyDisk,
+    keys: Option<KeyFile>,
     chance: Random,
     term: u64,
     committed: Committed,
@@ -89,6 +90,7 @@ impl Member {
         Self {
             disk: FaultyDisk::new(seed),
             // Other choices than those of the disk.
+            keys: (seed % 2 == 1).then(|| KeyFile::new(seed)),
             chance: Random::new(seed.wrapping_add(1)),
             term: 0,
             committed: Committed::default(),
@@ -303,7 +305,11 @@ impl Member {
     /// Opens the files in the same order as `consensus`: the log first, then the identity.
     fn open(&mut self, mount: &Arc<FaultyDisk>) -> Result<Open, Box<dyn std::error::Error>> {
         let folder = Path::new(FOLDER);
-        let disk: Arc<dyn Disk> = mount.clone();
+        let keys = self.keys.as_mut().map(KeyFile::edit).unwrap_or_default();
+        let data = DataFolder::new(mount.clone(), mount.clone(), Path::new("/data"), keys);
+        data.convert()?;
+        self.keys.iter_mut().for_each(KeyFile::remove_old_keys);
+        let disk = data.disk;
         let identity = Identity::load(&*disk, folder)?;
         if identity.is_some() {
             assert_ne!(disk.list(&folder.join("log"))?.len(), 0, "an identity without a log");
@@ -330,7 +336,7 @@ impl Member {
         let identity = Identity::claim(&*disk, folder, LOCAL, identity, log.state().is_pristine())?;
         let marker = *self.marker.get_or_insert(identity.marker);
         assert_eq!(identity.marker, marker, "the marker of the folder has changed");
-        let (table, sealed) = self.open_table(&**mount)?;
+        let (table, sealed) = self.open_table(&*data.tables)?;
         self.written = vec![found];
         self.acked = Arc::default();
         Ok(Open {

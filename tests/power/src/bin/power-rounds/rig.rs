@@ -33,6 +33,7 @@ pub(crate) struct Rig {
     disks: BTreeMap<u64, Disk>,
     /// The length of each log that has been read.
     logs_read: BTreeMap<u64, usize>,
+    starts: usize,
 }
 
 impl Rig {
@@ -49,6 +50,7 @@ impl Rig {
             cluster,
             disks,
             logs_read: BTreeMap::new(),
+            starts: 0,
         })
     }
 
@@ -93,7 +95,12 @@ impl Rig {
         Ok(loss)
     }
 
+    /// The third node changes its key, or turns encryption on or off.
     pub(crate) fn start(&mut self, ids: &[u64]) -> anyhow::Result<()> {
+        if ids.contains(&3) {
+            self.starts += 1;
+            write_keys(self.cluster.node(3), self.starts)?;
+        }
         ids.iter().try_for_each(|id| self.cluster.start(*id))
     }
 
@@ -196,5 +203,21 @@ fn on_a_disk(node: &mut Node) -> anyhow::Result<Disk> {
     let disk = Disk::new(node.data_dir.with_extension("root"))?;
     node.data_dir = disk.root().join("data");
     node.environment = disk.environment()?;
+    if node.id > 1 {
+        let file = write_keys(node, 0)?;
+        node.environment.push(("MUSTER_STORAGE__KEY_FILE".to_owned(), file));
+    }
     Ok(disk)
+}
+
+/// Writes the key file of a node, and returns its path. It is not on the disk that loses power.
+fn write_keys(node: &Node, turn: usize) -> anyhow::Result<String> {
+    let mut lines = ["1".repeat(64), "2".repeat(64)].to_vec();
+    lines.rotate_left(turn % 2);
+    if turn % 3 == 2 {
+        lines.insert(0, "none".to_owned());
+    }
+    let file = node.data_dir.parent().context("no root")?.with_extension("key");
+    std::fs::write(&file, lines.join("\n"))?;
+    Ok(file.display().to_string())
 }
