@@ -84,7 +84,7 @@ pub(crate) async fn convert(folder: &DataFolder, settings: &Settings) -> anyhow:
         Files::check_owner(&RealDisk, &raft, id)?;
         folder
             .convert()
-            .context("cannot rewrite the data folder; keep all its keys in storage.key_file, and start again")
+            .context("cannot rewrite the data folder, so keep all keys in storage.key_file")
     });
     converting.await?
 }
@@ -99,10 +99,8 @@ pub(crate) async fn report(folder: DataFolder, file: Option<PathBuf>, report: wa
             warnings,
         }))
     };
-    let Some(file) = file else {
-        tell(Vec::new());
-        return;
-    };
+    tell(Vec::new());
+    let Some(file) = file else { return };
     loop {
         let (folder, file) = (folder.clone(), file.clone());
         // The shutdown does not wait for this thread, so the mount of the file may hang.

@@ -46,9 +46,12 @@ pub(crate) fn read_for_backups(path: &Path) -> anyhow::Result<Keys> {
         .iter()
         .filter(|(_, line)| line != NONE)
         .map(|line| parse(path, line));
-    let first = keys
-        .next()
-        .with_context(|| format!("{} contains no key", path.display()))??;
+    let first = keys.next().with_context(|| {
+        format!(
+            "{} contains no key, and `none` does not count for backups",
+            path.display()
+        )
+    })??;
     Ok(Keys::new(Some(first), keys.flatten().collect()))
 }
 

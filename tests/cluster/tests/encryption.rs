@@ -78,25 +78,38 @@ async fn restart_with(cluster: &mut Cluster, node: u64, keys: &str) -> Result<()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_is_encrypted_while_it_serves_and_starts_only_with_its_keys() -> Result<()> {
-    let mut cluster = cluster_with("0", &["--set=raft.snapshot_every_entries=100"]).await?;
+    let mut cluster = cluster_with(
+        "0",
+        &[
+            "--set=raft.snapshot_every_entries=100",
+            "--set=persistent.checkpoint_every_ms=1000",
+        ],
+    )
+    .await?;
     cluster.voters(SOON).await?;
     run(&cluster, &format!("config set db --content {SECRET}"))?;
-    let metadata = format!("password={SECRET}");
+    let (address, http) = (cluster.address(1), cluster.http().clone());
+    let deleted = [("dataId", "gone"), ("group", "G"), ("content", SECRET)];
+    http.post(&address, "/nacos/v1/cs/configs", &deleted).await?.ok()?;
+    http.delete(&address, "/nacos/v1/cs/configs", &deleted[..2])
+        .await?
+        .ok()?;
+    let metadata = format!("password={SECRET},preserved.ip.delete.timeout=600000");
     let instance = [
         ("serviceName", "web"),
         ("ip", "127.0.0.1"),
         ("port", "1"),
         ("metadata", &metadata),
     ];
-    cluster
-        .http()
-        .post(&cluster.address(1), "/nacos/v1/ns/instance", &instance)
-        .await?
-        .ok()?;
-    let writer = Writer::start(cluster.http(), &cluster.addresses(), "kept", 1);
+    http.post(&address, "/nacos/v1/ns/instance", &instance).await?.ok()?;
+    let writer = Writer::start(&http, &cluster.addresses(), "kept", 1);
     written(&writer, 150).await?;
+    eventually(SOON, "the search finds the secret in plain files", || async {
+        ensure!(folders_with(&cluster, 3, SECRET) == ["log", "snapshots", "state", "warm"]);
+        Ok(())
+    })
+    .await?;
     cluster.stop(3).await?;
-    assert_eq!(folders_with(&cluster, 3, SECRET), ["log", "snapshots", "state", "warm"]);
 
     // It gets a snapshot from a plain leader.
     cluster.empty(3)?;

@@ -9,7 +9,7 @@ use crate::core::Core;
 use crate::metrics::{BACKUP_FAILING, BACKUP_INTERVAL, BACKUP_NEWEST};
 use crate::sealed::SealKey;
 use crate::settings::Settings;
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
 use muster_persistent::SavedState;
 use muster_runtime::{Clock, background, blocking};
 use muster_storage::{Identity, RealDisk};
@@ -80,6 +80,12 @@ impl Backups {
         let (mut series, key_file, now_ms) = (self.series.clone(), self.key_file.clone(), clock.wall_ms());
         // The shutdown does not wait for this thread.
         let mut work = pin!(background(move || {
+            // A folder that this node creates could be below a missing mount, on its own disk.
+            let dir = series.folder.parent().unwrap_or(&series.folder);
+            if !dir.is_dir() {
+                BACKUP_NEWEST.set(0);
+                bail!("backup.dir {} is no folder: mount or create it", dir.display());
+            }
             // Each time, so that the key in the file opens the newest backup.
             let key = read_key(key_file.as_deref())?;
             let updated = series.update(&state, key.as_ref(), now_ms);

@@ -4,7 +4,7 @@
 //! been read back. No other file is touched. So nodes can share `backup.dir`, and a new cluster keeps the backups of a lost one.
 
 use super::name::{Name, checksum};
-use crate::sealed::SealKey;
+use crate::sealed::{SealKey, is_sealed};
 use anyhow::{Context, ensure};
 use muster_persistent::SavedState;
 use muster_storage::{Disk, Space};
@@ -79,7 +79,12 @@ impl Series {
         while let Some(name) = names.last() {
             let path = self.folder.join(name.to_string());
             match self.read(&path) {
-                Ok(file) if checksum(&file) == name.checksum => return Ok(hash_in(file, key).ok()),
+                Ok(file) if checksum(&file) == name.checksum => {
+                    if key.is_some() && !is_sealed(&file) {
+                        tracing::warn!(folder = %self.folder.display(), "earlier backups are not encrypted; delete them");
+                    }
+                    return Ok(hash_in(file, key).ok());
+                }
                 Ok(_) => {
                     tracing::error!(file = %path.display(), "a backup is damaged; check its disk");
                     self.disk.rename(&path, &path.with_extension("damaged"))?;

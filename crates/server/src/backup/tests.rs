@@ -72,7 +72,7 @@ fn a_good_backup_goes_only_when_enough_newer_good_ones_of_the_same_data_folder_e
                 (2 | 3, _) => disk.lose_power_after(random.below(9)),
                 (4, _) => now_ms -= 100 * HOUR_MS,
                 (5, _) => key = random.one_of(&keys).as_ref(),
-                (6, Some((newest, _))) => disk.remove(&newest).unwrap(),
+                (6, Some((newest, _))) => disk.remove(&newest).and(disk.sync_folder(&folders[own])).unwrap(),
                 (7, Some((newest, _))) => disk.edit(&newest, |file| file.truncate(file.len() / 2)),
                 _ => {}
             }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf, absolute};
 section! {
     /// Scheduled [backups](runbook.md#back-up-the-data).
     BackupSettings {
-        /// The folder for backups, outside of `data_dir`. Nodes can share it. A backup leaves twice `raft.disk_reserve_bytes` free on
+        /// An existing folder outside of `data_dir`. Nodes can share it. A backup leaves twice `raft.disk_reserve_bytes` free on
         /// its disk. If the folder cannot be written, the node serves and reports that. Unset: this node writes no backups.
         dir: Option<PathBuf> = None,
         /// The time between two backups. If nothing has changed, the node only reads the newest one again. Reading a backup needs

@@ -9,6 +9,9 @@ use std::process::Stdio;
 
 fn start(folder: &Path) -> Process {
     fs::write(folder.join("key"), "7".repeat(64)).unwrap();
+    if !folder.join("backups").exists() {
+        fs::create_dir(folder.join("backups")).unwrap();
+    }
     Process::start(&[
         format!("--set=backup.dir={}/backups", folder.display()),
         format!("--set=backup.key_file={}/key", folder.display()),
@@ -91,6 +94,7 @@ fn a_node_that_cannot_write_backups_serves_says_so_and_tries_again() {
     assert!(run(&node, "doctor", false).contains("the backups of member 1 fail"));
     assert!(node.ask("GET", "/nacos/ui/nodes", "").contains("Backups fail"));
     fs::remove_file(folder.path().join("backups")).unwrap();
+    fs::create_dir(folder.path().join("backups")).unwrap();
     backup_with(&mut node, 1, folder.path());
 }
 
@@ -150,5 +154,26 @@ fn only_an_administrator_restores_a_backup_that_exceeds_the_memory_for_requests(
         let password = fs::File::open(old.data_dir().join("password")).unwrap();
         let ended = muster.stdin(password).output().unwrap();
         assert_eq!(ended.status.success(), succeeds, "{command}: {ended:?}");
+    }
+}
+
+#[test]
+fn an_encrypting_node_refuses_plain_backups_and_a_key_in_its_data_folder() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("key"), "7".repeat(64)).unwrap();
+    for (flag, text) in [
+        ("--set=backup.dir=b", "backup.key_file must be set"),
+        ("--data-dir=.", "storage.key_file must be outside"),
+    ] {
+        let mut server = muster();
+        server.args([
+            "server",
+            "--listen=127.0.0.1:0",
+            "--end-with-stdin",
+            "--set=storage.key_file=key",
+            flag,
+        ]);
+        let ended = server.current_dir(&folder).stdin(Stdio::null()).output().unwrap();
+        assert!(String::from_utf8_lossy(&ended.stderr).contains(text), "{ended:?}");
     }
 }

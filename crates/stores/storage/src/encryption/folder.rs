@@ -25,6 +25,8 @@ const STATE: &str = "state";
 const DAMAGED_STATE: &str = "state.damaged";
 /// An empty file in [`DAMAGED_STATE`]: that table was set aside before the last change of the key.
 const EARLIER_KEY: &str = "earlier-key";
+/// The first bytes of a segment, a snapshot and the warm copy.
+const PLAIN_MAGICS: [&[u8; 8]; 3] = [b"MUSTLOG1", b"MUSTSNP1", b"MUSTERW1"];
 const CACHE_BYTES: u64 = 32 << 20;
 const COPY_BYTES: usize = 16 * BLOCK_BYTES;
 
@@ -99,7 +101,9 @@ impl DataFolder {
         }
         let (raft, current, mut used) = (self.path.join(RAFT), self.keys.fingerprint(), self.used_keys()?);
         self.raw.create_folder(&raft)?;
-        used.insert(current);
+        if used.insert(current) {
+            self.check_space()?;
+        }
         if used.len() > 1 {
             tracing::info!(key = name(current), "rewriting the data folder");
             self.store_list(&used)?;
@@ -143,10 +147,44 @@ impl DataFolder {
     /// The files count too, because the list can be lost or damaged.
     fn used_keys(&self) -> io::Result<KeySet> {
         let mut used = self.load_list()?.unwrap_or_else(|| [None].into());
-        for kind in [LOG, SNAPSHOTS, WARM] {
-            used.extend(self.files(kind)?.into_iter().map(|(_, key)| key));
+        // A node also starts if it cannot read the warm copy.
+        for (path, key) in [
+            self.files(LOG)?,
+            self.files(SNAPSHOTS)?,
+            self.files(WARM).unwrap_or_default(),
+        ]
+        .concat()
+        {
+            // A crash can leave a segment without any header.
+            if key.is_some() || self.is_plain(&path) {
+                used.insert(key);
+            }
         }
         Ok(used)
+    }
+
+    fn is_plain(&self, path: &Path) -> bool {
+        let mut magic = [0; 8];
+        self.raw.open(path).and_then(|file| file.read_at(0, &mut magic)).is_ok() && PLAIN_MAGICS.contains(&&magic)
+    }
+
+    /// Checks that a copy of the largest file fits, before the first change: the way back would need that space, too.
+    fn check_space(&self) -> io::Result<()> {
+        let mut bytes = 0;
+        for kind in [LOG, SNAPSHOTS, WARM, DIVERGED, (STATE, "db")] {
+            for (path, _) in self.files(kind)? {
+                bytes = self.raw.open(&path)?.length()?.max(bytes);
+            }
+        }
+        // Encrypted records are longer.
+        let (bytes, space) = (2 * bytes, self.raw.space(&self.path)?);
+        space.check_bulk(bytes).map_err(|error| {
+            let text = format!(
+                "it needs {} MiB, but {error}; free some space, or put the old key or `none` first again",
+                bytes.div_ceil(1 << 20)
+            );
+            io::Error::new(error.kind(), text)
+        })
     }
 
     fn files(&self, (folder, end): Kind) -> io::Result<Vec<(PathBuf, Option<Fingerprint>)>> {
@@ -158,15 +196,12 @@ impl DataFolder {
                 Err(error) => Err(at(&path, &error)),
             }
         };
-        let found = self
-            .raw
-            .list(&folder)
-            .and_then(|names| names.iter().filter(|name| name.ends_with(end)).map(with_key).collect());
-        match found {
-            // A node starts without this copy if it cannot read it.
-            Err(_) if end == WARM.1 && self.keys.all().next().is_none() => Ok(Vec::new()),
-            found => found,
-        }
+        self.raw
+            .list(&folder)?
+            .iter()
+            .filter(|name| name.ends_with(end))
+            .map(with_key)
+            .collect()
     }
 
     fn load_list(&self) -> io::Result<Option<KeySet>> {

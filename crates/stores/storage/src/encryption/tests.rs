@@ -251,3 +251,17 @@ fn any_part_of_a_file_is_read_as_it_was_written_and_a_cut_is_noticed() {
         }
     }
 }
+
+#[test]
+fn on_a_full_disk_a_new_key_changes_nothing_and_the_old_one_needs_no_space_even_after_a_crash() {
+    let disk = filled(1, 1);
+    disk.create(Path::new("/d/raft/log/00000000000000000003.log")).unwrap();
+    disk.fill_up_after(1_000);
+    let before = stored(&disk);
+    assert_eq!(
+        folder(&disk, &[2, 1]).convert().unwrap_err().kind(),
+        io::ErrorKind::StorageFull
+    );
+    folder(&disk, &[1]).convert().unwrap();
+    assert_eq!(stored(&disk), before);
+}

@@ -87,9 +87,10 @@ impl Tables for SledTables {
         };
         remove_dir_if_there(&new.dir).map_err(|source| io_error(&new.dir, source))?;
         let (mut table, _) = SledTable::open_any(&new, lock)?;
-        table.replace(records, seal)?;
-        table.sync()?;
+        let written = table.replace(records, seal).and_then(|()| table.sync());
         table.db = GuardedDb(None);
+        // It may have filled the disk. If it stays, the next start removes it.
+        written.inspect_err(|_| drop(remove_dir_if_there(&new.dir)))?;
         let (old, parent) = (sibling(dir, "unfinished"), dir.parent().unwrap_or(Path::new(".")));
         let swap = || {
             system::sync_folder(parent)?;

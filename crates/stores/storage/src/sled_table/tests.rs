@@ -341,3 +341,31 @@ fn flipped_bits_are_detected() {
         }
     }
 }
+
+#[test]
+fn a_crash_while_a_table_is_recreated_leaves_the_old_or_the_new_one() {
+    for (old, new, found) in [
+        ("state", "state.new", b"old"),
+        ("state.unfinished", "state.new", b"new"),
+        ("state.unfinished", "state", b"new"),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        for (name, seal) in if new == "state" {
+            [(new, b"new"), (old, b"old")]
+        } else {
+            [(old, b"old"), (new, b"new")]
+        } {
+            let config = TableConfig {
+                dir: dir.path().join(name),
+                ..config(&dir)
+            };
+            SledTable::open(&config)
+                .unwrap()
+                .checkpoint(&put(b"a", seal), seal)
+                .unwrap();
+        }
+        let (seal, records) = contents(&mut SledTable::open(&config(&dir)).unwrap()).unwrap();
+        assert_eq!([&seal.unwrap(), &records[&b"a"[..]]], [found; 2]);
+        assert!(!dir.path().join("state.new").exists() && !dir.path().join("state.unfinished").exists());
+    }
+}
