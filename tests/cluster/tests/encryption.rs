@@ -83,6 +83,7 @@ async fn a_cluster_is_encrypted_while_it_serves_and_starts_only_with_its_keys() 
         &[
             "--set=raft.snapshot_every_entries=100",
             "--set=persistent.checkpoint_every_ms=1000",
+            r#"--set=naming.probe_networks=["127.0.0.0/8"]"#,
         ],
     )
     .await?;

@@ -14,6 +14,7 @@ import os
 import subprocess
 import threading
 from collections import Counter, defaultdict
+from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
@@ -53,20 +54,26 @@ class Judge:
         self.latest: dict[tuple[str, str], set[int]] = {}
         self.excused: set[str] = set()
         self.faults: Counter[str] = Counter()
+        self.first_at: dict[str, str] = {}
         self.lists = 0
 
     def heard(self, program: str, words: list[str]) -> None:
         if program in self.excused:
             return
         if words[0] == "error":
-            self.faults[f"{program} has failed: {' '.join(words[1:])}"] += 1
+            self.note(f"{program} has failed: {' '.join(words[1:])}")
             return
         service, ports = words[1], set(map(int, words[2:]))
         self.latest[program, service] = ports
         self.lists += 1
         for what, wrong in (("lacks", self.needed[service] - ports), ("has", self.forbidden[service] & ports)):
             if wrong:
-                self.faults[f"{program} {what} {sorted(wrong)} of {service}"] += 1
+                self.note(f"{program} {what} {sorted(wrong)} of {service}")
+
+    def note(self, fault: str) -> None:
+        if fault not in self.faults:
+            self.first_at[fault] = datetime.now(timezone.utc).time().isoformat("milliseconds") + "Z"
+        self.faults[fault] += 1
 
     def all_agree(self, service: str, port: int, is_listed: bool) -> bool:
         lists = [ports for (program, name), ports in list(self.latest.items()) if name == service and program not in self.excused]

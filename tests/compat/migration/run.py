@@ -58,7 +58,9 @@ def play(migration: Migration) -> int:
             figures = step()
         except AssertionError:
             print(f"FAILED {name}\n{traceback.format_exc()}{migration.sides.run('migrate', 'status').stdout}", flush=True)
-            print("wrong lists:", migration.judge.faults.most_common(10), flush=True)
+            print(migration.sides.run("changes", "--count", "20").stdout, flush=True)
+            for fault, count in migration.judge.faults.most_common(10):
+                print(f"{migration.judge.first_at[fault]}  {fault}; lists: {count}", flush=True)
             migration.judge.faults.clear()
             failed += 1
         else:

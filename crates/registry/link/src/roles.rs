@@ -46,6 +46,7 @@ impl Roles {
         let mut keys = persistent.watch_keys();
         loop {
             let record = Record::stored(persistent).map(|(record, _)| record);
+            node.parts.naming.set_linked(record.is_some());
             match record.map(|record| node.source(record)) {
                 Some(Ok(source)) => tokio::select! {
                     () = self.follow(&source, &mut keys) => self.stop_reading(),

@@ -3,7 +3,9 @@
 //! Copies are in neither store. Each node holds its own, and joins them with the stores when it makes the list of a service. So a
 //! copy cannot replace a registration, no client can make one, and a beat for a copy finds nothing.
 
-use muster_model::{Instance, Kind, ServiceKey};
+use muster_ephemeral::Ephemeral;
+use muster_model::{Instance, Kind, ServiceKey, ServiceSnapshot};
+use std::net::IpAddr;
 use std::sync::{Arc, LazyLock};
 
 /// What a copy stands for.
@@ -72,4 +74,23 @@ impl Copies {
         }
         originals
     }
+}
+
+/// Whether an instance at `host` lives by beats here, or is a copy, which does not tell.
+pub(crate) fn may_beat_from(store: &Ephemeral, list: &ServiceSnapshot, host: IpAddr) -> bool {
+    at_host(&list.instances, host).any(|instance| match store.lease(&list.key, &instance.key) {
+        Some(lease) => lease.connected_to.is_none(),
+        None => CopyOf::instance(instance) == Some(CopyOf::Registration),
+    })
+}
+
+/// Returns those of `instances`, which are sorted by key, that are at `host`.
+fn at_host(mut instances: &[Arc<Instance>], host: IpAddr) -> impl Iterator<Item = &Arc<Instance>> {
+    // An IPv6 address has many spellings.
+    if host.is_ipv4() {
+        let text = host.to_string();
+        instances = &instances[instances.partition_point(|it| it.key.host.as_str() < text.as_str())..];
+        instances = &instances[..instances.partition_point(|it| it.key.host.as_str() == text)];
+    }
+    instances.iter().filter(move |it| it.key.host.ip() == Some(host))
 }

@@ -4,6 +4,7 @@ use crate::copies::CopyOf;
 use crate::{Context, Error, Naming};
 use muster_model::{Editor, Instance, InstanceEdit, InstanceKey, MetadataEdit, ServiceKey};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 /// The editor of changes that operators have made at the other registry.
 const EDITOR: &str = "an operator of Nacos";
@@ -29,6 +30,11 @@ fn edits(copy: &Instance, registered: &Instance) -> InstanceEdit {
 }
 
 impl Naming {
+    /// Says whether the cluster has a link. Only then can clients change sides.
+    pub fn set_linked(&self, is_linked: bool) {
+        self.model().is_linked.store(is_linked, Ordering::Relaxed);
+    }
+
     /// Replaces the copies of a service on this node. Each is a result of [`CopyOf::copy`].
     pub fn set_copies(&self, service: &ServiceKey, copies: Vec<Arc<Instance>>) {
         self.model().copies.set(service, copies);

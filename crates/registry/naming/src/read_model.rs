@@ -4,7 +4,7 @@
 
 use crate::change_history::ChangeHistory;
 use crate::change_readers::ChangeReaders;
-use crate::copies::Copies;
+use crate::copies::{self, Copies};
 use crate::empty_services::EmptyServices;
 use crate::events::ServiceEvents;
 use crate::fold::{self, Content};
@@ -19,7 +19,8 @@ use muster_push::Snapshots;
 use muster_runtime::{HybridClock, long_work};
 use parking_lot::Mutex;
 use std::collections::HashSet;
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::net::IpAddr;
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 /// Receives the changes of both stores.
@@ -38,6 +39,7 @@ impl Changes {
             slots: papaya::HashMap::new(),
             components: OnceLock::new(),
             copies: Copies::default(),
+            is_linked: AtomicBool::new(false),
             unfolded: Mutex::default(),
             batches: Mutex::default(),
             listing: Listing::default(),
@@ -82,6 +84,11 @@ impl Snapshots for Changes {
     fn newest(&self, service: &ServiceKey) -> Arc<ServiceSnapshot> {
         self.0.snapshot(service)
     }
+
+    fn can_change_sides(&self, list: &ServiceSnapshot, host: IpAddr) -> bool {
+        let beats = |it: &Components| copies::may_beat_from(&it.ephemeral, list, host);
+        self.0.is_linked.load(Ordering::Relaxed) && self.0.components.get().is_some_and(beats)
+    }
 }
 
 /// Number of slots that are folded before a listing or another task may go on.
@@ -116,6 +123,8 @@ pub(crate) struct ReadModel {
     slots: papaya::HashMap<ServiceKey, Arc<Slot>>,
     components: OnceLock<Components>,
     pub(crate) copies: Copies,
+    /// Whether the cluster has a link with another registry.
+    pub(crate) is_linked: AtomicBool,
     /// Slots that have changed and wait for [`ReadModel::fold_some`]. Each is in it at most once.
     unfolded: Mutex<Vec<Arc<Slot>>>,
     /// Held while a batch is folded. A listing takes it to wait for slots that another thread has taken from `unfolded`.

@@ -2,7 +2,7 @@
 
 use crate::{SubscriptionInfo, SubscriptionKey};
 use muster_model::{ServiceKey, ServiceSnapshot};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 /// One delivery to one subscriber.
@@ -66,6 +66,11 @@ pub trait Sink: Send + Sync + 'static {
 /// Returns the newest list of a service. Called right before each delivery.
 pub trait Snapshots: Send + Sync + 'static {
     fn newest(&self, service: &ServiceKey) -> Arc<ServiceSnapshot>;
+
+    /// Whether `list` has an instance at a subscriber's host that can move to or from another registry unnoticed. Must not block.
+    fn can_change_sides(&self, _list: &ServiceSnapshot, _host: IpAddr) -> bool {
+        false
+    }
 }
 
 /// Identifies one of a service's snapshots and tells which of two is newer.

@@ -189,7 +189,12 @@ impl Shard {
         self.with_engine(|engine| {
             let begun = due.attempts.iter().zip(&newest);
             begun
-                .filter_map(|((id, _), snapshot)| engine.begin(*id, snapshot, token, now))
+                .filter_map(|((id, _), snapshot)| {
+                    if engine.leave_to_poll(*id, |host| shared.snapshots.can_change_sides(snapshot, host)) {
+                        return None;
+                    }
+                    engine.begin(*id, snapshot, token, now)
+                })
                 .collect()
         })
     }

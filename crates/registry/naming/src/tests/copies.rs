@@ -4,6 +4,7 @@ use super::{listed, metadata};
 use crate::testing::{Testbed, instance, key, service};
 use crate::{Beat, BeatAnswer, CopyOf, Ending, Error};
 use muster_model::{ConnectionId, Instance, InstanceEdit, Kind};
+use muster_push::Snapshots;
 use std::sync::Arc;
 
 const ADDRESS: &str = "10.0.0.1:80";
@@ -118,4 +119,23 @@ async fn operators_cannot_change_a_copy() {
     ] {
         assert!(matches!(answer, Err(Error::Copy { .. })), "{answer:?}");
     }
+}
+
+#[tokio::test]
+async fn only_during_a_link_a_host_with_beats_or_with_a_copy_can_change_sides() {
+    let bed = Testbed::start();
+    copy(&bed, CopyOf::Registration, &original());
+    for address in ["10.0.0.3:80", "[::1]:80"] {
+        bed.register(&bed.context(), &service("a"), address, Kind::Ephemeral)
+            .await;
+    }
+    publish(&bed, instance("10.0.0.2:80", Kind::Ephemeral));
+    let (list, hosts) = (
+        bed.snapshot(&service("a")),
+        ["10.0.0.1", "10.0.0.3", "::1", "10.0.0.2", "10.0.0.10"],
+    );
+    let found = || hosts.map(|host| bed.changes.can_change_sides(&list, host.parse().unwrap()));
+    assert_eq!(found(), [false; 5]);
+    bed.naming.set_linked(true);
+    assert_eq!(found(), [true, true, true, false, false]);
 }

@@ -9,6 +9,7 @@ use crate::subscription::SubscriptionId;
 use crate::target::Recipient;
 use crate::{Delivery, Right, SendOutcome};
 use muster_model::ServiceSnapshot;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -99,6 +100,20 @@ impl Engine {
         if let Some(in_flight) = self.subscriptions.get_mut(&id).and_then(|s| s.in_flight.take()) {
             self.ack_waits.remove(&(in_flight.wait_ends, id));
         }
+    }
+
+    /// Drops a due push to a Java 1.x client that [can change sides](crate::Snapshots::can_change_sides). Returns whether it has.
+    ///
+    /// From 1.3.1 on, the client puts its next beat off by a whole interval whenever a list describes its own instance differently
+    /// than the one before (`HostReactor.updateBeatInfo`). Two registries do that, so it sends no beats while both push in turn.
+    pub(crate) fn leave_to_poll(&mut self, id: SubscriptionId, can_change_sides: impl FnOnce(IpAddr) -> bool) -> bool {
+        let only_polls = self.subscriptions.get(&id).is_some_and(|it| {
+            matches!(it.recipient(), Recipient::Address(address) if it.info.agent.starts_with("Nacos-Java-Client:") && can_change_sides(address.ip()))
+        });
+        if only_polls {
+            self.abandon(id);
+        }
+        only_polls
     }
 
     /// Starts an attempt with the newest list. Returns `None` if the subscriber has that list or cannot be sent to now.
