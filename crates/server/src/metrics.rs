@@ -37,6 +37,10 @@ metric!(pub(crate) BACKUP_FAILING: IntGauge = register_int_gauge!(
     "muster_backup_failing",
     "1 if the last scheduled backup has failed, or has not ended within five minutes"
 ));
+metric!(pub(crate) BACKUP_PLAIN: IntGauge = register_int_gauge!(
+    "muster_backup_plain_files",
+    "The backups of this node that are not encrypted, although backup.key_file is set"
+));
 
 /// The configured limit for HTTP and for gRPC, or less if the system does not allow so many open files.
 ///
@@ -57,7 +61,7 @@ pub(crate) static CONNECTIONS_MAX: LazyLock<[[IntGauge; 2]; 2]> = LazyLock::new(
 /// Registers the counter of panics, and the metrics of crates that do not register them on their own.
 pub(crate) fn register() {
     LazyLock::force(&PANICS);
-    for gauge in [&BACKUP_INTERVAL, &BACKUP_NEWEST, &BACKUP_FAILING] {
+    for gauge in [&BACKUP_INTERVAL, &BACKUP_NEWEST, &BACKUP_FAILING, &BACKUP_PLAIN] {
         LazyLock::force(gauge);
     }
     muster_consensus::metrics::register();

@@ -62,6 +62,10 @@ impl SealKey {
         opened.context("the key does not fit, or the file is damaged")
     }
 
+    pub(crate) fn fingerprint(&self) -> Option<String> {
+        self.0.fingerprint().map(|it| it.to_string())
+    }
+
     /// Drops the keys that only decrypt.
     pub(crate) fn only_first(self) -> Self {
         Self(Keys::new(self.0.current().cloned(), Vec::new()))

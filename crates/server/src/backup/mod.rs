@@ -6,7 +6,7 @@ mod series;
 mod tests;
 
 use crate::core::Core;
-use crate::metrics::{BACKUP_FAILING, BACKUP_INTERVAL, BACKUP_NEWEST};
+use crate::metrics::{BACKUP_FAILING, BACKUP_INTERVAL, BACKUP_NEWEST, BACKUP_PLAIN};
 use crate::sealed::SealKey;
 use crate::settings::Settings;
 use anyhow::{Context, anyhow, bail, ensure};
@@ -70,7 +70,9 @@ impl Backups {
                     (retry_ms * 2).clamp(RETRY_MS_MIN, RETRY_MS_MAX).min(self.interval_ms)
                 }
             };
-            tokio::time::sleep(Duration::from_millis(outcome.unwrap_or(retry_ms))).await;
+            // The warning about plain backups must end soon after they are deleted.
+            let pause_ms_max = if BACKUP_PLAIN.get() > 0 { RETRY_MS_MAX } else { u64::MAX };
+            tokio::time::sleep(Duration::from_millis(outcome.unwrap_or(retry_ms).min(pause_ms_max))).await;
         }
     }
 
@@ -90,6 +92,7 @@ impl Backups {
             let key = read_key(key_file.as_deref())?;
             let updated = series.update(&state, key.as_ref(), now_ms);
             BACKUP_NEWEST.set((series.newest_ms.unwrap_or(0) / 1_000) as i64);
+            BACKUP_PLAIN.set(key.map_or(0, |_| series.count_plain()) as i64);
             updated.with_context(|| format!("backup.dir {}", series.folder.display()))
         }));
         if let Ok(done) = tokio::time::timeout(HANGS_AFTER, &mut work).await {

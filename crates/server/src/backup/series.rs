@@ -74,16 +74,35 @@ impl Series {
         Ok(self.policy.interval_ms - early_ms.unwrap_or(0))
     }
 
+    /// Counts the backups that are not encrypted, as far as they can be read. Blocks.
+    pub(super) fn count_plain(&self) -> usize {
+        let is_plain = |name: &&String| {
+            let mut start = [0; 16];
+            let read = self
+                .disk
+                .open(&self.folder.join(name))
+                .and_then(|file| file.read_at(0, &mut start));
+            read.is_ok() && !is_sealed(&start)
+        };
+        let names = self.disk.list(&self.folder).unwrap_or_default();
+        names
+            .iter()
+            .filter(|name| Name::parse(name).is_some())
+            .filter(is_plain)
+            .count()
+    }
+
     /// Returns the hash of the state in the newest backup, if `key` opens it. Takes damaged files out of the series.
     fn check_newest(&self, names: &mut Vec<Name>, key: Option<&SealKey>) -> io::Result<Option<u64>> {
         while let Some(name) = names.last() {
             let path = self.folder.join(name.to_string());
             match self.read(&path) {
                 Ok(file) if checksum(&file) == name.checksum => {
-                    if key.is_some() && !is_sealed(&file) {
-                        tracing::warn!(folder = %self.folder.display(), "earlier backups are not encrypted; delete them");
+                    let hash = hash_in(file, key).ok();
+                    if hash.is_none() {
+                        tracing::warn!("backup.key_file has changed; keep copies of the old and the new key");
                     }
-                    return Ok(hash_in(file, key).ok());
+                    return Ok(hash);
                 }
                 Ok(_) => {
                     tracing::error!(file = %path.display(), "a backup is damaged; check its disk");
@@ -114,7 +133,7 @@ impl Series {
         let path = self.folder.join(name.to_string());
         self.disk.rename(&draft, &path)?;
         self.disk.sync_folder(&self.folder)?;
-        tracing::info!(file = %path.display(), "backup written");
+        tracing::info!(file = %path.display(), key = key.and_then(SealKey::fingerprint), "backup written");
         Ok(name)
     }
 

@@ -20,8 +20,15 @@ pub(super) fn examine(folder: &Path, key: Option<&Path>) -> anyhow::Result<Vec<S
     {
         bail!("a node is running in this folder: examine it with --server");
     }
-    let DataFolder { disk, tables, .. } = encryption::unlock(folder, key, "--key")?;
+    let unlocked = encryption::unlock(folder, key, "--key")?;
     let mut problems = Vec::new();
+    if !unlocked.is_converted()? {
+        problems.push(
+            "not all files are rewritten for the first line of the key file: keep all keys, and start the node"
+                .to_owned(),
+        );
+    }
+    let DataFolder { disk, tables, .. } = unlocked;
     let checkpoint = match checkpoint_position(&*tables, folder) {
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
             problems

@@ -302,6 +302,11 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
         metric("muster_backup_failing") > 0.0,
         format!("the backups of member {id} fail: its log gives the reason"),
     );
+    let plain = metric("muster_backup_plain_files");
+    add(
+        plain > 0.0,
+        format!("the oldest {plain} backups of member {id} are not encrypted: delete them, and wait five minutes"),
+    );
     let undelivered =
         ["refused", "lost"].map(|outcome| metric(&format!("muster_webhook_events_total{{outcome=\"{outcome}\"}}")));
     let undelivered: f64 = undelivered.iter().sum();

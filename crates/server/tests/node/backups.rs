@@ -177,3 +177,27 @@ fn an_encrypting_node_refuses_plain_backups_and_a_key_in_its_data_folder() {
         assert!(String::from_utf8_lossy(&ended.stderr).contains(text), "{ended:?}");
     }
 }
+
+#[test]
+fn doctor_names_plain_backups_beside_encrypted_ones() {
+    let folder = tempfile::tempdir().unwrap();
+    let (dir, key) = (folder.path().join("backups"), folder.path().join("key"));
+    fs::create_dir(&dir).unwrap();
+    fs::write(&key, "7".repeat(64)).unwrap();
+    let settings = [
+        format!("dir={}", dir.display()),
+        format!("key_file={}", key.display()),
+        "interval_ms=1000".to_owned(),
+    ];
+    let mut node = Process::start(&settings.map(|it| format!("--set=backup.{it}")));
+    let first = PathBuf::from(node.line("backup written")["file"].as_str().unwrap());
+    run(&node, "snapshot save plain", true);
+    for count in 1..=3 {
+        run(&node, &format!("config set c{count} --content x"), true);
+        backup_with(&mut node, count, folder.path());
+        if count == 1 {
+            fs::copy(node.data_dir().join("plain"), &first).unwrap();
+        }
+    }
+    assert!(run(&node, "doctor", false).contains("the oldest 1 backups of member 1 are not encrypted"));
+}

@@ -85,6 +85,14 @@ impl DataFolder {
         Ok(used.filter(|it| self.keys.find(*it).is_none()).collect())
     }
 
+    /// Whether all files in use have the current key.
+    ///
+    /// # Errors
+    /// Disk errors.
+    pub fn is_converted(&self) -> io::Result<bool> {
+        Ok(self.used_keys()? == [self.keys.fingerprint()].into())
+    }
+
     /// Rewrites the files that have another key than the current one. Must be called before they are opened. Afterwards a start needs
     /// no other key.
     ///

@@ -262,6 +262,7 @@ fn on_a_full_disk_a_new_key_changes_nothing_and_the_old_one_needs_no_space_even_
         folder(&disk, &[2, 1]).convert().unwrap_err().kind(),
         io::ErrorKind::StorageFull
     );
+    assert!(folder(&disk, &[1]).is_converted().unwrap() && !folder(&disk, &[2, 1]).is_converted().unwrap());
     folder(&disk, &[1]).convert().unwrap();
     assert_eq!(stored(&disk), before);
 }
