@@ -42,7 +42,7 @@ enum Top {
     Server(ServerFlags),
     /// Run a cluster of three nodes on this machine
     Dev(DevFlags),
-    /// Make the shared key with which the members of a cluster recognize each other
+    /// Make a key: the shared one of the members, or one that encrypts data folders and backups
     #[command(subcommand)]
     Key(KeyCommand),
     #[command(flatten)]

@@ -97,7 +97,8 @@ fn stored(disk: &FaultyDisk) -> Vec<Vec<u8>> {
     folders
         .into_iter()
         .flat_map(files)
-        .chain(values(disk).unwrap())
+        // A power loss can damage the table at any time.
+        .chain(values(disk).unwrap_or_default())
         .collect()
 }
 
