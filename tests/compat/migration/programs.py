@@ -14,7 +14,7 @@ import os
 import subprocess
 import threading
 from collections import Counter, defaultdict
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -72,7 +72,7 @@ class Judge:
 
     def note(self, fault: str) -> None:
         if fault not in self.faults:
-            self.first_at[fault] = datetime.now(timezone.utc).time().isoformat("milliseconds") + "Z"
+            self.first_at[fault] = datetime.now(UTC).time().isoformat("milliseconds") + "Z"
         self.faults[fault] += 1
 
     def all_agree(self, service: str, port: int, is_listed: bool) -> bool:
