@@ -24,12 +24,7 @@ impl Usage {
             let fields: Vec<&str> = stat.rsplit(") ").next().unwrap_or_default().split(' ').collect();
             usage.cpu_ticks += fields[11].parse::<u64>()? + fields[12].parse::<u64>()?;
             usage.resident_kib += fields[21].parse::<u64>()? * 4;
-            let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
-            let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-            let peak = peak
-                .and_then(|rest| rest.split_whitespace().next())
-                .context("no VmHWM")?;
-            usage.peak_kib += peak.parse::<u64>()?;
+            usage.peak_kib += number_after(&format!("/proc/{pid}/status"), "VmHWM:")?;
         }
         Ok(usage)
     }
@@ -59,4 +54,30 @@ impl Usage {
     pub fn cpu_us_each(&self, count: u64) -> f64 {
         (self.cpu_ticks * 10_000) as f64 / count.max(1) as f64
     }
+}
+
+/// Returns the bytes that these processes have written to disks.
+///
+/// # Errors
+/// Fails if one of them does not run.
+pub fn written_bytes(pids: &[u32]) -> Result<u64> {
+    pids.iter()
+        .map(|pid| number_after(&format!("/proc/{pid}/io"), "write_bytes:"))
+        .sum()
+}
+
+/// Returns the bytes that all processes have sent over loopback.
+///
+/// # Errors
+/// Fails on other systems than Linux.
+pub fn loopback_bytes() -> Result<u64> {
+    number_after("/proc/net/dev", "lo:")
+}
+
+fn number_after(file: &str, label: &str) -> Result<u64> {
+    let text = std::fs::read_to_string(file).with_context(|| file.to_owned())?;
+    let number = text
+        .lines()
+        .find_map(|line| line.trim().strip_prefix(label)?.split_whitespace().next());
+    Ok(number.with_context(|| format!("{file} lacks {label}"))?.parse()?)
 }

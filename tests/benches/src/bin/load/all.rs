@@ -1,6 +1,7 @@
 //! Runs the parts of the benchmark, each in processes of its own, and keeps their figures in `tests/benches/results`.
 
 use crate::Started;
+use crate::java::JAVA_CLIENT;
 use crate::page::{self, Column};
 use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
@@ -8,8 +9,6 @@ use muster_benches::peers::Peer;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::{Command, Stdio};
-
-const JAVA_CLIENT: &str = "tests/compat/.cache/java2/3/lib";
 
 /// A table of the page.
 struct Part {
@@ -70,7 +69,7 @@ const PARTS: &[Part] = &[
         label: "gRPC subscribers",
         columns: &[
             ("all told, median ms", "/all_told_p50_ms"),
-            ("at most ms", "/all_told_max_ms"),
+            ("plain writes", "/floor_ms"),
             ("server's CPU µs a push", "/server_cpu_us_per_push"),
         ],
         plot: None,
@@ -116,7 +115,8 @@ const PARTS: &[Part] = &[
             SERVER,
             ("writes/s", "/writes_per_second"),
             ("reads/s", "/reads_per_second"),
-            ("1,000 listeners: notice, p99 ms", "/notice_p99_ms"),
+            ("1,000 listeners told, median ms", "/all_told_p50_ms"),
+            ("plain writes", "/floor_ms"),
             ("content, p99 ms", "/content_p99_ms"),
         ],
         plot: Some(1),
@@ -146,6 +146,54 @@ const PARTS: &[Part] = &[
         plot: None,
     },
     Part {
+        name: "java",
+        runs: &[("", "java --peers muster,nacos")],
+        label: "",
+        columns: &[
+            SERVER,
+            ("phase", "/phase"),
+            ("CPU %", "/cpu_percent"),
+            ("MiB", "/mib"),
+            ("median ms", "/p50_ms"),
+            ("p99 ms", "/p99_ms"),
+        ],
+        plot: None,
+    },
+    Part {
+        name: "busy",
+        runs: &[("", "busy"), ("", "busy --clients 10000"), ("", "busy --clients 18000")],
+        label: "",
+        columns: &[
+            ("clients", "/clients"),
+            ("pushes/s", "/pushes_per_second"),
+            ("CPU %", "/cpu_percent"),
+            ("KiB each", "/kib_each"),
+        ],
+        plot: None,
+    },
+    Part {
+        name: "scale",
+        runs: &[
+            ("", "scale --nodes 3 --thousands 100 --seconds 40"),
+            ("", "scale --nodes 7 --thousands 100 --seconds 40"),
+            ("", "scale --nodes 15 --thousands 100 --seconds 40"),
+            ("", "scale --nodes 3"),
+        ],
+        label: "",
+        columns: &[
+            ("nodes", "/nodes"),
+            ("instances", "/instances"),
+            ("idle: CPU %", "/idle/cpu_percent"),
+            ("traffic KB/s", "/idle/traffic_kb_per_s"),
+            ("changing: CPU %", "/busy/cpu_percent"),
+            ("traffic KB/s", "/busy/traffic_kb_per_s"),
+            ("disk KB/s", "/busy/disk_kb_per_s"),
+            ("peak MiB", "/after/peak_mib"),
+            ("restart s", "/back_s"),
+        ],
+        plot: None,
+    },
+    Part {
         name: "fleet",
         runs: &[("", "fleet --percent 10 --minutes 2"), ("", "fleet")],
         label: "",
@@ -166,7 +214,7 @@ const PARTS: &[Part] = &[
 
 #[derive(Args)]
 pub(crate) struct All {
-    /// The parts to run. Default: all, which takes about 80 minutes. The others keep their figures
+    /// The parts to run. Default: all, which takes about two hours. The others keep their figures
     #[arg(value_parser = clap::builder::PossibleValuesParser::new(PARTS.iter().map(|part| part.name)))]
     parts: Vec<String>,
     /// Runs nothing, and writes the page from the kept figures

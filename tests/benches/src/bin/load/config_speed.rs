@@ -75,7 +75,16 @@ impl ConfigSpeed {
             figures[name] = rate(Duration::from_secs(self.seconds)).await?.into();
         }
         sleep(SETTLE).await;
-        let delays = self.notify(running, &group).await?;
+        let (delays, bytes) = self.notify(running, &group).await?;
+        let of_changes = delays.chunks(self.listeners as usize);
+        let mut all_told: Vec<_> = of_changes
+            .filter_map(|all| all.iter().map(|[notice, _]| *notice).max())
+            .collect();
+        all_told.sort_unstable();
+        figures["all_told_p50_ms"] = (all_told[CHANGES / 2].as_secs_f64() * 1_000.0).into();
+        figures["floor_ms"] = crate::sockets::all_told_ms(self.listeners as usize, bytes)
+            .await?
+            .into();
         for (name, step) in [("notice", 0), ("content", 1)] {
             let mut delays: Vec<_> = delays.iter().map(|steps| steps[step]).collect();
             delays.sort_unstable();
@@ -88,8 +97,9 @@ impl ConfigSpeed {
         Ok(())
     }
 
-    /// Returns for each listener and change the times from the start of the write to the notice, and to the content.
-    async fn notify(&self, running: &Running, group: &str) -> Result<Vec<[Duration; 2]>> {
+    /// Returns for each listener and change the times from the start of the write to the notice, and to the content. Also returns the
+    /// bytes of a notice.
+    async fn notify(&self, running: &Running, group: &str) -> Result<(Vec<[Duration; 2]>, usize)> {
         let config = json!({"dataId": "listened", "group": group, "tenant": "", "md5": ""});
         let ((fetched, mut heard), mut listeners) = (mpsc::unbounded_channel(), JoinSet::new());
         let servers: Vec<_> = running.grpc.iter().cycle().take(self.listeners as usize).collect();
@@ -99,7 +109,7 @@ impl ConfigSpeed {
             }
         }
         let (mut writer, mut delays) = (Connection::open(running.http[0]).await?, Vec::new());
-        let bytes = self.listened_bytes as usize;
+        let (bytes, mut notice_bytes) = (self.listened_bytes as usize, 0);
         sleep(PAUSE).await;
         for change in 0..CHANGES {
             let mut request = write_request(&format!("group={group}&dataId=listened"), bytes);
@@ -113,10 +123,12 @@ impl ConfigSpeed {
                     steps = timeout(Duration::from_secs(30), heard.recv()) => steps.ok().flatten(),
                     Some(ended) = listeners.join_next() => ended?.map(|()| None)?,
                 };
-                delays.push(steps.context("a listener got no change")?.map(|at| at - began));
+                let (steps, bytes) = steps.context("a listener got no change")?;
+                delays.push(steps.map(|at| at - began));
+                notice_bytes = bytes;
             }
         }
-        Ok(delays)
+        Ok((delays, notice_bytes))
     }
 }
 
@@ -130,7 +142,11 @@ async fn listen(server: SocketAddr, config: &Value) -> Result<Client> {
 }
 
 /// Does what Nacos's clients do: acknowledges a notice, and then asks for the content. Reports the times of both.
-async fn follow(mut client: Client, config: Value, fetched: mpsc::UnboundedSender<[Instant; 2]>) -> Result<()> {
+async fn follow(
+    mut client: Client,
+    config: Value,
+    fetched: mpsc::UnboundedSender<([Instant; 2], usize)>,
+) -> Result<()> {
     let (query, mut asked) = (encode("ConfigQueryRequest", config.to_string()), None);
     let mut checks = tokio::time::interval(HEALTH_EVERY);
     checks.reset();
@@ -142,18 +158,18 @@ async fn follow(mut client: Client, config: Value, fetched: mpsc::UnboundedSende
                         client.answer(&ack);
                     }
                     if grpc::text_of(&message, "dataId").is_some() {
-                        asked = Some((client.ask(&query)?, Instant::now()));
+                        asked = Some((client.ask(&query)?, Instant::now(), message.len()));
                         // SDKs check only a connection on which they have sent nothing.
                         checks.reset();
                     }
                 }
                 Event::Answered { request, ok } => {
-                    if let Some((_, told)) = asked.take_if(|(query, _)| *query == request) {
+                    if let Some((_, told, bytes)) = asked.take_if(|(query, ..)| *query == request) {
                         if ok {
-                            fetched.send([told, Instant::now()])?;
+                            fetched.send(([told, Instant::now()], bytes))?;
                         } else {
                             // Nacos refuses a read while it copies the content to its disk.
-                            asked = Some((client.ask(&query)?, told));
+                            asked = Some((client.ask(&query)?, told, bytes));
                         }
                     }
                 }

@@ -43,6 +43,7 @@ struct Delivery {
     place: usize,
     n: u64,
     at: Instant,
+    bytes: usize,
 }
 
 impl GrpcPush {
@@ -80,7 +81,7 @@ async fn measure(args: &GrpcPush, running: &Running) -> Result<()> {
     let mut delays = vec![Histogram::<u64>::new_with_bounds(1, 60_000_000, 3)?; running.grpc.len()];
     // From a change until the last subscriber has it.
     let mut complete = Histogram::<u64>::new_with_bounds(1, 60_000_000, 3)?;
-    let mut missed = 0;
+    let (mut missed, mut bytes) = (0, 0);
     for n in 1..=args.changes {
         let sent = now();
         change(&mut publisher, &service, n).await?;
@@ -91,6 +92,7 @@ async fn measure(args: &GrpcPush, running: &Running) -> Result<()> {
                 Ok(Some(told)) if told.n == n => {
                     let took = told.at.saturating_duration_since(sent).as_micros().max(1) as u64;
                     delays[told.place].record(took)?;
+                    bytes = told.bytes;
                     waiting -= 1;
                     if waiting == 0 {
                         complete.record(took)?;
@@ -107,15 +109,17 @@ async fn measure(args: &GrpcPush, running: &Running) -> Result<()> {
         Usage::of(&running.pids)?.since(&connected),
         args.changes * u64::from(args.subscribers),
     );
+    ensure!(missed == 0, "{missed} pushes did not come");
+    listening.shutdown().await;
+    let floor_ms = crate::sockets::all_told_ms(args.subscribers as usize, bytes).await?;
     print(
         args,
         &delays,
         &complete,
-        missed,
+        floor_ms,
         [&idle, &connected],
         busy.cpu_us_each(pushes),
     );
-    ensure!(missed == 0, "{missed} pushes did not come");
     Ok(())
 }
 
@@ -141,7 +145,14 @@ async fn listen(mut client: Client, place: usize, told: mpsc::UnboundedSender<De
             client.answer(&ack);
         }
         if let Some(n) = grpc::text_of(&message, "n").and_then(|n| n.parse().ok())
-            && told.send(Delivery { place, n, at }).is_err()
+            && told
+                .send(Delivery {
+                    place,
+                    n,
+                    at,
+                    bytes: message.len(),
+                })
+                .is_err()
         {
             return Ok(());
         }
@@ -157,7 +168,7 @@ fn print(
     args: &GrpcPush,
     delays: &[Histogram<u64>],
     complete: &Histogram<u64>,
-    missed: u64,
+    floor_ms: f64,
     [idle, connected]: [&Usage; 2],
     cpu_us_each: f64,
 ) {
@@ -173,15 +184,12 @@ fn print(
         println!(
             "{}",
             json!({"bench": "grpc-push", "subscribers": args.subscribers, "changes": args.changes, "places": places,
-                "all_told_p50_ms": ms(complete, 0.5), "all_told_max_ms": ms(complete, 1.0), "missed": missed, "server_kib_per_subscriber": each_kib,
+                "all_told_p50_ms": ms(complete, 0.5), "all_told_max_ms": ms(complete, 1.0), "floor_ms": floor_ms, "server_kib_per_subscriber": each_kib,
                 "server_cpu_us_per_push": cpu_us_each})
         );
         return;
     }
-    println!(
-        "{} subscribers, {} changes, {missed} pushes missed",
-        args.subscribers, args.changes
-    );
+    println!("{} subscribers, {} changes", args.subscribers, args.changes);
     for (n, delays) in delays.iter().enumerate().filter(|(_, delays)| !delays.is_empty()) {
         println!(
             "{}: p50 {:.2} ms  p99 {:.2} ms  max {:.2} ms",
@@ -192,7 +200,7 @@ fn print(
         );
     }
     println!(
-        "all told: p50 {:.2} ms  max {:.2} ms",
+        "all told: p50 {:.2} ms  max {:.2} ms  plain writes: p50 {floor_ms:.2} ms",
         ms(complete, 0.5),
         ms(complete, 1.0)
     );

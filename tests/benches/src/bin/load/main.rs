@@ -37,13 +37,16 @@ mod fleet;
 mod grpc_push;
 mod import;
 mod instructions;
+mod java;
 mod logins;
 mod memory;
 mod page;
 mod push_delay;
 mod restart;
 mod run;
+mod scale;
 mod servers;
+mod sockets;
 mod spans;
 mod sweep;
 
@@ -68,6 +71,12 @@ enum What {
     All(all::All),
     /// Simulate a large fleet at three nodes, of which one is killed and started again
     Fleet(fleet::Fleet),
+    /// Measure what many busy gRPC clients cost one node
+    Busy(fleet::busy::Busy),
+    /// Measure what a million instances cost a cluster, whose leader is killed and started again
+    Scale(scale::Scale),
+    /// Measure what real Java clients cost at their start, in deployments, and when idle
+    Java(java::Java),
     /// Run one scenario against running servers
     Run(run::Run),
     /// Compare several servers, which it starts one after the other
@@ -102,6 +111,9 @@ enum What {
     Dns(dns::Dns),
     /// Count the CPU instructions of calls with callgrind
     Instructions(instructions::Instructions),
+    /// Write the same bytes to many sockets
+    #[command(hide = true)]
+    Sockets { port: u16, count: usize, bytes: usize },
     /// Answer every call with the same bytes
     #[command(hide = true)]
     Constant { http: SocketAddr, grpc: SocketAddr },
@@ -165,7 +177,7 @@ impl Traffic {
 #[derive(Args, Clone)]
 struct Started {
     /// The number of nodes of muster and etcd. The other servers run alone
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=7))]
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=21))]
     nodes: u64,
     /// Settings of muster's nodes, as name=value
     #[arg(long = "set", value_name = "NAME=VALUE")]
@@ -228,6 +240,10 @@ async fn main() -> Result<()> {
     match Command::parse().what {
         What::All(all) => all.run(),
         What::Fleet(fleet) => fleet.run().await,
+        What::Busy(busy) => busy.run().await,
+        What::Scale(scale) => scale.run().await,
+        What::Java(java) => java.run().await,
+        What::Sockets { port, count, bytes } => sockets::write(port, count, bytes),
         What::Run(run) => run.run().await,
         What::Beside(beside) => beside.run().await,
         What::Sweep(sweep) => sweep.run().await,

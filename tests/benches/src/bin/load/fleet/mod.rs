@@ -4,6 +4,7 @@
 //! deployments replace its instance again and again. Clients that send beats share connections. Meanwhile configurations change, a
 //! console is open, and a reader checks that the nodes list every living instance.
 
+pub(crate) mod busy;
 mod clients;
 
 use crate::Started;
@@ -61,9 +62,6 @@ impl Fleet {
         let percent = (raise_open_files() / FILES).clamp(1, self.percent.map_or(fitting, u64::from)) as usize;
         let (grpc, all) = (GRPC_CLIENTS * percent, (GRPC_CLIENTS + BEATING_CLIENTS) * percent);
         let world = Arc::new(World::new(&running, grpc, all));
-        // A replacement is two changes, and each is pushed to the subscribers of its service.
-        let pushes_each = 2.0 * (grpc * SUBSCRIPTIONS) as f64 / world.services as f64;
-        let period = Duration::from_secs_f64(grpc as f64 * pushes_each / (PUSHES_PER_SECOND * percent as f64));
         let mut tasks = JoinSet::new();
         for first in (grpc..all).step_by(BEATS_PER_CONNECTION) {
             tasks.spawn(clients::beat(
@@ -73,16 +71,7 @@ impl Fleet {
         }
         // Each registration is pushed to the subscribers that have started before.
         sleep(clients::BEAT_EVERY).await;
-        for number in 0..grpc {
-            tasks.spawn(clients::connect(world.clone(), number, period));
-            // 500 clients start in a second.
-            if number % 5 == 0 {
-                sleep(Duration::from_millis(10)).await;
-            }
-        }
-        sleep(SETTLE).await;
-        let absent = (0..grpc).filter(|number| world.living_since(*number).is_none()).count();
-        ensure!(absent <= grpc / 10, "{absent} gRPC clients have not registered");
+        start_grpc_clients(&world, grpc, &mut tasks).await?;
         tasks.spawn(audit(world.clone()));
         tasks.spawn(operate(world.clone()));
 
@@ -119,11 +108,28 @@ impl Fleet {
             "pushes_per_second": per_second(world.pushes.load(Relaxed)), "beats_per_second": per_second(world.beats.load(Relaxed)),
             "config_notices": world.notices.load(Relaxed), "push_p50_ms": ms(0.5), "push_p99_ms": ms(0.99), "cpu_percent": cpu_percent,
             "peak_mib": peak_mib, "quarters_mib": resident_mib,
-            // The clients of the killed node stay at the others, so only the quarters of one half are comparable.
+            // These clients ignore requests to move, so only the quarters of one half are comparable.
             "growth_mib": (resident_mib[1] - resident_mib[0]).max(resident_mib[3] - resident_mib[2])});
         crate::print(&figures, self.json);
         Ok(())
     }
+}
+
+async fn start_grpc_clients(world: &Arc<World>, grpc: usize, tasks: &mut JoinSet<Result<()>>) -> Result<()> {
+    // A replacement is two changes, and each is pushed to the subscribers of its service.
+    let pushes_each = 2.0 * (grpc * SUBSCRIPTIONS) as f64 / world.services as f64;
+    let period = Duration::from_secs_f64(GRPC_CLIENTS as f64 * pushes_each / PUSHES_PER_SECOND);
+    for number in 0..grpc {
+        tasks.spawn(clients::connect(world.clone(), number, period));
+        // 500 clients start in a second.
+        if number % 5 == 0 {
+            sleep(Duration::from_millis(10)).await;
+        }
+    }
+    sleep(SETTLE).await;
+    let absent = (0..grpc).filter(|number| world.living_since(*number).is_none()).count();
+    ensure!(absent <= grpc / 10, "{absent} gRPC clients have not registered");
+    Ok(())
 }
 
 fn usages(cluster: &Cluster) -> Result<Vec<Usage>> {
