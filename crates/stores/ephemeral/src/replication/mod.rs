@@ -15,6 +15,7 @@
 
 pub(crate) mod anti_entropy;
 pub(crate) mod batch;
+pub(crate) mod batch_file;
 pub(crate) mod beats;
 pub(crate) mod differences;
 pub(crate) mod initial_sync;

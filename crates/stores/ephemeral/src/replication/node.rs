@@ -71,8 +71,24 @@ pub(crate) struct Node {
     pub(crate) short_lease_warning: OncePerMinute,
     /// Number of instances that this node is responsible for.
     pub(crate) responsible: AtomicUsize,
-    /// [`Store::writes`] when the snapshot file was last written.
-    pub(crate) writes_in_file: tokio::sync::Mutex<u64>,
+    pub(crate) saved: Arc<tokio::sync::Mutex<SavedFiles>>,
+}
+
+/// What the snapshot files contain.
+#[derive(Default)]
+pub(crate) struct SavedFiles {
+    /// [`Store::writes`] when one was last written.
+    pub(crate) writes: u64,
+    /// `None` if the next file must have all records.
+    pub(crate) whole: Option<WholeFile>,
+}
+
+/// The snapshot file with all records.
+#[derive(Clone, Copy)]
+pub(crate) struct WholeFile {
+    pub(crate) checksum: u64,
+    /// What the files with its changes have cost so far, in records.
+    pub(crate) cost_of_changes: usize,
 }
 
 impl Node {
@@ -110,7 +126,7 @@ impl Node {
             stall: StallDetector::new(now),
             short_lease_warning: OncePerMinute::default(),
             responsible: AtomicUsize::new(0),
-            writes_in_file: tokio::sync::Mutex::new(0),
+            saved: Arc::default(),
         }
     }
 

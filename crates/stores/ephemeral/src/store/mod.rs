@@ -27,6 +27,7 @@ pub(crate) mod record;
 mod silent_clients;
 mod superseded;
 mod tombstones;
+mod unsaved;
 
 use crate::error::Error;
 use crate::time::{MonotonicMs, ms};
@@ -44,7 +45,7 @@ use parking_lot::{Mutex, MutexGuard};
 use publications::Publications;
 use record::{Body, Holder, InstanceState, NO_STAMP, Record, Removal, Version, key_hash};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use superseded::Superseded;
 use tombstones::Tombstones;
@@ -112,6 +113,8 @@ pub(crate) struct Store {
     delayed_releases: DelayedReleases,
     /// Number of writes.
     writes: AtomicU64,
+    /// A tombstone was dropped whose instance may be in the snapshot file.
+    has_dropped_unsaved: AtomicBool,
 }
 
 impl Store {
@@ -129,6 +132,7 @@ impl Store {
             superseded: Superseded::default(),
             delayed_releases: DelayedReleases::default(),
             writes: AtomicU64::new(0),
+            has_dropped_unsaved: AtomicBool::new(false),
         }
     }
 
@@ -249,7 +253,14 @@ impl Store {
     /// Removes a tombstone from everything but the records of its leaf.
     fn forget(&self, leaf: &mut Leaf, hash: u64, state: &InstanceState) {
         leaf.toggle(hash, state);
-        self.index.pin().remove(&hash);
+        if self
+            .index
+            .pin()
+            .remove(&hash)
+            .is_some_and(|record| record.is_unsaved.load(Ordering::Acquire))
+        {
+            self.has_dropped_unsaved.store(true, Ordering::Release);
+        }
         self.capacity.tombstone_dropped();
     }
 

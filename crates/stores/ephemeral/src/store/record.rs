@@ -6,7 +6,7 @@ use muster_model::{ChangeCause, ChangeId, Instance, InstanceEvent, InstanceKey, 
 use parking_lot::Mutex;
 use std::num::NonZeroU64;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Identifies a write: its hybrid time and the member that made it. No two writes to a key have the same version.
@@ -282,6 +282,8 @@ pub(crate) struct Record {
     /// Written only while the lock of the record's leaf is held. The lock in here serves readers.
     state: Mutex<MutableState>,
     phase: AtomicU8,
+    /// The state may differ from that in the last snapshot file with all records.
+    pub(crate) is_unsaved: AtomicBool,
 }
 
 struct MutableState {
@@ -305,6 +307,7 @@ impl Record {
             hash,
             client_hash,
             lease,
+            is_unsaved: AtomicBool::new(true),
             phase: AtomicU8::new(state.phase() as u8),
             state: Mutex::new(MutableState {
                 state,
@@ -342,6 +345,7 @@ impl Record {
     pub(crate) fn replace(&self, state: InstanceState) -> InstanceState {
         let mut locked = self.state.lock();
         self.phase.store(state.phase() as u8, Ordering::Release);
+        self.is_unsaved.store(true, Ordering::Release);
         std::mem::replace(&mut locked.state, state)
     }
 
