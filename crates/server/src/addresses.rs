@@ -14,9 +14,6 @@ use std::time::{Duration, Instant};
 /// The time after which the other address is tried: four pings.
 const TRY_FOR: Duration = Duration::from_secs(2);
 
-/// The longest time for one DNS lookup.
-const LOOKUP_WAIT: Duration = Duration::from_millis(500);
-
 /// The addresses of the members.
 pub(crate) struct AddressBook {
     local: Member,
@@ -103,11 +100,7 @@ pub(crate) async fn ready_peers(view: &View) -> Vec<SocketAddr> {
     let ready = others.filter(|seen| seen.alive && seen.ready);
     let mut found = Vec::new();
     for address in ready.map(|seen| &seen.member.client_address) {
-        match tokio::time::timeout(LOOKUP_WAIT, tokio::net::lookup_host(address)).await {
-            Ok(Ok(mut addresses)) => found.extend(addresses.next()),
-            Ok(Err(error)) => tracing::warn!(address, %error, "cannot resolve the address of a member"),
-            Err(_) => tracing::warn!(address, "timeout while resolving the address of a member"),
-        }
+        found.extend(muster_net::connections::resolve(address).await);
     }
     found
 }

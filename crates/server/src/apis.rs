@@ -13,6 +13,7 @@ use muster_nacos_http::Nacos;
 use muster_naming::Naming;
 use muster_net::connections::ConnectionList;
 use muster_oauth::OAuth;
+use muster_operations::balance::Balancer;
 use muster_operations::{Dns, Operations};
 use muster_transport::Transport;
 use std::sync::Arc;
@@ -27,6 +28,7 @@ pub struct Parts {
     pub eureka: Arc<LazyEureka>,
     /// Each of these is `None` if it is off.
     pub connections: Option<Arc<dyn ConnectionList>>,
+    pub balancer: Option<Arc<Balancer>>,
     pub dns: Option<Arc<dyn Dns>>,
     pub collector: Option<Arc<Collector>>,
 }
@@ -54,6 +56,7 @@ impl States {
             configs: configs.clone(),
             polling: parts.eureka.clone(),
             dns: parts.dns,
+            balancer: parts.balancer,
         }));
         muster_operations::peers::serve(&operations);
         let traces = parts.collector.map(|collector| {

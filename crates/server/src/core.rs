@@ -8,16 +8,18 @@ use anyhow::Context;
 use muster_auth::Auth;
 use muster_consensus::{Consensus, Files, Level, Role, StateMachine};
 use muster_ephemeral::{Ephemeral, Loading};
-use muster_membership::{Membership, Report, StorageReport};
+use muster_membership::{ConnectionsReport, Membership, Report, StorageReport};
 use muster_model::{Member, MemberId};
 use muster_naming::{Changes, Naming};
+use muster_net::connections::ConnectionList;
+use muster_operations::balance::Balancer;
 use muster_persistent::Persistent;
 use muster_push::{Push, Sink};
 use muster_runtime::{Clock, HybridClock, TaskKind, Tasks, blocking};
 use muster_storage::{Disk, Tables};
 use muster_transport::Transport;
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::watch;
 
@@ -60,9 +62,13 @@ pub struct Core {
     pub configs: muster_config::Store,
     /// What this node tells the other members about its data folder.
     pub(crate) storage: watch::Sender<Option<StorageReport>>,
+    connections: LateConnections,
     clock: Clock,
     tasks: Tasks,
 }
+
+/// Set by [`Core::balance`].
+type LateConnections = Arc<OnceLock<Arc<dyn ConnectionList>>>;
 
 impl Core {
     /// Starts all parts. They answer the other members immediately. Clients must wait until [`Core::loaded`] returns.
@@ -139,7 +145,8 @@ impl Core {
         };
         let naming = Naming::start(changes, components, &tasks);
         let storage = watch::Sender::default();
-        report_state(&membership, &naming, storage.subscribe());
+        let connections = LateConnections::default();
+        report_state(&membership, &naming, storage.subscribe(), connections.clone());
         let configs = muster_config::Store::start(
             settings.configs(),
             naming.rights().clone(),
@@ -158,6 +165,7 @@ impl Core {
             auth,
             configs,
             storage,
+            connections,
             clock,
             tasks,
         })
@@ -215,6 +223,15 @@ impl Core {
     fn knows_its_group_and_no_leader(&self) -> bool {
         let status = self.consensus.status();
         status.initialized && status.leader.is_none() && !status.levels.needs_upgrade
+    }
+
+    /// Tells the other members the number of these connections, and moves some if there are too many. Call it once.
+    pub fn balance(&self, connections: Arc<dyn ConnectionList>) -> Arc<Balancer> {
+        let connections = self.connections.get_or_init(|| connections).clone();
+        let balancer = Balancer::new(self.naming.clone(), connections, self.clock.clone());
+        self.tasks
+            .spawn_until_shutdown("balance", TaskKind::Contained, balancer.clone().run());
+        balancer
     }
 
     /// Tells the other members that this node is ready, and starts pushing to clients.
@@ -301,7 +318,12 @@ fn peers_of(members: &[Member]) -> Vec<(MemberId, String)> {
 }
 
 /// Tells the other members how this node is, so that each of them can show the whole cluster.
-fn report_state(membership: &Membership, naming: &Naming, storage: watch::Receiver<Option<StorageReport>>) {
+fn report_state(
+    membership: &Membership,
+    naming: &Naming,
+    storage: watch::Receiver<Option<StorageReport>>,
+    connections: LateConnections,
+) {
     let naming = naming.clone();
     membership.report_with(Arc::new(move || Report {
         version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -310,6 +332,10 @@ fn report_state(membership: &Membership, naming: &Naming, storage: watch::Receiv
         ephemeral_instances: Some(naming.ephemeral().counts().instances as u64),
         subscriptions: Some(naming.push().subscriptions_count() as u64),
         storage: storage.borrow().clone(),
+        connections: connections.get().map(|all| ConnectionsReport {
+            open: all.count().try_into().unwrap_or(u32::MAX),
+            max: all.count_max().try_into().unwrap_or(u32::MAX),
+        }),
         backup: crate::metrics::backup_report(),
     }));
 }

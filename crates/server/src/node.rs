@@ -265,6 +265,7 @@ impl Node {
             link,
             eureka,
             connections: Some(Arc::new(connections.clone())),
+            balancer: Some(core.balance(Arc::new(connections.clone()))),
             dns: dns.map(|dns| dns.open(naming.clone(), auth.clone())),
             collector: self.listeners.collector.clone(),
         };

@@ -235,6 +235,7 @@ impl Rig {
             eureka: Arc::new(LazyEureka::new(naming.clone(), self.bed.clock.clone())),
             connections,
             dns: None,
+            balancer: None,
             collector: self.collector.clone(),
         };
         let states = Arc::new(States::new(self.handle.state(), parts));

@@ -1,6 +1,7 @@
 //! Tests of clusters of real processes. Each module is a suite.
 
 mod access;
+mod balance;
 mod bootstrap;
 mod calls;
 mod configurations;

@@ -29,6 +29,8 @@ pub enum Fact {
         keys: Vec<Key>,
     },
     ConnectionEnded(ConnectionId),
+    /// A client that was asked to move closes this connection. Its instance must stay listed, as after a beat.
+    Moves(ConnectionId),
     /// A list was sent to this subscriber.
     Shown {
         to: Target,
@@ -145,6 +147,7 @@ pub struct Facts {
     pub refused_writes: u64,
     pub strong_reads: u64,
     pub beats: u64,
+    pub moves: u64,
     pub lists_shown: u64,
 }
 
@@ -177,6 +180,17 @@ impl Facts {
                         life.claims.remove(&run);
                         life.deregistered.insert(run, now_ms);
                     }
+                }
+            }
+            Fact::Moves(connection) => {
+                self.moves += 1;
+                let is_held = |life: &Life| {
+                    life.claims
+                        .get(&run)
+                        .is_some_and(|claim| claim.connection == Some(*connection))
+                };
+                if let Some((&key, _)) = self.lives.iter().find(|(_, life)| is_held(life)) {
+                    self.claim(run, key, None, now_ms);
                 }
             }
             Fact::ConnectionEnded(connection) => self.release(run, *connection, now_ms),

@@ -74,6 +74,11 @@ fn no_promise_is_broken_while_members_run_different_versions() {
     run(1, "versions", FULL);
 }
 
+#[test]
+fn connections_spread_by_themselves_and_no_list_lacks_a_moving_client() {
+    assert!(run(1, "balance", SHORT).contains(" moves"));
+}
+
 // One partial fault each. The seed chooses its details.
 
 /// Runs a short seed, and checks that it has the fault that the test is about.

@@ -11,6 +11,7 @@ use muster_http::failure::Failure;
 use muster_http::routes::Routes;
 use muster_operations::member_status::{of_cluster, role_name};
 use muster_operations::members::{self, MEMBER_CHANGE_WAIT};
+use muster_operations::moves;
 use muster_wire::Parameter;
 use std::sync::Arc;
 
@@ -53,6 +54,11 @@ pub(crate) fn routes() -> Routes<Admin> {
                     "Raises the feature level, after which no member can go back",
                 )
                 .fails_with(&[409, 504]),
+        )
+        .route(
+            Endpoint::post("/v3/admin/muster/cluster/balance", ADMIN_WRITE, balance)
+                .named("admin_balance", "Begins to spread the gRPC connections evenly")
+                .fails_with(&[409]),
         )
         .route(
             Endpoint::post("/v3/admin/muster/cluster/try-write", ADMIN_READ, try_write)
@@ -105,6 +111,11 @@ async fn status(State(admin): State<Arc<Admin>>) -> Json<ClusterStatus> {
         held_instances: counts.held_instances as u64,
         subscriptions: counts.subscriptions as u64,
     })
+}
+
+async fn balance(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<Done>, Failure> {
+    moves::even_out(&admin.operations, &caller).await?;
+    Ok(Json(DONE))
 }
 
 async fn try_write(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<Done>, Failure> {

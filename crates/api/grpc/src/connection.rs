@@ -476,6 +476,17 @@ impl Connection {
         }
     }
 
+    /// Asks the client to move, if it is known to follow. Returns whether it was asked.
+    pub(crate) fn ask_to_move(&self, server: Option<SocketAddr>, limits_requests: bool) -> bool {
+        let names_server = server.is_some() && self.main_port.get().is_none();
+        let is_asked = self.with_setup(|setup| setup.moves_safely(names_server, limits_requests))
+            && self.state.lock().lifecycle.ask_to_move(self.clock.now());
+        if is_asked {
+            self.redirect(server);
+        }
+        is_asked
+    }
+
     pub(crate) fn is_dismissed(&self) -> bool {
         self.state.lock().lifecycle.is_dismissed()
     }

@@ -153,6 +153,17 @@ impl ConnectionList for Connections {
         self.0.len()
     }
 
+    fn count_max(&self) -> usize {
+        self.0.config.connections_max
+    }
+
+    fn ask_to_move(&self, id: ConnectionId, server: Option<SocketAddr>) -> bool {
+        let limits_requests = self.0.config.source_share.requests_per_second_max > 0;
+        self.0
+            .get(id)
+            .is_some_and(|connection| connection.ask_to_move(server, limits_requests))
+    }
+
     fn redirect(&self, id: ConnectionId) {
         self.0.get(id).inspect(|connection| connection.dismiss(None));
     }

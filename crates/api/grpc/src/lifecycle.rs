@@ -17,6 +17,7 @@
 use crate::metrics::GRPC_ENDED;
 use crate::setup::Setup;
 use muster_naming::Ending;
+use muster_net::connections::ASK_AGAIN_AFTER;
 use std::time::{Duration, Instant};
 
 /// Silence after which a client is probed, as in Nacos. Clients send something every 5 s.
@@ -164,6 +165,8 @@ pub(crate) struct Lifecycle {
     redirected: Option<Instant>,
     /// The last time at which the client had a reason to move, because this node was not ready.
     sent_away: Option<Instant>,
+    /// When the client was asked to move, although it may stay.
+    asked_to_move: Option<Instant>,
     /// The client was asked to use another node for good.
     is_dismissed: bool,
     /// `naming` may have instances or subscriptions of the connection.
@@ -184,6 +187,7 @@ impl Lifecycle {
             is_marked: false,
             redirected: None,
             sent_away: None,
+            asked_to_move: None,
             is_dismissed: false,
             has_naming_state: false,
             streamless_since: None,
@@ -337,6 +341,20 @@ impl Lifecycle {
         }
     }
 
+    /// Notes that the client is asked to move, although it may stay. Returns `false` if it may be moving already.
+    pub(crate) fn ask_to_move(&mut self, now: Instant) -> bool {
+        let is_moving = self.is_dismissed || self.redirected.is_some() || self.is_asked_to_move(now);
+        if !is_moving {
+            self.asked_to_move = Some(now);
+        }
+        !is_moving
+    }
+
+    /// A client keeps its connection until it has the next one, however long that takes.
+    fn is_asked_to_move(&self, now: Instant) -> bool {
+        self.asked_to_move.is_some_and(|then| now < then + ASK_AGAIN_AFTER)
+    }
+
     pub(crate) fn is_dismissed(&self) -> bool {
         self.is_dismissed
     }
@@ -349,10 +367,11 @@ impl Lifecycle {
         }
     }
 
-    /// Whether the client may be moving because this node is not ready, or was not a moment ago.
+    /// Whether the client may be moving because it was asked to, or because this node is not ready or was not a moment ago.
     pub(crate) fn is_sent_away(&self, now: Instant, move_timeout: Duration) -> bool {
         self.sent_away
             .is_some_and(|then| now.saturating_duration_since(then) <= move_timeout)
+            || self.is_asked_to_move(now)
     }
 
     /// Returns what to do. While the node is not ready, the client is asked to use another node.

@@ -26,6 +26,16 @@ impl Setup {
         self.request.is_naming()
     }
 
+    /// Whether the client follows a request to move, and certainly registers its instances at the next node.
+    pub(crate) fn moves_safely(&self, names_server: bool, limits_requests: bool) -> bool {
+        match self.request.client_version.split(':').next() {
+            Some("Nacos-Java-Client" | "muster-sdk") => true,
+            // It tries each registration only once.
+            Some("Nacos-Go-Client") => names_server && !limits_requests,
+            _ => false,
+        }
+    }
+
     /// Describes the client for the rules of gray versions. SDKs put `app_` before the names of the labels that their users set.
     pub(crate) fn config_client(&self) -> Client {
         let labels = self.request.labels.iter();
@@ -61,5 +71,22 @@ mod tests {
         assert!(of("").may_be_of("public") && of("").may_be_of("prod"));
         assert!(of("public").may_be_of("public") && !of("public").may_be_of("prod"));
         assert!(of("prod").may_be_of("prod") && !of("prod").may_be_of("public"));
+    }
+
+    #[test]
+    fn go_is_asked_to_move_only_to_a_named_server_without_a_rate_limit_and_python_never() {
+        let moves = |version: &str| {
+            let setup = Setup::new(
+                ConnectionSetup {
+                    client_version: version.to_owned(),
+                    ..ConnectionSetup::default()
+                },
+                "",
+            );
+            [(true, false), (false, false), (true, true)].map(|(names, limits)| setup.moves_safely(names, limits))
+        };
+        assert_eq!(moves("Nacos-Java-Client:v2.0.4"), [true; 3]);
+        assert_eq!(moves("Nacos-Go-Client:v2.3.5"), [true, false, false]);
+        assert_eq!(moves("Nacos-Python-Client:v2.0.0"), [false; 3]);
     }
 }

@@ -85,14 +85,7 @@ static V1: &[Endpoint] = &[
     refused("/v1/cmdb/ops/label", "Shows a label of the CMDB", LABELS),
 ];
 
-static V2: &[Endpoint] = &[
-    refused("/v2/core/loader/cluster", "Lists or moves connections", LOADER).also_at(&[
-        "/v2/core/loader/current",
-        "/v2/core/loader/reloadClient",
-        "/v2/core/loader/reloadCurrent",
-        "/v2/core/loader/smartReloadCluster",
-    ]),
-];
+static V2: &[Endpoint] = &[refused("/v2/core/loader/cluster", "Counts connections", LOADER)];
 
 static V3: &[Endpoint] = &[
     refused("/v3/admin/cs/ops/derby", "Works on Nacos's database", DATABASE)

@@ -11,6 +11,7 @@ mod clients;
 mod configs;
 mod discovery;
 mod left_out;
+mod loader;
 mod pages;
 mod result;
 mod state;

@@ -3,6 +3,12 @@
 use muster_model::ConnectionId;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::time::Duration;
+
+/// The shortest time between two requests of [`ConnectionList::ask_to_move`] to one client.
+pub const ASK_AGAIN_AFTER: Duration = Duration::from_secs(600);
+/// The longest time for one DNS lookup.
+const LOOKUP_WAIT: Duration = Duration::from_millis(500);
 
 /// An open client connection.
 #[derive(Clone, Debug)]
@@ -31,9 +37,26 @@ pub trait ConnectionList: Send + Sync {
     /// The number of open connections, registered or not.
     fn count(&self) -> usize;
 
+    /// The limit on open connections.
+    fn count_max(&self) -> usize;
+
+    /// Asks a client to use `server`, or any other one. It is served as before if it stays, and its instances stay listed while it moves.
+    /// Returns `false` and does nothing if the client is not known to follow, or was asked lately.
+    fn ask_to_move(&self, id: ConnectionId, server: Option<SocketAddr>) -> bool;
+
     /// Asks a client to connect again. Its health checks fail from now on.
     fn redirect(&self, id: ConnectionId);
 
     /// Closes a connection. Its instances leave, as if the client had closed it.
     fn close(&self, id: ConnectionId);
+}
+
+/// Resolves the address of a member that clients are sent to.
+pub async fn resolve(address: &str) -> Option<SocketAddr> {
+    match tokio::time::timeout(LOOKUP_WAIT, tokio::net::lookup_host(address)).await {
+        Ok(Ok(mut addresses)) => return addresses.next(),
+        Ok(Err(error)) => tracing::warn!(address, %error, "cannot resolve the address of a member"),
+        Err(_) => tracing::warn!(address, "timeout while resolving the address of a member"),
+    }
+    None
 }

@@ -48,6 +48,24 @@ impl Clock {
         tokio::time::Instant::now().into_std()
     }
 
+    /// Waits for about `period`: until the nearest multiple of it. Tasks that wait like this wake up together, and on a virtual machine a
+    /// wake-up costs more than the work of most.
+    pub fn tick(&self, period: Duration) -> tokio::time::Sleep {
+        tokio::time::sleep_until(self.multiple_before(self.now() + period * 3 / 2, period).into())
+    }
+
+    /// Returns an interval that ticks at once, and then at the times of [`Clock::tick`]. It skips the ticks that it misses.
+    pub fn ticks(&self, period: Duration) -> tokio::time::Interval {
+        let mut ticks = tokio::time::interval_at(self.multiple_before(self.now(), period).into(), period);
+        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
+        ticks
+    }
+
+    fn multiple_before(&self, time: Instant, period: Duration) -> Instant {
+        let rest = time.saturating_duration_since(self.start).as_nanos() % period.as_nanos().max(1);
+        time - Duration::from_nanos(rest as u64)
+    }
+
     /// Microseconds since the epoch, for measurements that are shown to people.
     pub fn wall_us(&self) -> u64 {
         let skew_us = self.skew_ms.load(Ordering::Relaxed).saturating_mul(1_000);

@@ -36,6 +36,8 @@ pub enum Route {
     FailedCheck = 44,
     /// The clients of the called node that listen to configurations.
     ConfigListeners = 45,
+    /// Tells the called node to move the connections that it has above the mean.
+    Balance = 46,
     /// Changes of instances that the called node posts to the webhook, because the caller does not reach its server.
     Webhook = 50,
     /// What the called node has of the traces that services have sent.
@@ -62,7 +64,7 @@ pub enum Lane {
 }
 
 impl Route {
-    pub const ALL: [Route; 23] = [
+    pub const ALL: [Route; 24] = [
         Route::RaftAppend,
         Route::RaftVote,
         Route::RaftPreVote,
@@ -83,6 +85,7 @@ impl Route {
         Route::ChangeProgress,
         Route::FailedCheck,
         Route::ConfigListeners,
+        Route::Balance,
         Route::Webhook,
         Route::Traces,
         Route::Link,
@@ -112,6 +115,7 @@ impl Route {
             | Route::ChangeProgress
             | Route::FailedCheck
             | Route::ConfigListeners
+            | Route::Balance
             | Route::Webhook => Lane::Data,
             Route::RaftSnapshot | Route::EphemeralSnapshot | Route::Link | Route::Traces => Lane::Bulk,
         }

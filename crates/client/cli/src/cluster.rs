@@ -16,6 +16,7 @@ pub(crate) async fn run(command: ClusterCommand, client: &Client, output: &mut O
             ensure!(status.leader.is_some(), "node {} knows no leader", status.local);
             Ok(())
         }
+        ClusterCommand::Balance => crate::balance::run(client, output).await,
         ClusterCommand::Add { member } => {
             let said = format!("added member {} at {}", member.id, member.client_address);
             client.change_members(&MemberChange::Add(member)).await?;
@@ -107,6 +108,7 @@ fn show(status: &ClusterStatus, output: &mut Output) -> anyhow::Result<()> {
         "INDEX",
         "LAG",
         "SKEW MS",
+        "CONNECTIONS",
     ]);
     for member in &status.members {
         table.row(vec![
@@ -120,6 +122,7 @@ fn show(status: &ClusterStatus, output: &mut Output) -> anyhow::Result<()> {
             or_dash(member.applied_index),
             or_dash(member.lag),
             or_dash(member.skew_ms),
+            or_dash(member.connections),
         ]);
     }
     output.table(&table)?;
@@ -129,6 +132,7 @@ fn show(status: &ClusterStatus, output: &mut Output) -> anyhow::Result<()> {
     for sentence in explain_keys(&status.members)
         .into_iter()
         .chain(key_problems(&status.members))
+        .chain(crate::balance::uneven_connections(&status.members))
     {
         output.line(&sentence)?;
     }
@@ -223,6 +227,7 @@ mod tests {
             lag: None,
             ping_error: None,
             storage_key: None,
+            connections: None,
             storage_warnings: Vec::new(),
         };
         assert_eq!((state_of(&member), explain(&member)), ("ready", None));

@@ -315,6 +315,8 @@ pub struct Targets {
 pub enum ClusterCommand {
     /// Show the members, the leader, and the progress of each member
     Status,
+    /// Ask gRPC clients to move now, and wait until all members have about the same number
+    Balance,
     /// Add a member. Start it first, with itself and members of this cluster in its --members
     Add {
         /// The member: id@host:port, or id@host:port/peer-port

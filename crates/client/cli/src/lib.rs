@@ -5,6 +5,7 @@
 
 mod access;
 mod accounts;
+mod balance;
 mod changes;
 mod clock_face;
 mod cluster;
@@ -29,6 +30,7 @@ mod tokens;
 mod transfer;
 mod why;
 
+pub use balance::uneven_connections;
 pub use clock_face::{past_time, time_of_day};
 pub use cluster::{explain_keys, explain_level, key_problems};
 pub use command::{

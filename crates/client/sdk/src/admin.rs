@@ -21,6 +21,7 @@ use std::time::Duration;
 const CLUSTER: &str = "/v3/admin/muster/cluster";
 const MEMBERS: &str = "/v3/admin/muster/cluster/members";
 const TRANSFER: &str = "/v3/admin/muster/cluster/transfer-leader";
+const BALANCE: &str = "/v3/admin/muster/cluster/balance";
 const TRY_WRITE: &str = "/v3/admin/muster/cluster/try-write";
 const FINISH_UPGRADE: &str = "/v3/admin/muster/cluster/finish-upgrade";
 const SERVICES: &str = "/v3/admin/muster/services";
@@ -226,6 +227,14 @@ impl Client {
         self.call(Method::POST, TRY_WRITE, &[], Repeat::IfNotDone)
             .await
             .map(drop)
+    }
+
+    /// Lets the members ask gRPC clients to move until all have about the same number. Does not wait for the clients.
+    ///
+    /// # Errors
+    /// [`Error`], for example during a drain or a migration.
+    pub async fn balance_connections(&self) -> Result<(), Error> {
+        self.call(Method::POST, BALANCE, &[], Repeat::IfNotDone).await.map(drop)
     }
 
     /// Raises the feature level of the cluster to that of the called node, and returns it. Afterwards no member can go back to an

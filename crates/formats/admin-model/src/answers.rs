@@ -2,6 +2,7 @@
 
 #![allow(missing_docs, reason = "docs/admin-answers.md explains the fields")]
 
+pub use crate::spread::Tolerance;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -94,6 +95,8 @@ pub struct MemberStatus {
     /// What an operator has to do for the encryption of its data folder.
     #[serde(default)]
     pub storage_warnings: Vec<String>,
+    /// Its open gRPC connections. Null if the member does not tell.
+    pub connections: Option<u64>,
 }
 
 impl MemberStatus {

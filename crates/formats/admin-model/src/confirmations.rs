@@ -84,7 +84,7 @@ impl Confirmations {
             self.gone_ms.remove(&id);
             self.unconfirmed.extend(keys(member));
             return vec![format!(
-                "member {id} still shows the instance to clients, or its DNS answers with the instance have not expired"
+                "member {id} still shows the instance to clients, its DNS answers have not expired, or its clients are moving"
             )];
         }
         let gone_ms = *self.gone_ms.entry(id).or_insert(member.newest_ms);

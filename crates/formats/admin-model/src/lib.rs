@@ -9,5 +9,6 @@ pub mod configs;
 mod confirmations;
 pub mod envelopes;
 pub mod migration;
+mod spread;
 
 pub use confirmations::Confirmations;

@@ -35,6 +35,10 @@ impl Naming {
         self.model().is_linked.store(is_linked, Ordering::Relaxed);
     }
 
+    pub fn is_linked(&self) -> bool {
+        self.model().is_linked.load(Ordering::Relaxed)
+    }
+
     /// Replaces the copies of a service on this node. Each is a result of [`CopyOf::copy`].
     pub fn set_copies(&self, service: &ServiceKey, copies: Vec<Arc<Instance>>) {
         self.model().copies.set(service, copies);

@@ -23,6 +23,8 @@ pub struct Switches {
     pub light_beat: bool,
     /// `removalHoldPercent`: see [`Rules::hold_percent`].
     pub removal_hold_percent: u8,
+    /// `balanceConnections`: members with too many gRPC clients ask some to move.
+    pub balance_connections: bool,
     /// `check`: when off, no instance is probed, and none is marked unhealthy or removed because it does not beat.
     pub health_check: bool,
     /// `pushEnabled`.
@@ -49,6 +51,7 @@ impl Default for Switches {
             client_beat_interval: BeatTimings::default().interval,
             light_beat: true,
             removal_hold_percent: Rules::default().hold_percent,
+            balance_connections: true,
             health_check: true,
             push: true,
             default_ephemeral: true,
@@ -75,7 +78,8 @@ fn canonical(entry: &str) -> &str {
 
 impl Switches {
     /// The entries that have an effect.
-    pub const WITH_EFFECT: [&str; 10] = [
+    pub const WITH_EFFECT: [&str; 11] = [
+        "balanceConnections",
         "check",
         "clientBeatInterval",
         "defaultCacheMillis",
@@ -101,6 +105,7 @@ impl Switches {
             }
             "lightBeatEnabled" => self.light_beat = truth(value)?,
             "removalHoldPercent" => self.removal_hold_percent = number(value, 0, 100)? as u8,
+            "balanceConnections" => self.balance_connections = truth(value)?,
             "check" => self.health_check = truth(value)?,
             "pushEnabled" => self.push = truth(value)?,
             "defaultInstanceEphemeral" => self.default_ephemeral = truth(value)?,
@@ -227,7 +232,8 @@ mod tests {
     #[test]
     fn each_switch_changes_its_own_field_only() {
         type Change = fn(&mut Switches);
-        let changes: [(&str, &str, Change); 10] = [
+        let changes: [(&str, &str, Change); 11] = [
+            ("balanceConnections", "false", |all| all.balance_connections = false),
             ("clientBeatInterval", "8000", |all| {
                 all.client_beat_interval = Duration::from_secs(8);
             }),

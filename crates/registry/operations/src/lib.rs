@@ -5,10 +5,12 @@
 //! - [`why`] says whether clients use an instance. [`selection`] finds the instances that an operator names.
 //! - [`drains`] says when disabled instances can be stopped, and [`latest_edits`] takes an edit back.
 //! - [`members`] changes the members of the cluster, and [`member_status`] shows them.
+//! - [`balance`] spreads the gRPC connections evenly, and [`moves`] does so at once.
 //! - [`config_listeners`] says which clients have which version of a configuration.
 //! - [`webhook`] posts the changes of instances.
 
 pub mod ask_members;
+pub mod balance;
 pub mod change_progress;
 pub mod config_listeners;
 pub mod drain_reports;
@@ -21,6 +23,7 @@ pub mod latest_edits;
 pub mod member_status;
 pub mod members;
 mod metrics;
+pub mod moves;
 pub mod namespaces;
 mod operations;
 mod peer_counts;

@@ -31,6 +31,7 @@ pub struct MemberStatus {
     /// Why it does not answer.
     pub ping_error: Option<String>,
     pub storage: Option<StorageReport>,
+    pub connections: Option<u64>,
     /// These are only for the console.
     pub ephemeral_instances: Option<u64>,
     pub subscriptions: Option<u64>,
@@ -54,6 +55,7 @@ impl From<MemberStatus> for answers::MemberStatus {
             reasons: member.reasons,
             applied_index: member.applied_index,
             lag: member.lag,
+            connections: member.connections,
             ping_error: member.ping_error,
             storage_key: member.storage.as_ref().map(|it| it.key.clone()),
             storage_warnings: member.storage.map(|it| it.warnings).unwrap_or_default(),
@@ -135,6 +137,7 @@ fn members(status: &Status, view: &View, known: &BTreeMap<MemberId, MemberInfo>,
             ephemeral_instances: counted.and_then(|report| report.ephemeral_instances),
             subscriptions: counted.and_then(|report| report.subscriptions),
             storage: counted.and_then(|report| report.storage.clone()),
+            connections: counted.and_then(|report| Some(report.connections?.open.into())),
             backup: counted.and_then(|report| report.backup),
         }
     };
@@ -218,6 +221,7 @@ mod tests {
                 subscriptions: None,
                 backup: None,
                 storage: None,
+                connections: None,
             }),
             ping_error: None,
         };

@@ -1,5 +1,6 @@
 //! What a node remembers for operators, and its connection to the other members.
 
+use crate::balance::Balancer;
 use crate::drains::LatestDrains;
 use crate::last_hour::LastHour;
 use crate::latest_edits::LatestEdits;
@@ -42,6 +43,8 @@ pub struct Parts {
     pub polling: Arc<dyn Polling>,
     /// Drains wait until the answers of this server have expired. `None` if DNS is off.
     pub dns: Option<Arc<dyn Dns>>,
+    /// `None` if the node has no gRPC server.
+    pub balancer: Option<Arc<Balancer>>,
 }
 
 /// The state of operations on one node.

@@ -1,7 +1,7 @@
 //! Answers the requests of other members.
 
 use crate::operations::Operations;
-use crate::{change_progress, config_listeners, failed_checks, recent_changes, subscriber_counts, subscribers};
+use crate::{change_progress, config_listeners, failed_checks, moves, recent_changes, subscriber_counts, subscribers};
 use muster_naming::Naming;
 use muster_transport::{HandlerError, Rpc, Transport};
 use std::sync::Arc;
@@ -27,6 +27,7 @@ pub fn serve(operations: &Arc<Operations>) {
         current.clone(),
         config_listeners::respond,
     );
+    answer(peers, &moves::RPC, current.clone(), moves::respond);
     failed_checks::RPC.serve(peers, move |_, query| {
         let operations = current();
         async move {

@@ -227,10 +227,13 @@ fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Resul
         head.newest_ms = snapshot.stamp_ms;
         head.shows = snapshot.instances.iter().any(|one| one.enabled && is_asked(one));
         // Resolvers confirm nothing. For them, an instance is shown until the last answer with it has expired.
-        let Parts { dns, polling, .. } = &operations.parts;
+        let Parts {
+            dns, polling, balancer, ..
+        } = &operations.parts;
         head.shows |= dns
             .as_ref()
             .is_some_and(|dns| dns.is_cached(service, &query.addresses, now));
+        head.shows |= !query.addresses.is_empty() && balancer.as_ref().is_some_and(|it| it.hold_for_drain());
         // A drain then waits until these clients have fetched a list. That list must show the change.
         polling.show_changes_of(service);
         head.polled = polling.has_clients_of(service, now);
@@ -533,6 +536,7 @@ mod tests {
             configs: muster_config::testing::store(bed.naming.rights(), &bed.persistent, &bed.clock, &bed.tasks),
             polling: Arc::new(NoPolling),
             dns: None,
+            balancer: None,
         });
         let told = decode(encode(&local_state(&operations, &bed.naming, &query).unwrap()), &query).unwrap();
         let (told, head) = (told.subscribers, told.head);

@@ -38,7 +38,8 @@ pub fn switch_object(switches: &Switches) -> serde_json::Value {
         "enableAuthentication": false,
         "overriddenServerStatus": switches.server_status,
         "defaultInstanceEphemeral": switches.default_ephemeral,
-        // The only switch that Nacos does not have.
+        // Nacos does not have these two.
+        "balanceConnections": switches.balance_connections,
         "removalHoldPercent": switches.removal_hold_percent,
         "healthCheckWhiteList": [],
         "checksum": null,

@@ -40,6 +40,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let ClusterStatus { local, members, .. } = client.cluster_status().await?;
     let is_member = members.iter().any(|member| member.id == local);
     let (keys, key_problems) = (muster_cli::explain_keys(&members), muster_cli::key_problems(&members));
+    let uneven = muster_cli::uneven_connections(&members);
     let nodes = join_all(members.into_iter().map(async |member| {
         Node {
             id: member.id,
@@ -59,6 +60,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let now_ms = Clock::system().wall_ms();
     let mut found = problems(&nodes, now_ms / 1_000);
     found.extend(key_problems);
+    found.extend(uneven);
     if !is_member {
         found.push(format!(
             "node {local}, which you have asked, is not a member of the cluster: stop it, or add it"

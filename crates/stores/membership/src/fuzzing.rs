@@ -26,6 +26,7 @@ pub fn sample() -> Bytes {
             ephemeral_instances: Some(20),
             subscriptions: Some(3),
             storage: None,
+            connections: None,
             backup: None,
         }),
     };

@@ -43,6 +43,18 @@ pub struct Report {
     /// Members before version 0.3.0 do not send it.
     #[prost(message, optional, tag = "7")]
     pub storage: ::core::option::Option<StorageReport>,
+    /// Members before version 0.3.0 do not send it.
+    #[prost(message, optional, tag = "8")]
+    pub connections: ::core::option::Option<ConnectionsReport>,
+}
+/// The gRPC connections of the clients of a member.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConnectionsReport {
+    #[prost(uint32, tag = "1")]
+    pub open: u32,
+    /// The member refuses more.
+    #[prost(uint32, tag = "2")]
+    pub max: u32,
 }
 /// The scheduled backups of a member.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

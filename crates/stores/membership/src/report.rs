@@ -1,6 +1,6 @@
-//! What members report about themselves with each ping, for operators. No decision depends on it.
+//! What members report about themselves with each ping. No lease and no election depends on it.
 
-pub use crate::proto::{BackupReport, Report, StorageReport};
+pub use crate::proto::{BackupReport, ConnectionsReport, Report, StorageReport};
 use std::sync::Arc;
 
 /// Returns the report of this node. Called for each ping.

@@ -161,7 +161,8 @@ fn fix() -> Vec<Step> {
 /// Suites in `tests/cluster` with thousands of clients or instances.
 const BUSY: [&str; 2] = ["crowds::", "convergence::"];
 /// `--short` leaves these out. Each waits long, and a similar test stays.
-const LONG: [&str; 27] = [
+const LONG: [&str; 28] = [
+    "balance::three_minutes",
     "bootstrap::founders_that_start_apart",
     "connections::a_client_that_answers_nothing",
     "connections::a_node_that_stops_sends",

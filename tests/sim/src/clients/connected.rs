@@ -10,6 +10,8 @@ use muster_model::{ConnectionId, MemberId};
 
 /// The interval of health checks on an idle connection, as in SDKs.
 const CHECK_EVERY_MS: u64 = 5_000;
+/// Java registers again up to this long after a move.
+const REGISTERS_WITHIN_MS: u64 = 3_000;
 const RETRY_MS: u64 = 150;
 const LIVES_MS: (u64, u64) = (10_000, 80_000);
 const LEAVES_SILENTLY_PER_MILLE: u64 = 600;
@@ -31,6 +33,8 @@ pub struct Connected {
     connection: Option<ConnectionId>,
     /// The client is dead and answers nothing, but the socket of its machine may still be open.
     dead: bool,
+    /// It stays at a server that it was sent to.
+    was_sent: bool,
     /// The newest list, and the server that sent it.
     list: Option<(MemberId, List)>,
     watching_ms: Option<u64>,
@@ -43,6 +47,7 @@ impl Connected {
             stage: Stage::Between,
             connection: None,
             dead: false,
+            was_sent: false,
             list: None,
             watching_ms: None,
         }
@@ -160,7 +165,7 @@ impl Client for Connected {
             Stage::Between => self.begin(hands),
             Stage::Idle if self.publisher.is_to_leave(hands) => self.leave(hands),
             // Sometimes a client moves by itself, as when a server tells it to.
-            Stage::Idle if !hands.calm && hands.random.chance(20) => self.reconnect(hands),
+            Stage::Idle if !hands.calm && !self.was_sent && hands.random.chance(20) => self.reconnect(hands),
             _ => self.ask(hands),
         }
     }
@@ -214,8 +219,13 @@ impl Client for Connected {
         !self.dead && self.connection == Some(connection)
     }
 
-    /// Every second client cannot move. The others move when they are idle, because the server asks again.
-    fn sent_away(&mut self, connection: ConnectionId, hands: &mut Hands<'_>) {
+    /// All clients go to a named server. Otherwise every second one stays, and the others move when they are idle: the server asks again.
+    fn sent_away(&mut self, connection: ConnectionId, to: Option<MemberId>, hands: &mut Hands<'_>) {
+        if let Some(to) = to.filter(|_| self.connection == Some(connection) && self.stage != Stage::Withdrawing) {
+            self.reconnect(hands);
+            (self.publisher.server, self.was_sent) = (to, true);
+            self.publisher.wakes_ms += hands.random.below(REGISTERS_WITHIN_MS);
+        }
         let can_move = self.publisher.index.is_multiple_of(2);
         if can_move && self.connection == Some(connection) && self.stage == Stage::Idle {
             self.reconnect(hands);

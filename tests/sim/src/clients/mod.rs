@@ -106,7 +106,7 @@ pub trait Client {
     }
 
     /// The server asks the client to move to another one.
-    fn sent_away(&mut self, _connection: ConnectionId, _hands: &mut Hands<'_>) {}
+    fn sent_away(&mut self, _connection: ConnectionId, _to: Option<MemberId>, _hands: &mut Hands<'_>) {}
 
     /// Whether its requests need the leader. Such clients rest while the world wants an idle leader.
     fn writes(&self) -> bool {

@@ -3,6 +3,7 @@
 //! They check what nodes store and return, what the simulated servers executed, and what clients were told. They do not
 //! rely only on what the product reports about itself.
 
+mod connections_are_even;
 mod dead_are_gone;
 mod deregistered_stay_gone;
 mod faults_are_named;
@@ -66,6 +67,9 @@ pub fn all(plan: &Plan) -> Vec<Box<dyn Invariant>> {
         Box::new(opened_show_all::OpenedShowAll::default()),
         Box::new(ready_again::ReadyAgain),
     ];
+    if plan.is_uneven() {
+        all.push(Box::new(connections_are_even::ConnectionsAreEven));
+    }
     if plan.is_partial() {
         all.push(Box::new(writes_succeed::WritesSucceed::default()));
         all.push(Box::new(ready_are_current::ReadyAreCurrent::default()));

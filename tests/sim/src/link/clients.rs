@@ -142,6 +142,14 @@ impl ConnectionList for Clients {
         self.list().len()
     }
 
+    fn count_max(&self) -> usize {
+        usize::MAX
+    }
+
+    fn ask_to_move(&self, _: ConnectionId, _: Option<std::net::SocketAddr>) -> bool {
+        false
+    }
+
     fn redirect(&self, id: ConnectionId) {
         for client in self
             .0

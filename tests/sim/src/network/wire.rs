@@ -37,7 +37,10 @@ pub enum Posted {
     /// The node asks whether the client of a connection lives.
     Detects { connection: ConnectionId },
     /// The node asks the client of a connection to move to another node.
-    SendsAway { connection: ConnectionId },
+    SendsAway {
+        connection: ConnectionId,
+        to: Option<MemberId>,
+    },
     /// The node has closed a connection.
     Closes { connection: ConnectionId },
     /// A fact for the checks. It is sent to nobody.

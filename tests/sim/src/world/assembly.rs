@@ -100,6 +100,7 @@ pub(super) async fn start(given: Given) -> anyhow::Result<Parts> {
     let leader_wait = Duration::from_millis(settings.leader_wait_ms);
     tasks.spawn("opening", TaskKind::Critical, async move {
         opening.loaded(leader_wait).await;
+        opening.balance(listeners.clone());
         listeners.open();
         opening.open();
     });

@@ -177,6 +177,9 @@ impl World {
             facts.lives.len(),
             self.nemesis.done() + self.strikes.len() as u64,
         );
+        if facts.moves > 0 {
+            summary = format!("{summary}, {} moves", facts.moves);
+        }
         for strike in &self.strikes {
             summary = format!("{summary}; {strike}");
         }

@@ -82,9 +82,12 @@ const WORLDS: [(&str, &str); 11] = [
     ("storm", "everything at once"),
 ];
 
+/// Odd seeds have three members, and even ones fifteen.
+const BALANCE: (&str, &str) = ("balance", "all connections begin at one member, beside rare crashes");
+
 /// Returns all worlds and their purposes.
 pub fn worlds() -> impl Iterator<Item = (&'static str, &'static str)> {
-    WORLDS.into_iter().chain(partial::WORLDS)
+    WORLDS.into_iter().chain([BALANCE]).chain(partial::WORLDS)
 }
 
 impl Plan {
@@ -145,6 +148,16 @@ impl Plan {
             "calm" => {
                 plan.faults_ms = 40_000;
                 Weights::default()
+            }
+            "balance" => {
+                plan.members = if seed % 2 == 1 { 3 } else { 15 };
+                (plan.beaters, plan.connected, plan.subscribers, plan.writers) = (1, 30, 1, 1);
+                (plan.pause_ms_max, plan.faults_ms, plan.calm_ms) = (120_000, 80_000, 110_000);
+                Weights {
+                    kill_one: 1,
+                    power_off_leader: 1,
+                    ..Weights::default()
+                }
             }
             "crash" => crashes,
             "cuts" => cuts,
@@ -236,6 +249,10 @@ impl Plan {
         self.episodes = episodes;
     }
 
+    pub fn is_uneven(&self) -> bool {
+        self.world == BALANCE.0
+    }
+
     pub fn is_partial(&self) -> bool {
         !self.episodes.is_empty()
     }
@@ -248,6 +265,10 @@ impl Plan {
     /// Uses half of the clients and a third of the time. Of the partial faults, only the first remains.
     pub fn shorten(&mut self) {
         self.members = 3;
+        if self.is_uneven() {
+            (self.faults, self.faults_ms, self.calm_ms) = (Weights::default(), 10_000, 80_000);
+            return;
+        }
         if let Some(mut first) = self.episodes.first().copied() {
             first.shorten();
             return self.set_episodes(vec![first]);

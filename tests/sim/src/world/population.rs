@@ -23,8 +23,11 @@ pub(super) fn population(plan: &Plan, servers: &[MemberId], random: &mut Random)
     }
     for number in 0..plan.connected {
         let service = Service::Ephemeral((number % plan.ephemeral_services) as u16);
-        let stays = random.chance(400);
-        clients.push(Box::new(Connected::new(clients.len(), service, server(random), stays)));
+        let (stays, server) = match plan.is_uneven() {
+            true => (true, servers[0]),
+            false => (random.chance(400), server(random)),
+        };
+        clients.push(Box::new(Connected::new(clients.len(), service, server, stays)));
     }
     for number in 0..plan.subscribers {
         let service = match number % 3 {

@@ -32,7 +32,7 @@ texts! {
 sentences! {
     safe_to_stop(instances: &str) "Safe to stop {instances}" "可以停止 {instances}"
     not_safe_yet(instances: &str) "Not safe to stop yet: {instances}" "暂时不能停止 {instances}"
-    member_shows(member: u64) "Node {member} still shows the instance to clients, or its DNS answers with the instance have not expired." "节点 {member} 仍向客户端提供该实例，或包含该实例的 DNS 应答尚未过期。"
+    member_shows(member: u64) "Node {member} still shows the instance to clients, its DNS answers have not expired, or its clients are moving." "节点 {member} 仍向客户端展示该实例，或其 DNS 应答尚未过期，或其客户端正在迁移。"
     member_crowded(member: u64) "Node {member} has more subscribers than it can name." "节点 {member} 的订阅者过多，无法全部列出。"
     has_left(address: &str) "Subscriber {address} has left without confirming. If it still runs, it may use its old list." "订阅者 {address} 未确认就已离开。如果它仍在运行，可能还在使用旧列表。"
     disable_title(address: &str) "Disable {address}?" "下线 {address}？"

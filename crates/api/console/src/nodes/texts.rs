@@ -11,6 +11,8 @@ texts! {
     newest_backup "Newest backup:" "最新备份："
     no_backup "No verified backup" "没有已验证的备份"
     backups_fail "Backups fail. The log of the node gives the reason." "备份失败，原因见该节点的日志。"
+    grpc_connections "Open gRPC connections" "当前 gRPC 连接数"
+    uneven_connections "The gRPC connections are uneven. If that lasts three minutes, run: muster cluster balance" "gRPC 连接分布不均。若持续三分钟，请运行：muster cluster balance"
     lag "Lag" "落后条目"
     lag_is "Committed changes that the node has not applied yet" "已提交但该节点尚未应用的变更数"
     skew "Clock" "时钟偏差"

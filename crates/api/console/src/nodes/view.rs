@@ -9,6 +9,7 @@ use crate::html::notice::FormError;
 use crate::html::number::grouped;
 use crate::html::question::question;
 use maud::{Markup, html};
+use muster_admin_model::answers::Tolerance;
 use muster_operations::last_hour::Minute;
 use muster_operations::member_status::MemberStatus;
 
@@ -50,6 +51,8 @@ impl NodesPage {
     }
 
     fn content(&self, texts: Texts) -> Markup {
+        let ready = self.nodes.iter().filter(|row| row.member.ready);
+        let is_even = Tolerance::HARMLESS.holds(ready.filter_map(|row| row.member.connections));
         html! {
             div.head {
                 h1 { (texts.nodes()) }
@@ -60,6 +63,7 @@ impl NodesPage {
             }
             @if self.leader.is_none() { p.note.ill { (texts.no_leader()) } }
             @if !self.quorum { p.note.ill { (texts.no_quorum()) } }
+            @if !is_even { p.note { (texts.uneven_connections()) } }
             div.card.first { table.fit {
                 thead { tr {
                     th.state scope="col" { (texts.state()) }
@@ -70,6 +74,7 @@ impl NodesPage {
                     th.num.mid scope="col" title=(texts.skew_is()) { (texts.skew()) }
                     th.num.wide scope="col" title=(texts.ephemeral_instances()) { (texts.instances()) }
                     th.num.wide scope="col" { (texts.subscriptions()) }
+                    th.num.wide scope="col" title=(texts.grpc_connections()) { "gRPC" }
                     th.wide scope="col" title=(texts.data_is()) { (texts.data()) }
                     @if self.may_write { th.acts-column scope="col" { span.hidden { (texts.actions()) } } }
                 } }
@@ -137,6 +142,7 @@ impl NodesPage {
                 td.num.mid { span.warn[is_off] { (node.skew_ms) " ms" } }
                 td.num.wide { (count(node.ephemeral_instances)) }
                 td.num.wide { (count(node.subscriptions)) }
+                td.num.wide { (count(node.connections)) }
                 td.wide { @match row.differs_ms {
                     Some(ms) if ms >= TRAVELLING_MS => { a.ill href="compare" { (texts.differs_for(&ago(ms))) } },
                     Some(_) => (texts.equal()),

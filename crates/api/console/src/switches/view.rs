@@ -93,6 +93,10 @@ impl SwitchQuestion {
 /// What a switch does.
 fn meaning(texts: Texts, entry: &str) -> &'static str {
     let (english, chinese) = match entry {
+        "balanceConnections" => (
+            "Whether nodes with too many gRPC clients ask some to move to other nodes.",
+            "gRPC 客户端过多的节点是否请求部分客户端迁移到其他节点。",
+        ),
         "check" => (
             "If false, no instance is checked, and none becomes unhealthy or is removed because it sends no beats.",
             "为 false 时不做健康检查，也不会因没有心跳而将实例标记为不健康或移除。",

@@ -111,6 +111,7 @@ pub(crate) fn switches_schema() -> Value {
         ("overriddenServerStatus", or_null(text())),
         ("defaultInstanceEphemeral", boolean()),
         ("removalHoldPercent", count()),
+        ("balanceConnections", boolean()),
     ]);
     switches["additionalProperties"] = json!(true);
     let about = "Other switches have no effect and show Nacos's defaults.";

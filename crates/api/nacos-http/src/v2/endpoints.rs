@@ -1,5 +1,6 @@
 //! The table of all endpoints of v2: method, path, permission, handler, parameters and answer.
 
+use crate::loader;
 use crate::result;
 use crate::state::{Endpoint, Nacos};
 use crate::v1::cluster::Member;
@@ -18,8 +19,8 @@ use muster_http::endpoint::Answer::{Json, Result, Text};
 use muster_http::endpoint::ResponseDoc::{Also, As};
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Answer, PUBLIC, READ, WRITE};
 use muster_http::schema::{
-    boolean, cluster_names, component, count, derived, described, just, list, object, one_of, or_null, see_response,
-    text,
+    boolean, cluster_names, component, count, derived, described, just, list, map, object, one_of, or_null,
+    see_response, text,
 };
 use muster_wire::schema::ServiceList;
 use muster_wire::{v1, v2, v3};
@@ -259,6 +260,33 @@ static CORE: &[Endpoint] = &[
     .named("v2_core_log_level", "Sets a log level of this node")
     .takes(&[&[LOG_NAME, LOG_LEVEL]])
     .answers(OK),
+    Endpoint::get("/v2/core/loader/current", ADMIN_READ, Sync(loader::current::<2>))
+        .expensive()
+        .named("v2_connections", "Lists the gRPC connections of this node")
+        .answers(Json(|| map(derived::<loader::Connection>()))),
+    Endpoint::get("/v2/core/loader/reloadCurrent", ADMIN_WRITE, Sync(loader::keep::<2>))
+        .named("v2_keep_connections", "Moves connections away from this node")
+        .takes(&[&[loader::COUNT, loader::REDIRECT]])
+        .answers(Text(|| just("success")))
+        .fails_with(&[409]),
+    Endpoint::get(
+        "/v2/core/loader/smartReloadCluster",
+        ADMIN_WRITE,
+        future!(loader::even_out::<2>),
+    )
+    .named("v2_balance", "Spreads the connections evenly")
+    .takes(&[&[loader::FACTOR]])
+    .answers(Text(|| just("Ok")))
+    .fails_with(&[409]),
+    Endpoint::get(
+        "/v2/core/loader/reloadClient",
+        ADMIN_WRITE,
+        future!(loader::move_one::<2>),
+    )
+    .named("v2_move_connection", "Moves a connection")
+    .takes(&[&[loader::CONNECTION, loader::REDIRECT]])
+    .answers(Text(|| just("success")))
+    .fails_with(&[409]),
     Endpoint::get("/v2/console/health/liveness", PUBLIC, Always(console::liveness))
         .named("v2_liveness", "Checks that the process runs")
         .answers(OK),

@@ -1,5 +1,6 @@
 //! The endpoints of v3: for light clients, for operators, and for the core.
 
+use crate::loader;
 use crate::pages::page;
 use crate::result;
 use crate::state::{Endpoint, Nacos};
@@ -15,7 +16,7 @@ use crate::v2::DIALECT;
 use crate::v2::clients::ClientDetail;
 use crate::v2::not_offered::*;
 use crate::v2::parameters::*;
-use crate::v3::{clients, cluster, console, instance, light, loader, service};
+use crate::v3::{clients, cluster, console, instance, light, service};
 use muster_http::api::{Api, Login};
 use muster_http::call::Handler::{Always, NotOffered, Sync};
 use muster_http::call::future;
@@ -373,23 +374,40 @@ static CORE: &[Endpoint] = &[
         .takes(&[&[NAMESPACE_ASKED]])
         .answers(Result(boolean))
         .fails_with(&[404]),
-    Endpoint::get("/v3/admin/core/loader/current", ADMIN_READ, Sync(loader::current))
+    Endpoint::get("/v3/admin/core/loader/current", ADMIN_READ, Sync(loader::current::<3>))
         .expensive()
         .named("v3_connections", "Lists the gRPC connections of this node")
         .answers(Result(|| map(derived::<loader::Connection>()))),
     Endpoint::get("/v3/admin/core/loader/cluster", ADMIN_READ, Sync(loader::counts))
-        .named("v3_connection_counts", "Counts the gRPC connections of this node")
+        .named("v3_connection_counts", "Counts the gRPC connections of the members")
         .answers(Result(derived::<loader::ConnectionCounts>)),
-    Endpoint::post("/v3/admin/core/loader/reloadCurrent", ADMIN_WRITE, NotOffered(LOADER))
-        .named("v3_disabled", "Moves connections"),
+    Endpoint::post(
+        "/v3/admin/core/loader/reloadCurrent",
+        ADMIN_WRITE,
+        Sync(loader::keep::<3>),
+    )
+    .named("v3_keep_connections", "Moves connections away from this node")
+    .takes(&[&[loader::COUNT, loader::REDIRECT]])
+    .answers(Result(|| or_null(text())))
+    .fails_with(&[409]),
     Endpoint::post(
         "/v3/admin/core/loader/smartReloadCluster",
         ADMIN_WRITE,
-        NotOffered(LOADER),
+        future!(loader::even_out::<3>),
     )
-    .named("v3_disabled", "Balances connections"),
-    Endpoint::post("/v3/admin/core/loader/reloadClient", ADMIN_WRITE, NotOffered(LOADER))
-        .named("v3_disabled", "Moves a connection"),
+    .named("v3_balance", "Spreads the connections evenly")
+    .takes(&[&[loader::FACTOR]])
+    .answers(Result(|| or_null(text())))
+    .fails_with(&[409]),
+    Endpoint::post(
+        "/v3/admin/core/loader/reloadClient",
+        ADMIN_WRITE,
+        future!(loader::move_one::<3>),
+    )
+    .named("v3_move_connection", "Moves a connection")
+    .takes(&[&[loader::CONNECTION, loader::REDIRECT]])
+    .answers(Result(|| or_null(text())))
+    .fails_with(&[409]),
     Endpoint::post("/v3/admin/core/ops/raft", ADMIN_WRITE, NotOffered(RAFT))
         .named("v3_disabled", "Commands Nacos's Raft"),
     Endpoint::get(

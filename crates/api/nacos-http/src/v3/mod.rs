@@ -6,7 +6,6 @@ mod console;
 mod endpoints;
 mod instance;
 mod light;
-mod loader;
 mod service;
 
 pub(crate) use endpoints::apis;

@@ -122,8 +122,8 @@ impl World {
                     self.send_request(client, id, from, request, 0);
                 }
             }
-            Arrival::SendsAway { client, connection } => {
-                self.with_client(client, |client, hands| client.sent_away(connection, hands));
+            Arrival::SendsAway { to, client, connection } => {
+                self.with_client(client, |client, hands| client.sent_away(connection, to, hands));
             }
             Arrival::Frame(socket, frame) => self.arrive_frame(socket, frame),
             Arrival::Resent(way) => self.send_stuck(way),

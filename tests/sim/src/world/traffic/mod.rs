@@ -65,6 +65,7 @@ enum Arrival {
     Resent(Way),
     /// The node asks its client to connect to another one.
     SendsAway {
+        to: Option<MemberId>,
         client: usize,
         connection: ConnectionId,
     },

@@ -145,8 +145,9 @@ impl World {
                     connection,
                 });
             }
-            Posted::SendsAway { connection } => {
+            Posted::SendsAway { connection, to } => {
                 self.tell_client(run.member, connection, |_, client| Arrival::SendsAway {
+                    to,
                     client,
                     connection,
                 });

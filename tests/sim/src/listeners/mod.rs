@@ -4,6 +4,8 @@
 //! and check connections by the rules of the gRPC server: a client that is silent for 20 s is asked, and the connection ends 5 s
 //! later. A node that is behind asks its connected clients to move. It still takes beats, and keeps the connections that stay.
 
+mod connection_list;
+
 use crate::facts::{Fact, Run};
 use crate::names::{Key, Service, config_key, value_metadata, value_of};
 use crate::network::{Posted, Wire};
@@ -41,6 +43,7 @@ struct Connection {
     last_active: Instant,
     asked: Option<Instant>,
     sent_away: Option<Instant>,
+    is_asked_to_move: bool,
 }
 
 /// The listeners of one run of one node.
@@ -125,7 +128,10 @@ impl Listeners {
         for (id, held) in self.connections.lock().iter_mut() {
             let since = |then: Instant| now.saturating_duration_since(then);
             if is_behind {
-                self.wire.post(Posted::SendsAway { connection: *id });
+                self.wire.post(Posted::SendsAway {
+                    connection: *id,
+                    to: None,
+                });
             } else if !serves {
                 let sent_away = *held.sent_away.get_or_insert(now);
                 if since(sent_away) >= MOVE {
@@ -148,9 +154,13 @@ impl Listeners {
         }
     }
 
-    fn end(&self, connection: ConnectionId, ending: Ending) {
-        if self.connections.lock().remove(&connection).is_none() {
+    fn end(&self, connection: ConnectionId, mut ending: Ending) {
+        let Some(ended) = self.connections.lock().remove(&connection) else {
             return;
+        };
+        if ended.is_asked_to_move && ending == Ending::Closed {
+            ending = Ending::Evicted;
+            self.note(Fact::Moves(connection));
         }
         if let Some(naming) = self.naming() {
             naming.connection_ended(connection, ending);
@@ -259,6 +269,7 @@ impl Listeners {
                     last_active: now,
                     asked: None,
                     sent_away: None,
+                    is_asked_to_move: false,
                 };
                 self.connections.lock().insert(ConnectionId(number), connection);
                 Reply::Connected(ConnectionId(number))
