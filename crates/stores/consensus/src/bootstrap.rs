@@ -33,8 +33,8 @@ use std::time::{Duration, Instant};
 
 /// Timeout for the answer of a founder.
 const HELLO_WITHIN: Duration = Duration::from_millis(500);
-/// Pause between two rounds of questions.
-const ROUND_EVERY: Duration = Duration::from_millis(100);
+/// Pause between two rounds of questions, for each other founder. So a member answers at most 20 in a second, however many there are.
+const PAUSE_PER_FOUNDER: Duration = Duration::from_millis(50);
 /// Interval between log lines about missing founders.
 const LOG_EVERY: Duration = Duration::from_secs(10);
 /// Timeout for a request that changes the membership: two changes, and a learner that catches up.
@@ -194,7 +194,7 @@ async fn join(node: &Node, identity: &mut Identity, server: RaftServer) -> bool 
                  all members, and add it later. Never do that in an existing cluster: it may hold the only copy of the data"
             );
         }
-        tokio::time::sleep(ROUND_EVERY).await;
+        tokio::time::sleep(PAUSE_PER_FOUNDER * others.len().max(2) as u32).await;
     }
     node.catches_up.store(true, Ordering::Release);
     node.raft.runtime_config().elect(false);

@@ -51,11 +51,13 @@ impl Membership {
             detector: Mutex::new(detector),
             view: sender,
             ping_now: Notify::new(),
+            called_back: Mutex::default(),
+            tasks: tasks.clone(),
             skew_warned: Mutex::new(HashMap::new()),
             reporter: OnceLock::new(),
         });
         pinger.update_transport();
-        pinger.start(tasks);
+        pinger.start();
         Self {
             view,
             source: Source::Pings(pinger),

@@ -10,7 +10,7 @@ use muster_model::{Member, MemberId};
 use muster_runtime::{CLOCK_ERROR_MS_MAX, HybridClock, TaskKind, Tasks};
 use muster_transport::{HandlerError, Transport};
 use parking_lot::Mutex;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::future::ready;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -26,23 +26,26 @@ pub(crate) struct Pinger {
     /// Locked for a few lines at a time, never across an await.
     pub(crate) detector: Mutex<FailureDetector>,
     pub(crate) view: watch::Sender<Arc<View>>,
-    /// Starts the next round of pings at once: the list of members has changed, or a dead member has called.
+    /// Starts the next round of pings at once: the list of members or the readiness of this node has changed.
     pub(crate) ping_now: Notify,
+    /// The dead members that have called since the last round, and have got a ping for that.
+    pub(crate) called_back: Mutex<HashSet<MemberId>>,
+    pub(crate) tasks: Tasks,
     pub(crate) skew_warned: Mutex<HashMap<MemberId, Instant>>,
     pub(crate) reporter: OnceLock<Reporter>,
 }
 
 impl Pinger {
-    pub(crate) fn start(self: &Arc<Self>, tasks: &Tasks) {
+    pub(crate) fn start(self: &Arc<Self>) {
         let serving = self.clone();
         PING.serve(&*self.transport, move |from, ping| ready(serving.answer(from, &ping)));
-        let (pinger, all) = (self.clone(), tasks.clone());
-        tasks.spawn_until_shutdown("membership-ping", TaskKind::Critical, pinger.run(all));
+
+        self.tasks
+            .spawn_until_shutdown("membership-ping", TaskKind::Critical, self.clone().run());
     }
 
-    async fn run(self: Arc<Self>, tasks: Tasks) {
-        let mut interval = tokio::time::interval(self.config.ping_every);
-        interval.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    async fn run(self: Arc<Self>) {
+        let mut interval = self.hybrid.clock().ticks(self.config.ping_every);
         loop {
             tokio::select! {
                 _ = interval.tick() => {}
@@ -50,13 +53,17 @@ impl Pinger {
             }
             self.publish_view();
             let peers: Vec<_> = self.detector.lock().peers().map(|member| member.id).collect();
-            for peer in peers {
-                let pinger = self.clone();
-                tasks.spawn("membership-ping-one", TaskKind::Contained, async move {
-                    pinger.ping(peer).await;
-                });
-            }
+            self.called_back.lock().clear();
+            peers.into_iter().for_each(|peer| self.spawn_ping(peer));
         }
+    }
+
+    fn spawn_ping(self: &Arc<Self>, peer: MemberId) {
+        let pinger = self.clone();
+        self.tasks
+            .spawn("membership-ping-one", TaskKind::Contained, async move {
+                pinger.ping(peer).await
+            });
     }
 
     async fn ping(&self, peer: MemberId) {
@@ -78,7 +85,7 @@ impl Pinger {
         }
     }
 
-    fn answer(&self, from: MemberId, ping: &Ping) -> Result<Ping, HandlerError> {
+    fn answer(self: &Arc<Self>, from: MemberId, ping: &Ping) -> Result<Ping, HandlerError> {
         // Checked before the clock observes the ping: only members may move the clock.
         if !self.detector.lock().peers().any(|member| member.id == from) {
             return Err(HandlerError::Failed(format!("{from} is not a member here")));
@@ -88,14 +95,13 @@ impl Pinger {
         let delay_max = Duration::from_millis(CLOCK_ERROR_MS_MAX);
         let skew_ms = self.observe_clock(from, ping, delay_max);
         let now = self.hybrid.clock().now();
-        let was_alive = self.is_alive(from);
+
         self.detector.lock().record_call(from, ping, skew_ms, now);
         self.publish_view();
-        // Perhaps the member counts as dead only because it has not answered a ping of this node yet. A member with a
-        // wrong clock stays dead, and both would ping each other without a pause.
-        let has_same_time = skew_ms.is_none_or(|ms| ms.unsigned_abs() <= CLOCK_ERROR_MS_MAX);
-        if !was_alive && !self.is_alive(from) && has_same_time {
-            self.ping_now.notify_one();
+        // Perhaps the member counts as dead only because it has not answered a ping of this node yet. It gets only one in a round:
+        // otherwise members that answer too slowly would ping each other without a pause, and become slower still.
+        if !self.is_alive(from) && self.called_back.lock().insert(from) {
+            self.spawn_ping(from);
         }
         Ok(self.own_ping())
     }

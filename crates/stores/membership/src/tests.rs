@@ -1,5 +1,6 @@
 //! Several nodes on the in-memory network, in paused time.
 
+use crate::ping::{PING, Ping};
 use crate::{Config, Membership, Responsibility};
 use muster_model::{ClientId, Host, InstanceKey, Member, MemberId, Stamp};
 use muster_runtime::{Clock, HybridClock, Shutdown, Tasks};
@@ -273,4 +274,27 @@ async fn watchers_of_a_fixed_membership_wait_forever() {
     let mut watch = fixed.watch();
     let waited = tokio::time::timeout(Duration::from_secs(1), watch.changed()).await;
     assert!(waited.is_err(), "the view neither changed nor ended");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dead_member_that_keeps_calling_gets_two_pings_in_a_round_at_most() {
+    let (network, pings) = (Network::new(), Arc::new(parking_lot::Mutex::new(0)));
+    let (slow, counted) = (network.join(MemberId(2)), pings.clone());
+    PING.serve(&*slow, move |_, _| {
+        *counted.lock() += 1;
+        std::future::pending()
+    });
+    let node = node(&network, 1, 2);
+    let ping = Ping {
+        wall_ms: node.clock.wall_ms(),
+        ..Ping::default()
+    };
+    for _ in 0..100 {
+        PING.call(&*slow, MemberId(1), &ping, Duration::from_secs(1))
+            .await
+            .unwrap();
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    let pings = *pings.lock();
+    assert!((4..=8).contains(&pings), "{pings}");
 }
