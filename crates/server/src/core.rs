@@ -377,7 +377,7 @@ fn follow_members(mut book: AddressBook, membership: &Membership, consensus: &Co
             }
             tokio::select! {
                 changed = status.changed() => if changed.is_err() { return },
-                () = tokio::time::sleep(FOLLOW_EVERY) => {}
+                () = clock.tick(FOLLOW_EVERY) => {}
             }
         }
     });

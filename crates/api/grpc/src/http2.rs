@@ -3,6 +3,7 @@
 //! The task owns the socket, the state of the protocol, all running calls and both halves of every stream. When it ends, for
 //! whatever reason, all of that ends too. And a client with many calls delays only its own.
 
+use crate::coarse_timer::CoarseTimer;
 use crate::connection::Connection;
 use crate::frame::{Code, Status};
 use crate::lifecycle::EndReason;
@@ -18,7 +19,7 @@ use hyper::header::CONTENT_TYPE;
 use hyper::server::conn::http2;
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response};
-use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::rt::TokioIo;
 use muster_net::client_stream::Discard as _;
 use muster_net::tls;
 use parking_lot::Mutex;
@@ -46,7 +47,7 @@ const SEND_BYTES_MAX: usize = 64 * 1_024;
 const HEADER_BYTES_MAX: u32 = 8 * 1_024;
 
 /// Silence after which an HTTP/2 ping is sent, and the time to wait for its response. A half-open connection is found within
-/// 23 s.
+/// 25 s.
 const PING_AFTER: Duration = Duration::from_secs(15);
 const PING_TIMEOUT: Duration = Duration::from_secs(8);
 
@@ -83,7 +84,7 @@ pub(crate) async fn serve(registry: Arc<ConnectionRegistry>, socket: TcpStream, 
         service_fn(move |request| route(&registry, &connection, &calls, request))
     };
     let protocol = http2::Builder::new(calls.clone())
-        .timer(TokioTimer::new())
+        .timer(CoarseTimer(registry.clock.clone()))
         .auto_date_header(false)
         .max_concurrent_streams(CALLS_MAX)
         .initial_stream_window_size(CALL_WINDOW_BYTES)

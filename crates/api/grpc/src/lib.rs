@@ -21,6 +21,7 @@
 //! it. When a total is reached, only clients that use part of it are refused.
 
 mod call;
+mod coarse_timer;
 mod config;
 mod config_listeners;
 mod connection;

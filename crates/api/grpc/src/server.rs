@@ -13,7 +13,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpStream;
-use tokio::time::MissedTickBehavior;
 
 /// Time between two checks of all connections.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
@@ -129,23 +128,23 @@ fn admit(
 }
 
 async fn mark_silent_clients(registry: Arc<ConnectionRegistry>, local: SocketAddr, shutdown: Shutdown) {
-    let mut ticks = tokio::time::interval(LOOK_EVERY);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             () = shutdown.begun() => return,
-            _ = ticks.tick() => registry.mark_silent(local).await,
+            () = registry.clock.tick(LOOK_EVERY) => registry.mark_silent(local).await,
         }
     }
 }
 
 async fn check_connections(registry: Arc<ConnectionRegistry>, shutdown: Shutdown) {
-    let mut ticks = tokio::time::interval(CHECK_EVERY);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut tick = std::pin::pin!(registry.clock.tick(CHECK_EVERY));
     loop {
         tokio::select! {
             () = shutdown.begun() => return,
-            _ = ticks.tick() => registry.check_all(CLOSE_TIMEOUT).await,
+            () = &mut tick => {
+                tick.set(registry.clock.tick(CHECK_EVERY));
+                registry.check_all(CLOSE_TIMEOUT).await;
+            }
             // Called again after every tick, so it sees when the backend is set.
             superseded = registry.superseded() => registry.suspect(&superseded).await,
         }

@@ -61,7 +61,8 @@ impl Clock {
         ticks
     }
 
-    fn multiple_before(&self, time: Instant, period: Duration) -> Instant {
+    /// Returns the last time of [`Clock::tick`] that is not after `time`.
+    pub fn multiple_before(&self, time: Instant, period: Duration) -> Instant {
         let rest = time.saturating_duration_since(self.start).as_nanos() % period.as_nanos().max(1);
         time - Duration::from_nanos(rest as u64)
     }

@@ -6,7 +6,6 @@ use crate::switches::SwitchCache;
 use muster_runtime::{TaskKind, Tasks};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::MissedTickBehavior;
 
 /// Longest delay until a change reaches the switches and the gauges.
 const TICK: Duration = Duration::from_millis(500);
@@ -17,8 +16,7 @@ const TICKS_PER_SWEEP: u64 = 20;
 
 pub(crate) fn start(model: Arc<ReadModel>, switches: Arc<SwitchCache>, tasks: &Tasks) {
     tasks.spawn_until_shutdown("naming-maintenance", TaskKind::Critical, async move {
-        let mut ticks = tokio::time::interval(TICK);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = model.hybrid.clock().ticks(TICK);
         let mut count = 0u64;
         loop {
             let ticked = tokio::select! {

@@ -300,7 +300,7 @@ async fn readmit(node: &Node, others: &[MemberId], again: bool) -> Readmitted {
 /// and the data folder proves that this is the same member.
 async fn keep_record(node: &Node, mut identity: Identity) {
     loop {
-        tokio::time::sleep(CHECK_EVERY).await;
+        node.clock.tick(CHECK_EVERY).await;
         let catches_up = node.catches_up.load(Ordering::Acquire) && !has_caught_up(node).await;
         node.raft.runtime_config().elect(!catches_up || is_needed(node));
         let status = node.current_status();

@@ -7,7 +7,7 @@ use muster_storage::Snapshots;
 use std::sync::Arc;
 use std::time::Duration;
 
-const CHECK_EVERY: Duration = Duration::from_millis(200);
+const CHECK_EVERY: Duration = Duration::from_millis(250);
 /// Size limit of the log while the disk is almost full.
 const LOW_DISK_LOG_BYTES: u64 = 4 << 20;
 /// After a purge, a quarter of the limit remains, so that a member that was down for a short time needs no snapshot.
@@ -16,7 +16,7 @@ const KEPT_SHARE: u64 = 4;
 pub(crate) async fn run(node: Arc<Node>, snapshots: Arc<Snapshots>) {
     loop {
         tokio::select! {
-            () = tokio::time::sleep(CHECK_EVERY) => {}
+            () = node.clock.tick(CHECK_EVERY) => {}
             () = node.ending.begun() => return,
         }
         if snapshots.is_newest_damaged() {

@@ -18,7 +18,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 pub(crate) async fn run(node: Arc<Node>) {
     let checking = async {
         loop {
-            tokio::time::sleep(CHECK_EVERY).await;
+            node.clock.tick(CHECK_EVERY).await;
             node.check_state().await;
             node.guard.count_kept().await;
         }

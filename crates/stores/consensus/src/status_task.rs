@@ -16,6 +16,7 @@ const CHECK_PAUSE: Duration = Duration::from_millis(20);
 pub(crate) async fn run(node: Arc<Node>) {
     let mut changes = node.raft.metrics();
     let mut published_at = node.clock.now();
+    let mut checked_at = published_at;
     let mut is_pending = false;
     loop {
         tokio::select! {
@@ -29,6 +30,9 @@ pub(crate) async fn run(node: Arc<Node>) {
             () = node.fatal.changed() => {}
             () = tokio::time::sleep(if is_pending { PUBLISH_EVERY } else { CHECK_EVERY }) => {}
             () = node.ending.begun() => break,
+        }
+        if node.waited(checked_at) < CHECK_PAUSE {
+            tokio::time::sleep_until((checked_at + CHECK_PAUSE).into()).await;
         }
         let status = node.current_status();
         let now = node.clock.now();
@@ -47,7 +51,7 @@ pub(crate) async fn run(node: Arc<Node>) {
             node.status.send_replace(status);
             published_at = now;
         }
-        tokio::time::sleep(CHECK_PAUSE).await;
+        checked_at = now;
     }
     node.status.send_replace(node.current_status());
 }

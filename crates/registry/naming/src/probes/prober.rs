@@ -16,7 +16,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::MissedTickBehavior;
 
 /// Probes the persistent instances that this member is responsible for.
 pub(crate) struct Prober {
@@ -86,8 +85,7 @@ impl Prober {
         let probes_max = self.model.config().probes_max.max(1);
         // Enough for the messages of all tasks, so that none has to wait.
         let (done, mut messages) = mpsc::channel(probes_max + self.limits.flips_max);
-        let mut reads = tokio::time::interval(self.limits.read_every);
-        reads.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut reads = self.model.hybrid.clock().ticks(self.limits.read_every);
         let mut running = ProberState {
             enabled: false,
             schedule: Schedule::new(self.limits),

@@ -35,8 +35,8 @@ const STALL_MS: u64 = 5_000;
 /// living (3 s), and short enough that an instance is removed within 35 s: 30 s, this time and the interval of the
 /// checks.
 const UNANSWERED_MS: u64 = 3_500;
-/// Number of leaves that are checked before other tasks may run. With a million instances these are 64,000 records.
-const LEAVES_AT_ONCE: usize = 256;
+/// Number of records that are checked before other tasks may run. They take about a millisecond.
+const RECORDS_AT_ONCE: usize = 16_384;
 /// An open connection renews its leases in every tenth check, so every 5 s, as a client with beats does. Each key has
 /// its own check, so that the reports to the other members are spread evenly.
 const RENEWED_EVERY_CHECKS: u64 = 10;
@@ -72,8 +72,7 @@ struct Check {
 }
 
 pub(crate) async fn run(node: Arc<Node>) {
-    let mut interval = tokio::time::interval(CHECK_EVERY);
-    interval.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut interval = node.store.hybrid.clock().ticks(CHECK_EVERY);
     let mut history = ResponsibilityHistory::default();
     let start = node.clock.now();
     let mut number = 0u64;
@@ -139,8 +138,10 @@ async fn check(node: &Node, history: &ResponsibilityHistory, now: MonotonicMs, n
     let view = node.membership.view();
     let may_end = may_end_leases(node);
     let silence = node.brake.silence();
+    let mut checked = 0;
     for leaf in 0..LEAVES {
         node.store.for_each_of_leaf(leaf, |record| {
+            checked += 1;
             if !record.is_listed() {
                 return;
             }
@@ -176,7 +177,8 @@ async fn check(node: &Node, history: &ResponsibilityHistory, now: MonotonicMs, n
         if extras.count {
             node.store.drop_old_tombstones(leaf);
         }
-        if leaf % LEAVES_AT_ONCE == LEAVES_AT_ONCE - 1 {
+        if checked >= RECORDS_AT_ONCE {
+            checked = 0;
             tokio::task::yield_now().await;
         }
     }

@@ -13,7 +13,7 @@ const CHECK_EVERY: Duration = Duration::from_secs(1);
 pub(crate) async fn run(node: Arc<Node>) {
     let mut last_ms = 0;
     loop {
-        tokio::time::sleep(CHECK_EVERY).await;
+        node.store.hybrid.clock().tick(CHECK_EVERY).await;
         // The hybrid time goes back only if the clock was ahead by more than is plausible.
         let now_ms = node.store.hybrid.now_ms();
         if now_ms < last_ms {
