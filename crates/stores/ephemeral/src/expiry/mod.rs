@@ -1,4 +1,4 @@
-//! Ends leases. One task looks at all of them twice a second.
+//! Ends leases. One task looks at those that may end twice a second.
 //!
 //! A lease ends only if all of this is true:
 //! - The last beat is older than the timeout, for all this node knows.
@@ -37,7 +37,7 @@ const STALL_MS: u64 = 5_000;
 const UNANSWERED_MS: u64 = 3_500;
 /// Number of records that are checked before other tasks may run. They take about a millisecond.
 const RECORDS_AT_ONCE: usize = 16_384;
-/// An open connection renews its leases in every tenth check, so every 5 s, as a client with beats does. Each key has
+/// An open connection renews its leases in every tenth check, so every 5 s, as a client with beats does. Each leaf has
 /// its own check, so that the reports to the other members are spread evenly.
 const RENEWED_EVERY_CHECKS: u64 = 10;
 /// If a member dies together with instances that send a beat every 5 s, this node notices its death at most this long after their
@@ -48,15 +48,15 @@ const CONNECTION_SILENT_MS: u64 = 25_000;
 /// Longest time after its beat timeout that an instance counts as silent. Its metadata can ask for a removal after weeks, and an
 /// instance that died long ago must not hold the removal of others.
 const COUNTED_MS: u64 = 2 * HOLD_MS;
-const RESPONSIBLE_COUNTED_EVERY_MS: u64 = 5_000;
+const SWEEP_EVERY_MS: u64 = 5_000;
 
 /// What a check does in addition to looking for ended leases.
 #[derive(Clone, Copy)]
 struct Extras {
     /// Collects the received beats for a report to the other members.
     beats: bool,
-    /// Counts the instances that this node is responsible for, and drops old tombstones.
-    count: bool,
+    /// Drops old tombstones, and asks the other members whose removal they hold.
+    sweep: bool,
 }
 
 /// The result of a check.
@@ -65,6 +65,7 @@ struct Check {
     /// The leases that may have to end, and those about which only the other members know.
     due: Vec<Arc<Record>>,
     beats: Vec<ReceivedBeat>,
+    /// The instances that this node is responsible for, in the leaves that had their turn.
     responsible: usize,
     silence: Silence,
     /// Number of instances whose removal is held.
@@ -75,8 +76,9 @@ pub(crate) async fn run(node: Arc<Node>) {
     let mut interval = node.store.hybrid.clock().ticks(CHECK_EVERY);
     let mut history = ResponsibilityHistory::default();
     let start = node.clock.now();
+    let mut responsible = [0; RENEWED_EVERY_CHECKS as usize];
     let mut number = 0u64;
-    let (mut last, mut reported, mut counted) = (start, start, MonotonicMs::default());
+    let (mut last, mut reported, mut swept) = (start, start, MonotonicMs::default());
     loop {
         tokio::select! {
             () = node.tasks.shutdown().begun() => return,
@@ -90,7 +92,7 @@ pub(crate) async fn run(node: Arc<Node>) {
         history.add(view, since);
         let extras = Extras {
             beats: now.since_ms(reported) >= ms(node.config.seen_every),
-            count: now.since_ms(counted) >= RESPONSIBLE_COUNTED_EVERY_MS,
+            sweep: now.since_ms(swept) >= SWEEP_EVERY_MS,
         };
         number = number.wrapping_add(1);
         let check = check(&node, &history, now, number, extras).await;
@@ -98,10 +100,11 @@ pub(crate) async fn run(node: Arc<Node>) {
             reported = now;
             beats::report(&node, &check.beats);
         }
-        if extras.count {
-            counted = now;
-            node.responsible.store(check.responsible, Ordering::Relaxed);
+        if extras.sweep {
+            swept = now;
         }
+        responsible[(number % RENEWED_EVERY_CHECKS) as usize] = check.responsible;
+        node.responsible.store(responsible.iter().sum(), Ordering::Relaxed);
         let listed = node.store.capacity.instances();
         let listed_of = |service: &ServiceKey| node.store.listings.count(service);
         let mut held = check.silence.judge(node.brake.percent(), listed, listed_of);
@@ -140,18 +143,18 @@ async fn check(node: &Node, history: &ResponsibilityHistory, now: MonotonicMs, n
     let silence = node.brake.silence();
     let mut checked = 0;
     for leaf in 0..LEAVES {
-        node.store.for_each_of_leaf(leaf, |record| {
-            checked += 1;
+        let has_turn = leaf as u64 % RENEWED_EVERY_CHECKS == number % RENEWED_EVERY_CHECKS;
+        checked += node.store.check_leaf(leaf, has_turn, now, |record| {
             if !record.is_listed() {
                 return;
             }
-            if record.hash % RENEWED_EVERY_CHECKS == number % RENEWED_EVERY_CHECKS && is_held_here(node, record) {
+            if has_turn && is_held_here(node, record) {
                 record.lease.beat(now);
             }
             if extras.beats {
                 check.beats.extend(ReceivedBeat::take(record, now));
             }
-            if extras.count && view.responsible_for_hash(record.client_hash) == Responsibility::Here {
+            if has_turn && view.responsible_for_hash(record.client_hash) == Responsibility::Here {
                 check.responsible += 1;
             }
             let has_ended = record.lease.due(now) == Some(Due::Remove);
@@ -164,7 +167,7 @@ async fn check(node: &Node, history: &ResponsibilityHistory, now: MonotonicMs, n
             check.held += usize::from(is_held);
             let is_done = is_held && record.phase() == Phase::Unhealthy;
             // Not only if this node is responsible: when others restart, they ask this node.
-            let must_ask = extras.count
+            let must_ask = extras.sweep
                 && may_end
                 && has_ended
                 && !is_held
@@ -174,7 +177,7 @@ async fn check(node: &Node, history: &ResponsibilityHistory, now: MonotonicMs, n
                 check.due.push(record.clone());
             }
         });
-        if extras.count {
+        if extras.sweep {
             node.store.drop_old_tombstones(leaf);
         }
         if checked >= RECORDS_AT_ONCE {

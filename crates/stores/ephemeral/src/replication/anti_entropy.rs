@@ -33,6 +33,10 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 const COMPARE_NOW_PAUSE: Duration = Duration::from_millis(100);
 /// A write that is younger than this is probably still being sent.
 const IN_FLIGHT_MS: u64 = 500;
+/// With more writes between two comparisons, most leaves differ only by writes that are being sent. Their lists would delay these.
+const BURST_WRITES: u64 = 10_000;
+/// Comparisons in a row that a burst can postpone: half a minute.
+const POSTPONED_MAX: u32 = 16;
 /// Size of an entry of a [`LeafList`] on the wire.
 const ENTRY_BYTES: usize = 19;
 
@@ -99,7 +103,7 @@ fn list_leaf(node: &Node, leaf: usize, request: &DigestRequest) -> LeafList {
         ..LeafList::default()
     };
     node.store.for_each_of_leaf(leaf, |record| {
-        let state = record.state();
+        let state = record.lock_state();
         if is_compared(&state, request.from_minute) {
             list.hashes.push(record.hash);
             list.stamps.push(state.version.stamp.0);
@@ -142,6 +146,7 @@ fn root(leaves: &[u64]) -> u64 {
 }
 
 pub(crate) async fn run(node: Arc<Node>, peer: Arc<Peer>) {
+    let (mut writes, mut postponed) = (0, 0);
     loop {
         let pause = node.config.digest_every.mul_f64(rand::random_range(0.75..1.0));
         tokio::select! {
@@ -155,9 +160,14 @@ pub(crate) async fn run(node: Arc<Node>, peer: Arc<Peer>) {
         if peer.removed.load(Ordering::Acquire) {
             return;
         }
-        if node.is_ready() && node.is_alive(peer.id) {
+        let is_burst = node.store.writes() - writes > BURST_WRITES;
+        if is_burst && postponed < POSTPONED_MAX && !peer.has_overflowed() {
+            postponed += 1;
+        } else if node.is_ready() && node.is_alive(peer.id) {
+            postponed = 0;
             compare(&node, &peer, InFlight::Ignore).await;
         }
+        writes = node.store.writes();
     }
 }
 
@@ -241,6 +251,7 @@ async fn repair(node: &Node, peer: &Peer, in_flight: InFlight) -> Result<usize, 
             return Ok(repaired);
         }
         request.first_leaf = response.next_leaf;
+        request.leaves = node.store.leaf_digests(request.from_minute, request.with_details);
     }
 }
 
@@ -289,22 +300,23 @@ impl Difference {
         let entries = list
             .entries()?
             .map(|(hash, version, details)| (hash, (version, details)));
-        let theirs: HashMap<u64, (Version, Option<u8>)> = entries.collect();
-        for (hash, there @ (version, details)) in &theirs {
-            let own = node.store.record(*hash).map(|record| record.state());
-            match own.map(|own| (own.version, details.map(|_| own.details()))) {
-                Some(own) if own > *there && has_arrived(own.0) => self.to_send.push(*hash),
-                Some(own) if own >= *there => {}
-                _ if has_arrived(*version) => self.to_fetch.push(*hash),
+        let mut theirs: HashMap<u64, (Version, Option<u8>)> = entries.collect();
+        node.store.for_each_of_leaf(list.leaf as usize, |record| {
+            let state = record.lock_state();
+            let there = theirs.remove(&record.hash);
+            let own = (
+                state.version,
+                there.and_then(|(_, details)| details).map(|_| state.details()),
+            );
+            match there {
+                Some(there) if own > there && has_arrived(own.0) => self.to_send.push(record.hash),
+                Some(there) if own < there && has_arrived(there.0) => self.to_fetch.push(record.hash),
+                None if is_compared(&state, from_minute) && has_arrived(own.0) => self.to_send.push(record.hash),
                 _ => {}
             }
-        }
-        node.store.for_each_of_leaf(list.leaf as usize, |record| {
-            let state = record.state();
-            if is_compared(&state, from_minute) && !theirs.contains_key(&record.hash) && has_arrived(state.version) {
-                self.to_send.push(record.hash);
-            }
         });
+        let missing = theirs.into_iter().filter(|(_, (version, _))| has_arrived(*version));
+        self.to_fetch.extend(missing.map(|(hash, _)| hash));
         Ok(())
     }
 }

@@ -81,9 +81,7 @@ fn receive(node: &Arc<Node>, _from: MemberId, body: Bytes) -> Result<Bytes, Hand
         message.hashes.clear();
         return Ok(messages::encode(&message));
     }
-    for (hash, age_ms) in message.hashes.iter().zip(&message.ages_ms) {
-        node.store.renew_lease_to(*hash, now.minus_ms((*age_ms).into()));
-    }
+    renew(node, &message.hashes, &message.ages_ms, now);
     for index in &message.client_beats {
         let (hash, age_ms) = (message.hashes[*index as usize], message.ages_ms[*index as usize]);
         if let Some(record) = node.store.record(hash) {
@@ -91,6 +89,13 @@ fn receive(node: &Arc<Node>, _from: MemberId, body: Bytes) -> Result<Bytes, Hand
         }
     }
     Ok(Bytes::new())
+}
+
+/// The highest age stands for an unknown instance.
+fn renew(node: &Node, hashes: &[u64], ages_ms: &[u32], now: MonotonicMs) {
+    let known = hashes.iter().zip(ages_ms).filter(|(_, age_ms)| **age_ms != u32::MAX);
+    node.store
+        .renew_leases_to(known.map(|(hash, age_ms)| (*hash, now.minus_ms((*age_ms).into()))));
 }
 
 /// Returns the other members that are alive, or that calls may reach in one direction.
@@ -196,11 +201,7 @@ pub(crate) async fn request(node: &Arc<Node>, hashes: &[u64]) -> Responses {
         };
         answered += usize::from(view.is_living_peer(id));
         let now = node.clock.now();
-        for (hash, age_ms) in hashes.iter().zip(&message.ages_ms) {
-            if *age_ms != u32::MAX {
-                node.store.renew_lease_to(*hash, now.minus_ms((*age_ms).into()));
-            }
-        }
+        renew(node, hashes, &message.ages_ms, now);
         for index in message.held {
             if let Some(record) = hashes.get(index as usize).and_then(|hash| node.store.record(*hash)) {
                 record.lease.set_removal_held(true);

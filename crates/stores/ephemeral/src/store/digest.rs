@@ -1,6 +1,7 @@
 //! Leaves: parts of the key space, each with its records and a digest that is updated with every write.
 
 use super::record::{InstanceState, Record};
+use crate::time::MonotonicMs;
 use muster_model::Stamp;
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -25,6 +26,11 @@ pub(crate) fn minute_of(stamp: Stamp) -> u64 {
 #[derive(Default)]
 pub(crate) struct Leaf {
     pub(crate) records: Vec<Arc<Record>>,
+    /// The first records need no check of their leases until the next write to this leaf, or until `quiet_until`.
+    pub(super) quiet: usize,
+    pub(super) quiet_until: MonotonicMs,
+    /// The hashes of the records that were written since all were saved. `None` if they never were, or if there are too many.
+    pub(super) unsaved: Option<Vec<u64>>,
     /// Digest of the listed instances.
     listed: u64,
     /// Digest of the [details](InstanceState::details) of the listed instances. Members before 0.2.0 do not compare it.
@@ -36,6 +42,7 @@ pub(crate) struct Leaf {
 impl Leaf {
     /// Adds a state to the digest, or removes it: with XOR both are the same operation.
     pub(crate) fn toggle(&mut self, hash: u64, state: &InstanceState) {
+        self.quiet = 0;
         let digest = state.digest(hash);
         if !state.is_tombstone() {
             self.listed ^= digest;

@@ -143,6 +143,7 @@ impl Store {
         };
         if record.lease.is_held() {
             record.lease.set_unreported_client_beat();
+            self.leaf(record.hash).quiet = 0;
             self.record_client_beat(record, now);
         }
         if record.phase() == Phase::Healthy {

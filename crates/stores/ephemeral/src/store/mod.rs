@@ -23,6 +23,7 @@ mod moves;
 mod older_members;
 mod publications;
 pub(crate) mod publishing;
+mod quiet_records;
 pub(crate) mod record;
 mod silent_clients;
 mod superseded;
@@ -45,7 +46,7 @@ use parking_lot::{Mutex, MutexGuard};
 use publications::Publications;
 use record::{Body, Holder, InstanceState, NO_STAMP, Record, Removal, Version, key_hash};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use superseded::Superseded;
 use tombstones::Tombstones;
@@ -113,8 +114,6 @@ pub(crate) struct Store {
     delayed_releases: DelayedReleases,
     /// Number of writes.
     writes: AtomicU64,
-    /// A tombstone was dropped whose instance may be in the snapshot file.
-    has_dropped_unsaved: AtomicBool,
 }
 
 impl Store {
@@ -132,7 +131,6 @@ impl Store {
             superseded: Superseded::default(),
             delayed_releases: DelayedReleases::default(),
             writes: AtomicU64::new(0),
-            has_dropped_unsaved: AtomicBool::new(false),
         }
     }
 
@@ -199,9 +197,14 @@ impl Store {
         }
     }
 
-    /// Renews a lease because another member has seen the client at `seen`.
-    pub(crate) fn renew_lease_to(&self, hash: u64, seen: MonotonicMs) {
-        if let Some(record) = self.index.pin().get(&hash).filter(|record| record.is_listed()) {
+    /// Renews leases, because another member has seen their clients at these times.
+    pub(crate) fn renew_leases_to(&self, seen: impl Iterator<Item = (u64, MonotonicMs)>) {
+        let index = self.index.pin();
+        // In two passes, so that the processor waits for several records at a time.
+        let found: Vec<_> = seen
+            .filter_map(|(hash, seen)| Some((&**index.get(&hash)?, seen)))
+            .collect();
+        for (record, seen) in found.into_iter().filter(|(record, _)| record.is_listed()) {
             record.lease.renew_to(seen);
         }
     }
@@ -253,14 +256,7 @@ impl Store {
     /// Removes a tombstone from everything but the records of its leaf.
     fn forget(&self, leaf: &mut Leaf, hash: u64, state: &InstanceState) {
         leaf.toggle(hash, state);
-        if self
-            .index
-            .pin()
-            .remove(&hash)
-            .is_some_and(|record| record.is_unsaved.load(Ordering::Acquire))
-        {
-            self.has_dropped_unsaved.store(true, Ordering::Release);
-        }
+        self.index.pin().remove(&hash);
         self.capacity.tombstone_dropped();
     }
 
@@ -373,6 +369,7 @@ impl Store {
             state.clone(),
         ));
         leaf.toggle(hash, &state);
+        leaf.note_unsaved(hash);
         leaf.records.push(record.clone());
         let applied = Applied::new(&record, &state, None);
         self.index.pin().insert(hash, record);
@@ -396,6 +393,7 @@ impl Store {
         leaf.toggle(hash, &state);
         let before = record.replace(state.clone());
         leaf.toggle(hash, &before);
+        leaf.note_unsaved(hash);
         self.writes.fetch_add(1, Ordering::AcqRel);
         let applied = Applied::new(record, &state, Some(&before));
         match (before.listed(), &state.body) {

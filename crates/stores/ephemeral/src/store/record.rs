@@ -3,10 +3,10 @@
 use super::lease::Lease;
 use bytes::Bytes;
 use muster_model::{ChangeCause, ChangeId, Instance, InstanceEvent, InstanceKey, MemberId, ServiceKey, Stamp};
-use parking_lot::Mutex;
+use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 use std::num::NonZeroU64;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::sync::atomic::{AtomicU8, Ordering};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Identifies a write: its hybrid time and the member that made it. No two writes to a key have the same version.
@@ -282,8 +282,6 @@ pub(crate) struct Record {
     /// Written only while the lock of the record's leaf is held. The lock in here serves readers.
     state: Mutex<MutableState>,
     phase: AtomicU8,
-    /// The state may differ from that in the last snapshot file with all records.
-    pub(crate) is_unsaved: AtomicBool,
 }
 
 struct MutableState {
@@ -307,7 +305,6 @@ impl Record {
             hash,
             client_hash,
             lease,
-            is_unsaved: AtomicBool::new(true),
             phase: AtomicU8::new(state.phase() as u8),
             state: Mutex::new(MutableState {
                 state,
@@ -322,6 +319,11 @@ impl Record {
 
     pub(crate) fn state(&self) -> InstanceState {
         self.state.lock().state.clone()
+    }
+
+    /// As [`Record::state`] without a copy, which would touch the memory of the instance.
+    pub(crate) fn lock_state(&self) -> MappedMutexGuard<'_, InstanceState> {
+        MutexGuard::map(self.state.lock(), |locked| &mut locked.state)
     }
 
     pub(crate) fn version(&self) -> Version {
@@ -345,7 +347,6 @@ impl Record {
     pub(crate) fn replace(&self, state: InstanceState) -> InstanceState {
         let mut locked = self.state.lock();
         self.phase.store(state.phase() as u8, Ordering::Release);
-        self.is_unsaved.store(true, Ordering::Release);
         std::mem::replace(&mut locked.state, state)
     }
 
