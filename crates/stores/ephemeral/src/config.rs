@@ -34,7 +34,7 @@ impl Default for Config {
             seen_every: Duration::from_secs(1),
             tombstone_kept: Duration::from_secs(600),
             instances_max: 4_000_000,
-            copies_pending_max: 100_000,
+            copies_pending_max: 1_000_000,
             snapshot_dir: None,
             force_open: false,
         }

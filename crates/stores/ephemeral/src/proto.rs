@@ -184,7 +184,7 @@ pub(crate) struct FetchResponse {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct SnapshotRequest {
-    /// The last hash of the previous batch. `None` requests the first batch.
+    /// `last` of the previous batch. `None` requests the first batch.
     #[prost(fixed64, optional, tag = "1")]
     pub after: ::core::option::Option<u64>,
 }
@@ -195,7 +195,7 @@ pub(crate) struct SnapshotResponse {
     pub stage: u32,
     #[prost(message, optional, tag = "2")]
     pub batch: ::core::option::Option<Batch>,
-    /// The last hash of this batch. `None` if it is the last batch.
+    /// The position of its last record, in an order that the sender chooses. `None` if it is the last batch.
     #[prost(fixed64, optional, tag = "3")]
     pub last: ::core::option::Option<u64>,
 }

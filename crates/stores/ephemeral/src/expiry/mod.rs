@@ -102,6 +102,7 @@ pub(crate) async fn run(node: Arc<Node>) {
         }
         if extras.sweep {
             swept = now;
+            node.drop_abandoned_copy(now);
         }
         responsible[(number % RENEWED_EVERY_CHECKS) as usize] = check.responsible;
         node.responsible.store(responsible.iter().sum(), Ordering::Relaxed);

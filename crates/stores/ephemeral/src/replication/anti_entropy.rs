@@ -35,8 +35,8 @@ const COMPARE_NOW_PAUSE: Duration = Duration::from_millis(100);
 const IN_FLIGHT_MS: u64 = 500;
 /// With more writes between two comparisons, most leaves differ only by writes that are being sent. Their lists would delay these.
 const BURST_WRITES: u64 = 10_000;
-/// Comparisons in a row that a burst can postpone: half a minute.
-const POSTPONED_MAX: u32 = 16;
+/// A burst can postpone one comparison in a row for each of this many instances.
+const INSTANCES_PER_POSTPONEMENT: usize = 100_000;
 /// Size of an entry of a [`LeafList`] on the wire.
 const ENTRY_BYTES: usize = 19;
 
@@ -161,7 +161,10 @@ pub(crate) async fn run(node: Arc<Node>, peer: Arc<Peer>) {
             return;
         }
         let is_burst = node.store.writes() - writes > BURST_WRITES;
-        if is_burst && postponed < POSTPONED_MAX && !peer.has_overflowed() {
+        if is_burst
+            && postponed < node.store.capacity.instances() / INSTANCES_PER_POSTPONEMENT
+            && !peer.has_overflowed()
+        {
             postponed += 1;
         } else if node.is_ready() && node.is_alive(peer.id) {
             postponed = 0;

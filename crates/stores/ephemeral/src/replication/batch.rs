@@ -33,6 +33,17 @@ pub(crate) struct BatchBuilder {
 }
 
 impl BatchBuilder {
+    /// Takes records until the batch is full.
+    pub(crate) fn of<'a>(records: &mut impl Iterator<Item = &'a Arc<Record>>, now: MonotonicMs) -> Self {
+        let mut builder = Self::default();
+        while !builder.is_full()
+            && let Some(record) = records.next()
+        {
+            builder.add(record, now);
+        }
+        builder
+    }
+
     pub(crate) fn is_full(&self) -> bool {
         self.bytes >= BATCH_BYTES || self.records >= BATCH_RECORDS
     }
@@ -81,7 +92,7 @@ impl BatchBuilder {
 
 impl WireRecord {
     fn of(record: &Record, now: MonotonicMs) -> Self {
-        let state = record.state();
+        let state = record.lock_state();
         let mut wire = Self {
             host: record.key.host.as_str().to_owned(),
             port: record.key.port.into(),

@@ -50,7 +50,7 @@ pub(super) fn write(
     let mut file = Writer::new(disk.create(&temporary)?);
     file.push(&MAGIC)?;
     let (mut frames, mut sum) = (0u64, 0);
-    for builder in batches.filter(|builder| !builder.is_empty()) {
+    for builder in batches {
         let body = messages::encode(&builder.batch());
         if body.len() > FRAME_BYTES_MAX {
             return Err(Error::Damaged("a record is too large for a frame"));

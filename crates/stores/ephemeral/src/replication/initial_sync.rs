@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-const FIRST_BATCH_TIMEOUT: Duration = Duration::from_secs(1);
+const STAGE_TIMEOUT: Duration = Duration::from_secs(1);
 const BATCH_TIMEOUT: Duration = Duration::from_secs(5);
 const ROUND_EVERY: Duration = Duration::from_millis(200);
 /// A member that cannot be reached may be the one that is ready. The others wait this long for it before they assume
@@ -44,7 +44,7 @@ fn send_batch(node: &Arc<Node>, _from: MemberId, body: Bytes) -> Result<Bytes, H
         stage: stage as u32,
         ..SnapshotResponse::default()
     };
-    if stage != Stage::Empty {
+    if stage != Stage::Empty && request.after != Some(u64::MAX) {
         let (builder, last) = node.batch_after(request.after);
         response.batch = Some(builder.batch());
         response.last = last;
@@ -169,19 +169,22 @@ async fn ask_all(node: &Node, copied: &mut HashSet<MemberId>) -> Round {
 /// Asks a member for its stage and copies its state, unless that was done before. `copied` contains the members whose
 /// state was copied.
 async fn copy_from(node: &Node, peer: &Peer, copied: &mut HashSet<MemberId>) -> Result<Stage, anti_entropy::Error> {
-    let mut response = request_batch(node, peer, None, FIRST_BATCH_TIMEOUT).await?;
-    let stage = Stage::from_number(response.stage).ok_or(DecodeError::OutOfBounds { what: "stage" })?;
+    // No record comes after this position, so the answer is short.
+    let asked = request_batch(node, peer, Some(u64::MAX), STAGE_TIMEOUT).await?;
+    let stage = Stage::from_number(asked.stage).ok_or(DecodeError::OutOfBounds { what: "stage" })?;
     // One whole copy of a ready member is enough. The comparison below finds what the others have in addition.
     if stage != Stage::Empty && (stage == Stage::FromFile || copied.is_empty()) && !copied.contains(&peer.id) {
         let mut after = None;
         loop {
-            node.merge_batch(response.batch.take().unwrap_or_default())?;
+            let response = request_batch(node, peer, after, BATCH_TIMEOUT).await?;
+            // The member has lost its state meanwhile.
+            let batch = response.batch.ok_or(muster_transport::Error::NotReady(peer.id))?;
+            node.merge_batch(batch)?;
             match response.last {
                 Some(last) if after.is_none_or(|after| last > after) => after = Some(last),
-                Some(_) => return Err(DecodeError::OutOfBounds { what: "last hash" }.into()),
+                Some(_) => return Err(DecodeError::OutOfBounds { what: "last position" }.into()),
                 None => break,
             }
-            response = request_batch(node, peer, after, BATCH_TIMEOUT).await?;
         }
         copied.insert(peer.id);
     }

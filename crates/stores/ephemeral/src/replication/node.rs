@@ -7,8 +7,8 @@ use super::stall::StallDetector;
 use crate::brake::Brake;
 use crate::config::{Config, Rules};
 use crate::metrics;
-use crate::store::digest::{LEAVES, leaf_of};
 use crate::store::merge::{Incoming, MergeOutcome};
+use crate::store::record::Record;
 use crate::store::{Applied, Store};
 use crate::time::{MonotonicClock, MonotonicMs, OncePerMinute};
 use muster_membership::Membership;
@@ -22,6 +22,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, AtomicUsize, Ordering};
 use std::time::Instant;
 use tokio::sync::watch;
+
+const COPY_ABANDONED_MS: u64 = 10_000;
+/// A longer call is about a thousand records or more. Raft must not wait for it, although it uses the same threads.
+const SHORT_CALL_BYTES_MAX: usize = 64 << 10;
+/// From this size on, the same holds for a call that reads parts of the store.
+const LARGE_STORE: usize = 20_000;
 
 /// Whether the store has loaded its state and may answer clients.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -72,6 +78,13 @@ pub(crate) struct Node {
     /// Number of instances that this node is responsible for.
     pub(crate) responsible: AtomicUsize,
     pub(crate) saved: Arc<tokio::sync::Mutex<SavedFiles>>,
+    copying: parking_lot::Mutex<Option<Copying>>,
+}
+
+/// The sorted records, while other members copy them.
+struct Copying {
+    records: Vec<(u64, Arc<Record>)>,
+    used: MonotonicMs,
 }
 
 /// What the snapshot files contain.
@@ -127,6 +140,7 @@ impl Node {
             short_lease_warning: OncePerMinute::default(),
             responsible: AtomicUsize::new(0),
             saved: Arc::default(),
+            copying: parking_lot::Mutex::default(),
         }
     }
 
@@ -167,14 +181,24 @@ impl Node {
         let node = Arc::downgrade(self);
         self.transport.serve(
             route,
-            Arc::new(move |from, body| {
+            Arc::new(move |from, body: bytes::Bytes| {
                 let response = match node.upgrade() {
+                    Some(node) if node.takes_long(route, &body) => {
+                        muster_runtime::long_work(|| handler(&node, from, body))
+                    }
                     Some(node) => handler(&node, from, body),
                     None => Err(HandlerError::NotReady),
                 };
                 async move { response }
             }),
         );
+    }
+
+    fn takes_long(&self, route: Route, body: &[u8]) -> bool {
+        match route {
+            Route::EphemeralDelta | Route::EphemeralSeen => body.len() > SHORT_CALL_BYTES_MAX,
+            _ => self.store.capacity.instances() >= LARGE_STORE,
+        }
     }
 
     pub(crate) fn is_alive(&self, id: MemberId) -> bool {
@@ -296,22 +320,34 @@ impl Node {
         }
     }
 
-    /// Returns a batch of records in the order of their hashes, beginning after the hash `after`. Also returns the last
-    /// hash of the batch if there may be more records.
+    /// Returns a batch of the records whose [position](Record::position) is after `after`. Also returns the last position of the
+    /// batch if there are more records. Keys that are added after the first batch can be missing.
     pub(crate) fn batch_after(&self, after: Option<u64>) -> (BatchBuilder, Option<u64>) {
-        let now = self.clock.now();
+        let (mut copying, now) = (self.copying.lock(), self.clock.now());
+        let all = copying
+            .take()
+            .filter(|_| after.is_some())
+            .map_or_else(|| self.store.in_order(), |copying| copying.records);
+        let rest = &all[all.partition_point(|(position, _)| Some(*position) <= after)..];
         let mut builder = BatchBuilder::default();
-        for leaf in after.map_or(0, leaf_of)..LEAVES {
-            let mut records = self.store.records_of_leaf(leaf);
-            records.retain(|record| after.is_none_or(|after| record.hash > after));
-            records.sort_unstable_by_key(|record| record.hash);
-            for record in records {
-                builder.add(&record, now);
-                if builder.is_full() {
-                    return (builder, Some(record.hash));
-                }
-            }
+        let mut groups = rest.chunk_by(|a, b| a.0 == b.0);
+        while !builder.is_full()
+            && let Some(equal) = groups.next()
+        {
+            equal.iter().for_each(|(_, record)| builder.add(record, now));
         }
-        (builder, None)
+        let last = groups.next().map(|_| rest[builder.records() - 1].0);
+        *copying = last.map(|_| Copying {
+            records: all,
+            used: now,
+        });
+        (builder, last)
+    }
+
+    /// Frees the order of a copy that no member continues.
+    pub(crate) fn drop_abandoned_copy(&self, now: MonotonicMs) {
+        if let Some(mut copying) = self.copying.try_lock() {
+            copying.take_if(|copying| now.since_ms(copying.used) > COPY_ABANDONED_MS);
+        }
     }
 }

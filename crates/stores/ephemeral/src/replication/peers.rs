@@ -6,7 +6,7 @@ use crate::metrics;
 use crate::time::MonotonicMs;
 use muster_model::{MemberId, ServiceKey};
 use parking_lot::{Mutex, RwLock};
-use std::collections::HashSet;
+use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use tokio::sync::Notify;
@@ -20,6 +20,8 @@ pub(crate) type TracedChange = (ServiceKey, Arc<str>);
 #[derive(Default)]
 struct Pending {
     keys: HashSet<u64>,
+    /// The same keys, the oldest first. So the instances of one request stay together.
+    order: VecDeque<u64>,
     /// They go with the next batch.
     traces: Vec<TracedChange>,
     /// There were too many keys. They were dropped, and anti-entropy must find what this member lacks.
@@ -67,24 +69,34 @@ impl Peer {
         let mut pending = self.pending.lock();
         if !pending.overflowed {
             for hash in hashes {
-                pending.keys.insert(hash);
+                if pending.keys.insert(hash) {
+                    pending.order.push_back(hash);
+                }
             }
-            if pending.keys.len() > self.keys_max {
-                pending.keys = HashSet::new();
-                pending.overflowed = true;
-                metrics::COPIES_OVERFLOWED.inc();
-                self.compare_now.notify_one();
-            }
+        }
+        drop(pending);
+        self.overflow_above(self.keys_max);
+    }
+
+    /// Drops all keys and starts a comparison, if more than `keys_max` wait.
+    pub(crate) fn overflow_above(&self, keys_max: usize) {
+        let mut pending = self.pending.lock();
+        if pending.keys.len() > keys_max {
+            (pending.keys, pending.order) = Default::default();
+            pending.overflowed = true;
+            metrics::COPIES_OVERFLOWED.inc();
+            self.compare_now.notify_one();
         }
     }
 
-    /// Removes up to `count` keys and returns them, in no particular order.
+    /// Removes up to `count` keys and returns them.
     pub(crate) fn take(&self, count: usize) -> Vec<u64> {
         let mut pending = self.pending.lock();
         if pending.keys.len() <= count {
-            return std::mem::take(&mut pending.keys).into_iter().collect();
+            pending.keys = HashSet::new();
+            return std::mem::take(&mut pending.order).into();
         }
-        let taken: Vec<u64> = pending.keys.iter().copied().take(count).collect();
+        let taken: Vec<u64> = pending.order.drain(..count).collect();
         for hash in &taken {
             pending.keys.remove(hash);
         }

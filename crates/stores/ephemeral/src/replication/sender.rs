@@ -20,6 +20,8 @@ use tracing::Instrument as _;
 
 /// Enough for a batch of one megabyte over a slow link.
 const TIMEOUT: Duration = Duration::from_secs(2);
+/// A dead member has usually restarted, and copies the whole store anyway.
+const KEYS_FOR_DEAD_MAX: usize = 100_000;
 const RETRY_FIRST: Duration = Duration::from_millis(50);
 const RETRY_LONGEST: Duration = Duration::from_secs(1);
 
@@ -51,6 +53,7 @@ pub(crate) async fn run(node: Arc<Node>, peer: Arc<Peer>) {
             } else {
                 // What is pushed after its return does not belong to these requests.
                 drop(peer.take_traces());
+                peer.overflow_above(KEYS_FOR_DEAD_MAX);
                 SendOutcome::Failed
             };
             match sent {

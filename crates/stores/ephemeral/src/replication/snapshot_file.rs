@@ -11,7 +11,7 @@ use super::batch_file::{self, Error};
 use super::node::{Node, SavedFiles, WholeFile};
 use crate::metrics;
 use crate::store::merge::Incoming;
-use crate::store::record::key_hash;
+use crate::store::record::{Record, key_hash};
 use std::collections::HashSet;
 use std::io;
 use std::path::Path;
@@ -81,25 +81,31 @@ pub(crate) async fn write_last(node: &Arc<Node>) {
 /// Writes only the changes, until these files together have cost as much as one with all records.
 fn write_cheaper(node: &Node, dir: &Path, whole: Option<WholeFile>) -> Result<WholeFile, Error> {
     if let Some(mut whole) = whole
-        && let Some(unsaved) = node.store.unsaved()
+        && let Some(mut unsaved) = node.store.unsaved()
     {
         whole.cost_of_changes += FILE_COST + unsaved.len();
         if whole.cost_of_changes < node.store.capacity.instances() + node.store.capacity.tombstones() {
-            let (mut records, now) = (unsaved.iter(), node.clock.now());
-            let batches = std::iter::from_fn(|| {
-                let mut builder = BatchBuilder::default();
-                while !builder.is_full()
-                    && let Some(record) = records.next()
-                {
-                    builder.add(record, now);
-                }
-                (!builder.is_empty()).then_some(builder)
-            });
-            batch_file::write(&*node.disk, dir, &changes_file(whole.checksum), batches)?;
+            unsaved.sort_by_cached_key(|record| record.position());
+            write_records(node, dir, &changes_file(whole.checksum), unsaved.iter())?;
             return Ok(whole);
         }
     }
     write_file(node, dir)
+}
+
+fn write_records<'a>(
+    node: &Node,
+    dir: &Path,
+    name: &str,
+    mut records: impl Iterator<Item = &'a Arc<Record>>,
+) -> Result<u64, Error> {
+    let batches = std::iter::repeat_with(|| BatchBuilder::of(&mut records, node.clock.now()));
+    batch_file::write(
+        &*node.disk,
+        dir,
+        name,
+        batches.take_while(|builder| !builder.is_empty()),
+    )
 }
 
 fn changes_file(checksum: u64) -> String {
@@ -109,13 +115,7 @@ fn changes_file(checksum: u64) -> String {
 /// Writes all records.
 pub(crate) fn write_file(node: &Node, dir: &Path) -> Result<WholeFile, Error> {
     node.store.mark_saved();
-    let mut next = Some(None);
-    let batches = std::iter::from_fn(|| {
-        let (builder, last) = node.batch_after(next?);
-        next = last.map(Some);
-        Some(builder)
-    });
-    let checksum = batch_file::write(&*node.disk, dir, FILE, batches)?;
+    let checksum = write_records(node, dir, FILE, node.store.in_order().iter().map(|(_, record)| record))?;
     for name in node.disk.list(dir)?.iter().filter(|name| name.ends_with(CHANGES_END)) {
         node.disk.remove(&dir.join(name))?;
     }

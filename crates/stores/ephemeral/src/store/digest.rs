@@ -26,7 +26,7 @@ pub(crate) fn minute_of(stamp: Stamp) -> u64 {
 #[derive(Default)]
 pub(crate) struct Leaf {
     pub(crate) records: Vec<Arc<Record>>,
-    /// The first records need no check of their leases until the next write to this leaf, or until `quiet_until`.
+    /// The first records need no check of their leases until they are written, or until `quiet_until`.
     pub(super) quiet: usize,
     pub(super) quiet_until: MonotonicMs,
     /// The hashes of the records that were written since all were saved. `None` if they never were, or if there are too many.
@@ -42,7 +42,6 @@ pub(crate) struct Leaf {
 impl Leaf {
     /// Adds a state to the digest, or removes it: with XOR both are the same operation.
     pub(crate) fn toggle(&mut self, hash: u64, state: &InstanceState) {
-        self.quiet = 0;
         let digest = state.digest(hash);
         if !state.is_tombstone() {
             self.listed ^= digest;

@@ -119,13 +119,13 @@ impl Lease {
     }
 
     pub(crate) fn has_unreported_beat(&self) -> bool {
-        self.unreported_beat.load(Ordering::Acquire)
+        self.unreported_beat.load(Ordering::Acquire) || self.unreported_client_beat.load(Ordering::Acquire)
     }
 
     /// Returns whether a beat has arrived here since the last call.
     pub(crate) fn take_unreported_beat(&self) -> bool {
         // The load keeps the cache line shared in the common case.
-        self.has_unreported_beat() && self.unreported_beat.swap(false, Ordering::AcqRel)
+        self.unreported_beat.load(Ordering::Acquire) && self.unreported_beat.swap(false, Ordering::AcqRel)
     }
 
     pub(crate) fn set_unreported_client_beat(&self) {

@@ -143,7 +143,7 @@ impl Store {
         };
         if record.lease.is_held() {
             record.lease.set_unreported_client_beat();
-            self.leaf(record.hash).quiet = 0;
+            self.leaf(record.hash).watch(record);
             self.record_client_beat(record, now);
         }
         if record.phase() == Phase::Healthy {

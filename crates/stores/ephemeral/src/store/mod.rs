@@ -184,6 +184,17 @@ impl Store {
         self.index.pin().get(&hash).cloned()
     }
 
+    /// Returns all records with their [positions](Record::position), in that order.
+    pub(crate) fn in_order(&self) -> Vec<(u64, Arc<Record>)> {
+        let mut all = Vec::new();
+        for leaf in 0..LEAVES {
+            self.for_each_of_leaf(leaf, |record| all.push((record.position(), record.clone())));
+        }
+        all.sort_unstable_by_key(|(position, _)| *position);
+        all
+    }
+
+    #[cfg(any(test, feature = "fuzzing"))]
     pub(crate) fn records_of_leaf(&self, index: usize) -> Vec<Arc<Record>> {
         self.leaves
             .get(index)
@@ -192,7 +203,9 @@ impl Store {
 
     /// Calls `visit` for each record of a leaf, under the lock of the leaf. `visit` must be short.
     pub(crate) fn for_each_of_leaf(&self, index: usize, mut visit: impl FnMut(&Arc<Record>)) {
-        for record in &self.leaves[index].lock().records {
+        let leaf = self.leaves[index].lock();
+        record::prefetch(&leaf.records);
+        for record in &leaf.records {
             visit(record);
         }
     }
@@ -255,6 +268,7 @@ impl Store {
 
     /// Removes a tombstone from everything but the records of its leaf.
     fn forget(&self, leaf: &mut Leaf, hash: u64, state: &InstanceState) {
+        leaf.quiet = 0;
         leaf.toggle(hash, state);
         self.index.pin().remove(&hash);
         self.capacity.tombstone_dropped();
@@ -393,6 +407,7 @@ impl Store {
         leaf.toggle(hash, &state);
         let before = record.replace(state.clone());
         leaf.toggle(hash, &before);
+        leaf.watch(record);
         leaf.note_unsaved(hash);
         self.writes.fetch_add(1, Ordering::AcqRel);
         let applied = Applied::new(record, &state, Some(&before));

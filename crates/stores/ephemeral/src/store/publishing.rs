@@ -250,6 +250,7 @@ impl Store {
             let (service, key) = (record.service.clone(), record.key.clone());
             return Some(self.put(&mut leaf, Some(record), &service, key, hash, removed, now));
         }
+        leaf.watch(&record);
         let successor = self.publications.pop_earlier(hash);
         record.lease.set_connection(successor);
         if let Some(successor) = successor {

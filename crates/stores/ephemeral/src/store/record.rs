@@ -282,6 +282,8 @@ pub(crate) struct Record {
     /// Written only while the lock of the record's leaf is held. The lock in here serves readers.
     state: Mutex<MutableState>,
     phase: AtomicU8,
+    /// A hash of the name of the service.
+    service_tag: u32,
 }
 
 struct MutableState {
@@ -300,6 +302,7 @@ impl Record {
         state: InstanceState,
     ) -> Self {
         Self {
+            service_tag: service_hash(&service) as u32,
             service,
             key,
             hash,
@@ -311,6 +314,11 @@ impl Record {
                 reregistered: Stamp(0),
             }),
         }
+    }
+
+    /// The place in a copy of the whole store. The records of a service are neighbours there, which saves most of the work at both ends.
+    pub(crate) fn position(&self) -> u64 {
+        u64::from(self.service_tag) << 32 | self.hash >> 32
     }
 
     pub(crate) fn is(&self, service: &ServiceKey, key: &InstanceKey) -> bool {
@@ -375,16 +383,26 @@ impl Record {
 
 /// Returns the hash that identifies a key between members. Part of the wire format: never change it.
 pub(crate) fn key_hash(service: &ServiceKey, key: &InstanceKey) -> u64 {
+    let names = xxh3_64_with_seed(key.host.as_str().as_bytes(), service_hash(service));
+    xxh3_64_with_seed(&key.port.to_le_bytes(), names)
+}
+
+fn service_hash(service: &ServiceKey) -> u64 {
     let parts = [
         service.namespace().as_str(),
         service.group().as_str(),
         service.name().as_str(),
-        key.host.as_str(),
     ];
-    let names = parts
+    parts
         .iter()
-        .fold(0, |seed, part| xxh3_64_with_seed(part.as_bytes(), seed));
-    xxh3_64_with_seed(&key.port.to_le_bytes(), names)
+        .fold(0, |seed, part| xxh3_64_with_seed(part.as_bytes(), seed))
+}
+
+/// Brings records into the cache of the processor. A loop that takes their locks would wait for one after the other.
+pub(crate) fn prefetch<'a>(records: impl IntoIterator<Item = &'a Arc<Record>>) {
+    let read =
+        |record: &Arc<Record>| record.position() ^ record.lease.last_seen().0 ^ u64::from(record.state.is_locked());
+    std::hint::black_box(records.into_iter().fold(0, |sum, record| sum ^ read(record)));
 }
 
 #[cfg(test)]
