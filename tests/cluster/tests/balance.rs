@@ -104,6 +104,8 @@ async fn an_operator_sees_uneven_connections_and_spreads_them_and_edits_stay() {
         let order = [("count", "7"), ("redirectAddress", &cluster.address(3))];
         assert_eq!(loader(&cluster, "reloadCurrent", &order).await, 200);
         soon_counts(&cluster, [7, 10, 13]).await;
+        // The last clients register again.
+        sleep(Duration::from_secs(2)).await;
     };
     tokio::select! {
         () = moving => {}
@@ -121,6 +123,10 @@ async fn a_client_is_asked_once_may_stay_and_delays_a_drain_which_holds_further_
         .await
         .unwrap();
     let mut java = client(&cluster, 1).await.unwrap();
+    let other = client(&cluster, 1).await.unwrap();
+    for client in [&java, &other] {
+        client.subscribe("stays").await.unwrap();
+    }
     java.register("stays", "127.0.0.1", 1).await.unwrap();
     soon_lists(&cluster, "stays", &["127.0.0.1:1"], SOON).await.unwrap();
     let asking = eventually(SOON, "another member is ready", || async {
@@ -154,7 +160,10 @@ async fn a_client_is_asked_once_may_stay_and_delays_a_drain_which_holds_further_
         .await;
     let members = &told.unwrap().json().unwrap()["members"];
     assert_eq!([&members[0]["shows"], &members[1]["shows"]], [true, false], "{members}");
-    assert_eq!(loader(&cluster, "smartReloadCluster", &[]).await, 409);
+    assert_eq!(
+        loader(&cluster, "reloadClient", &[("connectionId", &other.name)]).await,
+        409
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

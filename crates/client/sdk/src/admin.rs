@@ -232,7 +232,7 @@ impl Client {
     /// Lets the members ask gRPC clients to move until all have about the same number. Does not wait for the clients.
     ///
     /// # Errors
-    /// [`Error`], for example during a drain or a migration.
+    /// [`Error`], for example during a migration.
     pub async fn balance_connections(&self) -> Result<(), Error> {
         self.call(Method::POST, BALANCE, &[], Repeat::IfNotDone).await.map(drop)
     }

@@ -151,7 +151,8 @@ impl Plan {
             }
             "balance" => {
                 plan.members = if seed % 2 == 1 { 3 } else { 15 };
-                (plan.beaters, plan.connected, plan.subscribers, plan.writers) = (1, 30, 1, 1);
+                (plan.beaters, plan.connected, plan.subscribers, plan.writers) =
+                    (1, 24 + 2 * plan.members as usize, 1, 1);
                 (plan.pause_ms_max, plan.faults_ms, plan.calm_ms) = (120_000, 80_000, 110_000);
                 Weights {
                     kill_one: 1,

@@ -1,9 +1,10 @@
 //! Watches whether the cluster is calm, and asks the clients of this node to move.
 
+use super::drain_guard::DrainGuard;
 use super::rules::{Counts, Order, Rules};
 use crate::metrics::MOVES_ASKED;
-use muster_admin_model::Confirmations;
-use muster_model::{ConnectionId, MemberId};
+use muster_membership::ConnectionsReport;
+use muster_model::{ConnectionId, MemberId, ServiceKey};
 use muster_naming::Naming;
 use muster_net::connections::{ASK_AGAIN_AFTER, ConnectionList, resolve};
 use muster_runtime::Clock;
@@ -14,8 +15,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 const SECOND: Duration = Duration::from_secs(1);
-/// A drain has ended if nobody has asked about it for this time.
-const DRAIN_ASKED_WITHIN: Duration = Duration::from_secs(5);
 
 /// Moves the clients of one node.
 pub struct Balancer {
@@ -27,11 +26,10 @@ pub struct Balancer {
 
 struct State {
     rules: Rules,
-    /// The connections to ask, the next one last, and when one was last taken. Those that open later are not added, because they can
+    /// The connections to ask, the next one last, and when one was last asked. Those that open later are not added, because they can
     /// belong to clients that were asked and have come back.
     queue: Option<(Vec<ConnectionId>, Instant)>,
-    asked: Option<Instant>,
-    drain_seen: Option<Instant>,
+    guard: DrainGuard,
 }
 
 impl Balancer {
@@ -40,8 +38,7 @@ impl Balancer {
         let state = Mutex::new(State {
             rules,
             queue: None,
-            asked: None,
-            drain_seen: None,
+            guard: DrainGuard::default(),
         });
         Arc::new(Self {
             naming,
@@ -70,28 +67,31 @@ impl Balancer {
         }
         let addresses = self.addresses().await;
         let (mut state, now) = (self.state.lock(), self.clock.now());
-        if self.is_recent(state.drain_seen, DRAIN_ASKED_WITHIN) {
-            return;
-        }
+
         let current = state.queue.take().filter(|(_, used)| now < *used + ASK_AGAIN_AFTER);
         let (mut queue, mut used) = current.unwrap_or_else(|| (self.candidates(), now));
+        let mut later = Vec::new();
         for to in targets {
             while let Some(id) = queue.pop() {
-                used = now;
-                if self.ask(&mut state, id, addresses.get(&to).copied()) {
+                let services = self.subscribed(id);
+                if state.guard.is_drained(&services) {
+                    later.push(id);
+                } else if self.ask(&mut state, id, services, addresses.get(&to).copied()) {
+                    used = now;
                     break;
                 }
             }
         }
+        queue.splice(..0, later);
         state.queue = Some((queue, used));
     }
 
     fn targets(&self) -> Vec<MemberId> {
         let mut state = self.state.lock();
+        state.guard.sweep(|id| self.is_here(id), self.clock.now());
         let may_act = state.rules.has_order() || self.naming.switches().balance_connections && self.is_calm();
         match may_act.then(|| self.counts()) {
-            Some(Ok(_)) if self.is_recent(state.drain_seen, DRAIN_ASKED_WITHIN) => {}
-            Some(Ok(counts)) => return state.rules.second(&counts),
+            Some(Ok(counts)) if !state.rules.is_settled(&counts) => return state.rules.second(&counts),
             _ => state.disturb(),
         }
         Vec::new()
@@ -108,7 +108,7 @@ impl Balancer {
     }
 
     /// Returns the connections of the ready members, or why no client may move.
-    fn counts(&self) -> Result<Counts, String> {
+    fn reports(&self) -> Result<BTreeMap<MemberId, ConnectionsReport>, String> {
         let (membership, view) = (self.naming.membership(), self.naming.membership().view());
         let mut known = membership.known();
         known.entry(view.local).or_default().report = membership.own_report();
@@ -134,12 +134,14 @@ impl Balancer {
         if self.naming.is_linked() {
             return Err("a client that moves during a migration can end up at Nacos".to_owned());
         }
+        Ok(reports)
+    }
+
+    /// As [`Balancer::reports`], if each member has room for the mean.
+    fn counts(&self) -> Result<Counts, String> {
+        let reports = self.reports()?;
         let mean = reports.values().map(|it| u64::from(it.open)).sum::<u64>() / reports.len() as u64;
-        if let Some((id, _)) = reports.iter().find(|(_, it)| u64::from(it.max) * 9 < mean * 10) {
-            return Err(format!(
-                "member {id} has too little room for {mean} connections: raise its grpc.connections_max"
-            ));
-        }
+        check_room(&reports, mean)?;
         Ok(reports.into_iter().map(|(id, it)| (id, it.open.into())).collect())
     }
 
@@ -167,47 +169,53 @@ impl Balancer {
             .collect()
     }
 
-    fn ask(&self, state: &mut State, id: ConnectionId, to: Option<SocketAddr>) -> bool {
+    fn ask(&self, state: &mut State, id: ConnectionId, services: Vec<ServiceKey>, to: Option<SocketAddr>) -> bool {
         let is_asked = self.connections.ask_to_move(id, to);
         if is_asked {
             MOVES_ASKED.inc();
-            state.asked = Some(self.clock.now());
+            state.guard.asked(id, services, self.clock.now());
         }
         is_asked
     }
 
-    fn is_recent(&self, then: Option<Instant>, within: Duration) -> bool {
-        then.is_some_and(|then| self.clock.now() < then + within)
+    fn subscribed(&self, id: ConnectionId) -> Vec<ServiceKey> {
+        self.naming
+            .push()
+            .subscriptions_of(id)
+            .iter()
+            .map(|it| it.key.service.clone())
+            .collect()
     }
 
-    /// Holds all moves, because somebody drains instances. Returns whether clients may be on their way: no member knows their
-    /// subscriptions then, although they use old lists (G13).
-    pub(crate) fn hold_for_drain(&self) -> bool {
-        let mut state = self.state.lock();
-        state.drain_seen = Some(self.clock.now());
-        self.is_recent(state.asked, Confirmations::RECONNECT)
+    fn is_here(&self, id: ConnectionId) -> bool {
+        !self.subscribed(id).is_empty()
     }
 
-    /// As [`Balancer::counts`], for an operator who has named the member `to`.
-    fn counts_for_order(&self, state: &State, to: Option<MemberId>) -> Result<Counts, String> {
-        let counts = self.counts()?;
-        if self.is_recent(state.drain_seen, DRAIN_ASKED_WITHIN) {
-            return Err("instances are being drained: try again after that".to_owned());
-        }
-        match to.filter(|to| !counts.contains_key(to)) {
-            Some(to) => Err(format!("member {to} is not ready")),
-            None => Ok(counts),
-        }
+    /// Keeps the subscribers of a service here, because somebody drains its instances. Returns whether some may be on their way.
+    pub(crate) fn hold_for_drain(&self, service: &ServiceKey) -> bool {
+        self.state
+            .lock()
+            .guard
+            .drain(service, |id| self.is_here(id), self.clock.now())
+    }
+
+    /// Returns the emptiest other member, or `to`. Fails unless they have room for `moving` connections.
+    fn target(&self, to: Option<MemberId>, moving: u64) -> Result<MemberId, String> {
+        let (mut targets, local) = (self.reports()?, self.naming.membership().view().local);
+        targets.retain(|id, _| *id != local && to.is_none_or(|to| to == *id));
+        let (emptiest, _) = targets
+            .iter()
+            .min_by_key(|(_, it)| it.open)
+            .ok_or("no member that could take the clients is ready")?;
+        let level = (targets.values().map(|it| u64::from(it.open)).sum::<u64>() + moving) / targets.len() as u64;
+        check_room(&targets, level).map(|()| *emptiest)
     }
 
     pub(crate) fn order(&self, order: Order) -> Result<(), String> {
-        let mut state = self.state.lock();
-        let counts = match order {
-            Order::Even => self.counts_for_order(&state, None)?,
-            Order::Keep { to, .. } => Some(self.counts_for_order(&state, to)?)
-                .filter(|all| all.len() > 1)
-                .ok_or(NO_OTHER)?,
-        };
+        if let Order::Keep { count, to } = order {
+            self.target(to, (self.connections.count() as u64).saturating_sub(count))?;
+        }
+        let (counts, mut state) = (self.counts()?, self.state.lock());
         state.disturb();
         state.rules.order(order, &counts);
         Ok(())
@@ -219,21 +227,27 @@ impl Balancer {
 
     /// Asks one client to move to `to`, or to the emptiest member.
     pub(crate) async fn move_one(&self, id: ConnectionId, to: Option<MemberId>) -> Result<(), String> {
-        let (addresses, local) = (self.addresses().await, self.naming.membership().view().local);
+        let (to, services) = (self.target(to, 1)?, self.subscribed(id));
+        let address = self.addresses().await.remove(&to);
         let mut state = self.state.lock();
-        let others = self
-            .counts_for_order(&state, to)?
-            .into_iter()
-            .filter(|(id, _)| *id != local);
-        let (emptiest, _) = others.min_by_key(|(_, count)| *count).ok_or(NO_OTHER)?;
-        match self.ask(&mut state, id, addresses.get(&to.unwrap_or(emptiest)).copied()) {
+        if state.guard.is_drained(&services) {
+            return Err("this client subscribes to a service that is being drained".to_owned());
+        }
+        match self.ask(&mut state, id, services, address) {
             true => Ok(()),
             false => Err("this client does not follow such a request, or was asked in the last ten minutes".to_owned()),
         }
     }
 }
 
-const NO_OTHER: &str = "no other member is ready";
+fn check_room(members: &BTreeMap<MemberId, ConnectionsReport>, each: u64) -> Result<(), String> {
+    match members.iter().find(|(_, it)| u64::from(it.max) * 9 < each * 10) {
+        Some((id, _)) => Err(format!(
+            "member {id} has too little room for {each} connections: raise its grpc.connections_max"
+        )),
+        None => Ok(()),
+    }
+}
 
 impl State {
     fn disturb(&mut self) {

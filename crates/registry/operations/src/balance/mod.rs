@@ -3,6 +3,7 @@
 //! Members learn each other's counts from their pings. Each one asks only its own clients to move, and closes no connection.
 
 mod balancer;
+mod drain_guard;
 mod rules;
 
 pub use balancer::Balancer;

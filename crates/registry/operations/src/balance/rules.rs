@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 /// The connections of each member.
 pub(super) type Counts = BTreeMap<MemberId, u64>;
 
-/// How long the cluster must have been calm. It is also the first pause after a round without effect.
+/// How long the cluster must have been calm and uneven. It is also the first pause after a round without effect.
 const CALM_SECONDS: u32 = 60;
 const PAUSE_SECONDS_MAX: u32 = 8 * 3_600;
 /// After this time a node looks whether its requests have had an effect.
@@ -65,6 +65,10 @@ impl Rules {
         self.round = Some(self.plan(Some(order), counts));
     }
 
+    pub(super) fn is_settled(&self, counts: &Counts) -> bool {
+        self.round.is_none() && Tolerance::USUAL.holds(counts.values().copied())
+    }
+
     pub(super) fn has_order(&self) -> bool {
         self.round.as_ref().is_some_and(|round| round.order.is_some())
     }
@@ -73,10 +77,13 @@ impl Rules {
     pub(super) fn second(&mut self, counts: &Counts) -> Vec<MemberId> {
         self.wait_seconds = self.wait_seconds.saturating_sub(1);
         let round = match self.round.take() {
+            Some(round) if self.excess(round.order, counts) == 0 && Tolerance::AIM.holds(counts.values().copied()) => {
+                None
+            }
             Some(round) if round.seconds < ROUND_SECONDS => Some(round),
             Some(round) => self.after(&round, counts),
-            None if Tolerance::USUAL.holds(counts.values().copied()) => {
-                self.pause_seconds = CALM_SECONDS;
+            None if self.is_settled(counts) => {
+                self.disturb();
                 None
             }
             None => (self.wait_seconds == 0).then(|| self.plan(None, counts)),

@@ -152,6 +152,7 @@ const PARTS: &[Part] = &[
         columns: &[
             SERVER,
             ("phase", "/phase"),
+            ("CPU s", "/cpu_s"),
             ("CPU %", "/cpu_percent"),
             ("MiB", "/mib"),
             ("median ms", "/p50_ms"),

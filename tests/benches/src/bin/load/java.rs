@@ -12,8 +12,6 @@ use std::process::{Child, Command, Stdio};
 
 pub(crate) const JAVA_CLIENT: &str = "tests/compat/.cache/java2/3/lib";
 const CHANGES_PER_SECOND: u64 = 5;
-/// The JVM of the clients needs this time to warm up. A server in Java gets its own.
-const WARMING_SECONDS: u64 = 30;
 
 #[derive(Args)]
 pub(crate) struct Java {
@@ -22,6 +20,9 @@ pub(crate) struct Java {
     /// The time with deployments, and again without
     #[arg(long, default_value_t = 40, value_parser = clap::value_parser!(u64).range(5..=600))]
     seconds: u64,
+    /// The time with three times the changes, in which the JVMs of the clients and of the server warm up
+    #[arg(long, default_value_t = 90, value_parser = clap::value_parser!(u64).range(1..=600))]
+    warm_seconds: u64,
     /// The jars of Nacos's client, which `tests/compat/install.sh java2` installs
     #[arg(long, value_name = "DIR", default_value = JAVA_CLIENT)]
     java: PathBuf,
@@ -71,10 +72,9 @@ impl Java {
             .lines()
             .map_while(Result::ok)
             .filter_map(|line| serde_json::from_str::<Vec<u64>>(line.strip_prefix("delays ")?).ok());
-        let warming = running.warming.map_or(WARMING_SECONDS, |at_most| at_most.as_secs() / 4);
         for (phase, order) in [
             (Some("start"), None),
-            (None, Some((warming, 3 * CHANGES_PER_SECOND))),
+            (None, Some((self.warm_seconds, 3 * CHANGES_PER_SECOND))),
             (None, Some((2, 0))),
             (Some("deployments"), Some((self.seconds, CHANGES_PER_SECOND))),
             (None, Some((5, 0))),
@@ -91,7 +91,7 @@ impl Java {
             if phase.is_some() {
                 let figures = json!({"peer": running.name, "phase": phase, "seconds": begun.elapsed().as_secs_f64(),
                     "cpu_percent": used.cpu_percent(begun.elapsed()), "mib": used.resident_mib(), "delays": delays_us.len(),
-                    "p50_ms": ms(50), "p99_ms": ms(99)});
+                    "cpu_s": used.cpu_ticks as f64 / 100.0, "p50_ms": ms(50), "p99_ms": ms(99)});
                 crate::print(&figures, self.json);
             }
         }
