@@ -1,4 +1,4 @@
-// Generated from proto/peer/ephemeral.proto by `cargo xtask proto`. Hash: 90f2ba1dae3ee4f7
+// Generated from proto/peer/ephemeral.proto by `cargo xtask proto`. Hash: 698af7f41dff3c5d
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 

@@ -1,4 +1,4 @@
-// Generated from proto/peer/membership.proto by `cargo xtask proto`. Hash: 27c7e15136c20021
+// Generated from proto/peer/membership.proto by `cargo xtask proto`. Hash: 76d0a116ee87f85c
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 

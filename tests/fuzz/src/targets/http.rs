@@ -38,6 +38,7 @@ pub(crate) fn http(input: &[u8]) {
             eureka: Arc::new(LazyEureka::new(naming.clone(), clock.clone())),
             connections: None,
             dns: None,
+            balancer: None,
             collector: Some(Arc::new(Collector::new(muster_collector::Config::default()))),
         };
         let apis = |server: &_| States::new(server, parts).apis();
