@@ -82,6 +82,12 @@ fn report(all: &[ServiceDrain], missing: &[String], output: &mut Output) -> anyh
                     "subscriber {address} has left without confirming: if it still runs, it may use its old list"
                 ))?;
             }
+            if left.len() > LINES_MAX {
+                output.line(&format!(
+                    "and {} more, which --output json names",
+                    left.len() - LINES_MAX
+                ))?;
+            }
             Ok(output.line(&format!(
                 "safe to stop: {addresses}; {confirmed} subscribers have confirmed the new list"
             ))?)

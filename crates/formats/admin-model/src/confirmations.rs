@@ -15,9 +15,11 @@ pub struct Confirmations {
     pub gone_ms: BTreeMap<u64, u64>,
     /// The subscribers that have not confirmed such a list, by member and address.
     unconfirmed: BTreeSet<(u64, String)>,
+    /// The subscribers that were there at first, or that have replaced one which has left. `None` before the first look.
+    known: Option<BTreeSet<(u64, String)>>,
     /// A subscriber has left without confirming. Until then it may come back.
     reconnecting_until: Option<Instant>,
-    /// The addresses of subscribers that have left without confirming, if no subscriber has come back from their hosts.
+    /// The addresses of subscribers that have left without confirming, unless a new one has come from the same host for each.
     pub left: BTreeSet<String>,
     /// The number of subscribers that have confirmed such a list.
     pub confirmed: usize,
@@ -36,6 +38,7 @@ impl Confirmations {
     /// Notes the subscribers before the change. Those that leave during the change may come back with an old list.
     pub fn begin(&mut self, members: &[MemberSubscribers]) {
         self.unconfirmed.extend(members.iter().flat_map(keys));
+        self.known.get_or_insert_with(|| self.unconfirmed.clone());
     }
 
     /// Notes the subscribers of all members. Returns what is still missing, one sentence for each member or subscriber. If nothing
@@ -50,8 +53,7 @@ impl Confirmations {
             self.reconnecting_until = Some(now + Self::RECONNECT);
         }
         self.left.extend(left.into_iter().map(|(_, address)| address));
-        let hosts: BTreeSet<&str> = present.iter().map(|(_, address)| host_of(address)).collect();
-        self.left.retain(|address| !hosts.contains(host_of(address)));
+        self.forget_returned(&present);
         self.unconfirmed.retain(|key| silent(&key.0));
         self.confirmed = 0;
         let mut missing = Vec::new();
@@ -73,6 +75,21 @@ impl Confirmations {
             missing.push("Eureka clients ask for changes every 30 s, and may not have asked yet".to_owned());
         }
         missing
+    }
+
+    /// A client that connects again has another port. Clients that were on its host all along say nothing about it.
+    fn forget_returned(&mut self, present: &BTreeSet<(u64, String)>) {
+        let known = self.known.get_or_insert_with(|| present.clone());
+        for key @ (_, address) in present {
+            if self.left.remove(address) {
+                known.insert(key.clone());
+            } else if !known.contains(key)
+                && let Some(old) = self.left.iter().find(|old| host_of(old) == host_of(address)).cloned()
+            {
+                self.left.remove(&old);
+                known.insert(key.clone());
+            }
+        }
     }
 
     fn look_at(&mut self, member: &MemberSubscribers) -> Vec<String> {
@@ -263,5 +280,22 @@ mod tests {
         let back = [member(1, 6, false, &[("10.0.0.1:50002", Some(6))])];
         assert_eq!(progress.look(&back, now + RECONNECT).len(), 0);
         assert_eq!(progress.left, BTreeSet::from(["10.0.0.2:50001".to_owned()]));
+    }
+
+    #[test]
+    fn subscribers_that_leave_are_named_although_others_of_their_host_stay_or_come_back() {
+        let (mut progress, now) = (Confirmations::default(), Instant::now());
+        progress.begin(&[member(
+            1,
+            5,
+            true,
+            &[("h:1", Some(5)), ("h:2", Some(5)), ("h:3", Some(5))],
+        )]);
+        progress.look(&[member(1, 6, false, &[("h:3", Some(6))])], now);
+        assert_eq!(progress.left.len(), 2);
+        for _ in 0..2 {
+            progress.look(&[member(1, 6, false, &[("h:3", Some(6)), ("h:4", Some(6))])], now);
+            assert_eq!(progress.left.len(), 1);
+        }
     }
 }
