@@ -316,13 +316,16 @@ async fn every_get_answers_as_described() {
             conforms(&document, operation, &answer);
             well += usize::from(answer.status == 200);
         }
-        // These endpoints need an OAuth2 client, its token, an administrator, or a link with Nacos.
+        // These endpoints need an OAuth2 client, its token, an administrator, a link with Nacos, or a gRPC server.
         let needs_more = [
             "oauth_login_page",
             "oauth_userinfo",
             "oauth_check_token_get",
             "admin_snapshot_save",
             "admin_migration_clients",
+            "v2_balance",
+            "v2_keep_connections",
+            "v2_move_connection",
         ]
         .contains(&endpoint.name);
         if endpoint.is_offered() && !needs_more {

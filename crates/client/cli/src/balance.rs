@@ -28,7 +28,8 @@ pub(crate) async fn run(client: &Client, output: &mut Output) -> anyhow::Result<
         }
         ensure!(
             !is_over,
-            "the gRPC connections are still uneven: {spread}; only Java, Go and muster's SDK move, and only to nodes that they know"
+            "the gRPC connections are still uneven: {spread}; only Java, Go and muster's SDK move, not during a drain, and only \
+             where their list of servers or their load balancer leads"
         );
         last = spread;
     }
@@ -38,7 +39,8 @@ pub(crate) async fn run(client: &Client, output: &mut Output) -> anyhow::Result<
 pub fn uneven_connections(members: &[MemberStatus]) -> Option<String> {
     let spread = (!holds(Tolerance::HARMLESS, members)).then(|| describe(members))?;
     Some(format!(
-        "the gRPC connections are uneven: {spread}; if that lasts three minutes, run `muster cluster balance`"
+        "the gRPC connections are uneven: {spread}; if that lasts three minutes, check the switch balanceConnections, \
+         or run `muster cluster balance`"
     ))
 }
 
@@ -54,8 +56,10 @@ fn holds(tolerance: Tolerance, members: &[MemberStatus]) -> bool {
 }
 
 fn describe(members: &[MemberStatus]) -> String {
+    let absent = members.iter().filter(|member| !member.alive || !member.ready);
     let each: Vec<_> = counts(members)
         .map(|(id, count)| format!("{count} at member {id}"))
+        .chain(absent.map(|member| format!("member {} is not ready", member.id)))
         .collect();
     each.join(", ")
 }

@@ -161,7 +161,7 @@ fn fix() -> Vec<Step> {
 /// Suites in `tests/cluster` with thousands of clients or instances.
 const BUSY: [&str; 2] = ["crowds::", "convergence::"];
 /// `--short` leaves these out. Each waits long, and a similar test stays.
-const LONG: [&str; 28] = [
+const LONG: [&str; 31] = [
     "balance::three_minutes",
     "bootstrap::founders_that_start_apart",
     "connections::a_client_that_answers_nothing",
@@ -179,10 +179,13 @@ const LONG: [&str; 28] = [
     "links::a_node_that_finds_no_leader",
     "links::no_write_fails_twice_and_nobody_is_marked_with_one_link_of_five",
     "links::no_write_fails_twice_with_any_link_of_five",
+    "moves::a_client_that_changes_its_node_twice",
     "moves::a_node_that_stops_waits",
+    "operators::an_operators_edit_survives",
     "partial_failures::a_cluster_routes_around",
     "pushes::with_skewed_clocks",
     "restarts::a_member_may_be_added_before",
+    "restarts::a_member_is_removed_and_a_new",
     "restarts::a_node_restarted_at_another",
     "restarts::an_emptied_founder",
     "restarts::an_orderly_end_of_a_node",

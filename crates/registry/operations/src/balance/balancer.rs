@@ -70,17 +70,19 @@ impl Balancer {
 
         let current = state.queue.take().filter(|(_, used)| now < *used + ASK_AGAIN_AFTER);
         let (mut queue, mut used) = current.unwrap_or_else(|| (self.candidates(), now));
-        let mut later = Vec::new();
-        for to in targets {
-            while let Some(id) = queue.pop() {
-                let services = self.subscribed(id);
-                if state.guard.is_drained(&services) {
-                    later.push(id);
-                } else if self.ask(&mut state, id, services, addresses.get(&to).copied()) {
-                    used = now;
-                    break;
-                }
+        let (mut later, mut targets) = (Vec::new(), &targets[..]);
+        while let [to, rest @ ..] = targets
+            && let Some(id) = queue.pop()
+        {
+            let services = self.subscribed(id);
+            if state.guard.is_drained(&services) {
+                later.push(id);
+            } else if self.ask(&mut state, id, services, addresses.get(to).copied()) {
+                (used, targets) = (now, rest);
             }
+        }
+        if !targets.is_empty() && !later.is_empty() {
+            state.rules.postpone(targets);
         }
         queue.splice(..0, later);
         state.queue = Some((queue, used));

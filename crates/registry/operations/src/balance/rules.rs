@@ -12,6 +12,8 @@ const CALM_SECONDS: u32 = 60;
 const PAUSE_SECONDS_MAX: u32 = 8 * 3_600;
 /// After this time a node looks whether its requests have had an effect.
 const ROUND_SECONDS: u32 = 10;
+/// How long a round waits for drains: longer than the default timeout of one.
+const HELD_SECONDS_MAX: u32 = 150;
 /// The part of its connections that a node asks in a second: by itself, and for an operator.
 const PERCENT: u64 = 1;
 const ORDERED_PERCENT: u64 = 10;
@@ -39,6 +41,7 @@ pub(super) struct Rules {
 struct Round {
     order: Option<Order>,
     seconds: u32,
+    held_seconds: u32,
     /// The connections that this node had too many at the beginning.
     excess: u64,
     asked: u64,
@@ -104,6 +107,23 @@ impl Rules {
         targets
     }
 
+    /// Takes back some results of the last [`Rules::second`], because a drain holds the clients.
+    pub(super) fn postpone(&mut self, targets: &[MemberId]) {
+        let Some(round) = self
+            .round
+            .as_mut()
+            .filter(|round| round.held_seconds < HELD_SECONDS_MAX)
+        else {
+            return;
+        };
+        round.held_seconds += 1;
+        round.seconds = round.seconds.saturating_sub(1);
+        round.asked = round.asked.saturating_sub(targets.len() as u64);
+        for (id, share) in &mut round.shares {
+            *share += targets.iter().filter(|to| *to == id).count() as f64;
+        }
+    }
+
     /// Returns the round that follows at once.
     fn after(&mut self, round: &Round, counts: &Counts) -> Option<Round> {
         let gone = round.excess.saturating_sub(self.excess(round.order, counts));
@@ -143,6 +163,7 @@ impl Rules {
         Round {
             order,
             seconds: 0,
+            held_seconds: 0,
             excess,
             asked: 0,
             shares,
@@ -307,6 +328,20 @@ mod tests {
         ] {
             let mut cluster = Cluster::new(&before);
             cluster.nodes[0].order(order, &cluster.counts);
+            cluster.run(10, obeys);
+            assert_eq!(cluster.counts(), after);
+        }
+    }
+
+    #[test]
+    fn an_order_goes_on_after_a_drain_but_does_not_wait_for_ever() {
+        for (seconds, after) in [(120, [0, 10, 10]), (200, [20, 0, 0])] {
+            let mut cluster = Cluster::new(&[20, 0, 0]);
+            cluster.nodes[0].order(Order::Keep { count: 0, to: None }, &cluster.counts);
+            for _ in 0..seconds {
+                let targets = cluster.nodes[0].second(&cluster.counts);
+                cluster.nodes[0].postpone(&targets);
+            }
             cluster.run(10, obeys);
             assert_eq!(cluster.counts(), after);
         }
