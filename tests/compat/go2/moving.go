@@ -31,6 +31,17 @@ func moving(name, end, begin string) error {
 		}
 		ports = append(ports, first+50+uint64(at))
 	}
+	// The client handles the answer to a subscription and a push at the same time, and writes a file before each callback. If their lists
+	// differ, the older one can come last.
+	for _, node := range nodes {
+		err := eventually("all are listed at "+node, 10*time.Second, func() bool {
+			hosts, err := list(service, node)
+			return err == nil && has(hosts, ports...)
+		})
+		if err != nil {
+			return err
+		}
+	}
 	var seen []*watch
 	for _, mover := range movers {
 		its, err := subscribe(mover, service, group)
