@@ -177,7 +177,6 @@ const PARTS: &[Part] = &[
         runs: &[
             ("", "scale --nodes 3 --thousands 100 --seconds 40"),
             ("", "scale --nodes 7 --thousands 100 --seconds 40"),
-            ("", "scale --nodes 15 --thousands 100 --seconds 40"),
             ("", "scale --nodes 3"),
         ],
         label: "",
