@@ -115,8 +115,7 @@ const PARTS: &[Part] = &[
             SERVER,
             ("writes/s", "/writes_per_second"),
             ("reads/s", "/reads_per_second"),
-            ("1,000 listeners told, median ms", "/all_told_p50_ms"),
-            ("plain writes", "/floor_ms"),
+            ("1,000 listeners: notice, p99 ms", "/notice_p99_ms"),
             ("content, p99 ms", "/content_p99_ms"),
         ],
         plot: Some(1),
@@ -162,7 +161,11 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "busy",
-        runs: &[("", "busy"), ("", "busy --clients 10000"), ("", "busy --clients 18000")],
+        runs: &[
+            ("", "busy"),
+            ("", "busy --clients 10000 --set http.connections_max=500"),
+            ("", "busy --clients 18000 --set http.connections_max=500"),
+        ],
         label: "",
         columns: &[
             ("clients", "/clients"),
