@@ -105,16 +105,10 @@ impl Connections {
     }
 }
 
-/// Returns the servers that clients can identify by their IP address alone.
-///
-/// Java and Go clients ignore the port when they look up the named server in their own list. With several servers on one
-/// machine they could choose the one that is stopping. If no server is named, clients choose the next one themselves.
+/// Returns the servers that clients cannot confuse with each other, or with the one that is stopping.
 fn unambiguous(servers: &[SocketAddr], own: IpAddr) -> Vec<SocketAddr> {
-    let is_unambiguous = |server: &SocketAddr| {
-        let at_its_address = servers.iter().filter(|other| other.ip() == server.ip());
-        server.ip() != own && at_its_address.count() == 1
-    };
-    servers.iter().copied().filter(is_unambiguous).collect()
+    let is_clear = |server: &SocketAddr| server.ip() != own && muster_net::connections::is_unambiguous(server, servers);
+    servers.iter().copied().filter(is_clear).collect()
 }
 
 /// Identifies the pushes of one subscription.

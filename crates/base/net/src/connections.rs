@@ -60,3 +60,9 @@ pub async fn resolve(address: &str) -> Option<SocketAddr> {
     }
     None
 }
+
+/// Whether clients can tell `server` from the rest of `all`. Java and Go ignore the port when they look it up in their own list. If
+/// no server is named, they choose the next one themselves.
+pub fn is_unambiguous<'a>(server: &SocketAddr, all: impl IntoIterator<Item = &'a SocketAddr>) -> bool {
+    all.into_iter().filter(|other| other.ip() == server.ip()).count() == 1
+}

@@ -24,6 +24,10 @@ pub(crate) async fn run(client: &Client, output: &mut Output) -> anyhow::Result<
         }
         let is_over = seconds >= SECONDS_MAX.min(changed + UNCHANGED_SECONDS_MAX);
         if is_even && (spread == last || seconds >= UNCHANGED_SECONDS_MAX) {
+            ensure!(
+                members.iter().all(|member| member.alive && member.ready),
+                "only the ready members have even gRPC connections: {spread}"
+            );
             return output.done(&format!("the gRPC connections are even: {spread}"));
         }
         ensure!(

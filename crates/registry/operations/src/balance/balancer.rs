@@ -6,7 +6,7 @@ use crate::metrics::MOVES_ASKED;
 use muster_membership::ConnectionsReport;
 use muster_model::{ConnectionId, MemberId, ServiceKey};
 use muster_naming::Naming;
-use muster_net::connections::{ASK_AGAIN_AFTER, ConnectionList, resolve};
+use muster_net::connections::{ASK_AGAIN_AFTER, ConnectionList, is_unambiguous, resolve};
 use muster_runtime::Clock;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -54,7 +54,7 @@ impl Balancer {
         loop {
             tokio::select! {
                 biased;
-                Ok(()) = views.changed() => self.state.lock().disturb(),
+                Ok(()) = views.changed() => self.state.lock().interrupt("the members have changed"),
                 () = self.clock.tick(SECOND) => self.move_some().await,
             }
         }
@@ -66,10 +66,11 @@ impl Balancer {
             return;
         }
         let addresses = self.addresses().await;
-        let (mut state, now) = (self.state.lock(), self.clock.now());
-
-        let current = state.queue.take().filter(|(_, used)| now < *used + ASK_AGAIN_AFTER);
+        let (queue, now) = (self.state.lock().queue.take(), self.clock.now());
+        let current = queue.filter(|(_, used)| now < *used + ASK_AGAIN_AFTER);
+        // Without the lock, because it reads all connections, and requests of other members need the lock.
         let (mut queue, mut used) = current.unwrap_or_else(|| (self.candidates(), now));
+        let mut state = self.state.lock();
         let (mut later, mut targets) = (Vec::new(), &targets[..]);
         while let [to, rest @ ..] = targets
             && let Some(id) = queue.pop()
@@ -94,6 +95,7 @@ impl Balancer {
         let may_act = state.rules.has_order() || self.naming.switches().balance_connections && self.is_calm();
         match may_act.then(|| self.counts()) {
             Some(Ok(counts)) if !state.rules.is_settled(&counts) => return state.rules.second(&counts),
+            Some(Err(reason)) => state.interrupt(&reason),
             _ => state.disturb(),
         }
         Vec::new()
@@ -159,12 +161,12 @@ impl Balancer {
         ids
     }
 
-    /// Returns the addresses of the members that clients can tell apart: Java and Go compare only the host.
+    /// Returns the addresses of the members that clients can tell apart.
     async fn addresses(&self) -> BTreeMap<MemberId, SocketAddr> {
         let view = self.naming.membership().view();
         let resolving = view.members.iter().map(|seen| resolve(&seen.member.client_address));
         let all = futures_util::future::join_all(resolving).await;
-        let is_alone = |one: &SocketAddr| all.iter().flatten().filter(|other| other.ip() == one.ip()).count() == 1;
+        let is_alone = |one: &SocketAddr| is_unambiguous(one, all.iter().flatten());
         let members = view.members.iter().zip(&all);
         members
             .filter_map(|(seen, address)| Some((seen.member.id, address.filter(is_alone)?)))
@@ -252,6 +254,13 @@ fn check_room(members: &BTreeMap<MemberId, ConnectionsReport>, each: u64) -> Res
 }
 
 impl State {
+    fn interrupt(&mut self, reason: &str) {
+        if self.rules.has_order() {
+            tracing::warn!(reason, "an order to move gRPC clients has ended early");
+        }
+        self.disturb();
+    }
+
     fn disturb(&mut self) {
         self.rules.disturb();
         self.queue = None;
