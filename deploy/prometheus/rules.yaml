@@ -120,6 +120,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "muster and Nacos differ; run muster migrate status"
+      - alert: MusterSiteFails
+        expr: muster_site_problems > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "another site is not copied; run muster site status"
       # The age alone is no fault: a node writes no backup while nothing changes.
       - alert: MusterBackupFails
         expr: muster_backup_failing > 0 or (muster_backup_interval_seconds > 0 and muster_backup_newest_seconds == 0)

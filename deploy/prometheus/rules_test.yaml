@@ -316,6 +316,21 @@ tests:
             exp_annotations:
               summary: "muster and Nacos differ; run muster migrate status"
 
+  - name: a problem with another site fires if it lasts
+    interval: 15s
+    input_series:
+      - series: muster_site_problems{job="registry", instance="a"}
+        values: 0x4 1x40
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: MusterSiteFails
+      - eval_time: 4m
+        alertname: MusterSiteFails
+        exp_alerts:
+          - exp_labels: { severity: warning, job: registry, instance: a }
+            exp_annotations:
+              summary: "another site is not copied; run muster site status"
+
   - name: a fault that lasts names its node, its cause and its link, and a short one does not fire
     interval: 15s
     input_series:

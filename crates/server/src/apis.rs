@@ -15,6 +15,7 @@ use muster_net::connections::ConnectionList;
 use muster_oauth::OAuth;
 use muster_operations::balance::Balancer;
 use muster_operations::{Dns, Operations};
+use muster_sites::Sites;
 use muster_transport::Transport;
 use std::sync::Arc;
 
@@ -25,6 +26,7 @@ pub struct Parts {
     pub auth: Auth,
     pub transport: Arc<dyn Transport>,
     pub link: Arc<Link>,
+    pub sites: Arc<Sites>,
     pub eureka: Arc<LazyEureka>,
     /// Each of these is `None` if it is off.
     pub connections: Option<Arc<dyn ConnectionList>>,
@@ -59,6 +61,7 @@ impl States {
             balancer: parts.balancer,
         }));
         muster_operations::peers::serve(&operations);
+        parts.sites.attach(&operations);
         let traces = parts.collector.map(|collector| {
             Arc::new(Traces {
                 collector,
@@ -83,6 +86,7 @@ impl States {
                 auth.clone(),
                 operations.clone(),
                 link.clone(),
+                parts.sites.clone(),
             )),
             oauth: Arc::new(OAuth {
                 server: server.clone(),
@@ -95,6 +99,7 @@ impl States {
                 auth,
                 operations: operations.clone(),
                 link,
+                sites: parts.sites,
                 traces: traces.clone(),
                 registered_by: muster_eureka::registered_by,
                 lists: muster_console::ServiceLists::default(),

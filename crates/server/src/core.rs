@@ -234,6 +234,31 @@ impl Core {
         balancer
     }
 
+    /// Returns the parts that read other sites over `network`.
+    pub fn site_parts(
+        &self,
+        transport: Arc<dyn Transport>,
+        network: Arc<dyn muster_sites::Network>,
+    ) -> muster_sites::Parts {
+        let Self {
+            naming,
+            configs,
+            auth,
+            persistent,
+            clock,
+            ..
+        } = self.clone();
+        muster_sites::Parts {
+            naming,
+            configs,
+            auth,
+            persistent,
+            transport,
+            clock,
+            network,
+        }
+    }
+
     /// Tells the other members that this node is ready, and starts pushing to clients.
     pub fn open(&self) {
         self.membership.set_ready(true);

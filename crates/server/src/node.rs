@@ -19,6 +19,7 @@ use muster_model::MemberId;
 use muster_net::tls::Members;
 use muster_operations::webhook::Webhook;
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks, Threads};
+use muster_sites::{Network, Sites};
 use muster_transport::Transport;
 use muster_transport::grpc::{GrpcTransport, Handshake, Plaintext};
 use muster_udp::UdpPush;
@@ -167,6 +168,7 @@ impl Node {
         let peer_tasks = tasks.on(peer_threads.runtime());
         let folder = encryption::check(settings).await?;
         let (eureka_servers, webhook) = (settings.eureka_servers()?, settings.webhook()?);
+        let to_sites = Arc::new(settings.sites.client()?);
         backup::read_key(settings.backup.key_file.as_deref())?;
         let limits = limits::raise_open_files(limits::ConnectionLimits {
             http: settings.http.connections_max,
@@ -227,7 +229,9 @@ impl Node {
         }
         let leader_wait = Duration::from_millis(settings.leader_wait_ms);
         let backups = Backups::new(settings).await?;
-        let opening = node.clone().open(begun, leader_wait, webhook, eureka_servers, backups);
+        let opening = node
+            .clone()
+            .open(begun, leader_wait, webhook, eureka_servers, backups, to_sites);
         node.tasks.spawn("opening", TaskKind::Critical, opening);
         Ok(node)
     }
@@ -240,15 +244,18 @@ impl Node {
         webhook: Option<Webhook>,
         eureka_servers: Vec<Server>,
         backups: Option<Backups>,
+        to_sites: Arc<dyn Network>,
     ) {
         let (core, http, tasks) = (&self.core, &self.listeners.http, &self.tasks);
         let eureka = Arc::new(LazyEureka::new(core.naming.clone(), self.clock.clone()));
         let loading = async {
             core.loaded(leader_wait).await;
-            Link::open(self.link_parts(eureka.clone()), tasks).await
+            let link = Link::open(self.link_parts(eureka.clone()), tasks).await;
+            let sites = Sites::open(core.site_parts(self.transport.clone(), to_sites), tasks).await;
+            (Arc::new(link), Arc::new(sites))
         };
-        let link = tokio::select! {
-            link = systemd::start_until(loading) => Arc::new(link),
+        let (link, sites) = tokio::select! {
+            loaded = systemd::start_until(loading) => loaded,
             () = tasks.shutdown().begun() => return,
             // The node is stopping and must not become ready.
             () = self.listeners.stop.begun() => return,
@@ -263,6 +270,7 @@ impl Node {
             auth: auth.clone(),
             transport: self.transport.clone(),
             link,
+            sites,
             eureka,
             connections: Some(Arc::new(connections.clone())),
             balancer: Some(core.balance(Arc::new(connections.clone()))),

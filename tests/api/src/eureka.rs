@@ -1335,3 +1335,43 @@ async fn only_v1_shows_the_last_unhealthy_instance_as_healthy() {
         assert_eq!(answer.pointer(hosts).unwrap()[0]["healthy"], healthy, "{version}");
     }
 }
+
+#[tokio::test]
+async fn a_copy_from_another_site_keeps_its_details_and_is_not_hidden_by_an_equal_id() {
+    let rig = Rig::open().await;
+    let sent = spring("10.0.0.1", 8080);
+    post(&rig, sent["app"].as_str().unwrap(), &sent).await;
+    let (naming, context) = (&rig.bed.naming, rig.bed.context());
+    let (name, local) = naming.instances_at(&context, |_| true, 1).unwrap().remove(0);
+    let far = muster_model::Instance {
+        key: key("10.9.0.1:8080"),
+        ..(*local).clone()
+    };
+    let site = muster_naming::SiteCopies::new("east");
+    naming.set_sites(vec![site.clone()]);
+    naming.set_site_copies(&site, &name, vec![far.copied_from("east").into()]);
+    let disable = InstanceEdit {
+        enabled: Some(false),
+        ..InstanceEdit::default()
+    };
+    naming.edit(&context, &name, &local.key, None, disable).await.unwrap();
+    let path = format!(
+        "/apps/{}/{}@east",
+        sent["app"].as_str().unwrap(),
+        sent["instanceId"].as_str().unwrap()
+    );
+    let copy = &get(&rig, &path).await["instance"];
+    assert_eq!(
+        [&copy["status"], &copy["metadata"]["site"], &copy["hostName"]],
+        [&json!("UP"), &json!("east"), &sent["hostName"]]
+    );
+    assert_eq!(
+        ask(&rig, "PUT", &format!("{path}/status?value=DOWN"), "", "")
+            .await
+            .status,
+        400
+    );
+    for method in ["PUT", "DELETE"] {
+        assert_eq!(ask(&rig, method, &path, "", "").await.status, 404);
+    }
+}

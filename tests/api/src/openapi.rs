@@ -162,6 +162,7 @@ pub(crate) fn filled(endpoint: &Endpoint, with: impl Fn(&Parameter) -> bool) -> 
         .filter_map(|parameter| {
             let example = example(endpoint, parameter).or_else(|| match parameter.name {
                 "customNamespaceId" | "service" | "user" if parameter.required => Some("orders".into()),
+                "name" | "from" | "pattern" if endpoint.name.starts_with("admin_site") => Some("east".into()),
                 "side" | "keep" => Some("muster".into()),
                 "differences" => Some("differs orders".into()),
                 _ => None,

@@ -232,6 +232,7 @@ impl Rig {
             auth: auth.clone(),
             transport: self.transport.clone(),
             link: Arc::default(),
+            sites: Arc::default(),
             eureka: Arc::new(LazyEureka::new(naming.clone(), self.bed.clock.clone())),
             connections,
             dns: None,

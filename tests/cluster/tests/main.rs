@@ -25,6 +25,7 @@ mod pushes;
 mod restarts;
 mod sdk;
 mod silence;
+mod sites;
 mod strangers;
 mod takeovers;
 mod traces;

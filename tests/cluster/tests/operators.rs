@@ -357,11 +357,12 @@ async fn an_instance_is_safe_to_stop_only_when_every_subscriber_on_every_node_ha
         subscriber.subscribe("drained").await.unwrap();
         subscribers.push(subscriber);
     }
-    let drain = ["instance", "drain", "drained", "10.6.0.4:80", "--timeout", "5"];
+    let drain = ["instance", "drain", "drained", "10.6.0.4:80", "--timeout", "8"];
     subscribers[2].set_mute(true);
     let (done, said) = muster(&cluster, &drain).await;
     assert!(!done && said.contains("at member 3 has not confirmed"), "{said}");
     assert!(!said.contains("at member 1") && !said.contains("at member 2"), "{said}");
+    assert!(said.contains("waiting up to"), "{said}");
     assert_eq!(cluster.v1(2).list("drained").await.unwrap().all.len(), 1);
     subscribers[2].set_mute(false);
     let (done, said) = muster(&cluster, &[&drain[..5], &["30"]].concat()).await;

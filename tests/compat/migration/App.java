@@ -1,4 +1,6 @@
 import com.alibaba.nacos.api.NacosFactory;
+import com.alibaba.nacos.api.config.ConfigService;
+import com.alibaba.nacos.api.config.listener.AbstractListener;
 import com.alibaba.nacos.api.naming.NamingService;
 import com.alibaba.nacos.api.naming.listener.NamingEvent;
 import com.alibaba.nacos.api.naming.pojo.Instance;
@@ -11,9 +13,28 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
-/** An application for the tests of the migration, with Nacos's client 1.x or 2.x. programs.py describes its commands and its output. */
+/** An application with Nacos's client 1.x, 2.x or 3.x. programs.py describes its commands and its output. */
 public final class App {
+    private static ConfigService configs;
+
     private App() {}
+
+    /** Connects on the first use, so that other applications have only the connection for naming. */
+    private static ConfigService configs(Properties settings) throws Exception {
+        if (configs == null) {
+            configs = NacosFactory.createConfigService(settings);
+        }
+        return configs;
+    }
+
+    private static void listen(ConfigService service, String id) throws Exception {
+        service.addListener(id, "G", new AbstractListener() {
+            @Override
+            public void receiveConfigInfo(String content) {
+                System.out.println("value " + id + " " + content);
+            }
+        });
+    }
 
     private static void print(String service, List<Instance> instances) {
         StringBuilder line = new StringBuilder("list " + service);
@@ -69,6 +90,8 @@ public final class App {
                 case "deregister" -> naming.deregisterInstance(words[1], "127.0.0.1", Integer.parseInt(words[2]));
                 case "watch" -> naming.subscribe(words[1], event -> print(words[1], ((NamingEvent) event).getInstances()));
                 case "look" -> timer.scheduleWithFixedDelay(() -> look(naming, words[1]), 0, 200, TimeUnit.MILLISECONDS);
+                case "listen" -> listen(configs(settings), words[1]);
+                case "publish" -> System.out.println("value published " + configs(settings).publishConfig(words[1], "G", words[2]));
                 default -> throw new IllegalArgumentException(line);
             }
             System.out.println("done");

@@ -5,6 +5,7 @@ import subprocess
 import threading
 import time
 from contextlib import ExitStack
+from pathlib import Path
 
 from programs import CACHE, PASSWORD, USER
 from sides import Front, Registries, servers
@@ -17,15 +18,15 @@ HOST = "provider.test"
 class Application:
     """The program of ../dubbo."""
 
-    def __init__(self, role: str, number: int, front: Front, sides: Registries, stack: ExitStack) -> None:
-        folder = sides.folder / f"dubbo-{role}-{number}"
+    def __init__(self, role: str, number: int, server: str, parent: Path, stack: ExitStack) -> None:
+        folder = parent / f"dubbo-{role}-{number}"
         folder.mkdir()
         (folder / "hosts").write_text(f"127.0.0.1 localhost {HOST} {os.uname().nodename}\n")
         properties = ["user.home=.", "jdk.net.hosts.file=hosts", f"project.name={role}", "dubbo.application.register-mode=instance"]
         properties += ["dubbo.application.logger=jdk", "java.util.logging.SimpleFormatter.format=%1$tT.%1$tL %5$s%n"]
         command = ["java", *servers.JAVA_OPTIONS, *(f"-D{it}" for it in properties), "-cp"]
         command += [f"{CACHE}/dubbo/3.3/classes:{CACHE}/dubbo/3.3/lib/*", "App", role, role, "1"]
-        settings = {"DUBBO_REGISTRY": f"nacos://{front.address}", "DUBBO_IP_TO_BIND": HOST, "DUBBO_IP_TO_REGISTRY": HOST}
+        settings = {"DUBBO_REGISTRY": f"nacos://{server}", "DUBBO_IP_TO_BIND": HOST, "DUBBO_IP_TO_REGISTRY": HOST}
         settings |= {"COMPAT_USER": USER, "COMPAT_PASSWORD": PASSWORD}
         with (folder / "output.log").open("w") as log:
             pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": log}
@@ -50,7 +51,7 @@ def play(sides: Registries) -> str:
     nacos, muster, front = sides.nacos, sides.muster, Front(sides.nacos.port)
     answers: list[str] = []
     with ExitStack() as stack:
-        old, consumer = (Application(role, 1, front, sides, stack) for role in ("provider", "consumer"))
+        old, consumer = (Application(role, 1, front.address, sides.folder, stack) for role in ("provider", "consumer"))
         eventually("the consumer reaches the provider", lambda: consumer.call().startswith("said"))
         ends = threading.Event()
 
@@ -65,7 +66,7 @@ def play(sides: Registries) -> str:
         front.lead_to(muster.port)
         sides.migrate("move", "--app", "provider")
         # A deployment at muster, which the consumer sees at Nacos.
-        Application("provider", 2, front, sides, stack)
+        Application("provider", 2, front.address, sides.folder, stack)
         eventually("Nacos lists both providers", lambda: len(nacos.listed("provider")) == 2)
         # Dubbo waits before it uses a new list.
         time.sleep(6)

@@ -5,6 +5,8 @@ A program is started as `PROGRAM APPLICATION SERVER`. It reads commands, one on 
     register SERVICE PORT...    deregister SERVICE PORT
     look SERVICE                looks the service up five times a second
     watch SERVICE               reports each push
+    listen ID                   prints `value ID CONTENT` for each change of a configuration (only Java)
+    publish ID CONTENT          prints `value published true` or `value published false` (only Java)
 
 It prints `list SERVICE PORT...` with the healthy instances of each result, or `error TEXT`.
 """
@@ -28,7 +30,7 @@ USER, PASSWORD = "app", "app-password"
 
 def build(kinds: list[str], folder: Path) -> dict[str, list[Any]]:
     """Installs the clients, and returns the command for each."""
-    names = {"java1": "java", "java2": "java2", "go": "go2", "python": "python-3"}
+    names = {"java1": "java", "java2": "java2", "java3": "java2", "go": "go2", "python": "python-3"}
     for kind in kinds:
         servers.install(names[kind])
     subprocess.run(["javac", "-proc:none", "-cp", CACHE / "java/lib/*", "-d", folder, HERE / "App.java"], check=True)
@@ -39,6 +41,7 @@ def build(kinds: list[str], folder: Path) -> dict[str, list[Any]]:
     commands = {
         "java1": [*java, f"{folder}:{CACHE}/java/lib/*", "App"],
         "java2": [*java, f"{folder}:{CACHE}/java2/2.4.3/lib/*", "App"],
+        "java3": [*java, f"{folder}:{CACHE}/java2/3/lib/*", "App"],
         "go": [folder / "go-app"],
         "python": [CACHE / "python-3/bin/python", HERE / "app.py"],
     }
@@ -98,6 +101,7 @@ class Judge:
 class Program:
     def __init__(self, name: str, command: list[Any], server: str, judge: Judge, has_logins: bool, folder: Path) -> None:
         self.name, self.judge, self.done = name, judge, threading.Semaphore(0)
+        self.values: dict[str, str] = {}
         folder.mkdir()
         login = {"COMPAT_USER": USER, "COMPAT_PASSWORD": PASSWORD} if has_logins else {}
         with (folder / "output.log").open("w") as log:
@@ -109,6 +113,8 @@ class Program:
         for words in map(str.split, self.process.stdout):
             if words == ["done"]:
                 self.done.release()
+            elif words[:1] == ["value"]:
+                self.values[words[1]] = " ".join(words[2:])
             elif words[:1] in (["list"], ["error"]):
                 self.judge.heard(self.name, words)
 

@@ -12,6 +12,7 @@
 //! - [`partial`]: faults that leave a node or a link half working
 //! - [`facts`] and [`invariants`]: what happened, and what must hold
 //! - [`link`]: a world of its own, with a fake Nacos
+//! - [`sites`]: another one, with three clusters
 //!
 //! `README.md` describes the commands and the limits of the simulation.
 
@@ -27,5 +28,6 @@ pub mod network;
 pub mod partial;
 pub mod random;
 pub mod requests;
+pub mod sites;
 pub mod trace;
 pub mod world;

@@ -6,10 +6,10 @@
 mod entropy;
 
 use anyhow::{Context, bail};
-use muster_sim::link;
 use muster_sim::partial::Site;
 use muster_sim::world::plan::worlds;
 use muster_sim::world::{Plan, World};
+use muster_sim::{link, sites};
 use std::process::ExitCode;
 use std::sync::Mutex;
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -22,7 +22,7 @@ struct Arguments {
     world: Option<String>,
     /// Where all partial faults strike
     site: Option<Site>,
-    /// Those of the world `link`
+    /// Those of the worlds `link` and `sites`
     episodes: Vec<String>,
     /// Use fewer faults and clients, and a shorter calm, for a test suite
     short: bool,
@@ -84,13 +84,15 @@ fn main() -> ExitCode {
 fn run() -> anyhow::Result<ExitCode> {
     let arguments = arguments()?;
     if arguments.worlds {
-        for (name, what_for) in worlds().chain([link::WORLD]) {
+        for (name, what_for) in worlds().chain([link::WORLD, sites::WORLD]) {
             println!("{name:<10}{what_for}");
         }
         return Ok(ExitCode::SUCCESS);
     }
-    let is_link = arguments.world.as_deref() == Some(link::WORLD.0);
-    if arguments.log || is_link && arguments.trace {
+    let own_world = [link::WORLD.0, sites::WORLD.0]
+        .into_iter()
+        .find(|name| arguments.world.as_deref() == Some(name));
+    if arguments.log || own_world.is_some() && arguments.trace {
         // In another thread, because the random numbers that this needs would be missing in the sequence of the world.
         let listening = std::thread::spawn(|| {
             let lines = tracing_subscriber::fmt::layer()
@@ -113,14 +115,15 @@ fn run() -> anyhow::Result<ExitCode> {
             panics.push(panic.to_string());
         }
     }));
-    if is_link {
+    if let Some(world) = own_world {
+        let run = if world == link::WORLD.0 { link::run } else { sites::run };
         let link::Outcome {
             simulated_ms,
             summary,
             violation,
-        } = link::run(arguments.seed, &arguments.episodes);
+        } = run(arguments.seed, &arguments.episodes);
         println!(
-            "seed {} world link simulated_ms {simulated_ms}: {summary}",
+            "seed {} world {world} simulated_ms {simulated_ms}: {summary}",
             arguments.seed
         );
         return Ok(verdict(violation.into_iter().collect()));

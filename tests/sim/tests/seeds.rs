@@ -187,3 +187,40 @@ fn the_plan_names_a_persistent_instance_that_differs() {
 fn a_link_does_not_end_if_nacos_has_run_unread_before_it_stopped() {
     migrate(2, "failed-and-off");
 }
+
+// Sites.
+
+#[test]
+fn no_list_gets_shorter_while_instances_flap_and_the_nodes_of_two_sites_fail() {
+    run(0, "sites", &["--episodes", "flapping,node-killed,inner-cut"]);
+}
+
+#[test]
+fn a_site_serves_its_copies_through_a_cut_and_a_restart() {
+    run(1, "sites", &["--episodes", "cut,restart-in-cut"]);
+}
+
+#[test]
+fn a_home_that_loses_data_erases_no_copy() {
+    run(2, "sites", &["--episodes", "mass-removal,home-restored,home-emptied"]);
+}
+
+#[test]
+fn a_site_gets_only_what_its_user_may_read_and_survives_a_sick_home() {
+    run(3, "sites", &["--episodes", "revoked,sick,mistakes"]);
+}
+
+#[test]
+fn a_site_gets_changes_over_a_bad_link_or_says_why_not() {
+    run(5, "sites", &["--episodes", "reader-cut,balancer,slow,many-configs"]);
+}
+
+#[test]
+fn the_password_for_a_site_outlasts_a_change_of_keys() {
+    run(6, "sites", &["--episodes", "new-keys"]);
+}
+
+#[test]
+fn a_drain_waits_for_other_sites_or_names_them() {
+    run(4, "sites", &["--episodes", "drain"]);
+}

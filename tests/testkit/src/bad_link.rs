@@ -12,6 +12,7 @@ use anyhow::{Context, ensure};
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::os::fd::AsRawFd;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
@@ -36,7 +37,7 @@ pub enum LinkFault {
 /// The link works again when this value is dropped.
 #[derive(Debug)]
 pub struct BadLink {
-    _ends: [Device; 2],
+    ends: [Device; 2],
 }
 
 impl BadLink {
@@ -48,17 +49,23 @@ impl BadLink {
         let ends = [Device::new(hosts, one, other)?, Device::new(hosts, other, one)?];
         forward(&ends[0], &ends[1], fault, Random::new(one.into()));
         forward(&ends[1], &ends[0], fault, Random::new(other.into()));
-        Ok(Self { _ends: ends })
+        Ok(Self { ends })
+    }
+
+    /// The bytes of all IP packets so far, in both directions.
+    pub fn bytes(&self) -> usize {
+        self.ends.iter().map(|end| end.sent.load(Ordering::Relaxed)).sum()
     }
 }
 
 /// Passes packets on until the device `from` is deleted.
 fn forward(from: &Device, to: &Device, fault: LinkFault, mut random: Random) {
-    let (from, to) = (from.file.clone(), to.file.clone());
+    let (sent, from, to) = (from.sent.clone(), from.file.clone(), to.file.clone());
     let (queue, queued) = mpsc::sync_channel(QUEUED_MAX);
     thread::spawn(move || {
         let mut packet = [0; PACKET_BYTES_MAX];
         while let Ok(length) = (&*from).read(&mut packet) {
+            sent.fetch_add(length, Ordering::Relaxed);
             let delay = match fault {
                 LinkFault::Delay(round_trip) => round_trip / 2,
                 LinkFault::Loss(percent) if random.below(100) < percent => continue,
@@ -81,6 +88,7 @@ fn forward(from: &Device, to: &Device, fault: LinkFault, mut random: Random) {
 #[derive(Debug)]
 struct Device {
     file: Arc<File>,
+    sent: Arc<AtomicUsize>,
     namespace: String,
     name: String,
 }
@@ -92,7 +100,12 @@ impl Device {
         ip(&["link", "set", &name, "netns", &namespace, "up"])?;
         let (source, target) = (hosts.ip(from).to_string(), hosts.ip(to).to_string());
         ip(&["-n", &namespace, "route", "add", &target, "dev", &name, "src", &source])?;
-        Ok(Self { file, namespace, name })
+        Ok(Self {
+            file,
+            sent: Arc::default(),
+            namespace,
+            name,
+        })
     }
 }
 

@@ -11,7 +11,7 @@ use muster_http::extract::{Caller, Params, RawParams};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
 use muster_model::{Instance, InstanceEdit, MetadataEdit, Weight};
-use muster_operations::selection::{parse_addresses, preview, select, serving};
+use muster_operations::selection::{parse_addresses, preview, select};
 use muster_wire::{Refusal, parse_metadata};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -79,8 +79,8 @@ async fn edit(
     Ok(Json(EditedInstances {
         instances: rows.map(|instance| instance_row(instance)).collect(),
         serving: Serving {
-            before: serving(&before.instances) as u64,
-            after: serving(&after) as u64,
+            before: admin.naming.serving(&before.instances) as u64,
+            after: admin.naming.serving(&after) as u64,
         },
     }))
 }

@@ -3,7 +3,7 @@
 use crate::failure::{DIALECT, ErrorBody};
 use crate::state::Admin;
 use crate::{
-    access, changes, cluster, configs, edits, events, instance, migration, node, services, snapshot, subscribers,
+    access, changes, cluster, configs, edits, events, instance, migration, node, services, sites, snapshot, subscribers,
 };
 use muster_admin_model::answers::Readiness;
 use muster_http::api::{Api, Login};
@@ -31,7 +31,8 @@ pub fn apis(state: Option<&Arc<Admin>>) -> Vec<Api> {
         .merge(snapshot::routes())
         .merge(access::routes())
         .merge(configs::routes())
-        .merge(migration::routes());
+        .merge(migration::routes())
+        .merge(sites::routes());
     let admin = Api::new(routes, state, DIALECT, Login::Bearer)
         .with_schemas(|| {
             vec![
@@ -48,6 +49,7 @@ pub fn apis(state: Option<&Arc<Admin>>) -> Vec<Api> {
         .fallback(node::replaced_paths);
     vec![
         admin.documented("muster"),
+        Api::new(sites::feed_route(), state, DIALECT, Login::Basic).documented("muster"),
         document.documented("muster"),
         actuator.documented("muster"),
         node.documented("node"),

@@ -77,7 +77,7 @@ async fn explain(
     };
     let lease = admin.naming.lease(&caller, &service, &key)?;
     let checks = failed_checks::of_instance(&admin.operations, &admin.naming, &snapshot, instance).await?;
-    let why = why(&snapshot, instance, lease.as_ref(), &checks);
+    let why = why(&admin.naming, &snapshot, instance, lease.as_ref(), &checks);
     let check = failed_checks::newest(&checks);
     Ok(Json(Explanation {
         instance: instance_row(instance),

@@ -15,6 +15,7 @@ mod instance;
 mod migration;
 mod node;
 mod services;
+mod sites;
 mod snapshot;
 mod state;
 mod subscribers;

@@ -94,7 +94,7 @@ pub(crate) fn failure(error: Error) -> Failure {
 }
 
 /// Identifies who names a Nacos. The link sends it all configurations, so with access control that needs an administrator.
-async fn linking(auth: &Auth, caller: &Caller, action: &str) -> Result<Request, Failure> {
+pub(crate) async fn linking(auth: &Auth, caller: &Caller, action: &str) -> Result<Request, Failure> {
     let request = caller.account_request(auth).await?;
     if auth.mode() == Mode::Enforced {
         auth.check_admin(&request, action)?;

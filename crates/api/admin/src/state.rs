@@ -7,12 +7,15 @@ use muster_link::Link;
 use muster_naming::Naming;
 use muster_operations::Operations;
 use muster_runtime::Quota;
+use muster_sites::Sites;
 use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::Semaphore;
 
 /// The most streams of events. Each has a connection of its own.
 const EVENT_STREAMS_MAX: usize = 64;
+/// The most open requests of other sites. Each site has two.
+const FEEDS_MAX: usize = 128;
 
 /// The state of the admin API. A handler takes it as `State<Arc<Admin>>`.
 pub struct Admin {
@@ -22,6 +25,9 @@ pub struct Admin {
     pub(crate) auth: Auth,
     pub(crate) operations: Arc<Operations>,
     pub(crate) link: Arc<Link>,
+    pub(crate) sites: Arc<Sites>,
+    /// Limits the open requests of other sites.
+    pub(crate) feeds: Arc<Quota>,
     /// When the node began to answer clients.
     pub(crate) opened: Instant,
     /// Limits the streams of events.
@@ -38,10 +44,12 @@ impl Admin {
         auth: Auth,
         operations: Arc<Operations>,
         link: Arc<Link>,
+        sites: Arc<Sites>,
     ) -> Self {
         Self {
             opened: server.clock.now(),
             event_streams: Quota::new(EVENT_STREAMS_MAX, &server.config.source_share),
+            feeds: Quota::new(FEEDS_MAX, &server.config.source_share),
             snapshot_turn: Arc::new(Semaphore::new(1)),
             server,
             naming,
@@ -49,6 +57,7 @@ impl Admin {
             auth,
             operations,
             link,
+            sites,
         }
     }
 }

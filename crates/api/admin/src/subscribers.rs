@@ -56,7 +56,8 @@ async fn list(
         let of_members = told.values_mut().flatten();
         of_members.for_each(|told| told.subscribers.values_mut().for_each(leave_out_details));
     }
-    let members = drain_reports::told(&told);
+    let mut members = drain_reports::told(&told);
+    admin.sites.add_to_drain(&service, &query.addresses, &mut members).await;
     Ok(Json(Subscribers { members }))
 }
 

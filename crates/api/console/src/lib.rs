@@ -24,6 +24,7 @@ mod request;
 mod service;
 mod services;
 mod session;
+mod sites;
 mod switches;
 mod traces;
 
@@ -57,6 +58,7 @@ pub fn api(state: Option<&Arc<Console>>) -> Api {
         .merge(traces::routes::routes())
         .merge(nodes::routes::routes())
         .merge(migration::routes::routes())
+        .merge(sites::routes())
         .merge(switches::routes::routes())
         .merge(access::routes::routes())
         .merge(session::routes::routes())

@@ -51,7 +51,7 @@ impl Refusal {
     /// Says why an instance cannot be registered or changed, if that is the client's fault.
     pub(crate) fn of_content(error: Error) -> Self {
         match error {
-            Error::KindMismatch { .. } | Error::MetadataTooLong { .. } | Error::Timings => {
+            Error::KindMismatch { .. } | Error::MetadataTooLong { .. } | Error::Timings | Error::Copy { .. } => {
                 Refusal::Invalid(error.to_string())
             }
             other => Refusal::Naming(other),

@@ -47,7 +47,7 @@ pub(crate) struct Entry {
     pub(crate) service: ServiceKey,
     pub(crate) instance: Arc<Instance>,
     pub(crate) details: Details,
-    /// Whether an Eureka client has registered it.
+    /// Whether an Eureka client has registered it at this site.
     pub(crate) is_own: bool,
     /// Whether it is at its spare [`address`].
     pub(crate) is_standby: bool,
@@ -68,9 +68,9 @@ pub(crate) type Filter<'a> = &'a dyn Fn(&Entry) -> bool;
 
 impl Entry {
     pub(crate) fn new(app: &Arc<str>, service: &ServiceKey, instance: &Arc<Instance>, now_ms: u64) -> Self {
-        let own = instance.attachment.as_deref().and_then(Details::parse);
+        let own = instance.original_attachment().and_then(Details::parse);
         let is_spare = |own: &Details| instance.key.port == 0 && instance.key == address::spare(&own.id);
-        Self {
+        let mut entry = Self {
             app: app.clone(),
             service: service.clone(),
             instance: instance.clone(),
@@ -83,7 +83,18 @@ impl Entry {
             since_ms: now_ms,
             up_ms: 0,
             changed_ms: now_ms,
+        };
+        if let Some(site) = instance.site() {
+            // Sites can use equal ids, such as the names of pods.
+            entry.details.id = format!("{}@{site}", entry.details.id);
+            (entry.is_own, entry.details.is_elsewhere) = (false, false);
         }
+        entry
+    }
+
+    /// Whether it is registered at this site.
+    pub(crate) fn is_local(&self) -> bool {
+        self.instance.site().is_none()
     }
 
     /// The entry that says that this instance has left.

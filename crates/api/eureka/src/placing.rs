@@ -77,7 +77,9 @@ pub(crate) fn address(details: &Details, known: &[Arc<Entry>]) -> InstanceKey {
 /// Whether an instance can move to the address that it wants, because no instance has it.
 pub(crate) fn can_move(entry: &Entry, known: &[Arc<Entry>]) -> bool {
     let wanted = address(&entry.details, known);
-    known.iter().all(|other| other.instance.key != wanted)
+    known
+        .iter()
+        .all(|other| !other.is_local() || other.instance.key != wanted)
 }
 
 /// The registration that gives an instance as it is listed.

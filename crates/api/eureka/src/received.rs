@@ -162,7 +162,10 @@ impl Eureka {
             let app = snapshot.app(&registration.app);
             let key = placing::address(&registration.details, app);
             // An application with two clients. The one of the other protocol uses this cluster itself, so its registration stays.
-            if let Some(other) = app.iter().find(|other| !other.is_own && other.instance.key == key) {
+            if let Some(other) = app
+                .iter()
+                .find(|other| !other.is_own && other.is_local() && other.instance.key == key)
+            {
                 return request.check(Action::Write, Resource::Service(&other.service));
             }
             return self.put(request, registration, snapshot).await;

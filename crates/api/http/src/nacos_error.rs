@@ -61,7 +61,9 @@ pub fn describe(error: &Error) -> (StatusCode, Code, String) {
                 grouped_name(service)
             ),
         ),
-        Error::BadSwitch { .. } | Error::Copy { .. } => (bad, Code::ParameterIllegal, error.to_string()),
+        Error::BadSwitch { .. } | Error::Copy { .. } | Error::BadSiteRule => {
+            (bad, Code::ParameterIllegal, error.to_string())
+        }
         Error::NotEmpty { .. } => (StatusCode::CONFLICT, Code::Server, error.to_string()),
         Error::NamespaceExists(id) => (bad, Code::NamespaceExists, format!("namespaceId [{id}] already exist.")),
         Error::NamespaceNotFound(id) => (

@@ -99,7 +99,7 @@ pub(crate) fn ids(call: &Call<'_>) -> Result<BTreeSet<String>, Error> {
         .collect();
     for snapshot in all_services(call)? {
         let named = on_connections.get(&snapshot.key);
-        let others = snapshot.instances.iter();
+        let others = snapshot.instances.iter().filter(|one| one.site().is_none());
         let others = others.filter(|one| named.is_none_or(|named| !named.contains_key(&one.key)));
         ids.extend(others.map(|one| Address::id(&one.key, one.kind)));
     }
@@ -195,7 +195,10 @@ pub(crate) fn publishers(
         by_connection.unwrap_or_else(|| Address::id(&instance.key, instance.kind))
     };
     let snapshot = call.naming.snapshot(&call.context, service)?;
-    let of_kind = snapshot.instances.iter().filter(|one| one.kind == kind);
+    let of_kind = snapshot
+        .instances
+        .iter()
+        .filter(|one| one.kind == kind && one.site().is_none());
     Ok(of_kind
         .filter(|one| filter.matches(one.key.host.as_str(), one.key.port))
         .map(|one| (name(one), one.clone()))

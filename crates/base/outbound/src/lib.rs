@@ -13,9 +13,11 @@ mod connector;
 mod proxies;
 #[cfg(test)]
 mod tests;
+mod urls;
 
 pub use authorization::basic_authorization;
 pub use client::Client;
 pub use connector::{Connector, Options, Stream, Transport};
 pub use muster_certificates::{Error as FileError, explain};
 pub use proxies::Proxies;
+pub use urls::{context_path, server_url};

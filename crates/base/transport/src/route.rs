@@ -44,6 +44,8 @@ pub enum Route {
     Traces = 70,
     /// The copies, the state and the clients of the link with Nacos.
     Link = 60,
+    /// The copies of other sites on the called node, and what it knows of the sites that read it.
+    Sites = 61,
 }
 
 /// A group of routes that share one connection. Separate lanes keep a heartbeat from waiting behind a snapshot.
@@ -64,7 +66,7 @@ pub enum Lane {
 }
 
 impl Route {
-    pub const ALL: [Route; 24] = [
+    pub const ALL: [Route; 25] = [
         Route::RaftAppend,
         Route::RaftVote,
         Route::RaftPreVote,
@@ -89,6 +91,7 @@ impl Route {
         Route::Webhook,
         Route::Traces,
         Route::Link,
+        Route::Sites,
     ];
 
     pub fn from_number(number: u32) -> Option<Self> {
@@ -117,7 +120,7 @@ impl Route {
             | Route::ConfigListeners
             | Route::Balance
             | Route::Webhook => Lane::Data,
-            Route::RaftSnapshot | Route::EphemeralSnapshot | Route::Link | Route::Traces => Lane::Bulk,
+            Route::RaftSnapshot | Route::EphemeralSnapshot | Route::Link | Route::Sites | Route::Traces => Lane::Bulk,
         }
     }
 }

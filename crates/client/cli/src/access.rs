@@ -54,7 +54,10 @@ pub(crate) async fn run(
         AccessCommand::RotateKey { end_others } => {
             client.rotate_token_key(end_others).await?;
             output.done(match end_others {
-                true => "created new keys, and ended all others; everybody has to log in again, also you",
+                true => {
+                    "created new keys, and ended all others; everybody has to log in again, also you; \
+                     enter the passwords of other sites and of a linked Nacos again"
+                }
                 false => "created new keys; they sign logins after 10 s, and tokens of OAuth2 clients after 10 min",
             })
         }

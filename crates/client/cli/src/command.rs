@@ -3,6 +3,7 @@
 use crate::config::{ConfigCommand, WriteArgs};
 use crate::connection::Connection;
 use crate::migrate::MigrateCommand;
+use crate::site::SiteCommand;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use muster_model::{ClusterName, Host, InstanceKey, Member, Metadata, Weight};
@@ -79,6 +80,13 @@ pub enum Command {
         #[command(subcommand)]
         command: MigrateCommand,
     },
+    /// Use the instances and configurations of other sites
+    Site {
+        #[command(flatten)]
+        connection: Connection,
+        #[command(subcommand)]
+        command: SiteCommand,
+    },
     /// Log in. Later commands for the same cluster use the login
     Login {
         /// The name of the user
@@ -142,6 +150,7 @@ impl Command {
             | Command::Export { connection }
             | Command::Import { connection, .. }
             | Command::Migrate { connection, .. }
+            | Command::Site { connection, .. }
             | Command::Login { connection, .. }
             | Command::User { connection, .. }
             | Command::Role { connection, .. }
@@ -254,6 +263,9 @@ pub enum InstanceCommand {
         /// How long to wait, in seconds. Servers forget a polling client 90 s after its last request
         #[arg(long, default_value_t = 120)]
         timeout: u64,
+        /// Succeed although another site cannot confirm, for example because it is lost
+        #[arg(long)]
+        ignore_sites: bool,
     },
     #[command(flatten)]
     Edit(EditCommand),

@@ -130,8 +130,11 @@ impl Connection {
         }
     }
 
-    /// Returns the end of a message about `error`: the command that helps, if a login is missing.
+    /// Returns the end of a message about `error`: what helps, if no node answers or a login is missing.
     pub(crate) fn advice(&self, error: &anyhow::Error) -> String {
+        if let Some(muster_sdk::Error::Unreachable { .. }) = error.downcast_ref() {
+            return "; --server names other nodes".to_owned();
+        }
         let denial = error
             .downcast_ref::<muster_sdk::Error>()
             .filter(|error| error.is_denied());

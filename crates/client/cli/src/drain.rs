@@ -7,7 +7,7 @@ use crate::edit::{set_enabled, unfinished};
 use crate::output::{Output, note};
 use crate::rows::key_of;
 use crate::targets::{ServiceSelection, select};
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use muster_model::{InstanceKey, ServiceKey};
 use muster_sdk::answers::MemberSubscribers;
 use muster_sdk::{Client, Confirmations};
@@ -20,6 +20,8 @@ use tokio::time::Instant;
 const COUNT_EVERY: Duration = Duration::from_millis(75);
 /// The list of all subscribers is asked for only when none is missing any more, and this often: some may have left.
 const LIST_EVERY: Duration = Duration::from_secs(1);
+/// After this time the command says for whom it waits.
+const EXPLAIN_AFTER: Duration = Duration::from_secs(3);
 /// The most lines about subscribers that have not confirmed.
 const LINES_MAX: usize = 20;
 
@@ -32,6 +34,7 @@ struct ServiceDrain {
 pub(crate) async fn run(
     targets: Targets,
     patience: Duration,
+    ignores_sites: bool,
     connection: &Connection,
     client: &Client,
     output: &mut Output,
@@ -54,6 +57,9 @@ pub(crate) async fn run(
     let mut missing = Vec::new();
     for drained in &mut all {
         missing.extend(drained.wait(client, give_up).await?);
+        let sites = drained.progress.unconfirmed_sites().filter(|_| !ignores_sites);
+        missing
+            .extend(sites.map(|site| format!("the site {site} has not confirmed; try again after a pause of a minute, or add --ignore-sites if it is lost")));
     }
     report(&all, &missing, output)
 }
@@ -78,9 +84,12 @@ fn report(all: &[ServiceDrain], missing: &[String], output: &mut Output) -> anyh
         })),
         Format::Table => {
             for address in left.iter().take(LINES_MAX) {
-                output.line(&format!(
-                    "subscriber {address} has left without confirming: if it still runs, it may use its old list"
-                ))?;
+                output.line(&match muster_sdk::sites::site_of(address) {
+                    Some(site) => format!("the site {site} has not confirmed: its clients may still use the instance"),
+                    None => format!(
+                        "subscriber {address} has left without confirming: if it still runs, it may use its old list"
+                    ),
+                })?;
             }
             if left.len() > LINES_MAX {
                 output.line(&format!(
@@ -105,6 +114,10 @@ impl ServiceDrain {
             .edit_instances(service, addresses, &set_enabled(false), false)
             .await?;
         *addresses = edited.instances.iter().map(key_of).collect::<Result<_, _>>()?;
+        ensure!(
+            !addresses.is_empty() || client.instances(service).await?.is_empty(),
+            "{service} has only instances of other sites: drain them there"
+        );
         let members = client.subscribers(service, addresses).await?;
         self.progress.look(&members, Instant::now());
         if output.format == Format::Table {
@@ -124,12 +137,23 @@ impl ServiceDrain {
     /// Waits until all subscribers have confirmed a list without the instances. Returns what is missing at `give_up`.
     async fn wait(&mut self, client: &Client, give_up: Instant) -> anyhow::Result<Vec<String>> {
         let ServiceSelection { service, addresses } = &self.selected;
+        let mut explain_at = Some(Instant::now() + EXPLAIN_AFTER);
         loop {
             let members = client.subscribers(service, addresses).await?;
             let now = Instant::now();
             let missing = self.progress.look(&members, now);
             if missing.is_empty() || now >= give_up {
                 return Ok(missing);
+            }
+            if explain_at
+                .take_if(|time| *time <= now && self.progress.are_missing)
+                .is_some()
+            {
+                note(format_args!(
+                    "waiting up to {} s, because {}",
+                    (give_up - now).as_secs(),
+                    missing[0]
+                ));
             }
             self.count_until(client, give_up.min(now + LIST_EVERY)).await?;
         }

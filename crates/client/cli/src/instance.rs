@@ -85,8 +85,20 @@ pub(crate) async fn run(
             let command = EditCommand::Disable { targets };
             edit::run(command, connection, client, output).await
         }
-        InstanceCommand::Drain { targets, timeout } => {
-            drain::run(targets, Duration::from_secs(timeout), connection, client, output).await
+        InstanceCommand::Drain {
+            targets,
+            timeout,
+            ignore_sites,
+        } => {
+            drain::run(
+                targets,
+                Duration::from_secs(timeout),
+                ignore_sites,
+                connection,
+                client,
+                output,
+            )
+            .await
         }
         InstanceCommand::Edit(command) => edit::run(command, connection, client, output).await,
     }

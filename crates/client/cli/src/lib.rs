@@ -25,6 +25,7 @@ mod password;
 mod recovery;
 mod rows;
 mod service;
+mod site;
 mod targets;
 mod tokens;
 mod transfer;
@@ -37,11 +38,12 @@ pub use command::{
     AccessCommand, ClientCommand, ClientSettingsArgs, ClusterCommand, Command, EditCommand, InstanceCommand,
     PermissionArgs, PermissionCommand, RoleCommand, ServiceCommand, Targets, UserCommand,
 };
-pub use config::{ConfigCommand, ReadBackup, WriteArgs};
+pub use config::{ConfigCommand, MaskArgs, ReadBackup, WriteArgs};
 pub use connection::{Connection, move_options};
 pub use migrate::{ClientArgs, KeptSide, MigrateCommand, SourceArgs};
 pub use old_server::refuse_old_server;
 pub use output::Format;
+pub use site::{FollowArgs, SiteCommand};
 
 use output::Output;
 use std::process::ExitCode;
@@ -95,6 +97,7 @@ async fn execute(
             ..
         } => transfer::import(file.as_deref(), from_line, dry_run, &writing.options(), &client, output).await,
         Command::Migrate { command, .. } => migrate::run(command, &client, output).await,
+        Command::Site { command, .. } => site::run(command, &client, output).await,
         Command::Login { user, .. } => accounts::login(&user, connection, &client, output).await,
         Command::User { command, .. } => accounts::user(command, &client, output).await,
         Command::Role { command, .. } => accounts::role(command, &client, output).await,

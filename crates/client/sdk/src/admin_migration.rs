@@ -94,6 +94,16 @@ impl Client {
         path: &str,
         form: &[(&str, &str)],
     ) -> Result<T, Error> {
+        self.slow_call(method, &format!("migration{path}"), form).await
+    }
+
+    /// Calls a route of the admin API that waits for another cluster. A write has its parameters in the body.
+    pub(crate) async fn slow_call<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        form: &[(&str, &str)],
+    ) -> Result<T, Error> {
         let (repeat, query, secrets) = match method {
             Method::GET => (Repeat::Harmless, form, &[][..]),
             _ => (Repeat::IfNotDone, &[][..], form),
@@ -102,7 +112,7 @@ impl Client {
         let call = Call {
             repeat,
             method,
-            path: &format!("/v3/admin/muster/migration{path}"),
+            path: &format!("/v3/admin/muster/{path}"),
             parameters: &query,
             secrets,
             content: Bytes::new(),

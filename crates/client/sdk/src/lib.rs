@@ -63,6 +63,7 @@ mod accounts;
 mod admin;
 mod admin_configs;
 mod admin_migration;
+mod admin_sites;
 mod beat;
 mod changes;
 mod client;
@@ -91,7 +92,7 @@ pub use muster_sdk_macros::service_client;
 pub use traces::{Traces, TracesBuilder};
 
 pub use discovery::{ConfigWatch, Configs, Drained, Instance, Naming, NamingBuilder, Registration, Service};
-pub use muster_admin_model::{Confirmations, answers, configs, migration};
+pub use muster_admin_model::{Confirmations, answers, configs, migration, sites};
 pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};
 

@@ -1,6 +1,7 @@
 //! Decides whether instances that were disabled can be stopped.
 
 use crate::answers::{MemberSubscribers, Subscriber};
+use crate::sites::site_of;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -19,7 +20,8 @@ pub struct Confirmations {
     known: Option<BTreeSet<(u64, String)>>,
     /// A subscriber has left without confirming. Until then it may come back.
     reconnecting_until: Option<Instant>,
-    /// The addresses of subscribers that have left without confirming, unless a new one has come from the same host for each.
+    /// The addresses of subscribers that have left without confirming, unless a new one has come from the same host for each. Also
+    /// those of sites that cannot confirm.
     pub left: BTreeSet<String>,
     /// The number of subscribers that have confirmed such a list.
     pub confirmed: usize,
@@ -42,7 +44,7 @@ impl Confirmations {
     }
 
     /// Notes the subscribers of all members. Returns what is still missing, one sentence for each member or subscriber. If nothing
-    /// is, the instances can be stopped.
+    /// is, and there are no [`Confirmations::unconfirmed_sites`], the instances can be stopped.
     pub fn look(&mut self, members: &[MemberSubscribers], now: Instant) -> Vec<String> {
         let present: BTreeSet<_> = members.iter().flat_map(keys).collect();
         let silent = |member: &u64| members.iter().any(|one| one.id == *member && one.error.is_some());
@@ -55,6 +57,7 @@ impl Confirmations {
         self.left.extend(left.into_iter().map(|(_, address)| address));
         self.forget_returned(&present);
         self.unconfirmed.retain(|key| silent(&key.0));
+        self.left.retain(|address| site_of(address).is_none());
         self.confirmed = 0;
         let mut missing = Vec::new();
         for member in members {
@@ -75,6 +78,11 @@ impl Confirmations {
             missing.push("Eureka clients ask for changes every 30 s, and may not have asked yet".to_owned());
         }
         missing
+    }
+
+    /// Returns the other sites that cannot confirm. Waiting does not help, but their clients may still use the instances.
+    pub fn unconfirmed_sites(&self) -> impl Iterator<Item = &str> {
+        self.left.iter().filter_map(|address| site_of(address))
     }
 
     /// A client that connects again has another port. Clients that were on its host all along say nothing about it.
@@ -114,15 +122,21 @@ impl Confirmations {
                 self.confirmed += 1;
                 continue;
             }
-            self.unconfirmed.insert((id, subscriber.address.clone()));
-            missing.push(describe(id, subscriber));
+            match site_of(&subscriber.address) {
+                Some(_) if subscriber.failures > 0 => drop(self.left.insert(subscriber.address.clone())),
+                Some(site) => missing.push(format!("the site {site} has not confirmed")),
+                None => {
+                    self.unconfirmed.insert((id, subscriber.address.clone()));
+                    missing.push(describe(id, subscriber));
+                }
+            }
         }
         missing
     }
 }
 
 fn keys(member: &MemberSubscribers) -> impl Iterator<Item = (u64, String)> + '_ {
-    let subscribers = member.subscribers.iter();
+    let subscribers = member.subscribers.iter().filter(|it| site_of(&it.address).is_none());
     subscribers.map(|subscriber| (member.id, subscriber.address.clone()))
 }
 

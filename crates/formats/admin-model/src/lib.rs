@@ -9,6 +9,7 @@ pub mod configs;
 mod confirmations;
 pub mod envelopes;
 pub mod migration;
+pub mod sites;
 mod spread;
 
 pub use confirmations::Confirmations;

@@ -67,6 +67,12 @@ impl Auth {
         self.key_secrets()
             .find_map(|secret| decrypt(&secret, purpose, encrypted))
     }
+
+    /// Returns the text if its key has been replaced. Encrypt it again, before that key ends.
+    pub fn decrypt_if_outdated(&self, purpose: &str, encrypted: &str) -> Option<String> {
+        let is_current = decrypt(&self.key_secrets().next()?, purpose, encrypted).is_some();
+        self.decrypt(purpose, encrypted).filter(|_| !is_current)
+    }
 }
 
 #[cfg(test)]

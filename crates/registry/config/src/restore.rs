@@ -40,6 +40,7 @@ impl Store {
             Some((key, bytes))
         };
         let sizes: Vec<_> = changes.iter().filter_map(sized).collect();
+        self.check_home(sizes.iter().filter_map(|(key, _)| muster_persistent::config_name(key)))?;
         self.usage().lock().check(&sizes, self.limits())?;
         // Below feature level 4, concurrent writes can exceed the limit. A backup of such a configuration must fit into a new cluster.
         changes.retain(|change| !table.gray_configs(&change.name).is_empty());

@@ -42,6 +42,7 @@ pub(crate) fn reading(context: &Context) -> Cow<'_, Context> {
 pub struct Store {
     inner: Arc<Inner>,
     options: Option<Arc<WriteOptions>>,
+    site: Option<Arc<str>>,
 }
 
 struct Inner {
@@ -74,6 +75,7 @@ impl Store {
         let store = Self {
             inner: Arc::new(inner),
             options: None,
+            site: None,
         };
         store.read_all();
         let following = store.clone();
@@ -101,7 +103,21 @@ impl Store {
         Ok(Self {
             inner: Arc::clone(&self.inner),
             options: Some(Arc::new(options.checked()?)),
+            site: None,
         })
+    }
+
+    /// Returns a handle that writes only the configurations whose home is `site`.
+    #[must_use]
+    pub fn for_site(&self, site: &str) -> Self {
+        Self {
+            site: Some(site.into()),
+            ..self.clone()
+        }
+    }
+
+    pub(crate) fn site(&self) -> Option<&str> {
+        self.site.as_deref()
     }
 
     pub(crate) fn options(&self) -> Option<&WriteOptions> {

@@ -241,9 +241,10 @@ impl Store {
     /// Checks the permission to write, for a caller that has to read before it writes.
     ///
     /// # Errors
-    /// [`Error::Denied`].
+    /// [`Error::Denied`], and [`Error::Invalid`] if its home is another site.
     pub fn check_write(&self, context: &Context, key: &ConfigKey) -> Result<(), Error> {
-        Ok(self.rights().check_write(context, resource(key))?)
+        self.rights().check_write(context, resource(key))?;
+        self.check_home([key])
     }
 
     /// Checks the permission, the key and the limits of one draft.

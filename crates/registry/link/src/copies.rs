@@ -3,28 +3,17 @@
 use crate::metrics;
 use crate::nacos::instances::NacosInstance;
 use muster_model::{Instance, ServiceKey};
+use muster_naming::journal::{self, Journal, List};
+pub(crate) use muster_naming::journal::{Cursor, Mirror};
 use muster_naming::{CopyOf, Naming};
-use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use tokio::sync::watch;
 
 /// The most copies of a node.
 pub(crate) const COPIES_MAX: usize = 1_000_000;
-/// The size after which a page takes no further service.
-const PAGE_BYTES: usize = 1 << 20;
-/// The JSON of an instance without metadata.
-const INSTANCE_BYTES: usize = 200;
-/// The most services that are remembered only because their last copy has left.
-const EMPTY_MAX: usize = 10_000;
 
-/// How far a node has fetched. Numbers of changes count only within an epoch.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize, Serialize)]
-pub(crate) struct Cursor {
-    pub(crate) epoch: u64,
-    change: u64,
-}
+pub(crate) type Page = journal::Page<ServiceCopies>;
 
 /// The copies of a service between nodes.
 #[derive(Deserialize, Serialize)]
@@ -68,102 +57,32 @@ impl ServiceCopies {
     }
 }
 
-#[derive(Deserialize, Serialize)]
-pub(crate) struct Page {
-    pub(crate) services: Vec<ServiceCopies>,
-    pub(crate) next: Cursor,
-    pub(crate) is_last: bool,
-}
-
-#[derive(Default)]
-struct State {
-    latest: Cursor,
-    /// The copies of each service, and the number of their last change.
-    services: HashMap<ServiceKey, (u64, Vec<Arc<Instance>>)>,
-    changes: BTreeMap<u64, ServiceKey>,
-    instances: usize,
-    empty: usize,
-}
-
-impl State {
-    fn begin_epoch(&mut self) {
-        self.services.retain(|_, (_, copies)| !copies.is_empty());
-        self.changes.retain(|_, service| self.services.contains_key(service));
-        (self.latest.epoch, self.empty) = (rand::random(), 0);
-    }
-}
-
 pub(crate) struct Copies {
-    naming: Naming,
-    state: Mutex<State>,
-    changed: watch::Sender<()>,
+    pub(crate) journal: Journal,
     /// Up to here, this node has all changes of the node that it mirrors.
     fetched: watch::Sender<Cursor>,
 }
 
 impl Copies {
     pub(crate) fn new(naming: Naming) -> Self {
-        let mut state = State::default();
-        state.begin_epoch();
         Self {
-            naming,
-            state: state.into(),
-            changed: watch::Sender::new(()),
+            journal: Journal::new(move |service, copies| naming.set_copies(service, copies.clone())),
             fetched: watch::Sender::default(),
         }
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.state.lock().instances
+        self.journal.size().instances
     }
 
-    pub(crate) fn all(&self) -> Vec<(ServiceKey, Vec<Arc<Instance>>)> {
-        let state = self.state.lock();
-        let used = state.services.iter().filter(|(_, (_, copies))| !copies.is_empty());
-        used.map(|(service, (_, copies))| (service.clone(), copies.clone()))
-            .collect()
-    }
-
-    pub(crate) fn set(&self, service: &ServiceKey, copies: Vec<Arc<Instance>>) {
-        let state = &mut *self.state.lock();
-        if state.services.get(service).map_or(&[][..], |(_, before)| before) == copies {
-            return;
-        }
-        self.naming.set_copies(service, copies.clone());
-        state.latest.change += 1;
-        state.instances += copies.len();
-        state.empty += usize::from(copies.is_empty());
-        state.changes.insert(state.latest.change, service.clone());
-        if let Some((change, before)) = state.services.insert(service.clone(), (state.latest.change, copies)) {
-            state.changes.remove(&change);
-            state.instances -= before.len();
-            state.empty -= usize::from(before.is_empty());
-        }
-        if state.empty > EMPTY_MAX {
-            state.begin_epoch();
-        }
-        metrics::COPIES.set(state.instances as i64);
-        self.changed.send_replace(());
+    pub(crate) fn set(&self, service: &ServiceKey, copies: List) {
+        self.journal.set(service, copies);
+        metrics::COPIES.set(self.len() as i64);
     }
 
     pub(crate) fn clear(&self) {
-        for (service, _) in self.all() {
-            self.set(&service, Vec::new());
-        }
-        self.state.lock().begin_epoch();
-    }
-
-    /// Waits until there is a change after `cursor`.
-    pub(crate) async fn changed(&self, cursor: Cursor) {
-        let mut changed = self.changed.subscribe();
-        if self.state.lock().latest == cursor {
-            // The sender lives as long as `self`.
-            let _ = changed.changed().await;
-        }
-    }
-
-    pub(crate) fn latest(&self) -> Cursor {
-        self.state.lock().latest
+        self.journal.clear();
+        metrics::COPIES.set(0);
     }
 
     /// Waits until this node lists what the node that it mirrors had at `cursor`.
@@ -173,60 +92,17 @@ impl Copies {
         let _ = self.fetched.subscribe().wait_for(is_reached).await;
     }
 
-    /// Returns the services that have changed after `cursor`. In another epoch, that is all of them.
     pub(crate) fn page(&self, cursor: Cursor) -> Page {
-        let state = self.state.lock();
-        let after = if cursor.epoch == state.latest.epoch {
-            cursor.change
-        } else {
-            0
-        };
-        let (mut services, mut next, mut bytes) = (Vec::new(), state.latest, 0);
-        for (change, service) in state.changes.range(after.saturating_add(1)..) {
-            let copies = &state.services[service].1;
-            services.push(ServiceCopies::new(service, copies));
-            bytes += INSTANCE_BYTES
-                + copies
-                    .iter()
-                    .map(|it| INSTANCE_BYTES + it.metadata.bytes())
-                    .sum::<usize>();
-            if bytes >= PAGE_BYTES {
-                next.change = *change;
-                break;
-            }
-        }
-        Page {
-            services,
-            next,
-            is_last: next == state.latest,
-        }
+        self.journal
+            .page(cursor, |service, copies| Some(ServiceCopies::new(service, copies)))
     }
-}
 
-/// Makes the copies of this node equal to those of another one.
-#[derive(Default)]
-pub(crate) struct Mirror {
-    pub(crate) cursor: Cursor,
-    /// Services with copies here that the other node has not named yet.
-    unconfirmed: std::collections::HashSet<ServiceKey>,
-}
-
-impl Mirror {
-    pub(crate) fn apply(&mut self, page: &Page, copies: &Copies) {
-        if page.next.epoch != self.cursor.epoch {
-            self.unconfirmed = copies.all().into_iter().map(|(service, _)| service).collect();
-        }
-        for (service, instances) in page.services.iter().filter_map(ServiceCopies::parse) {
-            self.unconfirmed.remove(&service);
-            copies.set(&service, instances);
-        }
+    pub(crate) fn apply(&self, mirror: &mut Mirror, page: &Page) {
+        mirror.apply(page, &self.journal, ServiceCopies::parse);
+        metrics::COPIES.set(self.len() as i64);
         if page.is_last {
-            self.unconfirmed
-                .drain()
-                .for_each(|service| copies.set(&service, Vec::new()));
-            copies.fetched.send_replace(page.next);
+            self.fetched.send_replace(page.next);
         }
-        self.cursor = page.next;
     }
 }
 
@@ -247,12 +123,13 @@ mod tests {
         let beds = [Testbed::start(), Testbed::start()];
         let [reader, other] = [0, 1].map(|nth| Copies::new(beds[nth].naming.clone()));
         reader.set(&service("a"), copies(CopyOf::MovingClient, 1));
-        let held = reader.latest();
+        let held = reader.journal.latest();
         reader.set(&service("large"), copies(CopyOf::Registration, 6_000));
         reader.set(&service("a"), copies(CopyOf::MovingClient, 2));
         let mut mirror = Mirror::default();
         for is_listed in [false, true] {
-            mirror.apply(&reader.page(mirror.cursor), &other);
+            let page = reader.page(mirror.cursor);
+            other.apply(&mut mirror, &page);
             assert_eq!(beds[1].snapshot(&service("a")).instances.is_empty(), !is_listed);
             assert_eq!(other.fetched(held).now_or_never().is_some(), is_listed);
         }
@@ -269,7 +146,7 @@ mod tests {
         let mut mirror = Mirror::default();
         let mut fetch = || {
             let page = reader.page(mirror.cursor);
-            mirror.apply(&page, &other);
+            other.apply(&mut mirror, &page);
             (page.services.len(), page.is_last)
         };
         assert_eq!((fetch(), listed("gone").len()), ((1, false), 1));

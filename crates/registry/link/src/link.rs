@@ -375,7 +375,7 @@ async fn answer(roles: &Roles, request: PeerRequest) -> Result<Bytes, HandlerErr
         // The caller would drop the copies that this node does not know yet.
         PeerRequest::Copies(_) if !*node.is_loaded.borrow() => Err(HandlerError::NotReady),
         PeerRequest::Copies(cursor) => {
-            let _ = timeout(COPIES_WAIT, node.copies.changed(cursor)).await;
+            let _ = timeout(COPIES_WAIT, node.copies.journal.changed(cursor)).await;
             json(Ok(node.copies.page(cursor)))
         }
         PeerRequest::Fetched(cursor) => {

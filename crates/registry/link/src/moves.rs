@@ -192,7 +192,7 @@ pub(crate) async fn to_nacos(reader: &Reader, ids: &[String]) -> Result<MovedCli
     };
     repeat_edits(&nacos, &edited).await.map_err(unedited)?;
     // Otherwise a member would see the registrations leave before it has their copies.
-    peers::ask_others::<()>(node, PeerRequest::Fetched(node.copies.latest())).await?;
+    peers::ask_others::<()>(node, PeerRequest::Fetched(node.copies.journal.latest())).await?;
     let others = peers::ask_others::<String>(node, PeerRequest::Dismiss(ids.to_vec()));
     tokio::join!(others, peers::dismiss(node, ids)).0?;
     let has_arrived = |(service, key): &Address| !reader.with_service(service, |state| state.holds.holds(key));

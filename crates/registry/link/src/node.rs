@@ -125,7 +125,8 @@ impl Node {
 
 /// Returns the instances of which Nacos gets a copy: the ephemeral ones of muster's clients, and those of clients that move.
 pub(crate) fn exported(snapshot: &ServiceSnapshot) -> Vec<Arc<Instance>> {
-    let is_exported =
-        |it: &&Arc<Instance>| it.kind == Kind::Ephemeral && CopyOf::instance(it) != Some(CopyOf::Registration);
+    let is_exported = |it: &&Arc<Instance>| {
+        it.kind == Kind::Ephemeral && it.site().is_none() && CopyOf::instance(it) != Some(CopyOf::Registration)
+    };
     snapshot.instances.iter().filter(is_exported).cloned().collect()
 }

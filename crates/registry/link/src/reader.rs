@@ -219,7 +219,8 @@ impl Reader {
     pub(crate) fn new(node: Arc<Node>, source: Arc<Source>) -> Self {
         let (now, keep) = (node.now(), source.record().keep());
         let mut services = HashMap::<_, Service>::new();
-        for (key, copies) in node.copies.all() {
+        for key in node.copies.journal.services() {
+            let copies = node.copies.journal.list(&key);
             let holds = &mut services.entry(key).or_default().holds;
             for copy in copies {
                 match CopyOf::instance(&copy) {

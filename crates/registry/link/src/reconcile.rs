@@ -254,7 +254,7 @@ async fn watch_own_services(link: Connection<'_>) -> Result<Infallible, Error> {
             let own = snapshot
                 .instances
                 .iter()
-                .filter(|it| CopyOf::instance(it) != Some(CopyOf::Registration));
+                .filter(|it| it.site().is_none() && CopyOf::instance(it) != Some(CopyOf::Registration));
             let own: Vec<_> = own.cloned().collect();
             let is_same = reader
                 .services

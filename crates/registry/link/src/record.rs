@@ -1,9 +1,9 @@
 //! The settings of the link in the replicated key-value table.
 
 use crate::Error;
-use hyper::Uri;
 use muster_admin_model::migration::NacosSource;
 use muster_auth::Auth;
+use muster_outbound::{context_path, server_url};
 use muster_persistent::Persistent;
 use serde::{Deserialize, Serialize};
 use std::time::{Duration, Instant};
@@ -34,7 +34,7 @@ pub(crate) struct Record {
 impl Record {
     pub(crate) fn parse(source: NacosSource) -> Result<Self, Error> {
         let invalid = |text: &str| Error::Invalid(text.to_owned());
-        let servers: Option<Vec<_>> = source.from.split(',').map(url_of).collect();
+        let servers: Option<Vec<_>> = source.from.split(',').map(server_url).collect();
         // The error does not quote the address, which may contain a password.
         let mut servers =
             servers.ok_or_else(|| invalid("the address of a Nacos server is host:port or https://host:port"))?;
@@ -49,11 +49,8 @@ impl Record {
                 "a parameter has more than {TEXT_BYTES_MAX} bytes"
             )));
         }
-        let prefix = source.prefix.as_deref().unwrap_or("/nacos").trim_end_matches('/');
-        let is_plain = |c: char| c.is_ascii_alphanumeric() || "/-_.".contains(c);
-        if !(prefix.is_empty() || prefix.starts_with('/') && prefix.chars().all(is_plain)) {
-            return Err(invalid("the prefix is a path such as /nacos"));
-        }
+        let prefix =
+            context_path(source.prefix.as_deref()).ok_or_else(|| invalid("the prefix is a path such as /nacos"))?;
         if source.user.is_some() != source.password.is_some() {
             return Err(invalid("a login needs a user and a password"));
         }
@@ -127,18 +124,6 @@ impl Record {
     pub(crate) fn keep(&self) -> Duration {
         Duration::from_secs(u64::from(self.keep_minutes) * 60)
     }
-}
-
-fn url_of(address: &str) -> Option<String> {
-    let (scheme, rest) = address.trim().split_once("://").unwrap_or(("http", address.trim()));
-    let url = format!("{scheme}://{}", rest.trim_end_matches('/'));
-    let uri: Uri = url.parse().ok()?;
-    let plain = format!(
-        "{scheme}://{}:{}",
-        uri.host().filter(|host| !host.is_empty())?,
-        uri.port_u16()?
-    );
-    (matches!(scheme, "http" | "https") && url == plain).then_some(url)
 }
 
 #[cfg(test)]

@@ -142,7 +142,7 @@ async fn mirror(node: &Node, reader: MemberId) {
     loop {
         match peers::ask::<Page>(node, reader, &PeerRequest::Copies(mirror.cursor)).await {
             Ok(page) => {
-                mirror.apply(&page, &node.copies);
+                node.copies.apply(&mut mirror, &page);
                 if page.is_last {
                     node.is_loaded.send_replace(true);
                 }

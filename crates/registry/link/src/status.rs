@@ -205,7 +205,7 @@ fn services(reader: &Reader, is_reachable: bool) -> (Vec<LinkedService>, usize) 
             service
                 .own
                 .iter()
-                .filter(|it| it.kind == kind && CopyOf::instance(it).is_none())
+                .filter(|it| it.kind == kind && it.site().is_none() && CopyOf::instance(it).is_none())
                 .count()
         };
         lacking += usize::from(service.lack.counts(is_reachable));

@@ -9,7 +9,7 @@ use std::sync::Arc;
 pub struct InstanceSelection {
     /// Instances of this kind.
     pub kind: Option<Kind>,
-    /// These instances. An empty list selects none.
+    /// These instances. An empty list selects none. Those of other sites are selected only by name.
     pub named: Option<Vec<(Kind, InstanceKey)>>,
 }
 
@@ -20,7 +20,8 @@ impl InstanceSelection {
                 .iter()
                 .any(|(kind, key)| *kind == instance.kind && *key == instance.key)
         };
-        self.kind.is_none_or(|kind| kind == instance.kind) && self.named.as_ref().is_none_or(is_named)
+        self.kind.is_none_or(|kind| kind == instance.kind)
+            && self.named.as_ref().map_or(instance.site().is_none(), is_named)
     }
 }
 
@@ -37,6 +38,9 @@ impl Naming {
         edit: &InstanceEdit,
     ) -> Result<Vec<Arc<Instance>>, Error> {
         let snapshot = self.snapshot(context, service)?;
+        for (_, key) in selection.named.iter().flatten() {
+            self.refuse_copy(service, key)?;
+        }
         let mut edited = Vec::new();
         for instance in snapshot
             .instances

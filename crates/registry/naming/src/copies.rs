@@ -49,6 +49,14 @@ impl Copies {
         self.0.pin().get(service).cloned()
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    pub(crate) fn services(&self) -> Vec<ServiceKey> {
+        self.0.pin().keys().cloned().collect()
+    }
+
     pub(crate) fn set(&self, service: &ServiceKey, mut copies: Vec<Arc<Instance>>) {
         let all = self.0.pin();
         if copies.is_empty() {

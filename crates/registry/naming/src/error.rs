@@ -29,8 +29,14 @@ pub enum Error {
     ServiceNotEmpty(ServiceKey),
     #[error("instance {key} of {service} not found")]
     InstanceNotFound { service: ServiceKey, key: InstanceKey },
-    #[error("instance {key} of {service} is a copy: its client uses Nacos, so change it there")]
-    Copy { service: ServiceKey, key: InstanceKey },
+    #[error("instance {key} of {service} is a copy: its client uses {home}, so change it there")]
+    Copy {
+        service: ServiceKey,
+        key: InstanceKey,
+        home: String,
+    },
+    #[error("the metadata sites must be failover, all or local, and sites.minimum a number above 0")]
+    BadSiteRule,
     /// A restore would replace data, and its caller has not allowed that.
     #[error(
         "{0}. --only-missing adds what the cluster lacks. --overwrite also replaces the rest: save a snapshot first, because only \

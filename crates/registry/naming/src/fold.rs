@@ -43,6 +43,16 @@ impl Content {
         }
     }
 
+    /// Adds instances at other addresses.
+    pub(crate) fn add(&mut self, mut others: Vec<Arc<Instance>>) {
+        if others.is_empty() {
+            return;
+        }
+        others.extend(std::mem::take(&mut self.instances));
+        others.sort_by(|a, b| a.key.cmp(&b.key));
+        (self.instances, self.is_used, self.exists) = (others.into(), true, true);
+    }
+
     /// Whether `snapshot` has the same content. Every field of an instance counts, because some client sees each.
     pub(crate) fn is_shown_by(&self, snapshot: &ServiceSnapshot) -> bool {
         let equal = |(a, b): (&Arc<Instance>, &Arc<Instance>)| Arc::ptr_eq(a, b) || a == b;

@@ -215,7 +215,10 @@ impl Naming {
             let all = ServiceFilter { namespace, group: None };
             for service in self.services(context, &all, 0, usize::MAX)?.services {
                 let snapshot = self.model().snapshot(&service);
-                let wanted = snapshot.instances.iter().filter(|instance| is_wanted(&instance.key));
+                let wanted = snapshot
+                    .instances
+                    .iter()
+                    .filter(|it| it.site().is_none() && is_wanted(&it.key));
                 found.extend(wanted.map(|instance| (service.clone(), instance.clone())));
                 if found.len() >= limit {
                     found.truncate(limit);

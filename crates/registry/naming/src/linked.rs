@@ -101,12 +101,31 @@ impl Naming {
             let mut listed = snapshot.instances.iter().filter(|instance| instance.key == *key);
             listed.all(|instance| CopyOf::instance(instance).is_some())
         };
-        match is_copied && is_shown() {
-            true => Err(Error::Copy {
+        let site = || {
+            let snapshot = self.model().snapshot(service);
+            Some(format!("the site {}", find(&snapshot.instances, key)?.site()?))
+        };
+        let home = match is_copied && is_shown() {
+            true => Some("Nacos".to_owned()),
+            false
+                if self
+                    .model()
+                    .failover
+                    .sites
+                    .load()
+                    .iter()
+                    .any(|it| it.copies.of(service).is_some_and(|all| find(&all, key).is_some())) =>
+            {
+                site()
+            }
+            false => None,
+        };
+        home.map_or(Ok(()), |home| {
+            Err(Error::Copy {
                 service: service.clone(),
                 key: key.clone(),
-            }),
-            false => Ok(()),
-        }
+                home,
+            })
+        })
     }
 }

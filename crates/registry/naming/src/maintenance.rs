@@ -34,6 +34,9 @@ pub(crate) fn start(model: Arc<ReadModel>, switches: Arc<SwitchCache>, tasks: &T
             }
             model.check_times();
             switches.refresh();
+            for service in model.failover.due(switches.current().sites, model.hybrid.clock().now()) {
+                model.mark(&service, None);
+            }
             if count % TICKS_PER_SWEEP == TICKS_PER_SWEEP - 1 {
                 model.drop_empty();
                 model.drop_vacant();

@@ -7,6 +7,7 @@ use crate::change_readers::ChangeReaders;
 use crate::copies::{self, Copies};
 use crate::empty_services::EmptyServices;
 use crate::events::ServiceEvents;
+use crate::failover::Failover;
 use crate::fold::{self, Content};
 use crate::listing::Listing;
 use crate::metrics;
@@ -39,6 +40,7 @@ impl Changes {
             slots: papaya::HashMap::new(),
             components: OnceLock::new(),
             copies: Copies::default(),
+            failover: Failover::default(),
             is_linked: AtomicBool::new(false),
             unfolded: Mutex::default(),
             batches: Mutex::default(),
@@ -123,6 +125,7 @@ pub(crate) struct ReadModel {
     slots: papaya::HashMap<ServiceKey, Arc<Slot>>,
     components: OnceLock<Components>,
     pub(crate) copies: Copies,
+    pub(crate) failover: Failover,
     /// Whether the cluster has a link with another registry.
     pub(crate) is_linked: AtomicBool,
     /// Slots that have changed and wait for [`ReadModel::fold_some`]. Each is in it at most once.
@@ -265,7 +268,22 @@ impl ReadModel {
     /// [`Error::Full`].
     pub(crate) fn room_for(&self, service: &ServiceKey) -> Result<(), Error> {
         let services_max = self.config.services_max;
-        if self.slots.len() >= services_max && self.find(service).is_none() {
+        // Other sites must not use up the room of this one.
+        let copied = || {
+            self.failover
+                .sites
+                .load()
+                .iter()
+                .map(|site| site.copies.len())
+                .sum::<usize>()
+        };
+        if self
+            .slots
+            .len()
+            .checked_sub(services_max)
+            .is_some_and(|excess| excess >= copied())
+            && self.find(service).is_none()
+        {
             return Err(Error::Full(format!("the limit of {services_max} services is reached")));
         }
         Ok(())
@@ -412,6 +430,11 @@ impl ReadModel {
         let record = components.persistent.service(&slot.key);
         let ephemeral = self.copies.join(&slot.key, components.ephemeral.instances(&slot.key));
         let mut content = Content::join(ephemeral, record.as_deref());
+        let now = || self.hybrid.clock().now();
+        content.add(
+            self.failover
+                .choose(&slot.key, &content.instances, &content.settings.metadata, now),
+        );
         let last = slot.published();
         self.keep_if_empty(&slot.key, &mut content, last.exists, folding.trace.is_some());
         let keeps_time = || !self.has_wrong_time(&last, self.hybrid.now_ms());

@@ -105,6 +105,7 @@ impl Naming {
         self.check_write(context, Resource::Service(service))?;
         let mut change = self.audit(context, "create service", Resource::Service(service));
         self.config().check_settings(&settings)?;
+        self.check_site_rule(&settings.metadata)?;
         self.model().room_for(service)?;
         let created = self.persistent().create_service(service, settings, context.deadline);
         created.await?;
@@ -116,6 +117,7 @@ impl Naming {
         self.check_write(context, Resource::Service(service))?;
         let mut change = self.audit(context, "change service", Resource::Service(service));
         self.config().check_settings(&settings)?;
+        self.check_site_rule(&settings.metadata)?;
         // The replicated state has no record of a service that only has ephemeral instances.
         let or_create = self.model().snapshot(service).exists;
         self.persistent()
@@ -129,7 +131,7 @@ impl Naming {
         self.check_write(context, Resource::Service(service))?;
         let mut change = self.audit(context, "delete service", Resource::Service(service));
         let snapshot = self.model().snapshot(service);
-        if !snapshot.instances.is_empty() {
+        if snapshot.instances.iter().any(|it| it.site().is_none()) {
             return Err(Error::ServiceNotEmpty(service.clone()));
         }
         match self.persistent().delete_service(service, context.deadline).await {

@@ -7,7 +7,7 @@ use crate::switch_values::{number, status, truth, without_effect};
 use crate::{Components, Error};
 use arc_swap::ArcSwap;
 use muster_ephemeral::Rules;
-use muster_model::BeatTimings;
+use muster_model::{BeatTimings, SiteRule};
 use parking_lot::Mutex;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -27,6 +27,8 @@ pub struct Switches {
     pub balance_connections: bool,
     /// `check`: when off, no instance is probed, and none is marked unhealthy or removed because it does not beat.
     pub health_check: bool,
+    /// `sites`: the rule of services that select none.
+    pub sites: SiteRule,
     /// `pushEnabled`.
     pub push: bool,
     /// `defaultInstanceEphemeral`: the kind of a registration that does not say which.
@@ -53,6 +55,7 @@ impl Default for Switches {
             removal_hold_percent: Rules::default().hold_percent,
             balance_connections: true,
             health_check: true,
+            sites: SiteRule::default(),
             push: true,
             default_ephemeral: true,
             push_cache_ms: 10_000,
@@ -78,7 +81,7 @@ fn canonical(entry: &str) -> &str {
 
 impl Switches {
     /// The entries that have an effect.
-    pub const WITH_EFFECT: [&str; 11] = [
+    pub const WITH_EFFECT: [&str; 12] = [
         "balanceConnections",
         "check",
         "clientBeatInterval",
@@ -90,6 +93,7 @@ impl Switches {
         "pushCacheMillis",
         "pushEnabled",
         "removalHoldPercent",
+        "sites",
     ];
 
     /// Sets one entry.
@@ -106,6 +110,7 @@ impl Switches {
             "lightBeatEnabled" => self.light_beat = truth(value)?,
             "removalHoldPercent" => self.removal_hold_percent = number(value, 0, 100)? as u8,
             "balanceConnections" => self.balance_connections = truth(value)?,
+            "sites" => self.sites = SiteRule::parse(value).ok_or("the value must be failover, all or local")?,
             "check" => self.health_check = truth(value)?,
             "pushEnabled" => self.push = truth(value)?,
             "defaultInstanceEphemeral" => self.default_ephemeral = truth(value)?,
@@ -232,13 +237,14 @@ mod tests {
     #[test]
     fn each_switch_changes_its_own_field_only() {
         type Change = fn(&mut Switches);
-        let changes: [(&str, &str, Change); 11] = [
+        let changes: [(&str, &str, Change); 12] = [
             ("balanceConnections", "false", |all| all.balance_connections = false),
             ("clientBeatInterval", "8000", |all| {
                 all.client_beat_interval = Duration::from_secs(8);
             }),
             ("lightBeatEnabled", "false", |all| all.light_beat = false),
             ("removalHoldPercent", "0", |all| all.removal_hold_percent = 0),
+            ("sites", "all", |all| all.sites = SiteRule::All),
             ("check", "FALSE", |all| all.health_check = false),
             ("pushEnabled", "false", |all| all.push = false),
             ("defaultInstanceEphemeral", "false", |all| all.default_ephemeral = false),

@@ -74,7 +74,7 @@ impl Drain {
     /// Notes what the members know about their subscribers. Returns whether the instances can be stopped.
     pub fn look(&mut self, members: &[MemberSubscribers], clock: &Clock) -> bool {
         let missing = self.progress.look(members, Instant::from_std(clock.now()));
-        missing.is_empty() && clock.wall_ms() >= self.settled_ms
+        missing.is_empty() && self.progress.unconfirmed_sites().next().is_none() && clock.wall_ms() >= self.settled_ms
     }
 }
 

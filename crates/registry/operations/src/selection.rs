@@ -53,12 +53,6 @@ pub fn select(
     }
 }
 
-/// The number of instances that clients send requests to.
-pub fn serving(instances: &[Arc<Instance>]) -> usize {
-    let serves = |instance: &&Arc<Instance>| instance.enabled && instance.healthy && instance.weight.get() > 0.0;
-    instances.iter().filter(serves).count()
-}
-
 /// Returns the instances of a service as they would be after a change of some of them. Fails if a new value is not allowed.
 pub fn preview(
     naming: &Naming,

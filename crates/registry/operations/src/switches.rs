@@ -38,7 +38,8 @@ pub fn switch_object(switches: &Switches) -> serde_json::Value {
         "enableAuthentication": false,
         "overriddenServerStatus": switches.server_status,
         "defaultInstanceEphemeral": switches.default_ephemeral,
-        // Nacos does not have these two.
+        // Nacos does not have these three.
+        "sites": switches.sites.as_str(),
         "balanceConnections": switches.balance_connections,
         "removalHoldPercent": switches.removal_hold_percent,
         "healthCheckWhiteList": [],

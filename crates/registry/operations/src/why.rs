@@ -2,7 +2,7 @@
 
 use crate::failed_checks::{self, Checks};
 use muster_model::{Edited, HealthChecker, Instance, Kind, ServiceSnapshot};
-use muster_naming::LeaseStatus;
+use muster_naming::{LeaseStatus, Naming, SiteUse};
 use muster_wire::Protection;
 use std::fmt;
 
@@ -76,6 +76,13 @@ pub enum Basis {
     },
     /// The client is connected to this member, but does not answer.
     NoAnswer(u64),
+    /// It is usable at another site, and `usable_here` instances are at this one. Only [`why`] fills in the details.
+    Site {
+        name: String,
+        used: Option<SiteUse>,
+        usable_here: usize,
+        is_silent: bool,
+    },
     /// What the client reports.
     Reported {
         healthy: bool,
@@ -83,7 +90,13 @@ pub enum Basis {
 }
 
 /// Whether clients send requests to an instance, and why.
-pub fn why(snapshot: &ServiceSnapshot, instance: &Instance, lease: Option<&LeaseStatus>, checks: &Checks) -> Why {
+pub fn why(
+    naming: &Naming,
+    snapshot: &ServiceSnapshot,
+    instance: &Instance,
+    lease: Option<&LeaseStatus>,
+    checks: &Checks,
+) -> Why {
     let edited = instance.edited.as_deref();
     let operator = |edited: &Edited| edited.by.name.to_string();
     if !instance.enabled {
@@ -93,7 +106,22 @@ pub fn why(snapshot: &ServiceSnapshot, instance: &Instance, lease: Option<&Lease
         let by = edited.filter(|edited| edited.registered.weight.get() > 0.0);
         return Why::NoWeight(by.map(operator));
     }
-    let basis = basis(snapshot, instance, lease, checks);
+    let mut basis = basis(snapshot, instance, lease, checks);
+    if let Basis::Site {
+        name,
+        used,
+        usable_here,
+        is_silent,
+    } = &mut basis
+    {
+        *is_silent = naming.is_site_silent(name);
+        *used = naming.site_use(&snapshot.key, name);
+        *usable_here = snapshot
+            .instances
+            .iter()
+            .filter(|it| it.site().is_none() && it.is_usable())
+            .count();
+    }
     if instance.healthy {
         return Why::Healthy(basis);
     }
@@ -108,6 +136,14 @@ pub fn why(snapshot: &ServiceSnapshot, instance: &Instance, lease: Option<&Lease
 
 /// What the health of an instance is based on.
 pub fn basis(snapshot: &ServiceSnapshot, instance: &Instance, lease: Option<&LeaseStatus>, checks: &Checks) -> Basis {
+    if let Some(name) = instance.site() {
+        return Basis::Site {
+            name: name.to_owned(),
+            used: None,
+            usable_here: 0,
+            is_silent: false,
+        };
+    }
     let healthy = instance.healthy;
     let seconds = |ms: u64| ms / 1_000;
     if instance.kind == Kind::Persistent {
@@ -203,6 +239,31 @@ impl fmt::Display for Basis {
                 f,
                 "its {protocol} health check by member {member} failed {seconds} s ago: {error}"
             ),
+            Basis::Site {
+                name, is_silent: true, ..
+            } => {
+                write!(
+                    f,
+                    "it is the last choice, and may be gone: it ran at the site {name}, which is silent"
+                )
+            }
+            Basis::Site {
+                name,
+                used,
+                usable_here,
+                ..
+            } => {
+                write!(f, "it runs at the site {name}")?;
+                match used {
+                    Some(SiteUse::Always) => write!(f, ", and the service lists all sites"),
+                    Some(SiteUse::Needed) => write!(
+                        f,
+                        ", and the service has failed over with {usable_here} usable instances here"
+                    ),
+                    Some(SiteUse::Ending(_)) => write!(f, ", and the failover ends within 10 s"),
+                    Some(SiteUse::Ended(_)) | None => Ok(()),
+                }
+            }
             Basis::Set { healthy: true } => write!(f, "it was set to healthy"),
             Basis::Set { healthy: false } => write!(f, "it was set to unhealthy"),
             Basis::Connected(member) => write!(f, "its client is connected to member {member}"),

@@ -8,6 +8,7 @@ mod demo;
 mod demo_configs;
 mod demo_traces;
 mod events;
+mod sites;
 
 use crate::settings::{GRPC_PORT_OFFSET, MemberList};
 use crate::signals::StopRequests;
@@ -21,6 +22,7 @@ use muster_runtime::Clock;
 use muster_sdk::Client;
 use std::fs::{File, TryLockError};
 use std::io::Write;
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -47,6 +49,9 @@ pub struct DevFlags {
     /// Register the services of a shop, some of them with problems, and send their traces, to try the console. Their data is in the subfolder `demo`
     #[arg(long)]
     pub demo: bool,
+    /// Run this many sites, which read each other. Each further one adds 30 to the ports
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=3), value_name = "COUNT")]
+    pub sites: u64,
     /// The log levels of the nodes in the format of RUST_LOG
     #[arg(long, default_value = "info", value_name = "LEVELS")]
     pub log: String,
@@ -64,16 +69,23 @@ pub async fn run(mut flags: DevFlags) -> anyhow::Result<()> {
         flags.data_dir.push("demo");
         flags.set.insert(0, "collector.enabled=true".to_owned());
     }
+    if flags.sites > 1 {
+        flags.data_dir.push(format!("sites-{}", flags.sites));
+    }
     let (requests, counting) = StopRequests::listen(false)?;
     let cluster = async {
         let (mut children, _lock) = start(&flags)?;
         let clients = clients(&children)?;
-        let servers: Vec<_> = children.plans().map(|plan| plan.address.clone()).collect();
+        let servers: Vec<_> = children
+            .plans()
+            .take(NODES as usize)
+            .map(|plan| plan.address.clone())
+            .collect();
         let shop = async {
             match flags.demo {
                 true => {
                     tokio::join!(
-                        demo::run(&clients),
+                        demo::run(&clients[..NODES as usize]),
                         demo_configs::run(&servers),
                         demo_traces::run(&servers)
                     )
@@ -108,8 +120,15 @@ pub async fn run(mut flags: DevFlags) -> anyhow::Result<()> {
 fn start(flags: &DevFlags) -> anyhow::Result<(Children, File)> {
     let plans = plans(flags)?;
     let lock = lock(&flags.data_dir)?;
+    // The answers of another cluster would count as those of the new nodes.
+    for Plan { address, .. } in &plans {
+        TcpListener::bind(address).with_context(|| {
+            format!("cannot listen on {address}; stop the program that uses it, or choose another --base-port")
+        })?;
+    }
     say(&format!(
-        "starting {NODES} nodes with data in {} and logs in {}",
+        "starting {} nodes with data in {} and logs in {}",
+        plans.len(),
         flags.data_dir.display(),
         flags.data_dir.join("node-*.log").display()
     ));
@@ -124,7 +143,7 @@ fn lock(folder: &Path) -> anyhow::Result<File> {
     let file = File::create(folder.join("dev.lock")).with_context(named)?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => bail!(
-            "another `muster dev` uses {}: stop it, or choose another folder",
+            "another `muster dev` uses {}: stop it, or choose another folder and --base-port",
             named()
         ),
         locked => locked.map(|()| file).with_context(named),
@@ -135,9 +154,15 @@ fn lock(folder: &Path) -> anyhow::Result<File> {
 fn plans(flags: &DevFlags) -> anyhow::Result<Vec<Plan>> {
     let at = |id: u64, offset: u16| format!("127.0.0.1:{}", flags.base_port + PORT_STEP * (id as u16 - 1) + offset);
     let address = |id: u64| at(id, 0);
-    let members: Vec<_> = (1..=NODES).map(|id| format!("{id}@{}", address(id))).collect();
-    let members = members.join(",");
-    members.parse::<MemberList>().context("--base-port")?;
+    let members = |id: u64| {
+        let first = id - (id - 1) % NODES;
+        (first..first + NODES)
+            .map(|id| format!("{id}@{}", address(id)))
+            .collect::<Vec<_>>()
+            .join(",")
+    };
+    let last = NODES * flags.sites;
+    members(last).parse::<MemberList>().context("--base-port")?;
     for pair in &flags.set {
         ensure!(pair.contains('='), "--set {pair:?} must be key=value");
     }
@@ -151,12 +176,7 @@ fn plans(flags: &DevFlags) -> anyhow::Result<Vec<Plan>> {
     let plan = |id: u64| {
         let mut arguments: Vec<String> = ["server", "--end-with-stdin", "--id"].map(str::to_owned).to_vec();
         arguments.push(id.to_string());
-        arguments.extend([
-            "--listen".to_owned(),
-            address(id),
-            "--members".to_owned(),
-            members.clone(),
-        ]);
+        arguments.extend(["--listen".to_owned(), address(id), "--members".to_owned(), members(id)]);
         arguments.extend(["--log".to_owned(), flags.log.clone()]);
         for pair in &flags.set {
             arguments.extend(["--set".to_owned(), pair.clone()]);
@@ -170,7 +190,7 @@ fn plans(flags: &DevFlags) -> anyhow::Result<Vec<Plan>> {
             arguments,
         }
     };
-    Ok((1..=NODES).map(plan).collect())
+    Ok((1..=last).map(plan).collect())
 }
 
 /// A client for each node.
@@ -195,7 +215,8 @@ async fn watch(children: &mut Children, clients: &[Client]) -> anyhow::Result<()
         let now = poll(children, clients).await;
         let time = time_of_day(clock.wall_ms());
         if all_were_ready {
-            for line in events(&before, &now) {
+            let sites = before.chunks(NODES as usize).zip(now.chunks(NODES as usize));
+            for line in sites.flat_map(|(before, now)| events(before, now)) {
                 say(&format!("{time}  {line}"));
             }
         } else if let Some(dead) = now.iter().find(|state| state.process != Process::Running) {
@@ -216,6 +237,9 @@ async fn watch(children: &mut Children, clients: &[Client]) -> anyhow::Result<()
                 leader.map_or_else(String::new, |id| format!(", node {id} is the leader"))
             ));
             introduce(children, now.iter().any(|state| state.needs_login));
+            let addresses: Vec<_> = children.plans().map(|plan| plan.address.clone()).collect();
+            let sites: Vec<_> = addresses.chunks(NODES as usize).collect();
+            sites::link(&sites, &program()).await.iter().for_each(|line| say(line));
         } else if clock.now() - explained >= EXPLAIN_EVERY {
             explained = clock.now();
             for state in now.iter().filter(|state| !state.ready) {
@@ -248,13 +272,17 @@ fn introduce(children: &Children, needs_login: bool) {
             plan.id, plan.address, plan.grpc_address
         ));
     }
-    let addresses: Vec<_> = children.plans().map(|plan| plan.address.as_str()).collect();
+    let addresses: Vec<_> = children
+        .plans()
+        .take(NODES as usize)
+        .map(|plan| plan.address.as_str())
+        .collect();
     say(&format!(
         "\nserver address for any Nacos client:\n  {}",
         addresses.join(",")
     ));
     say(&format!("\nconsole for a browser:\n  http://{}/", addresses[0]));
-    let muster = shown(&std::env::current_exe().unwrap_or_else(|_| PathBuf::from("muster")));
+    let muster = program();
     if needs_login {
         say("\ncreate an administrator and log in first:");
         say(&format!("  {muster} user first-admin --server {}", addresses[0]));
@@ -270,6 +298,10 @@ fn introduce(children: &Children, needs_login: bool) {
         "  curl \"http://{}/nacos/v1/ns/instance/list?serviceName=hello\"\n",
         addresses[0]
     ));
+}
+
+fn program() -> String {
+    shown(&std::env::current_exe().unwrap_or_else(|_| PathBuf::from("muster")))
 }
 
 /// The shortest form of `path` that a shell in this folder accepts.
@@ -297,6 +329,7 @@ mod tests {
             base_port,
             data_dir: PathBuf::from("d"),
             demo: false,
+            sites: 1,
             log: "info".to_owned(),
             set: vec!["raft.sync=never".to_owned()],
         }
@@ -332,6 +365,20 @@ mod tests {
         let refused = start(&second).err().unwrap().to_string();
         assert!(refused.starts_with("another `muster dev`"), "{refused}");
         assert_eq!(std::fs::read_to_string(log).unwrap(), "ready");
+    }
+
+    #[test]
+    fn no_node_starts_while_another_program_has_a_port() {
+        let (folder, other) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+        let second = DevFlags {
+            data_dir: folder.path().to_owned(),
+            ..flags(other.local_addr().unwrap().port())
+        };
+        let refused = start(&second).err().unwrap().to_string();
+        assert!(
+            refused.contains("--base-port") && refused.starts_with("cannot listen"),
+            "{refused}"
+        );
     }
 
     #[test]

@@ -68,6 +68,12 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     }
     let switches = switches::examine(&client).await;
     found.extend(switches.unwrap_or_else(|error| vec![format!("the switches cannot be examined: {error:#}")]));
+    match client.sites().await {
+        Ok(sites) => found.extend(sites.iter().flat_map(muster_sdk::sites::SiteStatus::problems)),
+        // An earlier release has no sites.
+        Err(error) if error.is_not_found() => {}
+        Err(error) => found.push(format!("the sites cannot be examined: {error}")),
+    }
     let disabled = disabled::examine(&client, now_ms).await;
     found.extend(disabled.unwrap_or_else(|error| Some(format!("the instances cannot be examined: {error:#}"))));
     let levels = nodes

@@ -16,6 +16,7 @@ mod peer;
 mod peer_port;
 mod print;
 mod section;
+mod sites;
 mod spelling;
 mod tls;
 mod tree;
@@ -26,9 +27,10 @@ pub(crate) use member_list::GRPC_PORT_OFFSET;
 pub use member_list::{MemberList, MemberListError};
 pub use peer::PeerSettings;
 pub use print::{changed_keys, config_page, print_effective};
+pub use sites::SitesSettings;
 pub use tls::{TlsMode, TlsSettings};
 pub use tree::{
-    EphemeralSettings, EurekaSettings, GrpcSettings, HttpSettings, LogFormat, LogSettings, MembershipSettings,
-    NamingSettings, PersistentSettings, PushSettings, RaftSettings, RaftSync, Settings, ShutdownSettings,
-    SourceSettings, TracingSettings, UdpSettings, WebhookSettings,
+    AccessMode, EphemeralSettings, EurekaSettings, GrpcSettings, HttpSettings, LogFormat, LogSettings,
+    MembershipSettings, NamingSettings, PersistentSettings, PushSettings, RaftSettings, RaftSync, Settings,
+    ShutdownSettings, SourceSettings, TracingSettings, UdpSettings, WebhookSettings,
 };

@@ -6,6 +6,7 @@ use super::issuers::IssuerSettings;
 use super::layers::Layers;
 use super::peer::PeerSettings;
 use super::section::Field;
+use super::sites::SitesSettings;
 use super::tls::TlsSettings;
 use super::tree::*;
 use serde_json::Value;
@@ -38,6 +39,7 @@ fn sections() -> Vec<(&'static str, &'static [&'static str], &'static [Field])> 
         "backup": BackupSettings,
         "collector": CollectorSettings,
         "webhook": WebhookSettings,
+        "sites": SitesSettings,
         "log": LogSettings,
         "tracing": TracingSettings,
         "shutdown": ShutdownSettings,

@@ -6,6 +6,7 @@ use super::issuers::IssuerSettings;
 use super::member_list::MemberList;
 use super::peer::PeerSettings;
 use super::section::section;
+use super::sites::SitesSettings;
 use super::tls::TlsSettings;
 use serde::{Deserialize, Serialize};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -96,6 +97,7 @@ section! {
         backup: BackupSettings = BackupSettings::default(),
         collector: CollectorSettings = CollectorSettings::default(),
         webhook: WebhookSettings = WebhookSettings::default(),
+        sites: SitesSettings = SitesSettings::default(),
         log: LogSettings = LogSettings::default(),
         tracing: TracingSettings = TracingSettings::default(),
         shutdown: ShutdownSettings = ShutdownSettings::default(),

@@ -187,3 +187,46 @@ async fn a_port_can_accept_connections_with_and_without_tls_and_the_node_stops_i
     assert!(late.is_empty(), "{late:?}");
     drop((held, silent));
 }
+
+#[tokio::test]
+async fn a_site_reads_another_one_with_mutual_tls_only_if_it_trusts_its_authority() {
+    let authority = Authority::new();
+    let (ca, (certificate, key)) = (authority.ca(), authority.issue("server"));
+    let start = |pairs: &[(&str, &PathBuf)]| {
+        Process::start(
+            &pairs
+                .iter()
+                .map(|(key, path)| format!("--set={key}={}", path.display()))
+                .collect::<Vec<_>>(),
+        )
+    };
+    let home = start(&[
+        ("tls.certificate", &certificate),
+        ("tls.key", &key),
+        ("tls.client_authority", &ca),
+    ]);
+    let site = muster_sdk::sites::NewSite {
+        name: "east".to_owned(),
+        from: format!("https://{}", home.http),
+        ..Default::default()
+    };
+    let settings = [
+        ("sites.certificate", &certificate),
+        ("sites.key", &key),
+        ("sites.authority", &ca),
+    ];
+    let (doubting, trusting) = (start(&settings[..2]), start(&settings));
+    let refused = client(doubting.http.to_string(), None)
+        .add_site(&site)
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(refused.contains("certificate"), "{refused}");
+    assert!(
+        client(trusting.http.to_string(), None)
+            .add_site(&site)
+            .await
+            .unwrap()
+            .is_connected
+    );
+}

@@ -140,6 +140,12 @@ impl KeyValues {
         found.map(|(key, _)| &key[CONFIGS.len()..]).collect()
     }
 
+    /// Returns name and revision of all main contents, sorted.
+    pub fn config_revisions(&self) -> impl Iterator<Item = (&str, u64)> {
+        self.starting_with(CONFIGS)
+            .map(|(key, stored)| (&key[CONFIGS.len()..], stored.revision))
+    }
+
     /// Returns the names of the configurations that start with `start` and have a history.
     pub fn config_names_in_history(&self, start: &str) -> Vec<&str> {
         let prefix = format!("{HISTORY}{start}");

@@ -37,8 +37,8 @@ impl SavedState {
         // The level belongs to the cluster that the state comes from, not to the one that it is restored into.
         state.key_values.remove(level::KEY);
         // So do the numbers that it has used up, and a link with Nacos. A second cluster with the same link would write its
-        // configurations to Nacos, too.
-        let own = [NUMBERS, "link/"]
+        // configurations to Nacos, too. Other sites must notice that a rebuilt cluster is a new one.
+        let own = [NUMBERS, "link/", "site/"]
             .into_iter()
             .flat_map(|start| state.key_values.starting_with(start));
         for key in own.map(|(key, _)| key.clone()).collect::<Vec<_>>() {

@@ -66,7 +66,7 @@ impl Persistent {
     }
 
     /// Returns the highest level that all members are certain to know.
-    pub(crate) fn certain_level(&self) -> Level {
+    pub fn certain_level(&self) -> Level {
         self.store().levels.used().max(self.founding_level())
     }
 

@@ -158,8 +158,8 @@ fn fix() -> Vec<Step> {
     ]
 }
 
-/// Suites in `tests/cluster` with thousands of clients or instances.
-const BUSY: [&str; 2] = ["crowds::", "convergence::"];
+/// Suites in `tests/cluster` with thousands of clients or instances, or with two clusters.
+const BUSY: [&str; 3] = ["crowds::", "convergence::", "sites::"];
 /// `--short` leaves these out. Each waits long, and a similar test stays.
 const LONG: [&str; 31] = [
     "balance::three_minutes",

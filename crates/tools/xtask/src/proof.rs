@@ -10,6 +10,9 @@ use anyhow::{bail, ensure};
 const SUITES: &[(&str, &str, &str)] = &[
     // `cargo test` simulates some seeds of each world. More need an optimised build.
     ("sim", "", "sim --seeds 10000"),
+    ("sites", "", "sim --world sites --seeds 200"),
+    // Needs the real clients of `tests/compat/install.sh`.
+    ("far-sites", "", "cluster --release --ignored sites::"),
     (
         "histories",
         "histories --short",
@@ -24,6 +27,7 @@ const SUITES: &[(&str, &str, &str)] = &[
     ("drains", "", "cluster --release --ignored a_thousand_instances"),
     // `cargo xtask cluster` has a few of the faults.
     ("partial", "", "cluster --include-ignored partial_failures"),
+    ("takeovers", "", "cluster --ignored takeovers::"),
     // Builds each release. `cargo test` opens their files and compares their interfaces.
     ("upgrade", "", "upgrade"),
     // Needs a build of its own. `cargo test` replays what it has found.

@@ -35,6 +35,7 @@ pub(crate) fn http(input: &[u8]) {
             auth: auth.clone(),
             transport: Network::new().join(MemberId(1)),
             link: Arc::default(),
+            sites: Arc::default(),
             eureka: Arc::new(LazyEureka::new(naming.clone(), clock.clone())),
             connections: None,
             dns: None,

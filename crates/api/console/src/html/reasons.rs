@@ -18,11 +18,12 @@ const REASONS: &[(&str, &str)] = &[
     ("gives no valid content", "正式版本已变更，合并后的内容无效，未发布"),
     ("would replace it by plain text", "该配置已加密，需要确认才能用明文替换"),
     ("the note must be one line", "变更说明只能有一行，且不能过长"),
-    // The link with Nacos
+    // Sites, and the link with Nacos
     (
-        "its client uses Nacos",
-        "该实例是从 Nacos 同步的副本，请在 Nacos 中修改",
+        "is a copy: its client uses",
+        "该实例是副本，请在其客户端所用的 Nacos 或站点中修改",
     ),
+    ("change it at its home", "该配置在本站点只读，请在其归属站点修改"),
     ("leads to muster", "该地址指向 muster，而不是 Nacos"),
     ("cannot reach Nacos", "无法连接 Nacos"),
     ("refuses the login of", "Nacos 拒绝登录，请检查密码"),

@@ -13,21 +13,25 @@ use crate::request::visit::{Visit, may, page};
 use crate::service::key::service_link;
 use futures_util::future::join_all;
 use maud::{Markup, html};
+use muster_admin_model::sites::site_of;
 use muster_http::endpoint::READ;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, InstanceEdit, InstanceKey, Resource, ServiceKey, ServiceSnapshot};
 use muster_operations::drain_reports::{Members, told};
 use muster_operations::drains::{Confirmations, DisabledInstances};
-use muster_operations::selection::{select, serving};
+use muster_operations::selection::select;
 use muster_operations::subscribers::{MemberSubscriptions, Query, by_member};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::time::Instant;
 
+fn addresses(chosen: &Selection) -> Vec<String> {
+    chosen.addresses.iter().map(InstanceKey::to_string).collect()
+}
+
 async fn members(call: &Visit, chosen: &Selection) -> Result<Members, Failure> {
-    let addresses = chosen.addresses.iter().map(InstanceKey::to_string).collect();
-    let query = Query::exactly(&chosen.service, addresses);
+    let query = Query::exactly(&chosen.service, addresses(chosen));
     Ok(by_member(&call.operations, &call.naming, &query, None).await?)
 }
 
@@ -50,7 +54,10 @@ pub(super) async fn disable(call: &Visit, chosen: &Selection) -> Result<(), Fail
     naming.check_write(&call.context, Resource::Service(service))?;
     let mut progress = Confirmations::default();
     // A subscriber that leaves during the change may come back with an old list.
-    progress.begin(&told(&members(call, chosen).await?));
+    let mut reports = told(&members(call, chosen).await?);
+    // This ends an earlier drain of them at other sites.
+    call.sites.add_to_drain(service, &addresses(chosen), &mut reports).await;
+    progress.begin(&reports);
     let before = naming.snapshot(&call.context, service)?;
     let selection = select(&before, Some(chosen.addresses.clone()))?;
     let edit = InstanceEdit {
@@ -73,28 +80,36 @@ struct Progress {
     is_enabled: bool,
     confirmations: Confirmations,
     members: Members,
+    /// The other sites that have not confirmed.
+    sites: Vec<String>,
 }
 
 async fn progress(call: &Visit, chosen: &Selection) -> Result<Progress, Failure> {
     let snapshot = call.naming.snapshot(&call.context, &chosen.service)?;
     let members = members(call, chosen).await?;
+    let mut reports = told(&members);
+    let sites = call
+        .sites
+        .add_to_drain(&chosen.service, &addresses(chosen), &mut reports)
+        .await;
     let drain = call.operations.drains.find(disabled(&snapshot, chosen));
     let (is_safe, confirmations) = {
         let mut drain = drain.lock();
-        let is_safe = drain.look(&told(&members), &call.server.clock);
+        let is_safe = drain.look(&reports, &call.server.clock);
         (is_safe, drain.progress.clone())
     };
     let is_enabled = |instance: &Arc<Instance>| instance.enabled && chosen.addresses.contains(&instance.key);
     Ok(Progress {
         serving: Serving {
             service: chosen.service.clone(),
-            now: serving(&snapshot.instances),
+            now: call.naming.serving(&snapshot.instances),
             total: snapshot.instances.len(),
         },
         is_safe,
         is_enabled: !is_safe && snapshot.instances.iter().any(is_enabled),
         confirmations,
         members,
+        sites,
     })
 }
 
@@ -156,7 +171,13 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         confirmed: all.iter().map(|progress| progress.confirmations.confirmed).sum(),
         missing,
         missing_total,
-        left: left.into_iter().take(ChangePage::SIZE).cloned().collect(),
+        left: left
+            .into_iter()
+            .filter(|it| site_of(it).is_none())
+            .take(ChangePage::SIZE)
+            .cloned()
+            .collect(),
+        sites: all.iter().flat_map(|progress| progress.sites.clone()).collect(),
         polling: all.iter().any(|progress| progress.confirmations.polling),
         silent: members_that(&all, Result::is_err),
         showing: members_that(&all, |report| report.as_ref().is_ok_and(|report| report.head.shows)),
@@ -192,6 +213,8 @@ pub(crate) struct DrainPage {
     pub missing_total: usize,
     /// The addresses of subscribers that have left without confirming.
     pub left: Vec<String>,
+    /// The other sites that have not confirmed.
+    pub sites: BTreeSet<String>,
     /// Whether Eureka clients may still have an old list.
     pub polling: bool,
     /// Members that did not answer.
@@ -218,7 +241,7 @@ impl DrainPage {
 
     /// Whether only subscribers are missing that have left.
     fn waits_for_return(&self) -> bool {
-        let all_have_confirmed = self.missing.is_empty() && self.silent.is_empty();
+        let all_have_confirmed = self.missing.is_empty() && self.silent.is_empty() && self.sites.is_empty();
         !self.is_safe && !self.polling && all_have_confirmed && self.showing.is_empty() && self.crowded.is_empty()
     }
 
@@ -262,6 +285,7 @@ impl DrainPage {
             @for member in &self.crowded { p.note.warn { (texts.member_crowded(*member)) } }
             @if self.polling { p.note { (texts.clients_poll()) } }
             @if self.waits_for_return() { p.note { (texts.may_return()) } }
+            @for site in &self.sites { p.note.warn { (texts.site_unconfirmed(site)) } }
             @for address in &self.left { p.note.warn { (texts.has_left(address)) } }
         }
     }

@@ -21,7 +21,7 @@ use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
 use muster_model::{InstanceEdit, MetadataEdit, Resource};
-use muster_operations::selection::{preview, select, serving};
+use muster_operations::selection::{preview, select};
 use muster_wire::Refusal;
 use std::collections::BTreeMap;
 
@@ -75,10 +75,10 @@ fn effect(call: &Visit, act: BatchAction, chosen: &Selection) -> Result<Effect, 
     Ok(Effect {
         serving: Serving {
             service: chosen.service.clone(),
-            now: serving(&before.instances),
+            now: call.naming.serving(&before.instances),
             total: before.instances.len(),
         },
-        after: serving(&preview(&call.naming, &before, &selection, &edit)?),
+        after: call.naming.serving(&preview(&call.naming, &before, &selection, &edit)?),
         changed: chosen.addresses.len(),
     })
 }

@@ -57,6 +57,7 @@ impl NodesPage {
             div.head {
                 h1 { (texts.nodes()) }
                 @if self.nodes.len() > 1 { a.btn href="compare" { (texts.compare()) } }
+                a.btn href="sites" { (texts.sites()) }
                 a.btn href="migration" { (texts.migration()) }
                 a.btn href="switches" { (texts.switches()) }
                 @if self.may_write { a.btn href="add-node" data-dialog { (texts.add_node()) "…" } }

@@ -13,6 +13,7 @@ use muster_model::Instance;
 use muster_naming::Naming;
 use muster_operations::Operations;
 use muster_operations::shared_answers::SharedAnswers;
+use muster_sites::Sites;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,6 +31,7 @@ pub struct Console {
     pub auth: Auth,
     pub operations: Arc<Operations>,
     pub link: Arc<Link>,
+    pub sites: Arc<Sites>,
     /// `None` if the collector is off.
     pub traces: Option<Arc<Traces>>,
     pub registered_by: RegisteredBy,

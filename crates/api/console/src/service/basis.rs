@@ -2,6 +2,7 @@
 
 use crate::html::Texts;
 use crate::html::format::time_ago;
+use muster_naming::SiteUse;
 use muster_operations::why::Basis;
 
 /// Translates the text of [`Basis`].
@@ -37,6 +38,20 @@ pub(crate) fn in_chinese(basis: &Basis) -> String {
             format!("已 {seconds} 秒没有响应，许多其他实例也是如此；其移除最多推迟 {held} 秒")
         }
         Basis::NoAnswer(member) => format!("其客户端已连接到节点 {member}，但没有响应"),
+        Basis::Site {
+            name, is_silent: true, ..
+        } => format!("它是最后的选择，可能已下线：其所在的站点 {name} 没有响应"),
+        Basis::Site {
+            name,
+            used,
+            usable_here,
+            ..
+        } => match used {
+            Some(SiteUse::Always) => format!("它运行在站点 {name}，该服务列出所有站点的实例"),
+            Some(SiteUse::Needed) => format!("它运行在站点 {name}，本站点有 {usable_here} 个可用实例，服务已故障转移"),
+            Some(SiteUse::Ending(_)) => format!("它运行在站点 {name}，故障转移将在 10 秒内结束"),
+            Some(SiteUse::Ended(_)) | None => format!("它运行在站点 {name}"),
+        },
         Basis::Reported { healthy: true } => "其客户端报告为健康".to_owned(),
         Basis::Reported { healthy: false } => "其客户端报告为不健康".to_owned(),
     }
@@ -51,6 +66,7 @@ pub(crate) fn short(basis: &Basis, texts: Texts) -> String {
         Basis::NoAnswer(member) => texts.no_answer_at(member),
         Basis::LastBeat { seconds } => texts.beat_was(&time_ago(texts, seconds)),
         Basis::NoBeats { seconds, .. } | Basis::Held { seconds, .. } => texts.silent_for(&time_ago(texts, seconds)),
+        Basis::Site { ref name, .. } => texts.at_site(name),
         Basis::Reported { .. } => texts.reported().to_owned(),
     }
 }

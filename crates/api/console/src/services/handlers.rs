@@ -190,7 +190,12 @@ fn cause(service: &ServiceOverview) -> Cause {
     };
     let counts = service.instances;
     match (counts.total - counts.healthy, counts.total - counts.enabled) {
-        (0, 0) => Cause::Nothing,
+        (0, 0) => service
+            .snapshot
+            .instances
+            .iter()
+            .find_map(|it| it.site())
+            .map_or(Cause::Nothing, |site| Cause::UsesSite(site.to_owned())),
         (0, 1) => Cause::Disabled(addresses(|instance| !instance.enabled).collect()),
         (0, disabled) => Cause::SomeDisabled(disabled),
         (1, _) => Cause::Unhealthy(addresses(|instance| !instance.healthy).collect()),

@@ -137,6 +137,10 @@ fn meaning(texts: Texts, entry: &str) -> &'static str {
             "If at least this percentage of the instances becomes silent at the same time, they are removed up to five minutes later than usual. 0 turns this off.",
             "同时失去心跳的实例达到该百分比时，最多推迟五分钟再移除它们。0 表示关闭。",
         ),
+        "sites" => (
+            "When clients get the instances of other sites, unless the service says otherwise: failover, all or local.",
+            "服务未另行指定时，客户端何时获得其他站点的实例：failover、all 或 local。",
+        ),
         _ => ("", ""),
     };
     match texts {

@@ -45,7 +45,7 @@ impl ReplicatedInstances {
     /// them, and not that they have left.
     pub(super) fn by_another_node(snapshot: &Snapshot, now: Instant) -> Self {
         let left = snapshot.changes.iter().filter(|entry| entry.action == Action::Deleted);
-        let left = left.filter(|entry| !entry.details.is_elsewhere);
+        let left = left.filter(|entry| entry.is_local() && !entry.details.is_elsewhere);
         Self(left.map(|entry| (Identity(entry.clone()), now)).collect())
     }
 
@@ -74,7 +74,10 @@ impl ReplicatedInstances {
         for told in self.0.keys().filter(|told| listed(told).is_none()) {
             tell(Verb::Cancel, &told.0);
         }
-        for entry in snapshot.entries().filter(|entry| !entry.details.is_elsewhere) {
+        for entry in snapshot
+            .entries()
+            .filter(|entry| entry.is_local() && !entry.details.is_elsewhere)
+        {
             match self.0.get_key_value(&Identity(entry.clone())) {
                 Some((Identity(told), renew_at)) if Arc::ptr_eq(told, entry) => {
                     if *renew_at <= now && !is_silent(entry) {

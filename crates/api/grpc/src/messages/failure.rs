@@ -135,6 +135,7 @@ fn naming_failure(error: &Error) -> Report {
         }
         Error::CheckerWorks { .. }
         | Error::Copy { .. }
+        | Error::BadSiteRule
         | Error::BadSwitch { .. }
         | Error::BadNamespace(_)
         | Error::NotEmpty { .. } => typed(BAD_REQUEST, error.to_string()),

@@ -49,7 +49,12 @@ fn targets(call: &Call<'_>, services: &[ServiceKey]) -> Result<Reply, Failure> {
     // One instance at a time, because the labels of all would take several times the memory of the answer.
     let mut body = b"[".to_vec();
     for snapshot in call.naming.snapshots(&call.context, services)? {
-        for group in snapshot.instances.iter().filter_map(|one| group(&snapshot.key, one)) {
+        for group in snapshot
+            .instances
+            .iter()
+            .filter(|one| one.site().is_none())
+            .filter_map(|one| group(&snapshot.key, one))
+        {
             if body.len() > 1 {
                 body.push(b',');
             }

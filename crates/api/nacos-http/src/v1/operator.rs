@@ -112,6 +112,7 @@ pub(crate) fn switches_schema() -> Value {
         ("defaultInstanceEphemeral", boolean()),
         ("removalHoldPercent", count()),
         ("balanceConnections", boolean()),
+        ("sites", text()),
     ]);
     switches["additionalProperties"] = json!(true);
     let about = "Other switches have no effect and show Nacos's defaults.";

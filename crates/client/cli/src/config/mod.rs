@@ -11,11 +11,11 @@ mod source;
 mod target;
 mod versions;
 
-pub use command::{ConfigCommand, WriteArgs};
+pub use command::{ConfigCommand, MaskArgs, WriteArgs};
 pub(crate) use import::{BATCH_BYTES, note_imported_grays};
 pub(crate) use lists::{all_of, item_of};
 pub use source::ReadBackup;
-pub(crate) use target::check_options;
+pub(crate) use target::{check_options, show_diff};
 
 use crate::connection::Connection;
 use crate::output::Output;

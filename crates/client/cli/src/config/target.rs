@@ -107,7 +107,7 @@ pub(super) fn end_command(key: &ConfigKey, gray: &GrayRelease) -> String {
 }
 
 /// Returns the difference in the unified format. Prints it, unless the output is JSON.
-pub(super) fn show_diff(old: &str, new: &str, masking: MaskArgs, output: &mut Output) -> anyhow::Result<String> {
+pub(crate) fn show_diff(old: &str, new: &str, masking: MaskArgs, output: &mut Output) -> anyhow::Result<String> {
     let secrets = if masking.show_secrets {
         Secrets::Shown
     } else {

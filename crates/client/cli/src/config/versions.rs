@@ -110,6 +110,10 @@ pub(super) async fn rollback(
     let present = served.main;
     let history = client.config_history(key).await?;
     ensure!(history.is_kept, NO_HISTORY);
+    ensure!(
+        present.is_some() || !history.writes.is_empty(),
+        "{key} does not exist, and has no history"
+    );
     let number = number.or(version_before(&history, None));
     let number = number.with_context(|| format!("{key} has no earlier version"))?;
     let revision = present.as_ref().map_or(0, |it| it.revision);

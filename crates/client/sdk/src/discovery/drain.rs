@@ -8,6 +8,7 @@ use crate::config::Config;
 use crate::error::Error;
 use crate::servers::Address;
 use muster_admin_model::Confirmations;
+use muster_admin_model::sites::site_of;
 use muster_model::{GroupName, Host, InstanceKey, NameError, NamespaceId, ServiceKey, ServiceName};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -18,7 +19,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 /// The default of `NamingBuilder::drain_wait`.
 const WAIT: Duration = Duration::from_secs(15);
-/// The default if Eureka clients use the registry. They ask for changes every 30 s.
+/// The default if Eureka clients use the registry, or may at another site. They ask for changes every 30 s.
 const POLLED_WAIT: Duration = Duration::from_secs(45);
 
 /// What is known about the callers of an instance that was drained.
@@ -132,19 +133,30 @@ impl DrainTarget {
     }
 
     async fn confirmed_within(mut self, wait: Option<Duration>) -> Drained {
-        let begun = Instant::now();
+        let (begun, mut has_sites) = (Instant::now(), false);
         loop {
             let missing = match self.subscribers().await {
-                Ok(members) => self.confirmations.look(&members, Instant::now()),
+                Ok(members) => {
+                    has_sites = members
+                        .iter()
+                        .flat_map(|it| &it.subscribers)
+                        .any(|it| site_of(&it.address).is_some());
+                    self.confirmations.look(&members, Instant::now())
+                }
                 // The registry has told them before, so it is asked again.
                 Err(reason) => vec![reason],
             };
             if missing.is_empty() {
                 let subscribers = self.confirmations.confirmed;
-                return Drained::Confirmed { subscribers };
+                let sites = self.confirmations.unconfirmed_sites();
+                let missing: Vec<_> = sites.map(|site| format!("the site {site} has not confirmed")).collect();
+                return match missing.is_empty() {
+                    true => Drained::Confirmed { subscribers },
+                    false => Drained::Unconfirmed { missing },
+                };
             }
             let waited = begun.elapsed();
-            let left = wait_for(wait, self.confirmations.polling).saturating_sub(waited);
+            let left = wait_for(wait, self.confirmations.polling || has_sites).saturating_sub(waited);
             if left.is_zero() {
                 return Drained::Unconfirmed { missing };
             }

@@ -10,6 +10,7 @@ mod operator;
 mod protection;
 mod read_model;
 mod recent_changes;
+mod sites;
 mod writes;
 
 use crate::testing::{Testbed, key};

@@ -10,8 +10,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// of a million instances each has 244.
 pub(crate) const LEAVES: usize = 4_096;
 
-/// Returns the leaf of a key: the upper bits of its hash. So the records of all leaves, one leaf after the other, are
-/// in the order of their hashes.
+/// Returns the leaf of a key: the upper bits of its hash.
 pub(crate) fn leaf_of(hash: u64) -> usize {
     (hash >> 52) as usize
 }

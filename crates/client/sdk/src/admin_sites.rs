@@ -1,0 +1,72 @@
+//! Requests of operators about other sites. Each method fails with the errors of [`Client`].
+
+use crate::client::Client;
+use crate::error::Error;
+use hyper::Method;
+use muster_admin_model::sites::{FollowPlan, NewSite, SiteStatus};
+use serde::de::{DeserializeOwned, IgnoredAny};
+
+impl Client {
+    /// Returns the other sites, in the order of failover.
+    pub async fn sites(&self) -> Result<Vec<SiteStatus>, Error> {
+        self.slow_call(Method::GET, "sites", &[]).await
+    }
+
+    /// Reads another site, or changes its addresses and login. Returns when its instances are copied.
+    pub async fn add_site(&self, site: &NewSite) -> Result<SiteStatus, Error> {
+        let form = [
+            ("from", Some(&*site.from)),
+            ("user", site.user.as_deref()),
+            ("password", site.password.as_deref()),
+            ("prefix", site.prefix.as_deref()),
+        ];
+        self.change_site("sites", &site.name, &form).await
+    }
+
+    /// Stops reading a site. It needs `force` while clients get its instances.
+    pub async fn remove_site(&self, name: &str, force: bool) -> Result<(), Error> {
+        self.change_site::<IgnoredAny>("sites/remove", name, &[("force", force.then_some("true"))])
+            .await
+            .map(drop)
+    }
+
+    /// Keeps read-only copies of a site's configurations. If this cluster has some that differ, it only returns a plan: call it again
+    /// with [`FollowPlan::confirmation`]. `prune` removes those that the site lacks.
+    pub async fn follow_site(
+        &self,
+        name: &str,
+        pattern: &str,
+        prune: bool,
+        confirmation: Option<&str>,
+    ) -> Result<FollowPlan, Error> {
+        self.change_site(
+            "sites/follow",
+            name,
+            &[
+                ("pattern", Some(pattern)),
+                ("prune", prune.then_some("true")),
+                ("confirmation", confirmation),
+            ],
+        )
+        .await
+    }
+
+    /// Makes the configurations of one pattern writable, or those of all. Returns the patterns.
+    pub async fn unfollow_site(&self, name: &str, pattern: Option<&str>) -> Result<Vec<String>, Error> {
+        self.change_site("sites/unfollow", name, &[("pattern", pattern)]).await
+    }
+
+    async fn change_site<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        name: &str,
+        form: &[(&str, Option<&str>)],
+    ) -> Result<T, Error> {
+        let form: Vec<_> = form
+            .iter()
+            .filter_map(|(key, value)| Some((*key, (*value)?)))
+            .chain([("name", name)])
+            .collect();
+        self.slow_call(Method::POST, path, &form).await
+    }
+}

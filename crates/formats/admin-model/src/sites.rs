@@ -1,0 +1,157 @@
+//! The requests and answers about other sites.
+
+#![allow(missing_docs, reason = "fields whose names say everything have no comment")]
+
+use crate::answers::Subscriber;
+use serde::{Deserialize, Serialize};
+
+/// The most rows of a list in a [`SiteStatus`].
+pub const ROWS_MAX: usize = 200;
+
+/// Another site to read.
+#[derive(Clone, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct NewSite {
+    /// what this cluster calls it
+    pub name: String,
+    /// its nodes, separated by commas: host:port or https://host:port
+    pub from: String,
+    /// a user there, if it has access control
+    pub user: Option<String>,
+    /// the password of this user
+    pub password: Option<String>,
+    /// its context path; /nacos if absent
+    pub prefix: Option<String>,
+}
+
+/// What this cluster has of another site.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct SiteStatus {
+    pub name: String,
+    pub servers: Vec<String>,
+    pub user: Option<String>,
+    /// The member that tells this.
+    pub member: u64,
+    /// Whether the copies of instances are up to date.
+    pub is_connected: bool,
+    /// The time since they last were. Absent if they never were.
+    pub silent_ms: Option<u64>,
+    /// The round trip of the last request.
+    pub delay_ms: u64,
+    /// Why instances are missing or old.
+    pub error: Option<String>,
+    pub services: usize,
+    pub instances: usize,
+    /// The number of services whose clients get its instances.
+    pub used: usize,
+    /// The first ones of them. Those that have failed over come first.
+    pub used_by: Vec<SiteService>,
+    pub configs: FollowedConfigs,
+}
+
+/// A service whose clients get the instances of another site.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct SiteService {
+    pub name: String,
+    /// False if it lists all sites anyway.
+    pub has_failed_over: bool,
+}
+
+/// The configurations whose home is another site.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct FollowedConfigs {
+    pub patterns: Vec<String>,
+    /// How many this site has.
+    pub count: usize,
+    /// Why changes do not arrive.
+    pub error: Option<String>,
+    /// The number of those that differ from the home, and stay so.
+    pub differing: usize,
+    /// The first ones of them.
+    pub differences: Vec<HeldConfig>,
+}
+
+/// A configuration that differs from its home.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct HeldConfig {
+    pub name: String,
+    pub reason: String,
+}
+
+/// What following some configurations does at this site.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct FollowPlan {
+    /// False if nothing was changed, because the plan needs a confirmation.
+    pub is_done: bool,
+    /// Send this to confirm the plan.
+    pub confirmation: String,
+    pub equal: usize,
+    pub added: usize,
+    pub replaced: Vec<ReplacedConfig>,
+    /// Those that the home lacks.
+    pub only_here: Vec<String>,
+    /// Whether it replaces or removes more than the history keeps.
+    pub exceeds_history: bool,
+}
+
+/// A configuration that the one of its home replaces. Only the first ones come with their contents.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct ReplacedConfig {
+    pub name: String,
+    pub here: Option<String>,
+    pub home: Option<String>,
+}
+
+impl SiteStatus {
+    /// Returns a sentence for everything that needs a person.
+    pub fn problems(&self) -> Vec<String> {
+        let (name, FollowedConfigs { error, differing, .. }) = (&self.name, &self.configs);
+        let unread = (!self.is_connected).then(|| "its instances are not read yet".to_owned());
+        let stopped = error
+            .as_ref()
+            .filter(|_| *error != self.error)
+            .map(|error| format!("configurations are not copied: {error}"));
+        let held = (*differing > 0).then(|| {
+            format!("configurations that differ: {differing}; see `muster site follow {name} PATTERN --prune`")
+        });
+        let all = [self.error.clone().or(unread), stopped, held].into_iter().flatten();
+        all.map(|problem| format!("site {name}: {problem}")).collect()
+    }
+}
+
+/// What another site knows of a drain.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+pub enum SiteDrain {
+    Waiting,
+    /// Its clients do not use the instances any more.
+    Confirmed,
+    /// Waiting longer does not help.
+    Unconfirmed,
+}
+
+/// Returns the name in the address of a subscriber that stands for a site.
+pub fn site_of(address: &str) -> Option<&str> {
+    address.strip_prefix("site ")
+}
+
+impl Subscriber {
+    /// In a drain, another site counts as one subscriber. So programs that know no sites wait for it, too.
+    pub fn of_site(name: &str, state: SiteDrain, newest_ms: u64) -> Self {
+        Self {
+            address: format!("site {name}"),
+            app: String::new(),
+            agent: "muster".to_owned(),
+            clusters: String::new(),
+            connected: true,
+            acked_ms: (state == SiteDrain::Confirmed).then_some(newest_ms),
+            failures: u32::from(state == SiteDrain::Unconfirmed),
+            last_push: None,
+        }
+    }
+}

@@ -1,0 +1,8 @@
+//! What a node does for each site that it reads.
+
+pub(crate) mod catalog;
+pub(crate) mod confirmations;
+pub(crate) mod follower;
+pub(crate) mod instances;
+pub(crate) mod remote;
+pub(crate) mod site;

@@ -1,0 +1,271 @@
+//! The handle to the sites, and the task that reads each one that the cluster has.
+
+use crate::home::drains;
+use crate::home::feed::{Feed, UNUSED_AFTER};
+use crate::peers::{self, PeerRequest};
+use crate::reader::confirmations::Questions;
+use crate::reader::site::Site;
+use crate::reader::{follower, instances};
+use crate::records::{SOURCES, Source, Sources};
+use crate::{Error, Parts, metrics};
+use bytes::Bytes;
+use futures_util::future::{AbortHandle, abortable};
+use muster_admin_model::answers::{MemberSubscribers, Subscriber};
+use muster_admin_model::sites::{SiteDrain, SiteStatus};
+use muster_model::ServiceKey;
+use muster_naming::Context;
+use muster_operations::Operations;
+use muster_runtime::{TaskKind, Tasks};
+use muster_transport::HandlerError;
+use parking_lot::Mutex;
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::{Duration, Instant};
+use tokio::time::{sleep, timeout};
+
+/// How long a node that starts waits for the copies of another member.
+const LOADED_WITHIN: Duration = Duration::from_secs(30);
+/// The same as that of `muster_naming`, so it adds no wake-up.
+const TICK: Duration = Duration::from_millis(500);
+const METRICS_EVERY: Duration = Duration::from_secs(2);
+const KEY_CHECKED_EVERY: Duration = Duration::from_secs(60);
+/// The time in which a node takes up a command.
+pub(crate) const COMMANDED_WITHIN: Duration = Duration::from_millis(1_500);
+
+/// The sites, as one node knows them. The default has none and refuses commands, for tests without other members.
+#[derive(Default)]
+pub struct Sites(Option<Arc<Node>>);
+
+struct Node {
+    parts: Parts,
+    opened: Instant,
+    feed: Feed,
+    operations: OnceLock<Weak<Operations>>,
+    running: Mutex<Running>,
+}
+
+#[derive(Default)]
+struct Running {
+    revision: Option<u64>,
+    sites: Vec<(Arc<Site>, AbortHandle)>,
+}
+
+impl Sites {
+    /// Call it when the node has loaded its state. Returns when it has the copies of the other members. It waits for no other site.
+    pub async fn open(parts: Parts, tasks: &Tasks) -> Self {
+        let node = Arc::new(Node {
+            opened: parts.now(),
+            parts,
+            feed: Feed::default(),
+            operations: OnceLock::new(),
+            running: Mutex::default(),
+        });
+        // Weak, because the transport owns its handlers.
+        let (weak, answering) = (Arc::downgrade(&node), tasks.clone());
+        peers::RPC.serve(&*node.parts.transport, move |_, request| {
+            let (node, tasks) = (weak.upgrade(), answering.clone());
+            async move { tasks.within(node.ok_or(HandlerError::NotReady)?.answer(request)).await }
+        });
+        metrics::update(&[]);
+        node.update(tasks);
+        let loading = async {
+            for site in node.sites() {
+                // The sender lives as long as `site`.
+                let _ = site.is_loaded.subscribe().wait_for(|is_loaded| *is_loaded).await;
+            }
+        };
+        if timeout(LOADED_WITHIN, loading).await.is_err() {
+            tracing::warn!("serving clients without all instances of other sites");
+        }
+        node.update(tasks);
+        tasks.spawn_until_shutdown("sites", TaskKind::Critical, node.clone().run(tasks.clone()));
+        Self(Some(node))
+    }
+
+    /// Lets it ask the subscribers of this site about the drains of others.
+    pub fn attach(&self, operations: &Arc<Operations>) {
+        if let Some(node) = &self.0 {
+            node.operations.get_or_init(|| Arc::downgrade(operations));
+        }
+    }
+
+    fn node(&self) -> Result<&Node, Error> {
+        self.0.as_deref().ok_or_else(|| Error::failed("this node has no sites"))
+    }
+
+    pub(crate) fn parts(&self) -> Result<&Parts, Error> {
+        Ok(&self.node()?.parts)
+    }
+
+    /// Answers another site. It can wait for some seconds.
+    ///
+    /// # Errors
+    /// The request is wrong, or this node may have old data.
+    pub async fn feed(&self, context: &Context, request: &str) -> Result<Bytes, Error> {
+        let node = self.node()?;
+        Box::pin(node.feed.answer(&node.parts, context, request)).await
+    }
+
+    /// Returns the sites in the order of failover.
+    ///
+    /// # Errors
+    /// The member that reads them does not answer.
+    pub async fn status(&self) -> Result<Vec<SiteStatus>, Error> {
+        let Some(node) = &self.0 else { return Ok(Vec::new()) };
+        let Sources { all, revision } = Sources::stored(&node.parts)?;
+        match node.parts.other_reader() {
+            _ if all.is_empty() => Ok(Vec::new()),
+            Some(member) => peers::ask(&node.parts, member, &PeerRequest::Status(revision)).await,
+            None => node.status(revision).await,
+        }
+    }
+
+    /// Adds the sites that may use these instances to the subscribers of a drain. Returns the names of those that have not confirmed.
+    pub async fn add_to_drain(
+        &self,
+        service: &ServiceKey,
+        addresses: &[String],
+        members: &mut [MemberSubscribers],
+    ) -> Vec<String> {
+        let Some((node, member)) = self.0.as_ref().zip(members.iter_mut().find(|it| it.error.is_none())) else {
+            return Vec::new();
+        };
+        let mut awaited = Vec::new();
+        for (name, state) in Box::pin(drains::states(&node.parts, &node.feed.drains, service, addresses)).await {
+            member
+                .subscribers
+                .push(Subscriber::of_site(&name, state, member.newest_ms));
+            member.waiting += u64::from(state == SiteDrain::Waiting);
+            awaited.extend((state != SiteDrain::Confirmed).then_some(name));
+        }
+        awaited
+    }
+}
+
+impl Node {
+    fn sites(&self) -> Vec<Arc<Site>> {
+        self.running.lock().sites.iter().map(|(site, _)| site.clone()).collect()
+    }
+
+    async fn run(self: Arc<Self>, tasks: Tasks) {
+        let [mut ticks, mut measures, mut sweeps] =
+            [TICK, METRICS_EVERY, UNUSED_AFTER].map(|every| self.parts.clock.ticks(every));
+        loop {
+            tokio::select! {
+                _ = ticks.tick() => self.update(&tasks),
+                _ = measures.tick() => metrics::update(&self.own_status()),
+                _ = sweeps.tick() => self.feed.drop_unused(self.parts.now()),
+            }
+        }
+    }
+
+    /// Takes up commands, and tells `naming` which sites are silent.
+    fn update(self: &Arc<Self>, tasks: &Tasks) {
+        let parts = &self.parts;
+        let is_new = parts.persistent.value(SOURCES).map(|it| it.revision) != self.running.lock().revision;
+        if is_new && let Ok(Sources { all, revision }) = Sources::stored(parts) {
+            let mut running = self.running.lock();
+            let mut old = std::mem::replace(
+                &mut *running,
+                Running {
+                    revision,
+                    sites: Vec::new(),
+                },
+            )
+            .sites;
+            for source in all {
+                let known = old
+                    .extract_if(.., |(site, _)| site.source.borrow().key == source.key)
+                    .next();
+                let (site, task) = known.unwrap_or_else(|| self.start(Site::new(parts, source.clone()), tasks));
+                if *site.source.borrow() != source {
+                    site.state.lock().has_new_source = true;
+                    site.source.send_replace(source);
+                }
+                running.sites.push((site, task));
+            }
+            old.iter().for_each(|(_, task)| task.abort());
+        }
+        let copies = self.sites().into_iter().map(|site| {
+            let mut copies = site.copies.clone();
+            copies.is_silent = site.is_silent(parts.now());
+            copies
+        });
+        parts.naming.set_sites(copies.collect());
+    }
+
+    fn start(self: &Arc<Self>, site: Site, tasks: &Tasks) -> (Arc<Site>, AbortHandle) {
+        let site = Arc::new(site);
+        let (reading, task) = abortable(Box::pin(self.clone().read(site.clone())));
+        tasks.spawn_until_shutdown(
+            "site",
+            TaskKind::Contained,
+            async move { reading.await.unwrap_or_default() },
+        );
+        (site, task)
+    }
+
+    async fn read(self: Arc<Self>, site: Arc<Site>) {
+        let (parts, questions, mut sources) = (&self.parts, Questions::default(), site.source.subscribe());
+        loop {
+            let source = sources.borrow_and_update().clone();
+            tokio::select! {
+                _ = sources.changed() => {}
+                () = instances::run(parts, &site, &source, &questions) => {}
+                () = follower::run(parts, &site, &source) => {}
+                () = questions.run(parts, &site, &self.operations, self.opened) => {}
+                () = self.renew_keys(&source) => {}
+            }
+        }
+    }
+
+    /// Never returns.
+    async fn renew_keys(&self, source: &Source) {
+        loop {
+            self.parts.clock.tick(KEY_CHECKED_EVERY).await;
+            if self.parts.other_reader().is_none()
+                && let Err(error) = source.renew_key(&self.parts).await
+            {
+                tracing::warn!(site = source.name, %error, "cannot encrypt the password of a site with the new key");
+            }
+        }
+    }
+
+    fn own_status(&self) -> Vec<SiteStatus> {
+        self.sites().iter().map(|site| site.status(&self.parts)).collect()
+    }
+
+    async fn status(&self, revision: Option<u64>) -> Result<Vec<SiteStatus>, Error> {
+        let is_behind = || {
+            self.sites().iter().any(|site| site.state.lock().commanded < revision)
+                || self.running.lock().revision < revision
+        };
+        let waiting = async {
+            while is_behind() {
+                sleep(TICK / 10).await;
+            }
+        };
+        timeout(COMMANDED_WITHIN, waiting)
+            .await
+            .map_err(|_| Error::failed("the member that reads the sites is behind; try again"))?;
+        Ok(self.own_status())
+    }
+
+    async fn answer(self: Arc<Self>, request: PeerRequest) -> Result<Bytes, HandlerError> {
+        let json = match request {
+            PeerRequest::Status(revision) => {
+                serde_json::to_vec(&self.status(revision).await.map_err(|_| HandlerError::NotReady)?)
+            }
+            PeerRequest::Drain(drain) => serde_json::to_vec(&drains::report(&self.parts, &self.feed.drains, &drain)),
+            PeerRequest::Copies(key, cursor, age) => {
+                let site = self
+                    .sites()
+                    .into_iter()
+                    .find(|site| site.source.borrow().key == key)
+                    .ok_or(HandlerError::NotReady)?;
+                serde_json::to_vec(&instances::copies(&self.parts, &site, cursor, age).await)
+            }
+        };
+        json.map(Bytes::from)
+            .map_err(|error| HandlerError::Failed(error.to_string()))
+    }
+}
