@@ -557,7 +557,11 @@ test('an administrator signs in, and gives somebody a role with a permission', a
 test('people sign in at an identity provider through any node, and a local administrator while it is down', async t => {
   const own = await freePort(), secret = 'a+secret/of:the console', data = join(folder, 'provider')
   // The login begins at the first node, comes back to the second, and is used at the third.
-  const balancer = await startBalancer(path => own + (path.includes('/sign-in-with') ? 0 : path.includes('/sign-in-callback') ? 10 : 20))
+  let delay
+  const balancer = await startBalancer(async path => {
+    await delay?.(path)
+    return own + (path.includes('/sign-in-with') ? 0 : path.includes('/sign-in-callback') ? 10 : 20)
+  })
   const ui = `${balancer.url}/nacos/ui/`, provider = await startProvider(secret, `${ui}sign-in-callback`)
   writeFileSync(join(folder, 'secret'), secret)
   const issuer = `url="${provider.url}",name="Acme",client_id="console",client_secret_file="${folder}/secret",console_url="${ui}",`
@@ -595,7 +599,16 @@ test('people sign in at an identity provider through any node, and a local admin
   const status = async () => (await fetch(`http://127.0.0.1:${own}/nacos/ui/nodes`, { headers: { cookie: `muster_session=${session.value}` } })).status
   await until('the login counts at another node', async () => await status() === 200)
   await tab.getByRole('button', { name: 'platform@acme' }).click()
+  // The next page comes so late that the live one learns first of the end of the login.
+  let refreshes = 0
+  delay = async path => {
+    const before = refreshes += path.includes('/access')
+    if (path.endsWith('/services')) await until('the live page has asked twice', async () => refreshes >= before + 2)
+  }
   await tab.getByRole('button', { name: 'Sign out' }).click()
+  await tab.getByRole('link', { name: 'Sign in with Acme' }).waitFor()
+  assert.doesNotMatch(tab.url(), /access/)
+  delay = null
   await until('a copy of the cookie is refused', async () => await status() === 403)
 
   const other = await visit((await callback).url().slice(ui.length))

@@ -28,9 +28,9 @@ export async function startProvider(secret, redirectUri) {
 }
 
 // Sends each request to the port that `portOf` returns for its path.
-export const startBalancer = portOf => listen('127.0.0.1', (asked, answer) => {
-  const { url: path, method, headers } = asked
-  const passed = request({ host: '127.0.0.1', port: portOf(path), path, method, headers }, got => got.pipe(answer.writeHead(got.statusCode, got.headers)))
+export const startBalancer = portOf => listen('127.0.0.1', async (asked, answer) => {
+  const { url: path, method, headers } = asked, port = await portOf(path)
+  const passed = request({ host: '127.0.0.1', port, path, method, headers }, got => got.pipe(answer.writeHead(got.statusCode, got.headers)))
   asked.pipe(passed.on('error', () => answer.destroy()))
 })
 

@@ -147,8 +147,11 @@ addEventListener('click', e => {
     if (a.closest('.turn')) scrollTo(0, 0)
   }
 })
+let isLeaving // The browser sends a form, such as to sign out. A reload would cancel that.
+addEventListener('pageshow', () => { isLeaving = false })
 addEventListener('submit', async e => {
   const form = e.target, button = e.submitter
+  isLeaving = 'reload' in form.dataset && form.method === 'post'
   if ('reload' in form.dataset) return
   e.preventDefault()
   const fields = new FormData(form, button), to = form.getAttribute('action')
@@ -200,7 +203,7 @@ async function refresh() {
   if (found === null || found && isBusy(found.answer)) {
     state(text.notLive, 'ill')
     say(text.lost.replace('{}', seen.toLocaleTimeString()), true)
-  } else if (found && !isSame && !found.page.getElementById('main')) return $('dialog').open ? follow() : location.reload() // Signed out.
+  } else if (found && !isSame && !found.page.getElementById('main')) return $('dialog').open || isLeaving ? follow() : location.reload() // Signed out.
   else if (found && !paused) {
     seen = new Date()
     state(text.live, 'well')
