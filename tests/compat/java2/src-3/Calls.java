@@ -81,10 +81,12 @@ final class Calls {
         call("getPublishedClientList", () -> maintainer.getPublishedClientList(namespace, group, name, instance.getIp(), instance.getPort()).size() == 1);
         SubscriberInfo subscriber = maintainer.getSubscribers(service, 1, 10, true).getPageItems().get(0);
         call("getSubscribeClientList", () -> maintainer.getSubscribeClientList(namespace, group, name, subscriber.getIp(), subscriber.getPort()).size() == 1);
-        String client = maintainer.getCurrentClients().keySet().iterator().next();
+        // The subscriber stays connected. Any other client of this node can leave between two calls.
+        String client = maintainer.getSubscribeClientList(namespace, group, name, subscriber.getIp(), subscriber.getPort()).get(0).getClientId();
+        call("getCurrentClients", () -> maintainer.getCurrentClients().containsKey(client));
         call("getClientDetail", () -> client.equals(maintainer.getClientDetail(client).getClientId()));
         call("getPublishedServiceList", () -> maintainer.getPublishedServiceList(client) != null);
-        call("getSubscribeServiceList", () -> maintainer.getSubscribeServiceList(client) != null);
+        call("getSubscribeServiceList", () -> maintainer.getSubscribeServiceList(client).size() > 0);
     }
 
     /** Operators can set the health of persistent instances that no check looks after. */
