@@ -20,6 +20,20 @@ async fn drained(rig: &Rig) -> String {
 }
 
 #[tokio::test]
+async fn the_last_instance_that_gets_requests_is_disabled_only_after_a_confirmation() {
+    let rig = Rig::open().await;
+    for address in ["10.0.0.7:80", "10.0.0.8:80"] {
+        rig.register("svc", address, Kind::Ephemeral).await;
+    }
+    let idle = "name=svc&address=10.0.0.8:80&act=weight&weight=0";
+    assert_eq!(post(&rig, "instances", OWN, idle).await.status, 303);
+    let disable = "name=svc&address=10.0.0.7:80&kind=ephemeral&act=disable";
+    let refused = post(&rig, "instance", OWN, disable).await;
+    assert_eq!(refused.status, 409);
+    assert!(refused.body.contains("No instance keeps serving"), "{}", refused.body);
+}
+
+#[tokio::test]
 async fn an_instance_can_be_stopped_when_all_subscribers_have_confirmed_and_until_then_they_are_named() {
     let network = Network::new();
     let one = Rig::member_of_two(1, &network).await;

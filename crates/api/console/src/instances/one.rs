@@ -74,8 +74,14 @@ async fn read_question(call: &Visit, request: &InstanceRequest) -> Result<Instan
         service: request.service.clone(),
         key: request.key.clone(),
     })?;
+    let own = call.naming.serving(std::slice::from_ref(instance));
     Ok(InstanceQuestion {
         act: request.act,
+        serves: own > 0,
+        serving_after: call
+            .naming
+            .serving(&shown.overview.snapshot.instances)
+            .saturating_sub(own),
         service: shown.row,
         instance: instance_row(instance),
         typed: None,
@@ -192,22 +198,18 @@ pub(crate) struct InstanceQuestion {
     /// The service as it is now.
     pub service: ServiceRow,
     pub instance: InstanceRow,
+    /// Whether it gets requests, and how many others do.
+    serves: bool,
+    serving_after: usize,
     /// The weight and the metadata that the visitor has typed, if that was refused.
     pub typed: Option<(String, String)>,
     pub refused: Option<FormError>,
 }
 
 impl InstanceQuestion {
-    /// How many instances serve after the act.
-    fn serving_after(&self) -> usize {
-        let serves = self.instance.healthy && self.instance.enabled;
-        self.service.instances.serving - usize::from(serves)
-    }
-
     /// Whether the name of the service must be typed: after the act nobody serves, or nothing registers the instance again.
     pub(crate) fn needs_name(&self) -> bool {
-        let serves = self.instance.healthy && self.instance.enabled;
-        let is_last = serves && self.serving_after() == 0;
+        let is_last = self.serves && self.serving_after == 0;
         match self.act {
             InstanceAction::Enable | InstanceAction::Edit => false,
             InstanceAction::Disable => is_last,
@@ -223,7 +225,7 @@ impl InstanceQuestion {
                 short_id('b', &(instance.weight.to_bits(), &instance.metadata))
             }
             InstanceAction::Enable | InstanceAction::Disable | InstanceAction::Deregister => {
-                self.serving_after().to_string()
+                self.serving_after.to_string()
             }
         }
     }
@@ -233,7 +235,7 @@ impl InstanceQuestion {
         match self.act {
             InstanceAction::Edit => self.basis() != basis,
             InstanceAction::Enable | InstanceAction::Disable | InstanceAction::Deregister => {
-                basis.parse().is_ok_and(|remained| self.serving_after() < remained)
+                basis.parse().is_ok_and(|remained| self.serving_after < remained)
             }
         }
     }
@@ -276,7 +278,7 @@ impl InstanceQuestion {
     }
 
     fn consequence(&self, texts: Texts) -> Markup {
-        let (service, after) = (&self.service, self.serving_after());
+        let (service, after) = (&self.service, self.serving_after);
         html! {
             @if self.act == InstanceAction::Deregister {
                 p { (texts.deregister_is()) }
