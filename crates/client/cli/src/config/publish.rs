@@ -7,7 +7,7 @@ use crate::output::{Output, agrees, note};
 use anyhow::{Context, bail, ensure};
 use muster_config_files::{check_syntax, format_of};
 use muster_runtime::system;
-use muster_sdk::configs::{ConfigValue, ConfigVersion, GrayRelease};
+use muster_sdk::configs::{ConfigItem, ConfigValue, ConfigVersion, GrayRelease, ImportPolicy};
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 
@@ -82,6 +82,29 @@ impl<'a> Change<'a> {
         Ok(())
     }
 
+    /// Asks the servers whether they would refuse this content, and why.
+    async fn refusal(&self, content: String) -> Option<String> {
+        let Target { client, key, .. } = self.target;
+        let items = [ConfigItem {
+            namespace: key.namespace.to_string(),
+            group: key.group.to_string(),
+            id: key.id.to_string(),
+            value: ConfigValue {
+                content,
+                ..ConfigValue::default()
+            },
+        }];
+        let writing = self.options.writing.options();
+        match client
+            .config_writer(&writing)
+            .import(&items, ImportPolicy::Skip, true)
+            .await
+        {
+            Ok(mut plan) => plan.steps.pop()?.reason,
+            Err(error) => Some(error.to_string()),
+        }
+    }
+
     /// Shows the difference, and publishes. If it `asks`, the user must agree first.
     async fn publish(&self, content: String, asks: bool, output: &mut Output) -> anyhow::Result<Outcome> {
         let Self { target, options, .. } = self;
@@ -92,6 +115,9 @@ impl<'a> Change<'a> {
             let data_key = self.base.as_ref().and_then(|base| base.value.data_key.as_ref());
             if data_key.is_some_and(|key| !key.is_empty()) && !diff.is_empty() && !options.writing.plain_text {
                 note(format!("{} is encrypted, so plain text needs --plain-text", target.key));
+            }
+            if let Some(reason) = self.refusal(content).await {
+                note(format!("publishing would fail: {reason}"));
             }
             return Ok(Outcome::new(false, "dry run: nothing is published".to_owned(), diff));
         }
