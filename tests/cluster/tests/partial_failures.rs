@@ -566,11 +566,13 @@ async fn routes_around(fault: Fault, at: At) {
 mod a_cluster_routes_around {
     use super::Closed::{Dropped, Refused};
     use super::Fault::{FullDisk, Incoming, Link, Outgoing, SlowDisk, Starved};
-    use super::LinkFault::{Loss, SmallPackets};
-    use super::{AT_A_FOLLOWER, AT_THE_LEADER, FAR, ON_ONE_LINK, routes_around};
+    use super::LinkFault::{Delay, Loss, SmallPackets};
+    use super::{AT_A_FOLLOWER, AT_THE_LEADER, Duration, FAR, ON_ONE_LINK, routes_around};
 
     table! {
         long delay_at_the_leader: Link(FAR), AT_THE_LEADER;
+        long delay_of_120_ms_at_the_leader: Link(Delay(Duration::from_millis(120))), AT_THE_LEADER;
+        long delay_of_250_ms_at_the_leader: Link(Delay(Duration::from_millis(250))), AT_THE_LEADER;
         long delay_at_a_follower: Link(FAR), AT_A_FOLLOWER;
         long delay_on_one_link: Link(FAR), ON_ONE_LINK;
         long loss_at_the_leader: Link(Loss(20)), AT_THE_LEADER;

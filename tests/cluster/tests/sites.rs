@@ -110,6 +110,7 @@ async fn subscribers_fail_over_to_another_site_and_an_operator_takes_over_during
     publish(east, "one").await;
     says(west, &format!("site follow east {PATTERN}"), true, "1 added").await;
     assert!(publish(west, "local").await.contains("the site east"));
+    says(west, "config set a --content local --dry-run", true, "the site east").await;
 
     let udp = Subscriber::bind(sites.hosts.test_address().into()).await.unwrap();
     west.v1(3).subscribe("a", &udp.ip.to_string(), udp.port).await.unwrap();
@@ -200,13 +201,19 @@ async fn subscribers_fail_over_to_another_site_and_an_operator_takes_over_during
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "a measurement; use --release"]
 async fn an_idle_link_and_a_change_take_few_bytes_also_with_100_000_instances() {
+    let (few, many) = (bytes_of_a_change(100).await, bytes_of_a_change(10_000).await);
+    assert!(many < few * 3 / 2, "a change grows with the number of services");
+}
+
+/// Links this many services of ten instances, and prints the costs.
+async fn bytes_of_a_change(services: usize) -> usize {
     let sites = Sites::start().await;
     let (east, west) = (&sites.east, &sites.west);
     let (ten, mut publishers): (Vec<_>, Vec<_>) = (
         (1..=10).map(|port| ("127.0.0.1".to_owned(), port)).collect(),
         Vec::new(),
     );
-    for hundreds in 0..100 {
+    for hundreds in 0..services / 100 {
         publishers.push(client(east).await);
         for number in 0..100 {
             publishers[hundreds]
@@ -220,12 +227,12 @@ async fn an_idle_link_and_a_change_take_few_bytes_also_with_100_000_instances() 
     add(west, "east", east).await;
     let copied = eventually(SOON, "all nodes have the copies", || async {
         for id in west.ids() {
-            ensure!(metric(west, id, "muster_site_copies", &[]).await? == 100_000);
+            ensure!(metric(west, id, "muster_site_copies", &[]).await? == services as u64 * 10);
         }
         Ok(())
     });
     copied.await.unwrap();
-    println!("linked: {:?}", begun.elapsed());
+    println!("{services} services are linked: {:?}", begun.elapsed());
     publish(east, "one").await;
     says(west, &format!("site follow east {PATTERN}"), true, "1 added").await;
 
@@ -248,6 +255,7 @@ async fn an_idle_link_and_a_change_take_few_bytes_also_with_100_000_instances() 
     let change = (bytes() - before) / 20;
     println!("idle: {idle} bytes/s; a change: {change} bytes, at most {slowest:?}");
     assert!(idle < 1_000 && change < 3_000);
+    change
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
