@@ -43,6 +43,16 @@ impl Confirmations {
         self.known.get_or_insert_with(|| self.unconfirmed.clone());
     }
 
+    /// Returns a state in which all must confirm again. Subscribers that have left stay known.
+    #[must_use]
+    pub fn restarted(&self) -> Self {
+        Self {
+            gone_ms: BTreeMap::new(),
+            gone_at: None,
+            ..self.clone()
+        }
+    }
+
     /// Notes the subscribers of all members. Returns what is still missing, one sentence for each member or subscriber. If nothing
     /// is, and there are no [`Confirmations::unconfirmed_sites`], the instances can be stopped.
     pub fn look(&mut self, members: &[MemberSubscribers], now: Instant) -> Vec<String> {

@@ -6,6 +6,7 @@ use muster_model::{ClusterName, ConfigDraft, Host, Instance, InstanceKey, Kind, 
 use muster_naming::journal::{Cursor, List, Page};
 use muster_persistent::StoredConfig;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -110,7 +111,7 @@ impl Name {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub(crate) struct Drain {
     pub(crate) service: Name,
-    pub(crate) addresses: Vec<String>,
+    pub(crate) addresses: BTreeSet<String>,
 }
 
 impl Drain {

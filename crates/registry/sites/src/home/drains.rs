@@ -12,7 +12,8 @@ use muster_naming::CopyOf;
 use muster_naming::journal::{List, bytes_of};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 /// A site that takes longer is named. Its Eureka clients need 32 s.
@@ -20,6 +21,8 @@ const CONFIRMED_WITHIN: Duration = Duration::from_secs(45);
 /// A drain has ended if nobody has asked about it for this time.
 const ASKED_WITHIN: Duration = Duration::from_secs(60);
 const KEPT_MAX: usize = 1_000;
+/// The addresses of all drains together.
+const KEPT_BYTES_MAX: usize = 1 << 20;
 
 /// Returns what other sites get of a service: the usable originals.
 pub(super) fn exported(snapshot: &ServiceSnapshot) -> List {
@@ -40,6 +43,9 @@ pub(super) fn exported(snapshot: &ServiceSnapshot) -> List {
 struct Question {
     id: u64,
     service: ServiceKey,
+    bytes: usize,
+    /// When an operator has last changed one of the instances.
+    edited_ms: Option<u64>,
     begun: Instant,
     asked: Instant,
     results: BTreeMap<u64, SiteDrain>,
@@ -75,8 +81,9 @@ impl Drains {
 
     /// An instance that is usable again needs a new drain.
     pub(super) fn forget_listed(&mut self, service: &ServiceKey, list: &List) {
+        let listed = LazyCell::new(|| list.iter().map(|it| it.key.to_string()).collect::<BTreeSet<_>>());
         self.questions
-            .retain(|drain, question| question.service != *service || !drain.is_about(list));
+            .retain(|drain, question| question.service != *service || drain.addresses.is_disjoint(&listed));
     }
 
     pub(super) fn open_for(
@@ -93,15 +100,22 @@ impl Drains {
             .collect()
     }
 
-    fn ask(&mut self, drain: &Drain, service: ServiceKey, now: Instant) -> Option<Report> {
+    fn ask(&mut self, drain: &Drain, service: ServiceKey, edited_ms: Option<u64>, now: Instant) -> Option<Report> {
         self.sweep(now);
-        if self.questions.len() >= KEPT_MAX && !self.questions.contains_key(drain) {
+        // They may have been enabled in between. A node that no site reads does not notice that.
+        if edited_ms.is_some() && self.questions.get(drain).is_some_and(|it| it.edited_ms != edited_ms) {
+            self.questions.remove(drain);
+        }
+        let bytes = drain.addresses.iter().map(String::len).sum();
+        while !self.questions.contains_key(drain) && !self.has_room(bytes) {
             let oldest = self.questions.values().min_by_key(|it| it.asked)?.id;
             self.questions.retain(|_, it| it.id != oldest);
         }
         let question = self.questions.entry(drain.clone()).or_insert_with(|| Question {
             id: rand::random(),
             service,
+            bytes,
+            edited_ms,
             begun: now,
             asked: now,
             results: BTreeMap::new(),
@@ -116,6 +130,11 @@ impl Drains {
         })
     }
 
+    fn has_room(&self, bytes: usize) -> bool {
+        let kept: usize = self.questions.values().map(|it| it.bytes).sum();
+        self.questions.len() < KEPT_MAX && kept + bytes <= KEPT_BYTES_MAX
+    }
+
     fn sweep(&mut self, now: Instant) {
         self.split.retain(|_, heard| now < *heard + SILENT_AFTER);
         self.heard.retain(|_, heard| now < *heard + SILENT_AFTER);
@@ -126,13 +145,17 @@ impl Drains {
 /// Notes a drain at this node. Returns `None` while the node still passes the instances on.
 pub(crate) fn report(parts: &Parts, drains: &Mutex<Drains>, drain: &Drain) -> Option<Report> {
     let (service, now) = (drain.service.parse()?, parts.now());
-    let list = exported(&*parts.naming.snapshot(&parts.context(), &service).ok()?);
-    let drains = &mut *drains.lock();
-    if drain.is_about(&list) {
-        drains.questions.remove(drain);
+    let snapshot = parts.naming.snapshot(&parts.context(), &service).ok()?;
+    if drain.is_about(&exported(&snapshot)) {
+        drains.lock().questions.remove(drain);
         return None;
     }
-    drains.ask(drain, service, now)
+    let edits = snapshot.instances.iter().filter_map(|it| {
+        let at_ms = it.edited.as_ref()?.by.at_ms;
+        drain.addresses.contains(&it.key.to_string()).then_some(at_ms)
+    });
+    let edited_ms = edits.max();
+    drains.lock().ask(drain, service, edited_ms, now)
 }
 
 /// Returns each site that may have the instances, with its name.
@@ -149,7 +172,7 @@ pub(crate) async fn states(
     }
     let drain = Drain {
         service: Name::of(service),
-        addresses: addresses.to_vec(),
+        addresses: addresses.iter().cloned().collect(),
     };
     let (own, request) = (report(parts, drains, &drain), PeerRequest::Drain(drain));
     let others = parts.serving().into_iter().filter(|member| *member != parts.id());
@@ -184,22 +207,47 @@ mod tests {
     use super::*;
     use muster_naming::testing::service;
 
+    fn drain_of(address: String) -> Drain {
+        Drain {
+            service: Name::of(&service("a")),
+            addresses: [address].into(),
+        }
+    }
+
+    #[test]
+    fn a_confirmation_does_not_count_for_an_instance_that_is_disabled_again() {
+        let (mut drains, now) = (Drains::default(), muster_runtime::Clock::system().now());
+        let drain = drain_of("h:1".to_owned());
+        drains.ask(&drain, service("a"), Some(1), now);
+        let id = drains.open_for(7, |_| true, now)[0].0;
+        drains.heard(7, true, &[(id, SiteDrain::Confirmed)], now);
+        let states = [Some(1), None, Some(2)].map(|ms| drains.ask(&drain, service("a"), ms, now).unwrap().readers[&7]);
+        assert_eq!(states, [SiteDrain::Confirmed, SiteDrain::Confirmed, SiteDrain::Waiting]);
+    }
+
+    #[test]
+    fn the_addresses_of_all_drains_have_a_limit() {
+        let (mut drains, now) = (Drains::default(), muster_runtime::Clock::system().now());
+        for digit in 0..10 {
+            let drain = drain_of(digit.to_string().repeat(KEPT_BYTES_MAX / 4));
+            assert!(drains.ask(&drain, service("a"), None, now).is_some());
+        }
+        assert_eq!(drains.questions.len(), 4);
+    }
+
     #[test]
     fn a_site_that_could_not_confirm_stays_named_while_a_drain_runs_and_is_asked_again_after_a_pause() {
         let (mut drains, begun) = (Drains::default(), muster_runtime::Clock::system().now());
-        let drain = Drain {
-            service: Name::of(&service("a")),
-            addresses: vec!["h:1".to_owned()],
-        };
-        drains.ask(&drain, service("a"), begun);
+        let drain = drain_of("h:1".to_owned());
+        drains.ask(&drain, service("a"), None, begun);
         let id = drains.open_for(7, |_| true, begun)[0].0;
         drains.heard(7, true, &[(id, SiteDrain::Unconfirmed)], begun);
         for halves in 1..=4 {
-            let report = drains.ask(&drain, service("a"), begun + ASKED_WITHIN * halves / 2);
+            let report = drains.ask(&drain, service("a"), None, begun + ASKED_WITHIN * halves / 2);
             assert_eq!(report.unwrap().readers[&7], SiteDrain::Unconfirmed);
         }
         let later = begun + ASKED_WITHIN * 3;
-        drains.ask(&drain, service("a"), later);
+        drains.ask(&drain, service("a"), None, later);
         assert_eq!(drains.open_for(7, |_| true, later).len(), 1);
     }
 }

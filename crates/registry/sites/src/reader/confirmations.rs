@@ -25,7 +25,7 @@ struct Question {
     state: SiteDrain,
 }
 
-/// The drains that the home has asked about last, by their ids.
+/// The drains that the home has asked about lately, by their ids.
 #[derive(Default)]
 pub(crate) struct Questions(watch::Sender<BTreeMap<u64, Question>>);
 
@@ -33,11 +33,14 @@ impl Questions {
     pub(super) fn replace(&self, drains: Vec<(u64, Drain)>, asked: Instant) {
         self.0.send_modify(|all| {
             let mut known = std::mem::take(all);
+            known.retain(|_, it| asked < it.asked + SILENT_AFTER);
             for (id, drain) in drains.into_iter().take(DRAINS_MAX) {
+                // Each node of the home has its own id for a drain.
+                let earlier = known.values().filter(|it| it.drain == drain).max_by_key(|it| it.asked);
                 let new = Question {
                     drain,
                     asked,
-                    progress: Confirmations::default(),
+                    progress: earlier.map(|it| it.progress.restarted()).unwrap_or_default(),
                     state: SiteDrain::Waiting,
                 };
                 all.insert(
@@ -48,12 +51,17 @@ impl Questions {
                     },
                 );
             }
+            // Only the last page of an answer has the drains.
+            let omitted = known.into_iter().filter(|(_, it)| it.state != SiteDrain::Confirmed);
+            all.extend(omitted.take(DRAINS_MAX));
         });
     }
 
     pub(super) fn results(&self) -> Vec<(u64, SiteDrain)> {
         let all = self.0.borrow();
+        let last = all.values().map(|it| it.asked).max();
         all.iter()
+            .filter(|(_, it)| Some(it.asked) == last)
             .map(|(id, it)| (*id, it.state))
             .filter(|(_, state)| *state != SiteDrain::Waiting)
             .collect()
@@ -85,8 +93,10 @@ impl Questions {
                 join_all(looks).await;
             }
             self.0.send_modify(|all| {
-                open.retain(|id, _| all.contains_key(id));
-                all.extend(open);
+                for (id, looked) in open {
+                    all.entry(id)
+                        .and_modify(|it| (it.progress, it.state) = (looked.progress, looked.state));
+                }
             });
             tokio::time::sleep(LOOK_EVERY).await;
         }
@@ -104,13 +114,12 @@ impl Question {
         let listed = parts.naming.snapshot(&parts.context(), &service).ok()?;
         let mut addresses = self.drain.addresses.clone();
         for address in listed.instances.iter().map(|it| it.key.to_string()) {
-            addresses.retain(|it| *it != address);
+            addresses.remove(&address);
         }
         let is_unused = parts.now() >= opened + KNOWS_AFTER && parts.naming.site_use(&service, &site.name).is_none();
         if !is_unused {
-            let members = by_member(operations, &parts.naming, &Query::exactly(&service, addresses), None)
-                .await
-                .ok()?;
+            let query = Query::exactly(&service, addresses.into_iter().collect());
+            let members = by_member(operations, &parts.naming, &query, None).await.ok()?;
             if !self
                 .progress
                 .look(&drain_reports::told(&members), parts.now().into())
@@ -125,5 +134,36 @@ impl Question {
             SiteDrain::Unconfirmed
         };
         Some(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::protocol::Name;
+
+    #[test]
+    fn a_subscriber_that_has_left_stays_known_when_another_node_of_the_home_asks() {
+        let (questions, now) = (Questions::default(), muster_runtime::Clock::system().now());
+        let drain = Drain {
+            service: Name::of(&muster_naming::testing::service("a")),
+            addresses: ["h:1".to_owned()].into(),
+        };
+        let ask = |id, time| {
+            questions.replace(vec![(id, drain.clone())], time);
+            let progress = questions.0.borrow()[&id].progress.clone();
+            (progress.left.len(), progress.gone_ms.len())
+        };
+        ask(1, now);
+        questions.0.send_modify(|all| {
+            let progress = &mut all.get_mut(&1).unwrap().progress;
+            progress.left.insert("client:1".to_owned());
+            progress.gone_ms.insert(1, 5);
+        });
+        questions.replace(Vec::new(), now);
+        assert_eq!(
+            [ask(1, now), ask(2, now), ask(3, now + SILENT_AFTER)],
+            [(1, 1), (1, 0), (0, 0)]
+        );
     }
 }
