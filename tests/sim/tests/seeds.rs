@@ -207,7 +207,7 @@ fn a_home_that_loses_data_erases_no_copy() {
 
 #[test]
 fn a_site_gets_only_what_its_user_may_read_and_survives_a_sick_home() {
-    run(3, "sites", &["--episodes", "revoked,sick,mistakes"]);
+    run(3, "sites", &["--episodes", "revoked,late-permission,sick,mistakes"]);
 }
 
 #[test]

@@ -116,8 +116,8 @@ async fn feed(
     }
 }
 
-async fn status(State(admin): State<Arc<Admin>>) -> Result<Json<Vec<SiteStatus>>, Failure> {
-    admin.sites.status().await.map(Json).map_err(failure)
+async fn status(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<Vec<SiteStatus>>, Failure> {
+    admin.sites.status_for(&caller).await.map(Json).map_err(failure)
 }
 
 async fn add(

@@ -24,6 +24,9 @@ pub enum SiteCommand {
         /// Its context path [default: /nacos]
         #[arg(long, value_name = "PATH")]
         from_prefix: Option<String>,
+        /// Accept another cluster than before under this name, such as a rebuilt site
+        #[arg(long)]
+        force: bool,
     },
     /// List the sites in the order of failover
     List,
@@ -77,6 +80,7 @@ pub(crate) async fn run(command: SiteCommand, client: &Client, output: &mut Outp
             from,
             user,
             from_prefix: prefix,
+            force,
         } => {
             let password = user
                 .as_ref()
@@ -89,6 +93,7 @@ pub(crate) async fn run(command: SiteCommand, client: &Client, output: &mut Outp
                     user,
                     password,
                     prefix,
+                    force,
                 })
                 .await?;
             site.problems().iter().for_each(note);

@@ -19,6 +19,7 @@ impl Client {
             ("user", site.user.as_deref()),
             ("password", site.password.as_deref()),
             ("prefix", site.prefix.as_deref()),
+            ("force", site.force.then_some("true")),
         ];
         self.change_site("sites", &site.name, &form).await
     }

@@ -22,6 +22,9 @@ pub struct NewSite {
     pub password: Option<String>,
     /// its context path; /nacos if absent
     pub prefix: Option<String>,
+    /// whether it may be another cluster than the one that has this name now
+    #[serde(default)]
+    pub force: bool,
 }
 
 /// What this cluster has of another site.

@@ -145,8 +145,7 @@ impl Store {
             };
             if matches!(effect, Effect::Create | Effect::Update) {
                 let path = change.stored.key();
-                // The key of a row is a little longer.
-                history_bytes += table.get(&path).map_or(0, |held| held.history_bytes(&path) + 32);
+                history_bytes += table.get(&path).map_or(0, |held| held.history_bytes_if_replaced(&path));
                 changes.push(change);
             } else if let Some(held) = held.as_ref().filter(|_| is_published && ends_grays && has_grays) {
                 // It changes nothing itself, but the ends of the gray versions go with it.

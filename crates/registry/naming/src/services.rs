@@ -135,6 +135,10 @@ impl Naming {
             return Err(Error::ServiceNotEmpty(service.clone()));
         }
         match self.persistent().delete_service(service, context.deadline).await {
+            // Only the instances of another site make it exist.
+            Err(WriteError::Rejected(Rejection::ServiceNotFound(_))) if !snapshot.instances.is_empty() => {
+                return Err(Error::ServiceNotEmpty(service.clone()));
+            }
             // The service was listed because it had instances until recently. All members have removed it now.
             Err(WriteError::Rejected(Rejection::ServiceNotFound(_))) if snapshot.exists => {}
             Err(error) => return Err(error.into()),

@@ -38,9 +38,9 @@ impl Sites {
     /// Adds a site as the last choice, or changes its addresses and login. Returns when its instances are copied.
     ///
     /// # Errors
-    /// A parameter is wrong, or the site cannot be read.
+    /// A parameter is wrong, the site cannot be read, or it is another cluster than before and `force` is not set.
     pub async fn add(&self, site: NewSite) -> Result<SiteStatus, Error> {
-        let parts = self.parts()?;
+        let (parts, force) = (self.parts()?, site.force);
         let (mut sources, mut source) = (Sources::newest(parts).await?, Source::parse(site, parts).await?);
         source.id = identify(parts, &source).await?;
         if let Some(same) = sources
@@ -55,6 +55,11 @@ impl Sites {
         }
         let name = source.name.clone();
         let replaced = sources.find(&name).ok().filter(|known| known.id != source.id);
+        if replaced.is_some() && !force {
+            return Err(Error::Failed(format!(
+                "this is not the cluster that was added as {name}: check the addresses, or add --force if it was rebuilt"
+            )));
+        }
         let removals = replaced.map_or(Vec::new(), |known| readers::removals(parts, known.id));
         match sources.all.iter_mut().find(|it| it.name == name) {
             Some(known) => {
@@ -344,8 +349,7 @@ fn plan(parts: &Parts, table: &KeyValues, pattern: &ConfigPattern, catalog: &Cat
     let rows = table
         .current_configs()
         .filter(|(key, _)| config_name(key).is_some_and(|name| lost.contains(name)));
-    // The key of a row is a little longer.
-    let bytes: u64 = rows.map(|(key, stored)| stored.history_bytes(key) + 32).sum();
+    let bytes: u64 = rows.map(|(key, stored)| stored.history_bytes_if_replaced(key)).sum();
     plan.exceeds_history = bytes > parts.configs.limits().history_bytes_max as u64;
     plan.confirmation = format!("{:016x}", digest(&(states, prune)));
     plan

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use futures_util::future::{AbortHandle, abortable};
 use muster_admin_model::answers::{MemberSubscribers, Subscriber};
 use muster_admin_model::sites::{SiteDrain, SiteStatus};
-use muster_model::ServiceKey;
+use muster_model::{ConfigKey, ServiceKey};
 use muster_naming::Context;
 use muster_operations::Operations;
 use muster_runtime::{TaskKind, Tasks};
@@ -117,6 +117,29 @@ impl Sites {
             Some(member) => peers::ask(&node.parts, member, &PeerRequest::Status(revision)).await,
             None => node.status(revision).await,
         }
+    }
+
+    /// As [`Sites::status`], without the names of services and configurations that the caller may not read.
+    ///
+    /// # Errors
+    /// Those of [`Sites::status`].
+    pub async fn status_for(&self, context: &Context) -> Result<Vec<SiteStatus>, Error> {
+        let mut sites = self.status().await?;
+        let service = |name: &str| {
+            let mut names = name.splitn(3, '/');
+            ServiceKey::parse(names.next()?, names.next()?, names.next()?).ok()
+        };
+        for site in &mut sites {
+            let parts = self.parts()?;
+            let visible = parts.naming.visible(context);
+            let is_shown = |key| parts.configs.shows(context, &key);
+            site.used_by
+                .retain(|it| service(&it.name).is_some_and(|key| visible.contains(&key)));
+            site.configs
+                .differences
+                .retain(|it| ConfigKey::from_name(&it.name).is_some_and(is_shown));
+        }
+        Ok(sites)
     }
 
     /// Adds the sites that may use these instances to the subscribers of a drain. Returns the names of those that have not confirmed.

@@ -36,6 +36,7 @@ async fn add(reader: &[String], name: &str, home: &[String]) -> Result<(), Error
         .add_site(&NewSite {
             name: name.to_owned(),
             from: home.join(","),
+            force: true,
             ..NewSite::default()
         })
         .await

@@ -41,6 +41,11 @@ impl KeyValue {
     pub fn history_bytes(&self, key: &str) -> u64 {
         bytes_of(key, self) + ROW_BYTES
     }
+
+    /// The most that this current configuration takes from that budget when it is replaced. Its key in the history is a little longer.
+    pub fn history_bytes_if_replaced(&self, key: &str) -> u64 {
+        self.history_bytes(key) + 32
+    }
 }
 
 /// Writes that happen if all conditions hold.

@@ -1,7 +1,7 @@
 //! Losses of data at the home, and mistakes of operators.
 
 use super::cluster::{EAST, NORTH, WEST, WEST_CONTENT_BYTES_MAX, Weather, places};
-use super::stage::{CONFIGS, PATTERN, Stage, config, content, new_site, seconds, within};
+use super::stage::{CONFIGS, PATTERN, Stage, config, content, grant, new_site, seconds, within};
 use anyhow::{Result, bail, ensure};
 use muster_admin_model::sites::NewSite;
 use muster_model::ConfigKey;
@@ -53,6 +53,42 @@ impl Stage {
             self.publish(EAST, &config(id)).await?;
         }
         Ok(())
+    }
+
+    /// The operator agrees that a local configuration stays, because the user may not read that of the home.
+    pub(super) async fn late_permission(&self) -> Result<()> {
+        let (auth, west) = (&self.at(EAST).core.auth, self.at(WEST));
+        west.sites.unfollow("east", None).await?;
+        self.publish(EAST, &config("a")).await?;
+        seconds(1).await;
+        let own = self.publish(WEST, &config("a")).await?;
+        auth.set_permissions(&self.request(), "site", &[grant("*:*:naming/*")])
+            .await?;
+        seconds(1).await;
+        let context = self.clusters.context();
+        let plan = west.sites.follow(&context, "east", PATTERN, false, None).await?;
+        west.sites
+            .follow(&context, "east", PATTERN, false, Some(&plan.confirmation))
+            .await?;
+        auth.set_permissions(&self.request(), "site", &[grant("*:*:*")]).await?;
+        seconds(10).await;
+        ensure!(content(&west, "a") == Some(own), "it is replaced unasked");
+
+        let names = async |context| {
+            let east = west.sites.status_for(&context).await?.remove(0);
+            anyhow::Ok([!east.used_by.is_empty(), !east.configs.differences.is_empty()])
+        };
+        let mut stranger = self.clusters.context();
+        stranger.caller = muster_model::Caller::anonymous().into();
+        ensure!(
+            names(self.clusters.context()).await? == [true; 2],
+            "the status lacks names"
+        );
+        ensure!(
+            names(stranger).await? == [false; 2],
+            "the status has names that its caller may not read"
+        );
+        self.publish(EAST, &config("a")).await.map(drop)
     }
 
     /// More than one answer has, and more than the history of `west` keeps.
@@ -152,6 +188,7 @@ impl Stage {
         seconds(self.below(8)).await;
         self.clients.replace(clients);
         seconds(25).await;
+        refused(self.at(WEST).sites.add(new_site(EAST)).await, "--force")?;
         for site in [EAST, NORTH, WEST] {
             self.read_others(site).await?;
         }
@@ -200,6 +237,11 @@ impl Stage {
         for site in [EAST, NORTH] {
             refused(self.follow(site, WEST).await, "itself")?;
         }
+        let far = muster_naming::testing::service("far");
+        ensure!(
+            self.at(WEST).core.naming.delete_service(&context, &far).await.is_err(),
+            "a listed service counts as deleted"
+        );
         refused(west.remove("east", true).await, "unfollow")?;
         refused(west.remove("north", false).await, "--force")?;
         refused(self.publish(WEST, &config("new")).await, "the site east")?;

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// `long-cut` takes an hour, and runs only by name.
-pub const EPISODES: [&str; 17] = [
+pub const EPISODES: [&str; 18] = [
     "flapping",
     "node-killed",
     "inner-cut",
@@ -21,6 +21,7 @@ pub const EPISODES: [&str; 17] = [
     "cut",
     "restart-in-cut",
     "revoked",
+    "late-permission",
     "new-keys",
     "sick",
     "drain",
@@ -47,6 +48,7 @@ impl Stage {
             "long-cut" => self.long_cut().await,
             "restart-in-cut" => self.restart_in_cut().await,
             "revoked" => self.revoked().await,
+            "late-permission" => self.late_permission().await,
             "sick" => self.sick().await,
             "drain" => self.drains().await,
             "mass-removal" => self.mass_removal().await,

@@ -60,6 +60,7 @@ pub(super) fn new_site(site: usize) -> NewSite {
         user: Some("site".to_owned()),
         password: Some(PASSWORD.to_owned()),
         prefix: None,
+        force: false,
     }
 }
 
@@ -168,7 +169,11 @@ impl Stage {
 
     pub(super) async fn read_others(&self, site: usize) -> Result<()> {
         for other in (0..NAMES.len()).filter(|other| *other != site) {
-            self.at(site).sites.add(new_site(other)).await?;
+            let other = NewSite {
+                force: true,
+                ..new_site(other)
+            };
+            self.at(site).sites.add(other).await?;
         }
         Ok(())
     }

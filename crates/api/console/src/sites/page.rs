@@ -21,7 +21,7 @@ pub(crate) fn routes() -> Routes<Console> {
 }
 
 async fn show(call: Visit) -> Result<Reply, Failure> {
-    let sites = call.sites.status().await;
+    let sites = call.sites.status_for(&call.context).await;
     let sites = sites.map_err(|error| Failure::detailed(StatusCode::CONFLICT, Code::Server, error.to_string()))?;
     let frame = frame(&call, Some(Section::Nodes));
     let texts = frame.texts();

@@ -278,7 +278,11 @@ impl Follower<'_> {
                 .iter()
                 .filter(|name| follow.pattern.matches(name))
                 .filter_map(|name| catalog.heads.get(name));
-            let newest = heads.map(|head| head.revision).max();
+            let newest = match progress.seen {
+                // The operator has not agreed to earlier writes that only a new permission shows.
+                0 => Some(catalog.position.index),
+                _ => heads.map(|head| head.revision).max(),
+            };
             // If its log has got shorter, the next writes have numbers that were seen before.
             let seen = newest.unwrap_or(0).max(progress.seen).min(catalog.position.index);
             let refused = self
@@ -343,7 +347,7 @@ impl Follower<'_> {
             reason: match held {
                 Held::Missing => "the home lacks it, or its user may not read it".to_owned(),
                 Held::Removed => "the home has just removed it".to_owned(),
-                Held::Older => "the home has not written it since, so its state may be older".to_owned(),
+                Held::Older => "the home has another state, which may be older".to_owned(),
                 Held::Refused(why) => format!("this site refuses it: {why}"),
             },
         };

@@ -32,6 +32,8 @@ const STALE_AFTER: Duration = Duration::from_secs(9);
 const REREAD_AFTER: Duration = Duration::from_secs(600);
 /// Each node of a site has its own pages, so a reader begins again when another one answers.
 const RESTARTS_MAX: usize = 3;
+/// The pause after each further one, because a first page is large.
+const RESTART_PAUSE: Duration = Duration::from_secs(1);
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 /// The copies of one member, for another one.
@@ -204,7 +206,7 @@ impl Reader<'_> {
         questions.replace(drains, now);
         self.site.state.lock().round_trip = self.remote.round_trip;
         if self.restarts > RESTARTS_MAX {
-            sleep(MIRROR_WAIT).await;
+            sleep(RESTART_PAUSE).await;
             return Err(Error::failed(
                 "another node answers each request: give `muster site add` the addresses of the nodes, not of a load balancer",
             ));
