@@ -111,6 +111,13 @@ async fn subscribers_fail_over_to_another_site_and_an_operator_takes_over_during
     says(west, &format!("site follow east {PATTERN}"), true, "1 added").await;
     assert!(publish(west, "local").await.contains("the site east"));
     says(west, "config set a --content local --dry-run", true, "the site east").await;
+    says(
+        east,
+        "config set b --content new --wait",
+        true,
+        "the site west are not counted",
+    )
+    .await;
 
     let udp = Subscriber::bind(sites.hosts.test_address().into()).await.unwrap();
     west.v1(3).subscribe("a", &udp.ip.to_string(), udp.port).await.unwrap();

@@ -263,7 +263,7 @@ pub enum InstanceCommand {
         /// How long to wait, in seconds. Servers forget a polling client 90 s after its last request
         #[arg(long, default_value_t = 120)]
         timeout: u64,
-        /// Succeed although another site cannot confirm, for example because it is lost
+        /// Succeed although another site cannot confirm, for example because it is lost. It first gets up to 45 s
         #[arg(long)]
         ignore_sites: bool,
     },

@@ -303,6 +303,9 @@ pub struct VersionDelivery {
     /// The gray versions with another content whose rules are tried first.
     #[serde(default)]
     pub overrides: Vec<GrayOverride>,
+    /// The other sites that may follow it. Their clients are not counted.
+    #[serde(default)]
+    pub sites: Vec<String>,
 }
 
 impl From<ConfigDelivery> for VersionDelivery {
@@ -311,6 +314,7 @@ impl From<ConfigDelivery> for VersionDelivery {
             delivery,
             md5: None,
             having: 0,
+            sites: Vec::new(),
             overrides: Vec::new(),
         }
     }

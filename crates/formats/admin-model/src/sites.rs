@@ -121,7 +121,8 @@ impl SiteStatus {
             .filter(|_| *error != self.error)
             .map(|error| format!("configurations are not copied: {error}"));
         let held = (*differing > 0).then(|| {
-            format!("configurations that differ: {differing}; see `muster site follow {name} PATTERN --prune`")
+            format!("configurations that differ: {differing}; `muster site follow {name} PATTERN --prune` shows the differences, and \
+                 `muster site unfollow {name}` keeps what is here")
         });
         let all = [self.error.clone().or(unread), stopped, held].into_iter().flatten();
         all.map(|problem| format!("site {name}: {problem}")).collect()

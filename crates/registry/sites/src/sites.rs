@@ -1,7 +1,7 @@
 //! The handle to the sites, and the task that reads each one that the cluster has.
 
-use crate::home::drains;
 use crate::home::feed::{Feed, UNUSED_AFTER};
+use crate::home::{drains, readers};
 use crate::peers::{self, PeerRequest};
 use crate::reader::confirmations::Questions;
 use crate::reader::site::Site;
@@ -12,7 +12,7 @@ use bytes::Bytes;
 use futures_util::future::{AbortHandle, abortable};
 use muster_admin_model::answers::{MemberSubscribers, Subscriber};
 use muster_admin_model::sites::{SiteDrain, SiteStatus};
-use muster_model::{ConfigKey, ServiceKey};
+use muster_model::{ConfigKey, Resource, ServiceKey};
 use muster_naming::Context;
 use muster_operations::Operations;
 use muster_runtime::{TaskKind, Tasks};
@@ -140,6 +140,18 @@ impl Sites {
                 .retain(|it| ConfigKey::from_name(&it.name).is_some_and(is_shown));
         }
         Ok(sites)
+    }
+
+    /// Returns the names of the sites that may follow a configuration.
+    pub fn readers_of(&self, key: &ConfigKey) -> Vec<String> {
+        let resource = Resource::Config {
+            namespace: &key.namespace,
+            group: key.group.as_str(),
+            id: key.id.as_str(),
+        };
+        self.0
+            .as_ref()
+            .map_or(Vec::new(), |node| readers::names(&node.parts, resource))
     }
 
     /// Adds the sites that may use these instances to the subscribers of a drain. Returns the names of those that have not confirmed.

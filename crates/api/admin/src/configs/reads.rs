@@ -220,6 +220,9 @@ pub(crate) async fn clients(
     });
     delivery.md5 = Some(version.map(|version| version.md5.clone()).unwrap_or_default());
     (delivery.having, delivery.overrides) = (having as u64, overrides);
+    if gray_name.is_none() {
+        delivery.sites = admin.sites.readers_of(&key);
+    }
     Ok(Json(delivery))
 }
 

@@ -101,6 +101,11 @@ pub(super) async fn finish(
     };
     output.show(&outcome, |_, output| Ok(output.line(&sentence)?))?;
     note_kept(key, gray, &found);
+    for site in &found.sites {
+        note(format!(
+            "the clients of the site {site} are not counted; if it follows {key}, check `muster config get` and `status` there"
+        ));
+    }
     for client in delivery.clients.iter().filter(|it| !it.is_current) {
         note(format!(
             "outdated: {} {} ({}) on member {}",

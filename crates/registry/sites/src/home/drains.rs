@@ -7,7 +7,7 @@ use crate::protocol::{DRAINS_MAX, Drain, LIST_BYTES_MAX, Name, SILENT_AFTER};
 use futures_util::future::join_all;
 use muster_admin_model::Confirmations;
 use muster_admin_model::sites::SiteDrain;
-use muster_model::{ServiceKey, ServiceSnapshot};
+use muster_model::{Resource, ServiceKey, ServiceSnapshot};
 use muster_naming::CopyOf;
 use muster_naming::journal::{List, bytes_of};
 use parking_lot::Mutex;
@@ -166,7 +166,7 @@ pub(crate) async fn states(
     addresses: &[String],
 ) -> Vec<(String, SiteDrain)> {
     let mut readers = readers::all(parts);
-    readers.retain(|(_, reader)| reader.may_have(parts, service));
+    readers.retain(|(_, reader)| reader.may_have(parts, Resource::Service(service)));
     if readers.is_empty() || addresses.is_empty() {
         return Vec::new();
     }

@@ -4,7 +4,7 @@ use crate::protocol::{DROPPED_AFTER, Query, Request, digest};
 use crate::records::{self, READERS, Reader, Sources};
 use crate::{Error, Parts};
 use muster_auth::Mode;
-use muster_model::{Action, Permissions, Principal, Resource, ServiceKey};
+use muster_model::{Action, Permissions, Principal, Resource};
 use muster_naming::Context;
 use muster_persistent::{Transaction, Write};
 use std::time::Duration;
@@ -37,12 +37,10 @@ impl Reader {
     }
 
     /// A site keeps its copies until it has read with its new permissions, and for an hour if its user was deleted.
-    pub(super) fn may_have(&self, parts: &Parts, service: &ServiceKey) -> bool {
+    pub(super) fn may_have(&self, parts: &Parts, resource: Resource<'_>) -> bool {
         let user = self.user.as_deref().filter(|_| parts.auth.mode() == Mode::Enforced);
         let rights = user.and_then(|user| parts.auth.permissions(&Principal::User(user.into())));
-        rights.is_none_or(|rights| {
-            rights.allow(Action::Read, Resource::Service(service)) || self.rights != Some(digest_of(&rights))
-        })
+        rights.is_none_or(|rights| rights.allow(Action::Read, resource) || self.rights != Some(digest_of(&rights)))
     }
 
     /// It has a name only if this cluster reads it, too.
@@ -57,6 +55,13 @@ impl Reader {
             .map_or(String::new(), |user| format!(" with the user {user}"));
         known.map_or_else(|| format!("at {}{user}", self.address), |source| source.name)
     }
+}
+
+/// Returns the names of the sites that may have a copy of this.
+pub(crate) fn names(parts: &Parts, resource: Resource<'_>) -> Vec<String> {
+    let readers = all(parts).into_iter().map(|(_, reader)| reader);
+    let having = readers.filter(|it| !it.is_gone(parts) && it.may_have(parts, resource));
+    having.map(|it| it.name(parts)).collect()
 }
 
 fn known(parts: &Parts, context: &Context, reader: u64) -> Option<Reader> {
