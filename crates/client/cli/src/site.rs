@@ -259,7 +259,7 @@ fn preview(
     let fate = if *prune {
         "will be removed"
     } else {
-        "will stay, read-only; --prune removes it"
+        "will stay, read-only, until that site writes it; --prune removes it"
     };
     for name in plan.only_here.iter().filter(|_| is_table) {
         output.line(&format!("{name} is not found at {site}, and {fate}"))?;

@@ -186,7 +186,10 @@ impl Node {
             [TICK, METRICS_EVERY, UNUSED_AFTER].map(|every| self.parts.clock.ticks(every));
         loop {
             tokio::select! {
-                _ = ticks.tick() => self.update(&tasks),
+                _ = ticks.tick() => {
+                    self.update(&tasks);
+                    self.feed.check_drains(self.parts.now());
+                }
                 _ = measures.tick() => metrics::update(&self.own_status()),
                 _ = sweeps.tick() => self.feed.drop_unused(self.parts.now()),
             }

@@ -95,11 +95,13 @@ impl<'a> Change<'a> {
             },
         }];
         let writing = self.options.writing.options();
-        match client
-            .config_writer(&writing)
-            .import(&items, ImportPolicy::Skip, true)
-            .await
-        {
+        // A gray version does not replace the main content.
+        let policy = if self.gray.is_some() {
+            ImportPolicy::Skip
+        } else {
+            ImportPolicy::Overwrite
+        };
+        match client.config_writer(&writing).import(&items, policy, true).await {
             Ok(mut plan) => plan.steps.pop()?.reason,
             Err(error) => Some(error.to_string()),
         }
@@ -115,8 +117,7 @@ impl<'a> Change<'a> {
             let data_key = self.base.as_ref().and_then(|base| base.value.data_key.as_ref());
             if data_key.is_some_and(|key| !key.is_empty()) && !diff.is_empty() && !options.writing.plain_text {
                 note(format!("{} is encrypted, so plain text needs --plain-text", target.key));
-            }
-            if let Some(reason) = self.refusal(content).await {
+            } else if let Some(reason) = self.refusal(content).await {
                 note(format!("publishing would fail: {reason}"));
             }
             return Ok(Outcome::new(false, "dry run: nothing is published".to_owned(), diff));

@@ -86,6 +86,11 @@ impl Drains {
             .retain(|drain, question| question.service != *service || drain.addresses.is_disjoint(&listed));
     }
 
+    pub(super) fn has_questions(&mut self, now: Instant) -> bool {
+        self.sweep(now);
+        !self.questions.is_empty()
+    }
+
     pub(super) fn open_for(
         &self,
         reader: u64,
@@ -102,10 +107,6 @@ impl Drains {
 
     fn ask(&mut self, drain: &Drain, service: ServiceKey, edited_ms: Option<u64>, now: Instant) -> Option<Report> {
         self.sweep(now);
-        // They may have been enabled in between. A node that no site reads does not notice that.
-        if edited_ms.is_some() && self.questions.get(drain).is_some_and(|it| it.edited_ms != edited_ms) {
-            self.questions.remove(drain);
-        }
         let bytes = drain.addresses.iter().map(String::len).sum();
         while !self.questions.contains_key(drain) && !self.has_room(bytes) {
             let oldest = self.questions.values().min_by_key(|it| it.asked)?.id;
@@ -120,6 +121,11 @@ impl Drains {
             asked: now,
             results: BTreeMap::new(),
         });
+        // They may have been enabled in between, too briefly for this node to notice.
+        if edited_ms.is_some() && edited_ms != question.edited_ms {
+            (question.id, question.edited_ms, question.begun) = (rand::random(), edited_ms, now);
+            question.results.retain(|_, result| *result == SiteDrain::Unconfirmed);
+        }
         question.asked = now;
         let mut readers: BTreeMap<_, _> = self.heard.keys().map(|reader| (*reader, SiteDrain::Waiting)).collect();
         readers.extend(&question.results);
@@ -242,8 +248,13 @@ mod tests {
         drains.ask(&drain, service("a"), None, begun);
         let id = drains.open_for(7, |_| true, begun)[0].0;
         drains.heard(7, true, &[(id, SiteDrain::Unconfirmed)], begun);
-        for halves in 1..=4 {
-            let report = drains.ask(&drain, service("a"), None, begun + ASKED_WITHIN * halves / 2);
+        for halves in 1..=4_u32 {
+            let report = drains.ask(
+                &drain,
+                service("a"),
+                Some(halves.into()),
+                begun + ASKED_WITHIN * halves / 2,
+            );
             assert_eq!(report.unwrap().readers[&7], SiteDrain::Unconfirmed);
         }
         let later = begun + ASKED_WITHIN * 3;

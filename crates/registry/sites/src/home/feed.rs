@@ -115,15 +115,7 @@ impl Feed {
             used: parts.now(),
         });
         export.used = parts.now();
-        if !export.changed.is_empty() {
-            long_work(|| {
-                for snapshot in export.changed.take(|| export.journal.services()) {
-                    let list = exported(&snapshot);
-                    self.drains.lock().forget_listed(&snapshot.key, &list);
-                    export.journal.set(&snapshot.key, list);
-                }
-            });
-        }
+        self.update(export);
         // Other permissions make another epoch, so that the reader gets everything again and drops the rest.
         let (visible, rights) = (
             parts.naming.visible(context),
@@ -142,6 +134,26 @@ impl Feed {
             page,
             drains,
             may_read: visible.shows(Resource::Anything),
+        }
+    }
+
+    fn update(&self, export: &mut Export) {
+        if !export.changed.is_empty() {
+            long_work(|| {
+                for snapshot in export.changed.take(|| export.journal.services()) {
+                    let list = exported(&snapshot);
+                    self.drains.lock().forget_listed(&snapshot.key, &list);
+                    export.journal.set(&snapshot.key, list);
+                }
+            });
+        }
+    }
+
+    /// Ends the drains of instances that are usable again, also if the sites read another node by now.
+    pub(crate) fn check_drains(&self, now: Instant) {
+        let has_questions = self.drains.lock().has_questions(now);
+        if has_questions && let Some(export) = &mut *self.export.lock() {
+            self.update(export);
         }
     }
 

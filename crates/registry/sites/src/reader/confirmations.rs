@@ -16,6 +16,8 @@ use tokio::sync::watch;
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 /// A node that has run for less does not know which copies the clients have got before.
 const KNOWS_AFTER: Duration = Duration::from_secs(40);
+/// How long a drain is remembered that the home does not ask about. After a pause of a minute, an operator begins a new one.
+const KEPT: Duration = Duration::from_secs(50);
 
 #[derive(Clone)]
 struct Question {
@@ -33,7 +35,7 @@ impl Questions {
     pub(super) fn replace(&self, drains: Vec<(u64, Drain)>, asked: Instant) {
         self.0.send_modify(|all| {
             let mut known = std::mem::take(all);
-            known.retain(|_, it| asked < it.asked + SILENT_AFTER);
+            known.retain(|id, it| asked < it.asked + KEPT || drains.iter().any(|(again, _)| again == id));
             for (id, drain) in drains.into_iter().take(DRAINS_MAX) {
                 // Each node of the home has its own id for a drain.
                 let earlier = known.values().filter(|it| it.drain == drain).max_by_key(|it| it.asked);
@@ -162,7 +164,11 @@ mod tests {
         });
         questions.replace(Vec::new(), now);
         assert_eq!(
-            [ask(1, now), ask(2, now), ask(3, now + SILENT_AFTER)],
+            [
+                ask(1, now + KEPT),
+                ask(2, now + KEPT + SILENT_AFTER),
+                ask(3, now + KEPT * 3)
+            ],
             [(1, 1), (1, 0), (0, 0)]
         );
     }
