@@ -123,13 +123,16 @@ class System(Case):
         self.assertGreater(syncs("raft/log"), 0)
 
     @unittest.skipUnless(IS_WINDOWS, "Linux has files with such names")
-    def test_an_export_refuses_names_that_windows_would_lose(self):
+    def test_an_export_encodes_or_refuses_names_that_windows_would_lose(self):
         self.node()
-        for namespace, names, reason in [("a", ["x:y"], "cannot be the path"), ("b", ["x", "X"], "is the same file")]:
-            for name in names:
-                call(self.address, f"/nacos/v1/cs/configs?tenant={namespace}&group=g&dataId={name}&content=1", "POST")
-            self.assertIn(reason, self.run_command("config", "export", "folder", "--namespace", namespace).stderr)
-            self.assertFalse((self.folder / "folder").exists())
+        for namespace, name in [("a", "x:y"), ("b", "x"), ("b", "X")]:
+            call(self.address, f"/nacos/v1/cs/configs?tenant={namespace}&group=g&dataId={name}&content=1", "POST")
+        self.assertIn("is the same file", self.run_command("config", "export", "folder", "--namespace", "b").stderr)
+        self.assertFalse((self.folder / "folder").exists())
+        self.muster("config", "export", "folder", "--namespace", "a")
+        self.assertEqual((self.folder / "folder/g/%78%3Ay").read_text(), "1")
+        self.muster("config", "import", "folder")
+        self.assertEqual(call(self.address, "/nacos/v1/cs/configs?group=g&dataId=x:y"), "1")
 
     def test_a_second_node_gets_neither_the_folder_nor_the_port_of_a_running_one(self):
         self.node()
