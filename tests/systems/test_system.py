@@ -103,9 +103,11 @@ class System(Case):
         self.assertEqual(self.muster("doctor", "--data-dir", "data/1").count("damaged"), 0)
         self.cluster(*flags)
         for address in self.addresses:
-            path = "/nacos/v1/ns/instance/list?serviceName=db&consistency=strong"
+            # Without a leader, a node can list an old state (G8). Only the admin API has strong reads.
+            path = "/nacos/v3/admin/muster/service?serviceName=db&consistency=strong"
             self.until(True, lambda address=address, path=path: bool(call(address, path)))
-            self.assertEqual(sorted(host["port"] for host in json.loads(call(address, path))["hosts"]), list(ports))
+            hosts = json.loads(call(address, "/nacos/v1/ns/instance/list?serviceName=db"))["hosts"]
+            self.assertEqual(sorted(host["port"] for host in hosts), list(ports))
         for log in self.folder.glob("*.log"):
             self.assertNotRegex(log.read_text(), "damaged|panicked")
 
