@@ -196,19 +196,20 @@ impl Mutation {
             TEST_SECONDS_MAX,
             &["test", "--package", &package, "--no-fail-fast", "--", &self.test],
         )?;
-        let output = String::from_utf8_lossy(&ran.stdout);
-        let ended = |how: &str| {
-            output
-                .lines()
-                .any(|line| line.contains(&self.test) && line.contains(how))
-        };
-        Ok(if ended("... FAILED") || ended("has been running") {
-            Outcome::Caught(String::new())
-        } else if ended("... ok") {
-            Outcome::Missed
-        } else {
-            Outcome::Invalid(format!("no test {}, or it did not end:\n{output}", self.test))
-        })
+        Ok(outcome_of(&self.test, &String::from_utf8_lossy(&ran.stdout)))
+    }
+}
+
+/// Reads the output of `cargo test`. A test that never ends has caught the mutation, but a slow one that passes has not.
+fn outcome_of(test: &str, output: &str) -> Outcome {
+    let count = |how: &str| {
+        let lines = output.lines();
+        lines.filter(|line| line.contains(test) && line.contains(how)).count()
+    };
+    match (count("... FAILED"), count("... ok"), count("has been running")) {
+        (0, 0, 0) => Outcome::Invalid(format!("no test {test}, or it did not end:\n{output}")),
+        (0, 1.., _) => Outcome::Missed,
+        _ => Outcome::Caught(String::new()),
     }
 }
 
@@ -279,6 +280,15 @@ mod tests {
             mutation.fits(&root()).unwrap();
             assert_ne!(mutation.instead, mutation.says, "{}", mutation.name);
         }
+    }
+
+    #[test]
+    fn a_slow_test_catches_a_mutation_only_if_it_fails_or_never_ends() {
+        let after = |end| outcome_of("a_b", &format!("test a_b has been running for over 60 seconds\n{end}"));
+        assert!(matches!(after("test a_b ... ok"), Outcome::Missed));
+        assert!(matches!(after("test a_b ... FAILED"), Outcome::Caught(_)));
+        assert!(matches!(after(""), Outcome::Caught(_)));
+        assert!(matches!(outcome_of("a_b", "running 0 tests"), Outcome::Invalid(_)));
     }
 
     #[test]
