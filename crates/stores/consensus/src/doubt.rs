@@ -10,11 +10,13 @@
 //! | it has waited for a leader | the entry that it has certainly lost, if there is one |
 //! | it has waited, and a majority has certainly lost entries | at most the longest log of those that answer |
 //!
+//! The lost entries may have added voters. So the voters that a longer log names count too.
+//!
 //! A power failure alone loses nothing that was synced, so a majority elects a leader after the wait. A member whose synced
 //! entries were damaged waits for a member that has them, without a time limit. `doubt_task.rs` asks the others, and ends the
 //! doubt. The approach is that of "Protocol-Aware Recovery for Consensus-Based Storage" (Alagappan and others, FAST 2018).
 
-use crate::types::Types;
+use crate::types::{Metrics, Types};
 use crate::wire::{self, LogEnd};
 use muster_storage::{Doubt, Position, RaftLog};
 use openraft::raft::VoteRequest;
@@ -39,10 +41,19 @@ pub(crate) struct Survey {
     pub(crate) has_waited: bool,
 }
 
+fn last_of(end: &LogEnd) -> Option<Position> {
+    end.last.map(|last| wire::position(&last.into()))
+}
+
+/// Returns the voters of the logs that go beyond `last`. A shorter log may name voters that were removed long ago.
+pub(crate) fn later_voters(ends: &[LogEnd], last: Option<Position>) -> impl Iterator<Item = u64> {
+    let longer = ends.iter().filter(move |end| last_of(end) > last);
+    longer.flat_map(|end| end.voters.iter().copied())
+}
+
 /// Applies the table of this module.
 pub(crate) fn required(doubt: Doubt, survey: &Survey) -> Required {
-    let ends = survey.answers.iter().filter_map(|end| end.last);
-    let longest = ends.map(|last| wire::position(&last.into())).max();
+    let longest = survey.answers.iter().filter_map(last_of).max();
     let short = 1 + survey.answers.iter().filter(|end| end.is_short).count();
     let have_all_answered = survey.answers.len() == survey.asked;
     match (have_all_answered, survey.has_waited) {
@@ -102,13 +113,20 @@ impl VoteGuard {
         before
     }
 
-    /// Returns what this member answers to one in doubt.
-    pub(crate) fn log_end(&self) -> LogEnd {
+    /// Whether the log certainly lacks entries that it once had.
+    pub(crate) fn is_short(&self) -> bool {
         let last = self.log.state().last;
-        LogEnd {
+        self.log.doubt().is_some_and(|doubt| doubt.lost > last)
+    }
+
+    /// Returns what this member answers to one in doubt. Returns `None` if `metrics` lack the last entries, which may add a voter.
+    pub(crate) fn log_end(&self, metrics: &Metrics) -> Option<LogEnd> {
+        let last = self.log.state().last;
+        (metrics.last_log_index >= last.map(|last| last.index)).then(|| LogEnd {
             last: last.map(|last| (&wire::log_id(last)).into()),
-            is_short: self.log.doubt().is_some_and(|doubt| doubt.lost > last),
-        }
+            is_short: self.is_short(),
+            voters: metrics.membership_config.voter_ids().collect(),
+        })
     }
 }
 
@@ -129,6 +147,7 @@ mod tests {
         let end = |&(last, is_short): &(u64, bool)| LogEnd {
             last: Some((&wire::log_id(at(last))).into()),
             is_short,
+            voters: Vec::new(),
         };
         let survey = Survey {
             asked,
@@ -145,6 +164,16 @@ mod tests {
             assert_eq!(decided, Required::Entry(Some(at(7))));
         }
         assert_eq!(decide(Some(9), 0, &[], false), Required::Entry(None));
+    }
+
+    #[test]
+    fn only_the_voters_of_a_longer_log_count_as_later_ones() {
+        let ends = [4, 5, 6].map(|index| LogEnd {
+            last: Some((&wire::log_id(at(index))).into()),
+            is_short: false,
+            voters: vec![index],
+        });
+        assert!(later_voters(&ends, Some(at(5))).eq([6]));
     }
 
     #[test]

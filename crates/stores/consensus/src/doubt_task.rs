@@ -2,12 +2,13 @@
 //! has caught up with a leader. `doubt.rs` has the rules.
 
 use crate::bootstrap::{has_caught_up, say_hello};
-use crate::doubt::{Required, Survey, required};
+use crate::doubt::{Required, Survey, later_voters, required};
 use crate::log_store::{blocking, flushed};
 use crate::node::Node;
 use crate::raft::current;
 use muster_model::MemberId;
 use muster_storage::Doubt;
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,16 +42,24 @@ pub(crate) async fn run(node: Arc<Node>) {
 async fn ask_voters(node: &Node, doubt: Doubt) {
     let mut heard_at = None;
     let mut logged_at = node.clock.now();
+    let mut later = BTreeSet::new();
     loop {
-        let mut others = other_voters(node);
+        let mut others = other_voters(node, &later);
         // With the hash of the founders, this member would say that it knows of no group.
-        let answers = say_hello(node, &others, 0).await;
+        let answers = say_hello(node, &Vec::from_iter(others.clone()), 0).await;
         if !answers.is_empty() || node.votes.is_asked() {
             heard_at.get_or_insert(node.clock.now());
         }
+        let ends: Vec<_> = answers
+            .iter()
+            .filter_map(|(_, answer)| answer.log_end.clone())
+            .collect();
+        later.extend(later_voters(&ends, node.log.state().last));
+        // Those that were not asked yet count as missing.
+        others.extend(other_voters(node, &later));
         let survey = Survey {
             asked: others.len(),
-            answers: answers.iter().filter_map(|(_, answer)| answer.log_end).collect(),
+            answers: ends,
             has_waited: heard_at.is_some_and(|at| node.waited(at) >= node.config.election_max * WAIT_ELECTIONS),
         };
         let (now, lost) = (required(doubt, &survey), Required::Entry(doubt.lost));
@@ -73,20 +82,21 @@ async fn ask_voters(node: &Node, doubt: Doubt) {
     }
 }
 
-/// Returns the other founders if the log has lost the membership too.
-fn other_voters(node: &Node) -> Vec<MemberId> {
+/// Returns the other voters of this log, and the `later` ones. The founders stand in if the log names no other voter.
+fn other_voters(node: &Node, later: &BTreeSet<u64>) -> BTreeSet<MemberId> {
     let metrics = current(&node.raft);
-    let mut voters: Vec<_> = metrics.membership_config.voter_ids().map(MemberId).collect();
-    if voters.is_empty() {
+    let mut voters: BTreeSet<_> = metrics.membership_config.voter_ids().map(MemberId).collect();
+    if voters.iter().all(|id| *id == node.local()) {
         voters.extend(node.config.founders.iter().map(|member| member.id));
     }
-    voters.retain(|id| *id != node.local());
+    voters.extend(later.iter().copied().map(MemberId));
+    voters.remove(&node.local());
     voters
 }
 
 async fn end_doubt(node: &Node) -> io::Result<()> {
     // The leader may still count a lost entry that is not committed yet.
-    while !has_caught_up(node).await || node.votes.log_end().is_short {
+    while !has_caught_up(node).await || node.votes.is_short() {
         tokio::time::sleep(ASK_EVERY).await;
     }
     flushed(|done| node.log.flush(done)).await?;

@@ -1,4 +1,4 @@
-// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 564b8e8c80c4dabf
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: a1fffec28c8a5b28
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -323,7 +323,7 @@ pub(crate) struct CommittedMessage {
     #[prost(bytes = "bytes", tag = "2")]
     pub response: ::prost::bytes::Bytes,
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct HelloResponse {
     #[prost(uint64, tag = "1")]
     pub founders_hash: u64,
@@ -333,17 +333,20 @@ pub(crate) struct HelloResponse {
     /// The highest feature level that this member knows.
     #[prost(uint32, tag = "20")]
     pub known_level: u32,
-    /// Members of version 0.1 do not send it.
+    /// Members of version 0.1 do not send it, and neither does a member that is just appending entries.
     #[prost(message, optional, tag = "40")]
     pub log_end: ::core::option::Option<LogEnd>,
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct LogEnd {
     #[prost(message, optional, tag = "1")]
     pub last: ::core::option::Option<LogIdMessage>,
     /// The log has certainly lost later entries.
     #[prost(bool, tag = "2")]
     pub is_short: bool,
+    /// The voters that the log names at its end. Members before version 0.3 do not send them.
+    #[prost(uint64, repeated, tag = "3")]
+    pub voters: ::prost::alloc::vec::Vec<u64>,
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

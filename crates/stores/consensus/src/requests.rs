@@ -3,7 +3,7 @@
 use crate::batcher::write_forwarded;
 use crate::error::ProposeError;
 use crate::node::{BACK_OFF_MIN, Node};
-use crate::raft::current_term;
+use crate::raft::{current, current_term};
 use crate::wire::{self, HelloResponse, Operation, Outcome, Request, Response};
 use bytes::Bytes;
 use muster_model::MemberId;
@@ -149,7 +149,7 @@ impl Node {
         HelloResponse {
             founders_hash: self.config.founders_hash(),
             has_history,
-            log_end: Some(self.votes.log_end()),
+            log_end: self.votes.log_end(&current(&self.raft)),
             known_level: self.levels.known().0,
         }
     }

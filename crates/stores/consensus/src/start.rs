@@ -112,8 +112,11 @@ impl Consensus {
         // A member that gets its data may have an old membership, unless it has led since. All others are the only voter if their
         // log says so, even if another member was the last leader: a leader can take itself out of the group.
         let was_leader = last_leader.is_none_or(|leader| leader == local.0);
-        let is_only_voter = is_alone(&current(&raft), local) && (was_leader || !gets_data);
-        let catches_up = gets_data && !is_only_voter;
+        let seems_alone = is_alone(&current(&raft), local);
+        // The lost end of the log may have added the other members of the settings.
+        let may_have_grown = seems_alone && votes.is_short() && config.founders.len() > 1;
+        let is_only_voter = seems_alone && !may_have_grown && (was_leader || !gets_data);
+        let catches_up = (gets_data || may_have_grown) && !is_only_voter;
         raft.runtime_config().elect(!catches_up);
         if is_only_voter {
             // Do not wait for the election timeout: nobody else can lead.
@@ -229,6 +232,9 @@ mod tests {
     async fn a_member_whose_raft_panics_reports_that_it_has_stopped() {
         let folder = tempfile::tempdir().unwrap();
         let consensus = only_member(folder.path()).await;
+        // The bootstrap reports a panic too, so it must be over.
+        let deadline = consensus.node.clock.now() + Duration::from_secs(30);
+        consensus.read_barrier(deadline).await.unwrap();
         let mut status = consensus.watch();
         let asked = consensus.node.raft.external_request(|_| panic!("on purpose"));
         asked.await.unwrap();

@@ -1,6 +1,6 @@
 //! Members that have lost the end of their log.
 
-use crate::cluster::{Cluster, eventually};
+use crate::cluster::{Cluster, eventually, member};
 use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -95,6 +95,42 @@ async fn a_member_that_has_lost_an_acknowledged_write_elects_no_leader_that_lack
         waits_for_the_member_with_the_write(flip),
         waits_for_the_member_with_the_write(cut)
     );
+}
+
+/// The group grows to three members. Then member 1 loses these changes, and a write that only member 3 has too.
+async fn waits_for_an_added_voter(founders: u64) {
+    let mut cluster = Cluster::started(founders).await;
+    cluster.propose(1, LAST).await.unwrap();
+    for id in founders + 1..=3 {
+        cluster.start(id).await;
+        cluster.node(1).add_member(member(id), cluster.soon()).await.unwrap();
+    }
+    cluster.voters(2, &[1, 2, 3]).await;
+    cluster.settled().await;
+    cluster.crash(2).await;
+    cluster.leader().await;
+    cluster.propose(1, "only at 1 and 3").await.unwrap();
+    cluster.crash_all().await;
+    edit_log(&cluster, 1, cut);
+
+    cluster.founders = vec![member(1), member(2)];
+    cluster.start(1).await;
+    cluster.start(2).await;
+    tokio::time::sleep(PAST_THE_WAIT).await;
+    assert_eq!((cluster.status(1).leader, cluster.status(2).leader), (None, None));
+
+    cluster.start(3).await;
+    cluster.propose(2, "after").await.unwrap();
+    for id in 1..=3 {
+        cluster.holds(id, &[LAST, "only at 1 and 3", "after"]).await;
+    }
+    doubt_ends(&cluster, 1).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_waits_for_a_voter_that_the_lost_end_of_its_log_had_added() {
+    tokio::join!(waits_for_an_added_voter(1), waits_for_an_added_voter(2));
 }
 
 async fn majority_starts(damage: fn(&mut Vec<u8>, usize), expected: &[&str]) {
