@@ -23,11 +23,14 @@ pub(crate) const FILE: &str = "ephemeral.warm";
 const CHANGES_END: &str = ".changes.warm";
 /// Writing a file costs about as much as this many records in it.
 const FILE_COST: usize = 500;
+/// Members pass on the age of the last beat, so each message makes it seem later. A restored instance must still seem older than the
+/// start of every member. Otherwise it would count as one that fell silent afterwards, and its removal could be held.
+const RESTORED_AGE_MS: u64 = 2_000;
 
 /// What a node takes from its file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum RestoreScope {
-    /// All records. The instances count as seen now, so each gets a full lease.
+    /// All records. Each instance gets a full lease when the node is ready.
     Everything,
     /// Only the copies of writes that it has loaded from other members. They renew no lease.
     Details,
@@ -178,7 +181,7 @@ fn merge_file(
         incoming.retain_mut(|record| match wanted {
             RestoreScope::Everything => {
                 if !record.state.is_tombstone() {
-                    record.seen = now;
+                    record.seen = now.minus_ms(RESTORED_AGE_MS);
                 }
                 true
             }

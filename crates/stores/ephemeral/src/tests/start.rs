@@ -146,6 +146,12 @@ async fn a_store_larger_than_one_batch_is_loaded_completely() {
 
 #[tokio::test(start_paused = true)]
 async fn after_a_restart_of_all_nodes_the_snapshot_file_lists_all_instances_and_dead_ones_expire() {
+    for delay_ms in [0, 5, 50, 150] {
+        restart_all_nodes(Duration::from_millis(delay_ms)).await;
+    }
+}
+
+async fn restart_all_nodes(delay: Duration) {
     let dir = tempfile::tempdir().unwrap();
     let network = Network::new();
     let nodes: Vec<_> = (1..=3)
@@ -171,12 +177,15 @@ async fn after_a_restart_of_all_nodes_the_snapshot_file_lists_all_instances_and_
         nodes.iter().all(TestNode::is_ready)
     })
     .await;
+    for (from, to) in [(1, 2), (2, 3), (3, 1)] {
+        network.delay(MemberId(from), MemberId(to), delay);
+    }
     seconds(20).await;
     assert!(nodes[0].store.instances(&s).iter().all(|instance| instance.healthy));
     nodes[0].store.beat(&s, &key(1));
     seconds(14).await;
     for node in &nodes {
-        assert_eq!(node.ports(&s), [1], "only the instance with a beat");
+        assert_eq!(node.ports(&s), [1], "only the instance with a beat, with {delay:?}");
     }
 }
 
