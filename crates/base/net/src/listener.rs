@@ -8,6 +8,11 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 /// Connections that the kernel holds until they are accepted. Its own limit (`somaxconn`, 4096) is usually smaller.
 const BACKLOG: u32 = 4_096;
 
+/// The most that the kernel keeps for a client that does not read. With its default of 4 MiB, some hundred such clients use up the memory
+/// of all TCP connections of the machine. Bytes on their way do not count, so a distant client is not slowed down.
+#[cfg(target_os = "linux")]
+const UNSENT_BYTES_MAX: u32 = 256 * 1_024;
+
 /// The pause after a failed accept, for example without free file descriptors, so that the loop does not spin.
 pub const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
@@ -22,6 +27,9 @@ pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     };
     // A restarted node can bind its port while old connections are in TIME_WAIT.
     socket.set_reuseaddr(muster_runtime::system::REUSES_ADDRESS)?;
+    // The connections inherit it. Some emulators and sandboxes lack the option.
+    #[cfg(target_os = "linux")]
+    let _ = socket2::SockRef::from(&socket).set_tcp_notsent_lowat(UNSENT_BYTES_MAX);
     socket.bind(address)?;
     socket.listen(BACKLOG)
 }
@@ -34,5 +42,23 @@ pub async fn incoming(listener: &TcpListener, log: impl Fn(io::Error)) -> (TcpSt
             Err(error) => log(error),
         }
         tokio::time::sleep(ACCEPT_PAUSE).await;
+    }
+}
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn the_kernel_keeps_little_for_a_client_that_does_not_read() {
+        let listener = listen(([127, 0, 0, 1], 0).into()).unwrap();
+        let client = TcpSocket::new_v4().unwrap();
+        client.set_recv_buffer_size(64 * 1_024).unwrap();
+        let _client = client.connect(listener.local_addr().unwrap()).await.unwrap();
+        let (stream, _) = listener.accept().await.unwrap();
+        stream.writable().await.unwrap();
+        let taken: usize = std::iter::from_fn(|| stream.try_write(&[0; 8_192]).ok()).sum();
+        assert!((1..512 * 1_024).contains(&taken), "{taken}");
     }
 }
