@@ -2,12 +2,13 @@
 //!
 //! Each file in `tests/mutations` is a [`Mutation`]: a source file, the text to replace, the new text, and the test that must
 //! fail. The mutation is caught if the code still compiles and this test fails. `--check` only checks that every mutation fits
-//! the code; a unit test does this too. With `--sim` the simulation must fail within a hundred seeds. It cannot find mutations
+//! the code and has its test. With `--sim` the simulation must fail within a hundred seeds. It cannot find mutations
 //! of code that it does not run, such as the HTTP and gRPC servers.
 
-use crate::cargo::program;
+use crate::cargo::{metadata, program};
 use crate::{root, sim};
 use anyhow::{Context, bail, ensure};
+use serde_json::Value;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -67,8 +68,10 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
         );
     }
     mutations.retain(|it| names.is_empty() || names.contains(&&it.name));
+    let workspace = metadata(&["--no-deps"])?;
     for mutation in &mutations {
         mutation.fits(&root())?;
+        mutation.has_its_test(&workspace)?;
     }
     if check {
         println!("{} mutations fit the code", mutations.len());
@@ -173,6 +176,23 @@ impl Mutation {
             self.file.display()
         );
         Ok(text)
+    }
+
+    /// Checks that the test has not been renamed, or moved to another crate.
+    fn has_its_test(&self, workspace: &Value) -> anyhow::Result<()> {
+        let name = format!("muster-{}", self.package);
+        let mut packages = workspace["packages"].as_array().into_iter().flatten();
+        let folder = packages
+            .find(|package| package["name"] == name)
+            .and_then(|package| Path::new(package["manifest_path"].as_str()?).parent())
+            .with_context(|| format!("{}: no crate is called {name}", self.name))?;
+        let found = Command::new("git")
+            .args(["grep", "--quiet", "--untracked", &format!("fn {}", self.test)])
+            .current_dir(folder)
+            .status()
+            .context("cannot run git")?;
+        ensure!(found.success(), "{}: {name} has no test {}", self.name, self.test);
+        Ok(())
     }
 
     /// Breaks the rule, runs the test or the simulation, and restores the file.
