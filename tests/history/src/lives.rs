@@ -3,6 +3,11 @@
 use crate::{Call, Event, History, Operation, Outcome, Report, Time, Verdict};
 use std::collections::BTreeMap;
 
+/// The description of the fault that kills all nodes begins with this.
+pub const KILL_OF_ALL: &str = "kill -9 of all";
+/// Nodes save their instances every 5 s, and need time to write them.
+const SAVED_WITHIN_US: Time = 6_000_000;
+
 /// The time limits of the guarantees.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Bounds {
@@ -87,20 +92,44 @@ impl Life {
         let place = self.places.iter().rev().find(|(since, _)| *since <= at);
         place.map(|(_, node)| *node)
     }
+
+    /// Whether all nodes were killed before they had saved the instance, and no beat has brought it back by `at`.
+    fn is_forgotten(&self, at: Time, faults: &Faults<'_>, bounds: Bounds) -> bool {
+        let mut known_since = self.from;
+        for &kill in faults
+            .kills_of_all
+            .iter()
+            .filter(|kill| (self.from..=at).contains(kill))
+        {
+            if kill <= known_since + SAVED_WITHIN_US {
+                let later_beats = self
+                    .places
+                    .iter()
+                    .map(|(since, _)| *since)
+                    .filter(|since| *since > kill);
+                known_since = later_beats.fold(kill + bounds.heals_within_us, Time::min);
+            }
+        }
+        at < known_since
+    }
 }
 
 /// The time spans of faults and the affected nodes.
 struct Faults<'a> {
     spans: Vec<(Time, Time, &'a [u64])>,
+    kills_of_all: Vec<Time>,
 }
 
 impl<'a> Faults<'a> {
     fn of(history: &'a History) -> Self {
-        let mut spans = Vec::new();
+        let (mut spans, mut kills_of_all) = (Vec::new(), Vec::new());
         let mut open: Vec<(Time, &[u64])> = Vec::new();
         for event in &history.events {
             match event {
-                Event::Fault { nodes, at_us, .. } => open.push((*at_us, nodes)),
+                Event::Fault { what, nodes, at_us } => {
+                    open.push((*at_us, nodes));
+                    kills_of_all.extend(what.starts_with(KILL_OF_ALL).then_some(*at_us));
+                }
                 Event::Stalled { at_us, for_us } => spans.push((at_us.saturating_sub(*for_us), *at_us, &[][..])),
                 Event::Healed { at_us } => {
                     spans.extend(open.drain(..).map(|(from, nodes)| (from, *at_us, nodes)));
@@ -109,7 +138,7 @@ impl<'a> Faults<'a> {
             }
         }
         spans.extend(open.into_iter().map(|(from, nodes)| (from, Time::MAX, nodes)));
-        Self { spans }
+        Self { spans, kills_of_all }
     }
 
     /// Whether any fault is active, or ended less than `after` ago.
@@ -154,7 +183,7 @@ fn nothing_that_lives_disappears(
                 let unheard = life.node_at(read.returned_us).is_none_or(|beats_at| {
                     beats_at != *node && faults.affects(beats_at, read.returned_us, bounds.heals_within_us)
                 });
-                let gone = listed && !is;
+                let gone = listed && !is && !life.is_forgotten(read.invoked_us, faults, bounds);
                 let late = !is
                     && !listed
                     && read.invoked_us > life.from + bounds.heals_within_us

@@ -175,6 +175,23 @@ fn an_instance_that_beats_and_leaves_a_list_is_missed() {
 }
 
 #[test]
+fn after_a_kill_of_all_nodes_only_a_new_instance_may_be_missing_and_only_until_its_next_beat() {
+    let is_broken = |kill: u64, read: u64| {
+        let killed = Event::Fault {
+            what: lives::KILL_OF_ALL.to_owned(),
+            nodes: vec![1, 2, 3],
+            at_us: kill * SECOND,
+        };
+        let (beat, missing) = (lives_at(1, (kill + 2) * SECOND), local(1, read * SECOND, &[]));
+        let events = [lives_at(1, 0), local(1, 20, &[0]), killed, beat, missing];
+        !broken(&lives::check(&history(&events), BOUNDS)).is_empty()
+    };
+    assert!(!is_broken(4, 5));
+    assert!(is_broken(4, 7), "a beat has arrived");
+    assert!(is_broken(7, 8), "it was saved");
+}
+
+#[test]
 fn an_instance_that_is_dead_and_still_listed_is_noticed() {
     const RULE: &str = "dead instances are removed";
     let of = |events: &[Event]| broken(&lives::check(&history(events), BOUNDS)).contains(&RULE);

@@ -6,6 +6,7 @@ use anyhow::{Context, ensure};
 use clap::ValueEnum;
 use hyper::Method;
 use muster_history::Event;
+use muster_history::lives::KILL_OF_ALL;
 use muster_testkit::{Cluster, Hosts, PEER_OFFSET, Random, Signal, SmallDisk};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -167,7 +168,7 @@ impl Injector<'_> {
     async fn kill(&mut self) -> anyhow::Result<Option<Undo>> {
         if self.random.once_in(4) {
             let all = self.cluster.running();
-            self.fault(format!("kill -9 of all: {all:?}"), &all);
+            self.fault(format!("{KILL_OF_ALL}: {all:?}"), &all);
             self.cluster.kill_all().await?;
             return Ok(Some(Undo::Start(all)));
         }

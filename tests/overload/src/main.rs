@@ -29,7 +29,7 @@ const SCENE_MAX: Duration = Duration::from_secs(600);
 #[derive(Parser)]
 #[command(name = "cargo xtask overload")]
 struct Options {
-    /// The scenes. Default: all except `churn`
+    /// The scenes. Default: all
     scenes: Vec<String>,
     /// Use small scenes that take less than 100 s together
     #[arg(long)]

@@ -281,7 +281,10 @@ async fn listen(socket: UdpSocket, heard: Arc<Heard>, subscriber: usize, service
         let (length, from) = socket.recv_from(&mut buffer).await?;
         let told = read_datagram(&buffer[..length])?;
         socket.send_to(told.ack.as_bytes(), from).await?;
-        heard.told(subscriber, service, told.n.context("a list without a number")?);
+        // The datagram with which a node checks the address has no list.
+        if let Some(number) = told.n {
+            heard.told(subscriber, service, number);
+        }
     }
 }
 

@@ -208,22 +208,24 @@ impl Listeners {
         match request {
             Request::Register(key, value) => {
                 let service = key.service.key();
+                let led = led_term(naming);
                 let done = naming.register(&context, &service, key.instance(value)).await;
                 if done.is_ok() {
                     match key.service.kind() {
                         Kind::Ephemeral => self.note_renewed(naming, key),
-                        Kind::Persistent => self.note_read_back(naming, key, Some(value)),
+                        Kind::Persistent => self.note_read_back(naming, led, key, Some(value)),
                     }
                 }
                 done.map_or_else(failed, |_| Reply::Done)
             }
             Request::Deregister(key) => {
                 let (service, kind) = (key.service.key(), key.service.kind());
+                let led = led_term(naming);
                 let done = naming.deregister(&context, &service, &key.instance_key(), kind).await;
                 if done.is_ok() {
                     match kind {
                         Kind::Ephemeral => self.note(Fact::Deregistered(key)),
-                        Kind::Persistent => self.note_read_back(naming, key, None),
+                        Kind::Persistent => self.note_read_back(naming, led, key, None),
                     }
                 }
                 done.map_or_else(failed, |_| Reply::Done)
@@ -359,15 +361,21 @@ impl Listeners {
         });
     }
 
-    /// A follower acknowledges what the leader has applied, and lists it a moment later.
-    fn note_read_back(&self, naming: &Naming, key: Key, wrote: Option<u64>) {
-        if naming.raft_status().role != Role::Leader {
+    /// A follower acknowledges what the leader has applied, and lists it a moment later. It may lead by then, so `led` is the
+    /// term in which this node led when it took the write.
+    fn note_read_back(&self, naming: &Naming, led: Option<u64>, key: Key, wrote: Option<u64>) {
+        if led.is_none() || led != led_term(naming) {
             return;
         }
         let list = listed_by(naming, key.service);
         let read = value_in(&list, key);
         self.note(Fact::ReadBack { key, wrote, read });
     }
+}
+
+fn led_term(naming: &Naming) -> Option<u64> {
+    let status = naming.raft_status();
+    (status.role == Role::Leader).then_some(status.term)
 }
 
 impl Sink for Listeners {
