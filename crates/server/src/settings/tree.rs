@@ -64,7 +64,7 @@ section! {
         peer_listen: Option<SocketAddr> = None,
         /// The members of a new cluster, including this one, each as `id@host:port` with its main port. Append `/port`
         /// if its port for members is not the main port + 1001. The list must be the same on all of them. Empty: this
-        /// node is alone. The list counts only for the first start. Later, `muster cluster add` and `muster cluster
+        /// node is alone. The list counts at the first start, and when the log is damaged. Later, `muster cluster add` and `muster cluster
         /// remove` change the members. For a node that joins a running cluster, the list has this node and members of the cluster.
         members: MemberList = MemberList::default(),
         /// Let a node with an empty data folder add itself to the running cluster, as `muster cluster add` does. Before a node

@@ -11,6 +11,7 @@ use muster_storage::Doubt;
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 const ASK_EVERY: Duration = Duration::from_millis(200);
@@ -62,7 +63,14 @@ async fn ask_voters(node: &Node, doubt: Doubt) {
             answers: ends,
             has_waited: heard_at.is_some_and(|at| node.waited(at) >= node.config.election_max * WAIT_ELECTIONS),
         };
-        let (now, lost) = (required(doubt, &survey), Required::Entry(doubt.lost));
+        let lost = Required::Entry(doubt.lost);
+        // There are other voters, but this member no longer knows whom to ask.
+        let has_lost_voters = others.is_empty() && node.catches_up.load(Ordering::Acquire);
+        let now = if has_lost_voters {
+            lost
+        } else {
+            required(doubt, &survey)
+        };
         let before = node.votes.relax(now);
         if now < lost && before >= lost {
             tracing::error!(

@@ -26,6 +26,8 @@ pub struct Files {
     pub(crate) log: Arc<RaftLog>,
     pub(crate) snapshots: Arc<Snapshots>,
     pub(crate) identity: Identity,
+    /// See [`Identity::note_growth`].
+    pub(crate) has_grown: bool,
     pub(crate) fatal: FatalError,
     /// Why this start has set the log aside.
     damage: Option<String>,
@@ -203,6 +205,7 @@ impl<'a> Opening<'a> {
             log: Arc::new(log),
             snapshots: Arc::new(snapshots),
             identity: identity.map_err(identity_error(folder))?,
+            has_grown: Identity::has_grown(disk, folder).map_err(io_error(folder))?,
             damage,
             disk: self.disk,
             fatal: self.fatal,

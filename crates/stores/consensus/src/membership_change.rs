@@ -1,11 +1,13 @@
 //! Changes of the membership and of the leader, as the leader carries them out.
 
 use crate::batcher::failed_write;
+use crate::log_store::blocking;
 use crate::node::Node;
-use crate::raft::current;
+use crate::raft::{current, is_alone};
 use crate::types::{LogId, Metrics, Peer};
 use crate::wire::{NodeMessage, Operation, Outcome, Readmit};
 use muster_model::MemberId;
+use muster_storage::Identity;
 use muster_transport::Error;
 use openraft::errors::RaftError;
 use openraft::{ChangeMembers, Instant as _};
@@ -94,6 +96,12 @@ impl Node {
         let Some(_lock) = self.lock_membership(deadline).await else {
             return Outcome::NotDone(());
         };
+        if is_alone(&current(&self.raft), self.local()) {
+            let (disk, folder) = (self.disk.clone(), self.config.data_dir.clone());
+            if let Err(error) = blocking(move || Identity::note_growth(&*disk, &folder)).await {
+                return Outcome::Refused(format!("the leader cannot write to its data folder: {error}"));
+            }
+        }
         let change = ChangeMembers::AddVoterIds(BTreeSet::from([node.id]));
         done(node.id, self.change_membership(change, true, deadline).await)
     }

@@ -10,6 +10,8 @@ use std::io;
 use std::path::Path;
 
 const FILE: &str = "identity";
+/// An empty file.
+const GROWN_FILE: &str = "grown";
 const MAGIC: &[u8; 8] = b"MUSTERID";
 /// The version of a folder below feature level 3. From then on the version is the level, because the releases before that
 /// level refuse every other version. The layout is the same.
@@ -154,6 +156,23 @@ impl Identity {
             Ok(None) | Err(_) => VERSION | disk.keys().current().map_or(0, |_| ENCRYPTED),
         };
         self.write(disk, folder, version)
+    }
+
+    /// Records that the only voter is about to add another one. A log that loses its end would not show that any more.
+    ///
+    /// # Errors
+    /// Disk errors.
+    pub fn note_growth(disk: &dyn Disk, folder: &Path) -> io::Result<()> {
+        let _writing = WRITING.lock();
+        replace_file(disk, folder, GROWN_FILE, &[]).map(drop)
+    }
+
+    /// Whether [`Identity::note_growth`] was ever called for `folder`.
+    ///
+    /// # Errors
+    /// Disk errors.
+    pub fn has_grown(disk: &dyn Disk, folder: &Path) -> io::Result<bool> {
+        Ok(disk.list(folder)?.iter().any(|name| name == GROWN_FILE))
     }
 
     fn write(&self, disk: &dyn Disk, folder: &Path, version: u8) -> io::Result<()> {

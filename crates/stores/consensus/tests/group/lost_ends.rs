@@ -97,8 +97,9 @@ async fn a_member_that_has_lost_an_acknowledged_write_elects_no_leader_that_lack
     );
 }
 
-/// The group grows to three members. Then member 1 loses these changes, and a write that only member 3 has too.
-async fn waits_for_an_added_voter(founders: u64) {
+/// The group grows to three members. Then member 1 loses these changes, and a write that only member 3 has too. At the restart,
+/// the settings name `configured` members.
+async fn waits_for_an_added_voter(founders: u64, configured: u64) {
     let mut cluster = Cluster::started(founders).await;
     cluster.propose(1, LAST).await.unwrap();
     for id in founders + 1..=3 {
@@ -113,7 +114,11 @@ async fn waits_for_an_added_voter(founders: u64) {
     cluster.crash_all().await;
     edit_log(&cluster, 1, cut);
 
-    cluster.founders = vec![member(1), member(2)];
+    if configured > founders {
+        // As if an older release had added the members.
+        fs::remove_file(cluster.data_dir(1).join("grown")).unwrap();
+    }
+    cluster.founders = (1..=configured).map(member).collect();
     cluster.start(1).await;
     cluster.start(2).await;
     tokio::time::sleep(PAST_THE_WAIT).await;
@@ -130,7 +135,11 @@ async fn waits_for_an_added_voter(founders: u64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_waits_for_a_voter_that_the_lost_end_of_its_log_had_added() {
-    tokio::join!(waits_for_an_added_voter(1), waits_for_an_added_voter(2));
+    tokio::join!(
+        waits_for_an_added_voter(1, 1),
+        waits_for_an_added_voter(1, 2),
+        waits_for_an_added_voter(2, 2)
+    );
 }
 
 async fn majority_starts(damage: fn(&mut Vec<u8>, usize), expected: &[&str]) {
