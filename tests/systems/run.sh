@@ -33,7 +33,10 @@ for system in "$@"; do
     *) echo "the systems are windows, arm and macos, not $system" >&2 && exit 2 ;;
   esac
   rm -rf "${folder:?}/$system"
-  deploy/cross.sh dev "$folder/$system" "$system"
+  # The program as it is shipped. Without optimization, an emulated node is too slow for the timeouts of real clients.
+  deploy/cross.sh dist "$folder/$system" "$system"
+  # Builds the driver of the clients now, so that the compiler does not starve running nodes.
+  cargo xtask compat --help > /dev/null
   SYSTEM=$system ARCHIVE=$(echo "$folder/$system"/muster-*) WINEPREFIX=$folder/wine PYTHONPATH=$PWD/tests/testkit \
     python3 -B tests/systems/test_system.py --verbose
 done

@@ -14,7 +14,7 @@ from testkit import WAIT_SECONDS, Case, call, kill, node_arguments
 
 ROOT = Path(__file__).resolve().parents[2]
 IS_WINDOWS = os.environ["SYSTEM"] == "windows"
-# An emulated program without optimization is slow.
+# An emulated program is slow.
 PATIENT = ["--set=raft.heartbeat_ms=250", "--set=raft.election_min_ms=1250", "--set=raft.election_max_ms=2500"]
 PROGRAM = []
 
