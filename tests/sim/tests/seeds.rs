@@ -90,6 +90,8 @@ fn strike(seed: u64, world: &str, site: &str, fault: &str) {
 #[test]
 fn an_idle_leader_that_is_far_away_still_takes_writes() {
     strike(9, "far", "leader", "idle for 10000");
+    // No other member would lead better.
+    strike(9, "far", "everywhere", "idle for 10000");
 }
 
 #[test]
