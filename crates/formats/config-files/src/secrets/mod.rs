@@ -58,6 +58,8 @@ struct Masker {
     open: Option<Open>,
     /// Set by `name="password"`. The next `value` is the secret.
     is_announced: bool,
+    /// The rest of the line is a comment that is shown. A second one in it is hidden, because judging each would be quadratic.
+    in_prose: bool,
 }
 
 impl Masker {
@@ -156,6 +158,7 @@ impl Masker {
         }
         let indent = line.len() - line.trim_start_matches([' ', '\t', '-']).len();
         let mut rest = line;
+        self.in_prose = false;
         while let Some(at) = rest.find([':', '=', '>']) {
             let (head, tail) = rest.split_at(at + 1);
             let (start, length) = self.secret_in(indent, head, tail).unwrap_or_default();
@@ -211,9 +214,9 @@ impl Masker {
         if comment.is_some() || ["", "{", "["].contains(&value) {
             let is_feature = is_feature(name) && self.blocks.last().is_none_or(|outer| outer.is_feature);
             self.blocks.push(Block { indent, is_feature });
-            let is_prose =
-                is_feature && head.ends_with(':') && comment.is_some_and(|it| it.contains(' ') || !it.is_ascii());
-            return until(&[]).filter(|_| comment.is_some() && !is_prose);
+            let is_prose = comment.is_some_and(|it| it.contains(' ') || !it.is_ascii());
+            self.in_prose = !self.in_prose && is_prose && is_feature && head.ends_with(':');
+            return until(&[]).filter(|_| comment.is_some() && !self.in_prose);
         }
         self.open = Some(match value.ends_with('\\') {
             true => Open::NextLine,
@@ -341,6 +344,13 @@ mod tests {
                 assert_eq!(mask(&template.replace('§', secret)), template.replace('§', MASK));
             }
         }
+    }
+
+    #[test]
+    fn only_the_first_comment_of_a_line_is_searched() {
+        let line = "key: # ".repeat(1_000);
+        let masked = format!("key: # key: {MASK}\n");
+        assert_eq!(mask(&format!("{line}\n{line}\n")), masked.repeat(2));
     }
 
     #[test]
