@@ -217,6 +217,13 @@ async function failover() {
   const listening = await connect([...nodes]);
   const seen = watch(listening, { serviceName: service });
   await eventually('both listed', 10000, () => has(seen.hosts, port + 50) && has(seen.hosts, port + 51));
+  for (const node of nodes) {
+    const client = await connect([node]);
+    await eventually(`both on ${node}`, 10000, async () => {
+      const hosts = await client.getAllInstances(service, 'DEFAULT_GROUP', '', false);
+      return has(hosts, port + 50) && has(hosts, port + 51);
+    });
+  }
   await sleep(6000);
 
   const dead = await ask('kill');

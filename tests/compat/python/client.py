@@ -207,6 +207,8 @@ def failover():
     seen = Watch(listening, service)
     for number in (50, 51):
         everywhere.add_naming_instance(service, IP, PORT + number, "DEFAULT", heartbeat_interval=BEAT_S)
+    direct = [connect(node) for node in NODES]
+    eventually("both on all nodes", 10, lambda: all(find(client, service, number) for client in direct for number in (50, 51)))
     eventually("both told", 20, lambda: {PORT + 50, PORT + 51} <= {e[1] for e in seen.events})
 
     dead = ask("kill")

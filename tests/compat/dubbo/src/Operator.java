@@ -21,9 +21,9 @@ final class Operator {
     private final HttpClient http = HttpClient.newHttpClient();
     private final NamingService naming;
 
-    Operator() throws Exception {
+    Operator(String nodes) throws Exception {
         Properties properties = new Properties();
-        properties.put(PropertyKeyConst.SERVER_ADDR, Running.NODES);
+        properties.put(PropertyKeyConst.SERVER_ADDR, nodes);
         properties.put(PropertyKeyConst.NAMESPACE, Running.NAMESPACE);
         if (USER != null) {
             properties.put(PropertyKeyConst.USERNAME, USER);

@@ -1,5 +1,9 @@
 import com.alibaba.nacos.api.naming.pojo.Instance;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Dubbo applications against a cluster of three: {@code Play steps}. Settings come in the environment, as in the other programs.
@@ -38,9 +42,10 @@ public final class Play {
     private static void defaults() throws Exception {
         try (Running provider = new Running("provider", "compat-dubbo-provider-" + RUN, 1);
                 Running consumer = new Running("consumer", "compat-dubbo-consumer-" + RUN, 1)) {
-            Operator operator = new Operator();
+            Operator operator = new Operator(Running.NODES);
             Report.run("forty_methods", () -> {
                 Report.eventually("the provider is called", 10000, () -> consumer.reaches(1));
+                awaitSameServices();
                 int longest = operator.instances().values().stream().mapToInt(instance -> length(instance.getMetadata())).max().orElse(0);
                 Report.check(longest > 1024, "the metadata have only " + longest + " characters");
                 return new Report.Outcome(provider.startedMs, "start of the provider; its metadata have " + longest + " characters");
@@ -51,6 +56,7 @@ public final class Play {
                 long start = System.nanoTime();
                 Report.eventually("no more calls", 10000, () -> !consumer.reaches(1));
                 double ms = Report.since(start);
+                Report.eventually("off on the operator's node", 10000, () -> operator.instances().isEmpty());
                 Thread.sleep(CLIENT_REPEATS_WITHIN_MS);
                 Report.check(!consumer.reaches(1) && operator.instances().isEmpty(), "the provider came back by itself");
                 return new Report.Outcome(ms, "from the request to the first refused call; off as " + registered.keySet());
@@ -60,6 +66,7 @@ public final class Play {
                 long start = System.nanoTime();
                 Report.eventually("calls again", 10000, () -> consumer.reaches(1));
                 double ms = Report.since(start);
+                Report.eventually("on again on the operator's node", 10000, () -> operator.instances().keySet().containsAll(registered.keySet()));
                 Map<String, Instance> now = operator.instances();
                 Report.check(now.keySet().equals(registered.keySet()), "registered as " + now.keySet());
                 for (String service : now.keySet()) {
@@ -68,6 +75,21 @@ public final class Play {
                 return new Report.Outcome(ms, "from the request to the first call; the metadata are the same");
             });
         }
+    }
+
+    /** Waits until all nodes have what the provider has registered at one of them. A call shows only one service on one node. */
+    private static void awaitSameServices() throws Exception {
+        List<Operator> operators = new ArrayList<>();
+        for (String node : Running.NODES.split(",")) {
+            operators.add(new Operator(node));
+        }
+        Report.eventually("the same services on all nodes", 20000, () -> {
+            Set<Set<String>> answers = new HashSet<>();
+            for (Operator operator : operators) {
+                answers.add(operator.instances().keySet());
+            }
+            return answers.size() == 1;
+        });
     }
 
     private static int length(Map<String, String> metadata) {

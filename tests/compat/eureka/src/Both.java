@@ -51,6 +51,7 @@ public final class Both {
 
     /** Takes the only provider of a service out of service, and puts it back. */
     private static Report.Outcome change(String service, Report.Probe isUsed) throws Exception {
+        Report.eventually("the provider on all nodes", 20000, () -> Registry.allNodesList(service, 1));
         String address = "http://" + Registry.node(0) + "/eureka/apps/" + service;
         String id = Apps.get(address, Registry.AUTHORIZATION).split("\"instanceId\":\"")[1].split("\"")[0];
         String status = address + "/" + id + "/status?value=";

@@ -91,6 +91,8 @@ public final class Migration {
             return null;
         });
         Report.run("first_server_replaced", () -> {
+            Report.eventually("both up at the node that takes over", WITHIN_MS,
+                    () -> listed(Registry.node(1)) == 2 && count(Registry.node(1), instance, "\"status\":\"UP\"") == 1);
             replace(first, OLD[0], Registry.node(1));
             String answered = calls(consumer);
             Report.eventually("the page says so", WITHIN_MS, () -> replaced() == 1);

@@ -152,7 +152,7 @@ public final class Client {
             Report.check(found.getData().contains(service) && found.getCount() == found.getData().size(), found.toString());
             return null;
         });
-        maintain(publisher, seen, service);
+        maintain(publisher, third, seen, service);
         persistent(publisher, third);
         Report.run("deregister", () -> {
             double ms = seen.told("the deregistered instance", () -> publisher.deregisterInstance(service, GROUP, IP, PORT + 2),
@@ -219,16 +219,19 @@ public final class Client {
         return new Report.Outcome(Report.since(start), "deregistered by another client, back by its own beat");
     }
 
-    private static void maintain(NamingService publisher, Watch seen, String service) throws Exception {
+    private static void maintain(NamingService publisher, NamingService third, Watch seen, String service) throws Exception {
         NamingMaintainService maintain = NacosFactory.createMaintainService(properties(NODES[2]));
         String made = "compat-java-made-" + RUN;
         Report.run("update_instance", () -> {
+            Report.eventually("the instance on the node that edits it", 20000, () -> listed(third, service, GROUP, 2));
             Instance changed = instance(2);
             changed.setWeight(3.5);
             changed.setMetadata(map("zone", "b"));
             double ms = seen.told("weight and metadata", () -> maintain.updateInstance(service, GROUP, changed), hosts ->
                     hosts.stream().anyMatch(host -> host.getPort() == PORT + 2 && host.getWeight() == 3.5
                             && "b".equals(host.getMetadata().get("zone"))));
+            Report.eventually("the weight on the publisher's node", 20000,
+                    () -> list(publisher, service, GROUP).stream().anyMatch(host -> host.getPort() == PORT + 2 && host.getWeight() == 3.5));
             Thread.sleep(6000);
             Report.check(list(publisher, service, GROUP).stream().anyMatch(host -> host.getPort() == PORT + 2 && host.getWeight() == 3.5),
                     "a beat undid it");
@@ -340,6 +343,10 @@ public final class Client {
         everywhere.registerInstance(service, GROUP, instance(51));
         Watch seen = new Watch(connect(NODES), service, GROUP);
         Report.eventually("both listed", 10000, () -> seen.has(PORT + 50) && seen.has(PORT + 51));
+        for (String node : NODES) {
+            NamingService client = connect(node);
+            Report.eventually("both on " + node, 10000, () -> listed(client, service, GROUP, 50) && listed(client, service, GROUP, 51));
+        }
         Thread.sleep(6000);
 
         String dead = Report.ask("kill");

@@ -24,6 +24,7 @@ final class Extra {
         Watch watch = new Watch(third, service, Clients.GROUP);
         Report.run("large_list", () -> {
             double ms = watch.told("a thousand instances", () -> fill(service), hosts -> hosts.size() == LARGE);
+            Report.eventually("all on the node that is asked", 20000, () -> Clients.list(subscriber, service).size() >= LARGE);
             Report.check(Clients.list(subscriber, service).size() == LARGE, "asked, a node lists another number");
             return new Report.Outcome(ms, LARGE + " instances registered by HTTP v1, one by one, told by gRPC on another node");
         });

@@ -39,6 +39,12 @@ final class Moves {
             }
         }
         Report.eventually("all listed", 10000, () -> watches.values().stream().allMatch(watch -> ports.stream().allMatch(watch::has)));
+        // A watch shows its service on one node only, and the other nodes will be asked for it.
+        for (String node : Clients.NODES) {
+            for (String named : Clients.NODES) {
+                Report.eventually("all listed on " + node, 10000, () -> Clients.list(providers.get(node), service(named)).size() == ports.size());
+            }
+        }
         Thread.sleep(3000);
     }
 

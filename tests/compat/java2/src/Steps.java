@@ -90,6 +90,7 @@ final class Steps {
         Report.run("deregister_last", () -> {
             double ms = seen.told("an empty list", () -> publisher.deregisterInstance(service, Clients.GROUP, Clients.IP, Clients.PORT + 1),
                     List::isEmpty);
+            Report.eventually("gone on the third node", 20000, () -> !Clients.listed(third, service, 1));
             Thread.sleep(4000);
             // The client's own redo looks every 3 s for what it ought to have registered.
             Report.check(seen.hosts.isEmpty() && Clients.list(third, service).isEmpty(), "back within 4 s");
@@ -138,6 +139,9 @@ final class Steps {
                             hosts -> Watch.has(hosts, Clients.PORT + number))
                     : seen.told("a gone instance", () -> second.deregisterInstance(service, Clients.GROUP, Clients.IP, Clients.PORT + number),
                             hosts -> !Watch.has(hosts, Clients.PORT + number)));
+            // The next step asks the third node. It must have had the instance, or its absence would prove nothing.
+            boolean registered = round % 2 == 0;
+            Report.eventually("the change on the third node", 20000, () -> Clients.listed(third, service, number) == registered);
         }
         return Report.times(taken);
     }

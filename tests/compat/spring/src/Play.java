@@ -149,6 +149,7 @@ public final class Play {
         provider("second");
         consumer();
         listed(2);
+        Report.eventually("both on all nodes", 20000, () -> Registry.allNodesList(NAME, 2));
         Thread.sleep(3000);
         Report.ask(end);
         Report.run(kind + "_calls_go_on", () -> calls(20000));

@@ -1,5 +1,6 @@
 package compat;
 
+import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -55,6 +56,20 @@ final class Registry {
 
     static String eurekaAt(String node) {
         return "http://" + LOGIN + node + "/eureka/";
+    }
+
+    /** Whether each node has at least so many instances of a service. Eureka's API lists those of both clients. */
+    static boolean allNodesList(String service, int many) throws InterruptedException {
+        try {
+            for (String node : NODES) {
+                if (Apps.get("http://" + node + "/eureka/apps/" + service, AUTHORIZATION).split("\"instanceId\"", -1).length - 1 < many) {
+                    return false;
+                }
+            }
+            return true;
+        } catch (IOException unknown) {
+            return false;
+        }
     }
 
     static String node(int index) {
