@@ -20,6 +20,8 @@ type watch struct {
 	// Ports that a callback left out again: since when, and the longest time that one stayed away.
 	away    map[uint64]time.Time
 	longest map[uint64]time.Duration
+	// Only one change can be awaited at a time.
+	turn sync.Mutex
 }
 
 func subscribe(to naming_client.INamingClient, service, group string) (*watch, error) {
@@ -118,6 +120,8 @@ func (seen *watch) absence(ports ...uint64) time.Duration {
 
 // change measures from the publisher's call to the subscriber's callback, in milliseconds.
 func (seen *watch) change(what string, within time.Duration, make func() error, wanted func([]model.Instance) bool) (float64, error) {
+	seen.turn.Lock()
+	defer seen.turn.Unlock()
 	seen.Lock()
 	seen.told, seen.wanted = time.Time{}, wanted
 	seen.Unlock()

@@ -100,6 +100,8 @@ class Watch:
     def __init__(self):
         self.hosts = []
         self.calls = 0
+        # Only one change can be awaited at a time.
+        self._turn = asyncio.Lock()
         self._wanted = None
         self._told = None
         self._away = {}
@@ -126,11 +128,12 @@ class Watch:
 
     async def change(self, what, change, wanted, within_s=5):
         """From the publisher's call to the subscriber's callback, in milliseconds."""
-        self._told, self._wanted = None, wanted
-        begin = time.monotonic()
-        await change
-        await eventually(what, within_s, lambda: self._told)
-        return (self._told - begin) * 1000
+        async with self._turn:
+            self._told, self._wanted = None, wanted
+            begin = time.monotonic()
+            await change
+            await eventually(what, within_s, lambda: self._told)
+            return (self._told - begin) * 1000
 
     async def lists(self, what, within_s, *numbers):
         await eventually(what, within_s, lambda: has(self.hosts, *numbers))

@@ -23,7 +23,11 @@ struct Seen {
 }
 
 #[derive(Default)]
-pub struct Watch(Mutex<Seen>);
+pub struct Watch {
+    seen: Mutex<Seen>,
+    /// Only one change can be awaited at a time.
+    turn: tokio::sync::Mutex<()>,
+}
 
 impl NamingEventListener for Watch {
     fn event(&self, event: Arc<NamingChangeEvent>) {
@@ -70,7 +74,7 @@ impl Watch {
     }
 
     fn lock(&self) -> MutexGuard<'_, Seen> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn hosts(&self) -> Vec<ServiceInstance> {
@@ -89,6 +93,7 @@ impl Watch {
         make: impl Future<Output = Result<(), String>>,
         wanted: impl Fn(&[ServiceInstance]) -> bool + Send + 'static,
     ) -> Result<f64, String> {
+        let _turn = self.turn.lock().await;
         {
             let mut seen = self.lock();
             seen.told = None;
