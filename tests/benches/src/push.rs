@@ -115,6 +115,8 @@ pub struct Datagram {
     pub ack: String,
     /// The `n` of [`Http::change`]. `None` for an empty list and for a probe.
     pub n: Option<u64>,
+    /// A node checks an address with a datagram that has no list.
+    pub is_probe: bool,
 }
 
 /// # Errors
@@ -139,7 +141,8 @@ pub fn read_datagram(datagram: &[u8]) -> Result<Datagram> {
         r#"{{"type": "push-ack", "lastRefTime":"{}", "data":""}}"#,
         outer["lastRefTime"]
     );
-    Ok(Datagram { ack, n })
+    let is_probe = outer["data"] == "";
+    Ok(Datagram { ack, n, is_probe })
 }
 
 /// Returns a service name that was not used before, so that a run does not find instances of an earlier one.

@@ -281,9 +281,8 @@ async fn listen(socket: UdpSocket, heard: Arc<Heard>, subscriber: usize, service
         let (length, from) = socket.recv_from(&mut buffer).await?;
         let told = read_datagram(&buffer[..length])?;
         socket.send_to(told.ack.as_bytes(), from).await?;
-        // The datagram with which a node checks the address has no list.
-        if let Some(number) = told.n {
-            heard.told(subscriber, service, number);
+        if !told.is_probe {
+            heard.told(subscriber, service, told.n.context("a list is empty")?);
         }
     }
 }
