@@ -272,6 +272,10 @@ impl Naming {
         reasons.extend(status.health.faults.iter().map(ToString::to_string));
         if status.leader.is_none() {
             reasons.push("no raft leader: persistent writes are refused".to_owned());
+            if status.in_doubt {
+                reasons
+                    .push("the end of the raft log is in doubt: start all nodes, and read this node's log".to_owned());
+            }
         }
         let behind = status.committed_index.saturating_sub(status.applied_index);
         if behind > BEHIND_MAX {

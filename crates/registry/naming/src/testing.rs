@@ -405,6 +405,7 @@ fn leader_of_one(id: MemberId) -> Status {
         }],
         initialized: true,
         disputed: false,
+        in_doubt: false,
         diverged_states: 0,
         levels: muster_consensus::LevelStatus::default(),
         health: muster_consensus::Health::default(),

@@ -186,6 +186,7 @@ mod tests {
             members: vec![raft(1, true), raft(2, true), raft(3, false)],
             initialized: true,
             disputed: false,
+            in_doubt: false,
             diverged_states: 0,
             levels: muster_consensus::LevelStatus::default(),
             health: muster_consensus::Health::default(),

@@ -114,7 +114,8 @@ fn about_findings(found: Findings) -> impl Iterator<Item = String> {
     let of_end = found.lost_entry.map(|lost| {
         format!(
             "the Raft log has lost its end, up to entry {}. Check the disk, and start all nodes: this one gets the entries from \
-             the others. If there are no other nodes, it starts without these writes",
+             the others. A node that was always alone starts without these writes. One that is alone now may wait until you \
+             delete raft/log/doubt",
             lost.index
         )
     });

@@ -58,19 +58,14 @@ async fn ask_voters(node: &Node, doubt: Doubt) {
         later.extend(later_voters(&ends, node.log.state().last));
         // Those that were not asked yet count as missing.
         others.extend(other_voters(node, &later));
+        // So does a voter that this member no longer knows.
+        let has_lost_voters = others.is_empty() && node.catches_up.load(Ordering::Acquire);
         let survey = Survey {
-            asked: others.len(),
+            asked: others.len() + usize::from(has_lost_voters),
             answers: ends,
             has_waited: heard_at.is_some_and(|at| node.waited(at) >= node.config.election_max * WAIT_ELECTIONS),
         };
-        let lost = Required::Entry(doubt.lost);
-        // There are other voters, but this member no longer knows whom to ask.
-        let has_lost_voters = others.is_empty() && node.catches_up.load(Ordering::Acquire);
-        let now = if has_lost_voters {
-            lost
-        } else {
-            required(doubt, &survey)
-        };
+        let (now, lost) = (required(doubt, &survey), Required::Entry(doubt.lost));
         let before = node.votes.relax(now);
         if now < lost && before >= lost {
             tracing::error!(
@@ -81,10 +76,16 @@ async fn ask_voters(node: &Node, doubt: Doubt) {
         if node.waited(logged_at) >= LOG_EVERY && node.leader.leader().is_none() {
             logged_at = node.clock.now();
             others.retain(|id| answers.iter().all(|(answered, _)| *answered != id.0));
-            tracing::warn!(
-                members = ?others.iter().map(|id| id.0).collect::<Vec<_>>(),
-                "the end of the raft log is in doubt, and these members may have the only copy of it; start them"
-            );
+            match has_lost_voters {
+                true => tracing::warn!(
+                    "the end of the raft log is in doubt, and it may have added members; name them in the setting members, and \
+                     start all nodes. If this is the only node, stop it and delete raft/log/doubt, which gives up the last writes"
+                ),
+                false => tracing::warn!(
+                    members = ?others.iter().map(|id| id.0).collect::<Vec<_>>(),
+                    "the end of the raft log is in doubt, and these members may have the only copy of it; start them"
+                ),
+            }
         }
         tokio::time::sleep(ASK_EVERY).await;
     }

@@ -197,7 +197,8 @@ impl<'a> Opening<'a> {
         let (log, snapshots) = opened.map_err(|error| match error {
             Unusable::Failed(error) => error,
             Unusable::Damaged(error) => refused(format!(
-                "{error}; keep the data folder, start the node with an empty one, and restore the newest backup"
+                "{error}; if the cluster has other nodes, name them in the setting members. Otherwise keep the data folder, \
+                 start the node with an empty one, and restore the newest backup"
             )),
         })?;
         let identity = Identity::claim(disk, folder, self.member, identity, log.state().is_pristine());

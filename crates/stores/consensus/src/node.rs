@@ -93,6 +93,7 @@ impl Node {
         let mut status = Status::new(&metrics, self.leader.leader_of(&metrics), self.fatal.get());
         let vote = (metrics.vote.leader_id.term, metrics.vote.leader_id.node_id);
         status.disputed = self.is_disputed.load(Ordering::Acquire) || self.guard.refused_leader() >= Some(vote);
+        status.in_doubt = self.log.doubt().is_some();
         status.diverged_states = self.guard.kept();
         status.health = self.monitor.lock().health(self.clock.now());
         let followers = metrics.replication.iter().flat_map(BTreeMap::keys);

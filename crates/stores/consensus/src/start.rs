@@ -114,8 +114,10 @@ impl Consensus {
         // log says so, even if another member was the last leader: a leader can take itself out of the group.
         let was_leader = last_leader.is_none_or(|leader| leader == local.0);
         let seems_alone = is_alone(&current(&raft), local);
+        let names_no_other = current(&raft).membership_config.voter_ids().all(|id| id == local.0);
+        let has_peers = config.founders.len() > 1;
         // The lost end of the log may have added other voters. Releases before 0.3.0 did not note that, so the settings count too.
-        let may_have_grown = seems_alone && votes.is_short() && (has_grown || config.founders.len() > 1);
+        let may_have_grown = votes.is_short() && (names_no_other && has_grown || seems_alone && has_peers);
         let is_only_voter = seems_alone && !may_have_grown && (was_leader || !gets_data);
         let catches_up = (gets_data || may_have_grown) && !is_only_voter;
         raft.runtime_config().elect(!catches_up);

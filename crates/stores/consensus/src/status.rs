@@ -51,6 +51,8 @@ pub struct Status {
     pub initialized: bool,
     /// Whether this member must not serve, because other members have another state and no majority has decided yet.
     pub disputed: bool,
+    /// This member may have lost the end of its log, and votes only for a member that has it.
+    pub in_doubt: bool,
     /// The number of states that this member has kept aside before it reloaded, and that no operator has deleted yet.
     pub diverged_states: usize,
     pub levels: LevelStatus,
@@ -107,6 +109,7 @@ impl Status {
             initialized: !members.is_empty(),
             members,
             disputed: false,
+            in_doubt: false,
             diverged_states: 0,
             levels: LevelStatus::default(),
             health: Health::default(),

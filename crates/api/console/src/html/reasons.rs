@@ -127,6 +127,10 @@ const REASONS: &[(&str, &str)] = &[
     ("calls from member", "收不到该成员的调用，请检查防火墙设置"),
     ("raft has stopped", "Raft 已停止"),
     ("overriddenServerStatus is", "系统开关已更改节点状态"),
+    (
+        "raft log is in doubt",
+        "Raft 日志末尾可能已丢失，请启动所有节点并查看该节点的日志",
+    ),
     ("no raft leader", "没有 Leader，无法进行持久化写入"),
     ("are not applied yet", "有已提交的变更尚未应用"),
     ("does not answer", "没有响应"),

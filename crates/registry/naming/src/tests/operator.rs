@@ -106,6 +106,8 @@ async fn readiness_says_what_is_missing() {
         "reads and ephemeral writes go on"
     );
     assert!(readiness.reasons[0].contains("no raft leader"));
+    bed.set_status(|status| status.in_doubt = true);
+    assert!(bed.naming.readiness().reasons[1].contains("the end of the raft log is in doubt"));
     bed.set_leader(true);
 
     bed.set_status(|status| status.committed_index = status.applied_index + 10_000);

@@ -99,7 +99,7 @@ async fn a_member_that_has_lost_an_acknowledged_write_elects_no_leader_that_lack
 
 /// The group grows to three members. Then member 1 loses these changes, and a write that only member 3 has too. At the restart,
 /// the settings name `configured` members.
-async fn waits_for_an_added_voter(founders: u64, configured: u64) {
+async fn waits_for_an_added_voter(founders: u64, configured: u64, damage: fn(&mut Vec<u8>, usize)) {
     let mut cluster = Cluster::started(founders).await;
     cluster.propose(1, LAST).await.unwrap();
     for id in founders + 1..=3 {
@@ -112,7 +112,7 @@ async fn waits_for_an_added_voter(founders: u64, configured: u64) {
     cluster.leader().await;
     cluster.propose(1, "only at 1 and 3").await.unwrap();
     cluster.crash_all().await;
-    edit_log(&cluster, 1, cut);
+    edit_log(&cluster, 1, damage);
 
     if configured > founders {
         // As if an older release had added the members.
@@ -123,6 +123,7 @@ async fn waits_for_an_added_voter(founders: u64, configured: u64) {
     cluster.start(2).await;
     tokio::time::sleep(PAST_THE_WAIT).await;
     assert_eq!((cluster.status(1).leader, cluster.status(2).leader), (None, None));
+    assert!(cluster.status(1).in_doubt && !cluster.status(2).in_doubt);
 
     cluster.start(3).await;
     cluster.propose(2, "after").await.unwrap();
@@ -136,9 +137,10 @@ async fn waits_for_an_added_voter(founders: u64, configured: u64) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_waits_for_a_voter_that_the_lost_end_of_its_log_had_added() {
     tokio::join!(
-        waits_for_an_added_voter(1, 1),
-        waits_for_an_added_voter(1, 2),
-        waits_for_an_added_voter(2, 2)
+        waits_for_an_added_voter(1, 1, cut),
+        waits_for_an_added_voter(1, 1, |bytes, _| bytes.clear()),
+        waits_for_an_added_voter(1, 2, cut),
+        waits_for_an_added_voter(2, 2, cut)
     );
 }
 
