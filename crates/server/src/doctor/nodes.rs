@@ -241,6 +241,13 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
             reasons.join("; ")
         ),
     );
+    add(
+        reasons.iter().any(|reason| reason.contains("raft log is in doubt")),
+        format!(
+            "member {id} may have lost the last writes, and a stopped member may have their only copy: remove none. See \"The log \
+             of a node is damaged\" in the runbook"
+        ),
+    );
     let own = status.members.iter().find(|member| member.id == id);
     let address = own.map_or("its port for members", |member| &member.peer_address);
     let effect = if status.ready { ", and may serve old data" } else { "" };
@@ -406,6 +413,16 @@ mod tests {
         let found = problems(&[at(1, 9), at(2, 8)], 0);
         assert!(
             found.len() == 2 && found[1].contains("member 2 serves older data"),
+            "{found:?}"
+        );
+    }
+
+    #[test]
+    fn a_member_whose_log_is_in_doubt_is_named_although_it_is_ready() {
+        let reason = "the end of the raft log is in doubt";
+        let found = problems(&[node(1, |told| told.status.reasons = vec![reason.into()])], 0);
+        assert!(
+            found.len() == 1 && found[0].contains("member 1 may have lost"),
             "{found:?}"
         );
     }
