@@ -75,6 +75,8 @@ pub struct Life {
     pub claims: BTreeMap<Run, Claim>,
     /// When a node last got a reason to list the instance, or lost one.
     pub last_ms: u64,
+    /// When a connection that published it last ended.
+    pub released_ms: Option<u64>,
 }
 
 impl Life {
@@ -216,7 +218,7 @@ impl Facts {
             if let Some(claim) = life.claims.get(&run)
                 && claim.connection == Some(connection)
             {
-                life.last_ms = now_ms;
+                (life.last_ms, life.released_ms) = (now_ms, Some(now_ms));
                 life.claims.remove(&run);
             }
         }

@@ -79,7 +79,9 @@ impl Invariant for OpenedShowAll {
                         .since
                         .get(&(other_running.run, *key))
                         .is_some_and(|since| now_ms >= since + SETTLED_MS);
-                    let begun = life.begun_ms.is_some_and(|begun_ms| now_ms >= begun_ms + SETTLED_MS);
+                    // This node can know before the other one that a connection has ended.
+                    let begun_ms = life.released_ms.or(life.begun_ms);
+                    let begun = begun_ms.is_some_and(|begun_ms| now_ms >= begun_ms + SETTLED_MS);
                     if settled && begun && !self.ever.contains(&(running.run, *key)) {
                         return Err(Violation {
                             promise: "G7 a list never shrinks from ignorance",

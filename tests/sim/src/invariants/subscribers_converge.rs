@@ -43,10 +43,10 @@ impl SubscribersConverge {
         before.map(|(_, stamp_ms)| *stamp_ms)
     }
 
-    /// Whether all nodes have restarted since `list` was made, and one of them before the time that it names.
+    /// Whether all nodes have loaded their state since `list` was made, and one of them before the time that it names.
     fn is_from_the_future(&self, world: &World, list: &List) -> bool {
         let running = world.field.nodes.iter().filter_map(|node| node.running.as_ref());
-        let first_ms = running.map(|it| it.started_ms).min().unwrap_or(0);
+        let first_ms = running.filter_map(|it| it.opened_ms).min().unwrap_or(0);
         let is_older = |(seen_ms, stamp_ms): &(u64, u64)| *stamp_ms == list.stamp_ms && *seen_ms <= first_ms;
         list.stamp_ms > WALL_START_MS + first_ms && self.stamps.values().flatten().any(is_older)
     }
