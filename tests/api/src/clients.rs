@@ -233,6 +233,7 @@ async fn a_connection_is_one_client_and_its_instances_are_none() {
         principal: Principal::Anonymous,
         datagram_bytes_max: usize::MAX,
         takes_deltas: false,
+        earliest_ms: 0,
         reported_ip: None,
         source: std::net::Ipv4Addr::LOCALHOST.into(),
     };

@@ -10,7 +10,7 @@ use muster_model::ConnectionId;
 use muster_naming::Naming;
 use muster_net::connections::{ConnectionInfo, ConnectionList};
 use muster_push::{Delivery, Push, SendOutcome, Sink, SubscriptionKey, Target};
-use muster_wire::grpc::{delta_payload, notify_payload, short_notify_payload};
+use muster_wire::grpc::{delta_payload, notify_payload, notify_payload_at, short_notify_payload};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -119,8 +119,11 @@ fn topic(key: &SubscriptionKey) -> u64 {
 }
 
 /// Encodes a push in the shortest form that its client reads.
-fn encode(delivery: &Delivery) -> Bytes {
+pub(crate) fn encode(delivery: &Delivery) -> Bytes {
     let (snapshot, clusters, token) = (&delivery.snapshot, &delivery.key.clusters, delivery.token);
+    if snapshot.stamp_ms < delivery.info.earliest_ms {
+        return notify_payload_at(snapshot, clusters, token, delivery.info.earliest_ms);
+    }
     let delta = delivery
         .base
         .as_ref()

@@ -50,6 +50,7 @@ fn delivery(target: SocketAddr, snapshot: &Arc<ServiceSnapshot>, agent: &str) ->
             principal: Principal::Anonymous,
             datagram_bytes_max: muster_wire::Agent::parse(Some(agent), None).datagram_bytes_max(),
             takes_deltas: false,
+            earliest_ms: 0,
             reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         }),
@@ -178,6 +179,7 @@ async fn a_change_is_pushed_over_real_sockets_and_acks_in_every_format_end_the_d
         principal: Principal::Anonymous,
         datagram_bytes_max: 65_507,
         takes_deltas: false,
+        earliest_ms: 0,
         reported_ip: None,
         source: std::net::Ipv4Addr::LOCALHOST.into(),
     };

@@ -30,6 +30,8 @@ pub struct Watch {
     pushers: Vec<IpAddr>,
     /// The last list that [`Watch::next`] returned.
     last: Option<Listed>,
+    /// The last poll has returned an older list than `last`.
+    was_older: bool,
     poll_at: Instant,
     buffer: Vec<u8>,
 }
@@ -51,6 +53,7 @@ impl Client {
             socket: None,
             pushers: Vec::new(),
             last: None,
+            was_older: false,
             poll_at: Instant::now(),
             buffer: vec![0; 65_536],
         }
@@ -76,7 +79,7 @@ impl Watch {
                 Event::Datagram(bytes, from) => self.pushed(bytes, from).await,
             };
             if let Some(listed) = listed.filter(|listed| is_new(self.last.as_ref(), listed)) {
-                self.last = Some(listed.clone());
+                (self.last, self.was_older) = (Some(listed.clone()), false);
                 return Ok(listed);
             }
         }
@@ -104,6 +107,9 @@ impl Watch {
         }
         self.client.learn_members().await;
         self.poll_at = Instant::now() + listed.cache.clamp(POLL_MIN, POLL_MAX);
+        if let Some(last) = &mut self.last {
+            self.was_older = follow_time(last, &listed, self.was_older);
+        }
         Ok(listed)
     }
 
@@ -164,6 +170,15 @@ async fn local_address_to(server: SocketAddr) -> Option<IpAddr> {
     Some(probe.local_addr().ok()?.ip())
 }
 
+/// Returns whether `polled` looks older than `last`. Its server may lag. But the second time in a row, it is believed: `last` can be an
+/// outdated list that another server has made later.
+fn follow_time(last: &mut Listed, polled: &Listed, was_older: bool) -> bool {
+    if was_older {
+        last.stamp_ms = last.stamp_ms.min(polled.stamp_ms);
+    }
+    polled.stamp_ms < last.stamp_ms
+}
+
 /// Whether a list differs from the last one and is not older.
 fn is_new(last: Option<&Listed>, listed: &Listed) -> bool {
     last.is_none_or(|last| {
@@ -194,6 +209,13 @@ mod tests {
         let last = listed(10, &["a"]);
         assert!(!is_new(Some(&last), &listed(9, &["a", "b"])));
         assert!(is_new(Some(&last), &listed(11, &["a", "b"])));
+    }
+
+    #[test]
+    fn a_list_that_looks_older_is_told_when_a_second_poll_returns_it() {
+        let (mut last, polled) = (listed(10, &["a"]), listed(9, &["b"]));
+        assert!(follow_time(&mut last, &polled, false) && !is_new(Some(&last), &polled));
+        assert!(!follow_time(&mut last, &polled, true) && is_new(Some(&last), &polled));
     }
 
     #[test]

@@ -305,6 +305,13 @@ impl Naming {
         if readiness.ready { Ok(()) } else { Err(readiness) }
     }
 
+    /// Returns the latest time that is before the stamps of all future lists. See [`SubscriptionInfo::earliest_ms`].
+    ///
+    /// [`SubscriptionInfo::earliest_ms`]: muster_push::SubscriptionInfo::earliest_ms
+    pub fn before_next_list_ms(&self) -> u64 {
+        self.0.model.hybrid.now_ms().saturating_sub(1)
+    }
+
     /// Whether a majority has gone on without this node, so that its persistent data and its permissions can be old.
     pub fn is_behind(&self) -> bool {
         self.consensus().is_behind()

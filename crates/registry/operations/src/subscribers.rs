@@ -522,6 +522,7 @@ mod tests {
                 principal: Principal::Anonymous,
                 datagram_bytes_max: 0,
                 takes_deltas: false,
+                earliest_ms: 0,
                 reported_ip: None,
                 source: std::net::Ipv4Addr::LOCALHOST.into(),
             };

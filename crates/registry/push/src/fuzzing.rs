@@ -89,6 +89,7 @@ fn info() -> SubscriptionInfo {
         principal: Principal::Anonymous,
         datagram_bytes_max: 65_507,
         takes_deltas: false,
+        earliest_ms: 0,
         reported_ip: None,
         source: std::net::Ipv4Addr::LOCALHOST.into(),
     }

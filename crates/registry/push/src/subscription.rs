@@ -33,6 +33,9 @@ pub struct SubscriptionInfo {
     pub datagram_bytes_max: usize,
     /// Whether the client can apply the difference between two lists. Only for connections.
     pub takes_deltas: bool,
+    /// A list with an earlier stamp is sent with this time. Otherwise a client that comes from another node would ignore it, if that
+    /// node has made an outdated list later. Only for connections; 0 changes no time.
+    pub earliest_ms: u64,
     /// The address that a connected client reports for itself. Nobody has checked it, so it is only shown.
     pub reported_ip: Option<IpAddr>,
     /// The address that the request came from. It counts against the share of this address, while the target of datagrams

@@ -341,6 +341,10 @@ impl Listeners {
             principal: Principal::Anonymous,
             datagram_bytes_max: 64 * 1024,
             takes_deltas: false,
+            earliest_ms: match target {
+                Target::Connection { .. } => naming.before_next_list_ms(),
+                Target::Udp(_) => 0,
+            },
             reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };

@@ -6,7 +6,8 @@ use muster_naming::ServiceFilter;
 use muster_push::{SubscribeOutcome, SubscriptionInfo, SubscriptionKey, Target};
 use muster_wire::grpc::{
     InfoFilter, ServiceListRequest, ServiceQueryRequest, SubscribeServiceRequest, answer_time_ms,
-    query_service_response, service_list_response, subscribe_service_response, subscription_time_ms,
+    needs_subscription_time, query_service_response, service_list_response, subscribe_service_response,
+    subscription_time_ms,
 };
 
 /// Characters kept of the `app` header.
@@ -47,6 +48,8 @@ pub(super) async fn services(call: &Call<'_>) -> HandlerResult {
 pub(super) fn subscribe(call: &Call<'_>) -> HandlerResult {
     let request = SubscribeServiceRequest::decode(call.json)?;
     call.record_service(&request.service);
+    let info = info(call);
+    let earliest_ms = info.earliest_ms;
     let snapshot = if request.subscribe {
         require_naming(call)?;
         let key = SubscriptionKey {
@@ -57,7 +60,7 @@ pub(super) fn subscribe(call: &Call<'_>) -> HandlerResult {
                 peer: call.connection.peer,
             },
         };
-        let (snapshot, subscribed) = call.naming.subscribe(&call.context, key, info(call))?;
+        let (snapshot, subscribed) = call.naming.subscribe(&call.context, key, info)?;
         if subscribed == SubscribeOutcome::Refused {
             return Err(Failure::full("this node has reached its limit of subscriptions"));
         }
@@ -70,7 +73,7 @@ pub(super) fn subscribe(call: &Call<'_>) -> HandlerResult {
         clusters: &request.clusters,
         healthy_only: false,
     };
-    let time_ms = subscription_time_ms(&snapshot, call.received_ms, &call.connection.version());
+    let time_ms = subscription_time_ms(&snapshot, call.received_ms, &call.connection.version()).max(earliest_ms);
     Ok(subscribe_service_response(&snapshot, &filter, time_ms))
 }
 
@@ -81,8 +84,13 @@ fn info(call: &Call<'_>) -> SubscriptionInfo {
         let header = call.headers.get("app").map_or("unknown", String::as_str);
         app = header.chars().take(APP_CHARS_MAX).collect::<String>().into();
     }
+    let agent = call.connection.version();
     SubscriptionInfo {
-        agent: call.connection.version(),
+        earliest_ms: match needs_subscription_time(&agent) {
+            true => call.naming.before_next_list_ms(),
+            false => 0,
+        },
+        agent,
         app,
         principal: call.context.caller.principal.clone(),
         datagram_bytes_max: usize::MAX,

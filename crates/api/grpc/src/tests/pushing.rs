@@ -184,6 +184,7 @@ fn delivery(rig: &Rig, to: &ConnectionInfo) -> Delivery {
             principal: Principal::Anonymous,
             datagram_bytes_max: usize::MAX,
             takes_deltas: false,
+            earliest_ms: 0,
             reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         }),

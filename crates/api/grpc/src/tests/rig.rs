@@ -159,6 +159,7 @@ impl Rig {
             principal: Principal::Anonymous,
             datagram_bytes_max: usize::MAX,
             takes_deltas: false,
+            earliest_ms: 0,
             reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };

@@ -108,6 +108,7 @@ fn subscribe(
         principal: call.context.caller.principal.clone(),
         datagram_bytes_max: agent.datagram_bytes_max(),
         takes_deltas: false,
+        earliest_ms: 0,
         reported_ip: None,
         source: call.peer.ip(),
     };

@@ -8,7 +8,8 @@
 //! Clients use `lastRefTime` to drop old lists. Go and Python accept only a list with a later time than the one they
 //! have. Java and Rust also accept the same time. So:
 //!
-//! - A push has the stamp of its snapshot, which grows from each list of a service to the next.
+//! - A push has the stamp of its snapshot, which grows from each list of a service to the next. For Java and Rust, it has at
+//!   least the time of the subscription ([`needs_subscription_time`]).
 //! - A response to a query must have a new time each time. Otherwise Go and Python, which poll, ask again every second. Its time
 //!   is the millisecond before the snapshot was taken, or the stamp of the snapshot if that is later
 //!   ([`answer_time_ms`]). The stamp of any later list is greater, so an old list never looks newer than a later push.
@@ -67,6 +68,12 @@ pub fn subscription_time_ms(snapshot: &ServiceSnapshot, before_ms: u64, client_v
     }
 }
 
+/// Whether the lists for a subscription of this client must not look older than the subscription. After a move to another node, Java's
+/// listeners would miss such a list for good, and Rust's until its next poll.
+pub fn needs_subscription_time(client_version: &str) -> bool {
+    client_version.starts_with("Nacos-Java-Client") || client_version.starts_with("Nacos-Rust-Client")
+}
+
 /// Encodes a `QueryServiceResponse`.
 pub fn query_service_response(snapshot: &ServiceSnapshot, filter: &InfoFilter<'_>, time_ms: u64) -> Bytes {
     let head = r#"{"resultCode":200,"errorCode":0,"serviceInfo":"#;
@@ -121,6 +128,15 @@ pub fn short_notify_payload(snapshot: &ServiceSnapshot, clusters: &str, token: u
         };
         encode_push(&render(snapshot, &filter, true), snapshot.stamp_ms, token).0
     })
+}
+
+/// As [`notify_payload`], with another time. Like a response, it is a copy for one subscriber.
+pub fn notify_payload_at(snapshot: &ServiceSnapshot, clusters: &str, token: u64, time_ms: u64) -> Bytes {
+    let filter = InfoFilter {
+        clusters,
+        healthy_only: false,
+    };
+    encode_push(&list(snapshot, &filter), time_ms, token).0
 }
 
 /// Encodes a push. Returns the payload and the part of it that is the list.

@@ -101,6 +101,7 @@ impl Node {
             principal: Principal::Anonymous,
             datagram_bytes_max: 65_507,
             takes_deltas: false,
+            earliest_ms: 0,
             reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };
@@ -122,6 +123,7 @@ impl Node {
             principal: Principal::Anonymous,
             datagram_bytes_max: 0,
             takes_deltas: false,
+            earliest_ms: 0,
             reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };
@@ -359,6 +361,7 @@ async fn one_source_leaves_half_of_the_subscriptions_to_others() {
             principal: Principal::Anonymous,
             datagram_bytes_max: 65_507,
             takes_deltas: false,
+            earliest_ms: 0,
             reported_ip: None,
             source: source.into(),
         };

@@ -199,7 +199,7 @@ impl World {
         let Some(service) = self.plan.service_of(&delivery.key.service) else {
             return;
         };
-        let list = list_of(service, &delivery.snapshot);
+        let mut list = list_of(service, &delivery.snapshot);
         let target = delivery.key.target;
         self.facts.take(
             run,
@@ -216,6 +216,7 @@ impl World {
                 None => return,
             },
         };
+        list.stamp_ms = list.stamp_ms.max(delivery.info.earliest_ms);
         let pushed = PushedList {
             list,
             token: delivery.token,

@@ -75,6 +75,7 @@ async fn a_change_of_one_of_five_thousand_instances_is_encoded_once_for_five_tho
             principal: Principal::Anonymous,
             datagram_bytes_max: 0,
             takes_deltas: false,
+            earliest_ms: 0,
             reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         };

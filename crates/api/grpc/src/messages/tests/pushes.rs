@@ -5,7 +5,7 @@ use muster_model::Kind;
 use muster_naming::testing::{Parts, instance, service};
 use muster_push::{Delivery, Push, SendOutcome, Sink, Target};
 use muster_runtime::Clock;
-use muster_wire::grpc::{Payload, notify_payload};
+use muster_wire::grpc::Payload;
 use prost::Message;
 use serde_json::json;
 use std::time::Duration;
@@ -19,7 +19,7 @@ impl Sink for Line {
         let Target::Connection { id, .. } = delivery.key.target else {
             panic!("nobody named an address");
         };
-        let payload = notify_payload(&delivery.snapshot, &delivery.key.clusters, delivery.token);
+        let payload = crate::handle::encode(delivery);
         let _ = self.0.send((id, payload));
         SendOutcome::sent(0)
     }
@@ -87,14 +87,14 @@ async fn a_subscriber_gets_one_push_and_then_every_change_with_later_times_than_
     assert!(silence.is_err(), "nothing more comes");
 }
 
-/// With a different time, the Java client would log that the push is out of date.
+/// Java tells its listeners of no list that looks older than the answer, or than the last list from another node.
 #[tokio::test(start_paused = true)]
-async fn the_answer_to_a_subscription_and_the_first_push_have_the_same_time() {
-    let (mut rig, mut sent) = rig();
+async fn the_answer_to_a_subscription_and_the_first_push_have_the_time_of_the_subscription() {
+    let (rig, mut sent) = rig();
     let (one, _asked) = rig.connect(1);
     register(&rig, "1.1.1.1:80").await;
     let stamp = rig.bed.snapshot(&service("s")).stamp_ms;
-    rig.received_ms = stamp + 5_000;
+    tokio::time::sleep(Duration::from_secs(5)).await;
     let body = json!({"serviceName":"s","subscribe":true,"clusters":""}).to_string();
     let answer = rig
         .json(&one, "SubscribeServiceRequest", "SubscribeServiceResponse", &body)
@@ -102,8 +102,11 @@ async fn the_answer_to_a_subscription_and_the_first_push_have_the_same_time() {
     let (_, pushed) = next(&rig, &mut sent).await;
     assert_eq!(
         (&answer["serviceInfo"]["lastRefTime"], &pushed["lastRefTime"]),
-        (&json!(stamp), &json!(stamp))
+        (&json!(stamp + 4_999), &json!(stamp + 4_999))
     );
+    assert_eq!(pushed["hosts"][0]["ip"], "1.1.1.1");
+    register(&rig, "1.1.1.2:80").await;
+    assert!(next(&rig, &mut sent).await.1["lastRefTime"].as_u64().unwrap() >= stamp + 5_000);
 }
 
 #[tokio::test(start_paused = true)]
