@@ -84,6 +84,8 @@ impl Client for Subscriber {
         let Reply::List(list) = reply else {
             return self.fail(hands);
         };
+        // The stamps of two nodes do not tell which list is newer. Java and Node.js take the answer of the new one.
+        self.list.take_if(|_| self.polled_ms.is_none());
         self.take_list(list);
         self.polled_ms = Some(hands.now_ms);
         self.wakes_ms = hands.now_ms + POLL_EVERY_MS;

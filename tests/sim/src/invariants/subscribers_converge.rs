@@ -11,15 +11,14 @@
 //!   long a wait as the link was bad. So it is, too, where the node was restarted since the subscriber asked it: it has
 //!   forgotten its subscribers, and they ask again within 10 s.
 //!
-//! From 15 s after the calm began it holds that very list, whatever its stamp. The exception is a list with a time in the future,
-//! which no node can know after all have restarted with their clocks set back.
+//! From 15 s after the calm began it holds that very list, whatever its stamp.
 
 use super::{Invariant, Violation};
 use crate::listeners::listed_by;
 use crate::names::Service;
 use crate::network::Place;
 use crate::requests::List;
-use crate::world::{WALL_START_MS, World};
+use crate::world::World;
 use muster_model::MemberId;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -41,14 +40,6 @@ impl SubscribersConverge {
         let stamps = self.stamps.get(&place)?;
         let before = stamps.iter().rev().find(|(seen_ms, _)| *seen_ms <= at_ms);
         before.map(|(_, stamp_ms)| *stamp_ms)
-    }
-
-    /// Whether all nodes have loaded their state since `list` was made, and one of them before the time that it names.
-    fn is_from_the_future(&self, world: &World, list: &List) -> bool {
-        let running = world.field.nodes.iter().filter_map(|node| node.running.as_ref());
-        let first_ms = running.filter_map(|it| it.opened_ms).min().unwrap_or(0);
-        let is_older = |(seen_ms, stamp_ms): &(u64, u64)| *stamp_ms == list.stamp_ms && *seen_ms <= first_ms;
-        list.stamp_ms > WALL_START_MS + first_ms && self.stamps.values().flatten().any(is_older)
     }
 }
 
@@ -115,7 +106,7 @@ impl Invariant for SubscribersConverge {
                 continue;
             }
             let differ_ms = *self.differ_since_ms.entry(index).or_insert(now_ms);
-            if now_ms >= differ_ms + limit_ms && !self.is_from_the_future(world, &held.list) {
+            if now_ms >= differ_ms + limit_ms {
                 return Err(violation(format!(
                     "in the calm {} holds {:?}, and member {} has {list:?}",
                     client.name(),
