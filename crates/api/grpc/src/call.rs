@@ -25,7 +25,7 @@ pub(crate) struct Call<'a> {
     /// The JSON of the request.
     pub(crate) json: &'a Bytes,
     pub(crate) context: Context,
-    /// The trusted time when the request arrived. Clients compare it with the times of later lists.
+    /// When the request arrived, by the clock that stamps lists. Clients compare it with their times.
     pub(crate) received_ms: u64,
     pub(crate) span: &'a Span,
 }

@@ -36,17 +36,38 @@ impl Status {
     }
 }
 
+/// An encoded payload for a stream: bytes that many clients may share, then a short end for one of them.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Pieces {
+    pub(crate) shared: Bytes,
+    pub(crate) own: Bytes,
+}
+
+impl Pieces {
+    pub(crate) fn len(&self) -> usize {
+        self.shared.len() + self.own.len()
+    }
+}
+
+impl From<Bytes> for Pieces {
+    fn from(shared: Bytes) -> Self {
+        let own = Bytes::new();
+        Self { shared, own }
+    }
+}
+
 /// An encoded message.
 pub(crate) struct Message {
     /// Everything before the JSON, then the JSON, which several responses may share.
-    parts: Chain<Bytes, Bytes>,
+    parts: Chain<Chain<Bytes, Bytes>, Bytes>,
     _unread: Option<Unread>,
 }
 
 impl Message {
-    fn new(head: Bytes, json: Bytes) -> Self {
+    fn new(head: Bytes, json: impl Into<Pieces>) -> Self {
+        let Pieces { shared, own } = json.into();
         Self {
-            parts: head.chain(json),
+            parts: head.chain(shared).chain(own),
             _unread: None,
         }
     }
@@ -107,7 +128,7 @@ pub(crate) fn parts(payload: &Payload) -> (&str, &Bytes) {
 }
 
 /// Adds the prefix to an encoded payload.
-pub(crate) fn prefixed(payload: Bytes) -> Message {
+pub(crate) fn prefixed(payload: Pieces) -> Message {
     let mut prefix = BytesMut::with_capacity(PREFIX_BYTES);
     put_prefix(&mut prefix, payload.len());
     Message::new(prefix.freeze(), payload)
@@ -144,7 +165,11 @@ mod tests {
             let framed = [prefix, expected.clone()].concat();
             let whole = payload("InstanceResponse", &json);
             assert_eq!(whole, expected);
-            for mut message in [message("InstanceResponse", json), super::prefixed(whole)] {
+            let (shared, own) = (whole.slice(..9), whole.slice(9..));
+            for mut message in [
+                message("InstanceResponse", json),
+                super::prefixed(Pieces { shared, own }),
+            ] {
                 assert_eq!(message.copy_to_bytes(message.remaining()), framed);
             }
         }

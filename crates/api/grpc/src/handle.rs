@@ -1,6 +1,7 @@
 //! The handle to all connections: lists them, pushes to them, redirects them to other nodes.
 
 use crate::connection::Connection;
+use crate::frame::Pieces;
 use crate::lifecycle::EndReason;
 use crate::outbox::QueueError;
 use crate::registry::{Backend, ConnectionRegistry};
@@ -10,7 +11,7 @@ use muster_model::ConnectionId;
 use muster_naming::Naming;
 use muster_net::connections::{ConnectionInfo, ConnectionList};
 use muster_push::{Delivery, Push, SendOutcome, Sink, SubscriptionKey, Target};
-use muster_wire::grpc::{delta_payload, notify_payload, notify_payload_at, short_notify_payload};
+use muster_wire::grpc::{delta_payload, notify_payload, short_notify_payload};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -119,11 +120,8 @@ fn topic(key: &SubscriptionKey) -> u64 {
 }
 
 /// Encodes a push in the shortest form that its client reads.
-pub(crate) fn encode(delivery: &Delivery) -> Bytes {
+pub(crate) fn encode(delivery: &Delivery) -> Pieces {
     let (snapshot, clusters, token) = (&delivery.snapshot, &delivery.key.clusters, delivery.token);
-    if snapshot.stamp_ms < delivery.info.earliest_ms {
-        return notify_payload_at(snapshot, clusters, token, delivery.info.earliest_ms);
-    }
     let delta = delivery
         .base
         .as_ref()
@@ -131,7 +129,24 @@ pub(crate) fn encode(delivery: &Delivery) -> Bytes {
     // Java computes the times of an instance from its metadata. Go gives them to the application as it receives them.
     let is_short = delivery.info.takes_deltas || delivery.info.agent.starts_with("Nacos-Java-Client");
     let whole = if is_short { short_notify_payload } else { notify_payload };
-    delta.unwrap_or_else(|| whole(snapshot, clusters, token))
+    if snapshot.stamp_ms < delivery.info.earliest_ms {
+        return with_time(whole(snapshot, clusters, token), delivery.info.earliest_ms);
+    }
+    delta.unwrap_or_else(|| whole(snapshot, clusters, token)).into()
+}
+
+/// Replaces the time of a push, which is its last number, without copying the list. The length is encoded in front and must stay. It
+/// does for all times from 2002 to 2285.
+fn with_time(push: Bytes, time_ms: u64) -> Pieces {
+    let time = time_ms.to_string();
+    let end = push.iter().rposition(u8::is_ascii_digit).map_or(0, |at| at + 1);
+    if push[..end].iter().rev().take_while(|it| it.is_ascii_digit()).count() != time.len() {
+        return push.into();
+    }
+    Pieces {
+        shared: push.slice(..end - time.len()),
+        own: [time.as_bytes(), &push[end..]].concat().into(),
+    }
 }
 
 impl ConnectionList for Connections {

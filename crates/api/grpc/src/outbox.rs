@@ -1,6 +1,6 @@
 //! The queue of messages to be sent on a stream.
 
-use crate::frame::Status;
+use crate::frame::{Pieces, Status};
 use crate::metrics::GRPC_QUEUED;
 use bytes::Bytes;
 use muster_runtime::{Full, Permit, Quota, SourceShare};
@@ -55,7 +55,7 @@ struct Queue {
 }
 
 struct QueuedMessage {
-    message: Bytes,
+    message: Pieces,
     topic: Option<u64>,
 }
 
@@ -78,7 +78,13 @@ impl Outbox {
     }
 
     /// Queues a message. The client only needs the newest one of each `topic`, so few of a topic are accepted.
-    pub(crate) fn put_with_topic(&self, topic: Option<u64>, message: Bytes, now: Instant) -> Result<(), QueueError> {
+    pub(crate) fn put_with_topic(
+        &self,
+        topic: Option<u64>,
+        message: impl Into<Pieces>,
+        now: Instant,
+    ) -> Result<(), QueueError> {
+        let message = message.into();
         let mut queue = self.0.lock();
         if queue.end.is_some() {
             return Err(QueueError::Ended);
@@ -111,7 +117,7 @@ impl Outbox {
     }
 
     /// Returns the next message, or the status of the ended stream.
-    pub(crate) fn poll_take(&self, context: &mut Context<'_>, now: Instant) -> Poll<Result<Bytes, Status>> {
+    pub(crate) fn poll_take(&self, context: &mut Context<'_>, now: Instant) -> Poll<Result<Pieces, Status>> {
         let mut queue = self.0.lock();
         if let Some(status) = queue.end {
             return Poll::Ready(Err(status));
@@ -191,7 +197,9 @@ mod tests {
     }
 
     fn take(outbox: &Outbox, now: Instant) -> Poll<Result<Bytes, Status>> {
-        outbox.poll_take(&mut Context::from_waker(Waker::noop()), now)
+        outbox
+            .poll_take(&mut Context::from_waker(Waker::noop()), now)
+            .map_ok(|it| it.shared)
     }
 
     #[test]

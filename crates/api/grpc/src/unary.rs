@@ -254,7 +254,7 @@ async fn call_handler(
             received,
             deadline,
         },
-        received_ms: registry.clock.trusted_ms(),
+        received_ms: backend.naming.before_next_list_ms(),
         span: &span,
     };
     let write_timeout = registry.config.write_timeout;

@@ -39,7 +39,7 @@ fn said() -> Vec<u8> {
     }
     bytes.extend(http_frame(1, 4, 1, &block));
     let setup = frame::payload("ConnectionSetupRequest", super::client::JAVA_SETUP.as_bytes());
-    let mut message = frame::prefixed(setup);
+    let mut message = frame::prefixed(setup.into());
     let message = message.copy_to_bytes(message.remaining());
     bytes.extend(http_frame(0, 0, 1, &message));
     bytes

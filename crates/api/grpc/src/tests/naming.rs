@@ -89,6 +89,21 @@ async fn while_the_clock_of_a_node_is_wrong_its_answers_have_the_right_time() {
 }
 
 #[tokio::test]
+async fn an_answer_does_not_look_older_than_the_lists_made_before_the_clock_was_set_back() {
+    let rig = Rig::open().await;
+    let (mut client, _stream, info) = rig.java().await;
+    rig.publish(info.id, "s", &["10.0.0.1:80"]);
+    client.call("ServiceQueryRequest", SUBSCRIBE).await;
+    let right_ms = rig.bed.clock.wall_ms();
+    rig.bed.clock.set_skew_ms(200_000);
+    rig.publish(info.id, "other", &["10.0.0.1:80"]);
+    rig.bed.clock.set_skew_ms(0);
+    let answer = client.call("ServiceQueryRequest", SUBSCRIBE).await;
+    let time_ms = answer.json["serviceInfo"]["lastRefTime"].as_u64().unwrap();
+    assert!(time_ms > right_ms + 199_000, "{time_ms}");
+}
+
+#[tokio::test]
 async fn a_client_that_requests_long_lists_and_reads_none_is_refused_and_affects_nobody_else() {
     let rig = Rig::open().await;
     let (client, _stream, info) = rig.java().await;

@@ -205,7 +205,7 @@ fn every_client_on_a_shared_connection_acknowledges_for_itself() {
         connection.set_up(number, Setup::new(said, ""));
     }
     for about in 0..PUSHES {
-        connection.push(&Bytes::from_static(b"x"), about, "").unwrap();
+        connection.push(&Bytes::from_static(b"x").into(), about, "").unwrap();
     }
     for token in 1_000_000..1_000_000 + PUSHES {
         let json = format!(r#"{{"resultCode":200,"requestId":"{token}"}}"#);

@@ -58,7 +58,7 @@ pub fn answer_time_ms(snapshot: &ServiceSnapshot, before_ms: u64) -> u64 {
 ///
 /// It is the stamp of the list, so that the push does not look older. Java logs a warning for an older list and does not compare
 /// it with the one it has. Go and Python get a new time, as in other responses: after a move to another node they would drop a
-/// list with the stamp that they know.
+/// list with the stamp that they know. The caller raises both times if the client [`needs_subscription_time`].
 pub fn subscription_time_ms(snapshot: &ServiceSnapshot, before_ms: u64, client_version: &str) -> u64 {
     let polls = ["Nacos-Go-Client", "Nacos-Python-Client"];
     if polls.iter().any(|client| client_version.starts_with(client)) {
@@ -130,16 +130,7 @@ pub fn short_notify_payload(snapshot: &ServiceSnapshot, clusters: &str, token: u
     })
 }
 
-/// As [`notify_payload`], with another time. Like a response, it is a copy for one subscriber.
-pub fn notify_payload_at(snapshot: &ServiceSnapshot, clusters: &str, token: u64, time_ms: u64) -> Bytes {
-    let filter = InfoFilter {
-        clusters,
-        healthy_only: false,
-    };
-    encode_push(&list(snapshot, &filter), time_ms, token).0
-}
-
-/// Encodes a push. Returns the payload and the part of it that is the list.
+/// Encodes a push. Returns the payload and the part of it that is the list. The time must stay its last number.
 fn encode_push(list: &[u8], stamp_ms: u64, token: u64) -> (Bytes, Bytes) {
     let head = format!(r#"{{"headers":{{}},"requestId":"{token}","serviceInfo":"#);
     let tail = format!(r#"{stamp_ms}}},"module":"naming"}}"#);

@@ -1,6 +1,8 @@
 //! Pushes of the real push service after the response to a subscription.
 
 use super::*;
+use crate::frame::Pieces;
+use bytes::Buf;
 use muster_model::Kind;
 use muster_naming::testing::{Parts, instance, service};
 use muster_push::{Delivery, Push, SendOutcome, Sink, Target};
@@ -12,7 +14,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 /// A sink that forwards the deliveries to the test.
-struct Line(UnboundedSender<(ConnectionId, Bytes)>);
+struct Line(UnboundedSender<(ConnectionId, Pieces)>);
 
 impl Sink for Line {
     fn deliver(&self, delivery: &Delivery) -> SendOutcome {
@@ -25,7 +27,7 @@ impl Sink for Line {
     }
 }
 
-fn rig() -> (Rig, UnboundedReceiver<(ConnectionId, Bytes)>) {
+fn rig() -> (Rig, UnboundedReceiver<(ConnectionId, Pieces)>) {
     let (line, sent) = unbounded_channel();
     let clock = Clock::manual(1_732_000_000_000);
     let of_push = clock.clone();
@@ -42,12 +44,12 @@ fn rig() -> (Rig, UnboundedReceiver<(ConnectionId, Bytes)>) {
 }
 
 /// Returns the next push: its target and its JSON.
-async fn next(rig: &Rig, sent: &mut UnboundedReceiver<(ConnectionId, Bytes)>) -> (u64, Value) {
+async fn next(rig: &Rig, sent: &mut UnboundedReceiver<(ConnectionId, Pieces)>) -> (u64, Value) {
     let (id, bytes) = tokio::time::timeout(Duration::from_secs(30), sent.recv())
         .await
         .expect("a push in time")
         .expect("a push");
-    let payload = Payload::decode(bytes).unwrap();
+    let payload = Payload::decode(bytes.shared.chain(bytes.own)).unwrap();
     assert_eq!(payload.metadata.unwrap().r#type, "NotifySubscriberRequest");
     let body: Value = serde_json::from_slice(&payload.body.unwrap().value).unwrap();
     assert_eq!((&body["headers"], &body["module"]), (&json!({}), &json!("naming")));
@@ -128,8 +130,25 @@ async fn subscribers_of_one_service_share_one_allocation() {
     let mut kept = Vec::new();
     for _ in 1..=50 {
         let (_, bytes) = sent.recv().await.unwrap();
-        places.insert(bytes.as_ptr());
+        places.insert(bytes.shared.as_ptr());
         kept.push(bytes);
     }
     assert_eq!(places.len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn first_pushes_with_different_times_share_the_list() {
+    let (rig, mut sent) = rig();
+    register(&rig, "1.1.1.1:80").await;
+    rig.bed.snapshot(&service("s"));
+    let connections = [rig.connect(1), rig.connect(2)];
+    let body = json!({"serviceName":"s","subscribe":true,"clusters":""}).to_string();
+    for (one, _) in &connections {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+        rig.json(one, "SubscribeServiceRequest", "SubscribeServiceResponse", &body)
+            .await;
+    }
+    let (first, second) = (sent.recv().await.unwrap().1, sent.recv().await.unwrap().1);
+    assert_eq!(first.shared.as_ptr(), second.shared.as_ptr());
+    assert!(first.own < second.own && second.own.len() < 64);
 }

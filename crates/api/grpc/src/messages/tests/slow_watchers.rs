@@ -38,7 +38,7 @@ impl Client {
     async fn told(&self, rig: &Rig, within: Duration) -> Option<Value> {
         let next = poll_fn(|context| self.outbox.poll_take(context, rig.bed.clock.now()));
         let bytes = tokio::time::timeout(within, next).await.ok()?.expect("an open stream");
-        let payload = Payload::decode(bytes).unwrap();
+        let payload = Payload::decode(bytes.shared).unwrap();
         Some(serde_json::from_slice(&payload.body.unwrap().value).unwrap())
     }
 
