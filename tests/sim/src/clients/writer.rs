@@ -25,7 +25,7 @@ pub struct Writer {
     server: MemberId,
     wakes_ms: u64,
     under_way: Option<UnderWay>,
-    /// Whether the service has its settings. Without them, health checks would connect to its instances.
+    /// Whether the service has its settings. Without them, its instances would become unhealthy.
     prepared: bool,
     preparing: Option<RequestId>,
     written: u64,

@@ -51,7 +51,7 @@ impl Parts {
     }
 }
 
-/// The default settings, except for the folder and the snapshots.
+/// The default settings, except for the folder, the snapshots and health checks.
 pub(crate) fn settings(member: &Member, founders: &[Member]) -> anyhow::Result<Settings> {
     let text = |member: &Member| format!("{}@{}", member.id, member.client_address);
     let mut members: Vec<&Member> = founders.iter().collect();
@@ -67,7 +67,10 @@ pub(crate) fn settings(member: &Member, founders: &[Member]) -> anyhow::Result<S
         // The simulated network has no TLS.
         .flag("", "access.mode", "open")
         .flag("", "raft.snapshot_every_entries", SNAPSHOT_EVERY_ENTRIES);
-    Ok(layers.load()?)
+    let mut settings = layers.load()?;
+    // Health checks use real sockets. No instance has this address, so none is checked, even if its service has lost its settings.
+    settings.naming.probe_networks = vec!["127.0.0.254/32".to_owned()];
+    Ok(settings)
 }
 
 pub(super) async fn start(given: Given) -> anyhow::Result<Parts> {
