@@ -455,7 +455,7 @@ impl Connection {
     /// # Errors
     /// [`QueueError::Full`], also while there is no naming stream, because the client may be about to open one.
     /// [`QueueError::Ended`] if the connection is closing.
-    pub(crate) fn push(&self, message: &frame::Pieces, topic: u64, namespace: &str) -> Result<(), QueueError> {
+    pub(crate) fn push(&self, message: &frame::SplitPayload, topic: u64, namespace: &str) -> Result<(), QueueError> {
         let mut state = self.state.lock();
         match state.queue("naming", message, Some(topic), namespace, self.clock.now()) {
             Ok(streams) => {
@@ -709,7 +709,7 @@ impl ConnectionState {
     fn queue(
         &self,
         module: &str,
-        message: &frame::Pieces,
+        message: &frame::SplitPayload,
         topic: Option<u64>,
         namespace: &str,
         now: Instant,

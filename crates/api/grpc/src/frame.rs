@@ -38,18 +38,18 @@ impl Status {
 
 /// An encoded payload for a stream: bytes that many clients may share, then a short end for one of them.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Pieces {
+pub(crate) struct SplitPayload {
     pub(crate) shared: Bytes,
     pub(crate) own: Bytes,
 }
 
-impl Pieces {
+impl SplitPayload {
     pub(crate) fn len(&self) -> usize {
         self.shared.len() + self.own.len()
     }
 }
 
-impl From<Bytes> for Pieces {
+impl From<Bytes> for SplitPayload {
     fn from(shared: Bytes) -> Self {
         let own = Bytes::new();
         Self { shared, own }
@@ -64,8 +64,8 @@ pub(crate) struct Message {
 }
 
 impl Message {
-    fn new(head: Bytes, json: impl Into<Pieces>) -> Self {
-        let Pieces { shared, own } = json.into();
+    fn new(head: Bytes, json: impl Into<SplitPayload>) -> Self {
+        let SplitPayload { shared, own } = json.into();
         Self {
             parts: head.chain(shared).chain(own),
             _unread: None,
@@ -128,7 +128,7 @@ pub(crate) fn parts(payload: &Payload) -> (&str, &Bytes) {
 }
 
 /// Adds the prefix to an encoded payload.
-pub(crate) fn prefixed(payload: Pieces) -> Message {
+pub(crate) fn prefixed(payload: SplitPayload) -> Message {
     let mut prefix = BytesMut::with_capacity(PREFIX_BYTES);
     put_prefix(&mut prefix, payload.len());
     Message::new(prefix.freeze(), payload)
@@ -168,7 +168,7 @@ mod tests {
             let (shared, own) = (whole.slice(..9), whole.slice(9..));
             for mut message in [
                 message("InstanceResponse", json),
-                super::prefixed(Pieces { shared, own }),
+                super::prefixed(SplitPayload { shared, own }),
             ] {
                 assert_eq!(message.copy_to_bytes(message.remaining()), framed);
             }

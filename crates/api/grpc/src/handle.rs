@@ -1,7 +1,7 @@
 //! The handle to all connections: lists them, pushes to them, redirects them to other nodes.
 
 use crate::connection::Connection;
-use crate::frame::Pieces;
+use crate::frame::SplitPayload;
 use crate::lifecycle::EndReason;
 use crate::outbox::QueueError;
 use crate::registry::{Backend, ConnectionRegistry};
@@ -120,7 +120,7 @@ fn topic(key: &SubscriptionKey) -> u64 {
 }
 
 /// Encodes a push in the shortest form that its client reads.
-pub(crate) fn encode(delivery: &Delivery) -> Pieces {
+pub(crate) fn encode(delivery: &Delivery) -> SplitPayload {
     let (snapshot, clusters, token) = (&delivery.snapshot, &delivery.key.clusters, delivery.token);
     let delta = delivery
         .base
@@ -135,15 +135,15 @@ pub(crate) fn encode(delivery: &Delivery) -> Pieces {
     delta.unwrap_or_else(|| whole(snapshot, clusters, token)).into()
 }
 
-/// Replaces the time of a push, which is its last number, without copying the list. The length is encoded in front and must stay. It
-/// does for all times from 2002 to 2285.
-fn with_time(push: Bytes, time_ms: u64) -> Pieces {
+/// Replaces the time of a push, which is its last number, without copying the list. The push begins with its length, so
+/// the time is replaced only by one with as many digits. All times from 2002 to 2285 have 13.
+fn with_time(push: Bytes, time_ms: u64) -> SplitPayload {
     let time = time_ms.to_string();
     let end = push.iter().rposition(u8::is_ascii_digit).map_or(0, |at| at + 1);
     if push[..end].iter().rev().take_while(|it| it.is_ascii_digit()).count() != time.len() {
         return push.into();
     }
-    Pieces {
+    SplitPayload {
         shared: push.slice(..end - time.len()),
         own: [time.as_bytes(), &push[end..]].concat().into(),
     }

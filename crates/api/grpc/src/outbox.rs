@@ -1,6 +1,6 @@
 //! The queue of messages to be sent on a stream.
 
-use crate::frame::{Pieces, Status};
+use crate::frame::{SplitPayload, Status};
 use crate::metrics::GRPC_QUEUED;
 use bytes::Bytes;
 use muster_runtime::{Full, Permit, Quota, SourceShare};
@@ -55,7 +55,7 @@ struct Queue {
 }
 
 struct QueuedMessage {
-    message: Pieces,
+    message: SplitPayload,
     topic: Option<u64>,
 }
 
@@ -81,7 +81,7 @@ impl Outbox {
     pub(crate) fn put_with_topic(
         &self,
         topic: Option<u64>,
-        message: impl Into<Pieces>,
+        message: impl Into<SplitPayload>,
         now: Instant,
     ) -> Result<(), QueueError> {
         let message = message.into();
@@ -117,7 +117,7 @@ impl Outbox {
     }
 
     /// Returns the next message, or the status of the ended stream.
-    pub(crate) fn poll_take(&self, context: &mut Context<'_>, now: Instant) -> Poll<Result<Pieces, Status>> {
+    pub(crate) fn poll_take(&self, context: &mut Context<'_>, now: Instant) -> Poll<Result<SplitPayload, Status>> {
         let mut queue = self.0.lock();
         if let Some(status) = queue.end {
             return Poll::Ready(Err(status));

@@ -170,8 +170,8 @@ async fn local_address_to(server: SocketAddr) -> Option<IpAddr> {
     Some(probe.local_addr().ok()?.ip())
 }
 
-/// Returns whether `polled` looks older than `last`. Its server may lag. But the second time in a row, it is believed: `last` can be an
-/// outdated list that another server has made later.
+/// Returns whether `polled` counts as older than `last`. After two older polls in a row, `last` gets the time of `polled`, so that
+/// `polled` is accepted. This is needed because a server that lags can give an outdated list a late time.
 fn follow_time(last: &mut Listed, polled: &Listed, was_older: bool) -> bool {
     if was_older {
         last.stamp_ms = last.stamp_ms.min(polled.stamp_ms);

@@ -1,7 +1,7 @@
 //! Pushes of the real push service after the response to a subscription.
 
 use super::*;
-use crate::frame::Pieces;
+use crate::frame::SplitPayload;
 use bytes::Buf;
 use muster_model::Kind;
 use muster_naming::testing::{Parts, instance, service};
@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 /// A sink that forwards the deliveries to the test.
-struct Line(UnboundedSender<(ConnectionId, Pieces)>);
+struct Line(UnboundedSender<(ConnectionId, SplitPayload)>);
 
 impl Sink for Line {
     fn deliver(&self, delivery: &Delivery) -> SendOutcome {
@@ -27,7 +27,7 @@ impl Sink for Line {
     }
 }
 
-fn rig() -> (Rig, UnboundedReceiver<(ConnectionId, Pieces)>) {
+fn rig() -> (Rig, UnboundedReceiver<(ConnectionId, SplitPayload)>) {
     let (line, sent) = unbounded_channel();
     let clock = Clock::manual(1_732_000_000_000);
     let of_push = clock.clone();
@@ -44,7 +44,7 @@ fn rig() -> (Rig, UnboundedReceiver<(ConnectionId, Pieces)>) {
 }
 
 /// Returns the next push: its target and its JSON.
-async fn next(rig: &Rig, sent: &mut UnboundedReceiver<(ConnectionId, Pieces)>) -> (u64, Value) {
+async fn next(rig: &Rig, sent: &mut UnboundedReceiver<(ConnectionId, SplitPayload)>) -> (u64, Value) {
     let (id, bytes) = tokio::time::timeout(Duration::from_secs(30), sent.recv())
         .await
         .expect("a push in time")
@@ -89,7 +89,7 @@ async fn a_subscriber_gets_one_push_and_then_every_change_with_later_times_than_
     assert!(silence.is_err(), "nothing more comes");
 }
 
-/// Java tells its listeners of no list that looks older than the answer, or than the last list from another node.
+/// Java does not call its listeners if a list has an earlier time than the last one, which may come from another node.
 #[tokio::test(start_paused = true)]
 async fn the_answer_to_a_subscription_and_the_first_push_have_the_time_of_the_subscription() {
     let (rig, mut sent) = rig();
