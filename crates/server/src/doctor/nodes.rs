@@ -168,6 +168,9 @@ fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
             versions.join(" and ")
         ));
     }
+    // A removal needs a leader.
+    let may_remove = answers.iter().any(|told| told.status.leader.is_some())
+        && !answers.iter().any(|told| is_in_doubt(&told.status));
     for Node {
         id,
         address,
@@ -185,12 +188,21 @@ fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
                 "member {id} runs, but does not answer this command ({reason}): wait until it is ready, or run the command on a \
                  machine that reaches {address}"
             )),
-            Err(reason) => problems.push(format!(
+            Err(reason) if may_remove => problems.push(format!(
                 "member {id} at {address} does not answer ({reason}): start it, or remove it with `muster cluster remove {id}`"
             )),
+            Err(reason) => problems.push(format!("member {id} at {address} does not answer ({reason}): start it")),
         }
     }
     problems
+}
+
+/// Whether the node may have lost the end of its log.
+fn is_in_doubt(status: &ClusterStatus) -> bool {
+    status
+        .reasons
+        .iter()
+        .any(|reason| reason.contains("raft log is in doubt"))
 }
 
 /// Returns the member that is at one end of all links with a fault, if there are several such links.
@@ -242,7 +254,7 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
         ),
     );
     add(
-        reasons.iter().any(|reason| reason.contains("raft log is in doubt")),
+        is_in_doubt(status),
         format!(
             "member {id} may have lost the last writes, and a stopped member may have their only copy: remove none. See \"The log \
              of a node is damaged\" in the runbook"
@@ -436,6 +448,27 @@ mod tests {
         };
         let found = problems(&[node(1, |told| told.status.faults = vec![fault(3)]), down], 0);
         assert!(found.len() == 1 && found[0].contains("member 3 at"), "{found:?}");
+    }
+
+    #[test]
+    fn a_removal_is_offered_only_with_a_leader_and_without_a_log_in_doubt() {
+        let is_offered = |leader: Option<u64>, reason: &str| {
+            let first = node(1, |told| told.status.leader = leader);
+            let second = node(2, |told| {
+                (told.status.leader, told.status.reasons) = (None, vec![reason.into()])
+            });
+            let down = Node {
+                is_alive: false,
+                told: Err("connection refused".into()),
+                ..node(3, |_| {})
+            };
+            problems(&[first, second, down], 0)
+                .concat()
+                .contains("cluster remove 3")
+        };
+        assert!(is_offered(Some(1), "no leader"));
+        assert!(!is_offered(None, "no leader"));
+        assert!(!is_offered(Some(1), "the end of the raft log is in doubt"));
     }
 
     #[test]
