@@ -192,3 +192,27 @@ async fn beats_continue_at_another_member_when_the_only_configured_server_fails(
         .keep_registered(&service(), &instance, |_| {}, until)
         .await;
 }
+
+#[tokio::test]
+async fn a_watch_that_moves_to_another_server_reports_its_list_although_that_looks_older() {
+    let list = |time: u64, port: u16| {
+        let host =
+            format!(r#"{{"ip":"10.0.0.1","port":{port},"weight":1.0,"healthy":true,"enabled":true,"ephemeral":true}}"#);
+        format!(
+            r#"{{"name":"DEFAULT_GROUP@@svc","clusters":"","cacheMillis":1000,"lastRefTime":{time},"hosts":[{host}]}}"#
+        )
+    };
+    let (lagging, heard) = server_that(move |_| Some(("200 OK", list(2_000, 80))));
+    let (current, _heard) = server_that(move |_| Some(("200 OK", list(1_000, 81))));
+    let mut watch = client(&[&lagging, &current]).watch(service(), &[]);
+    assert_eq!(watch.next().await.unwrap().instances[0].key.port, 80);
+    // This ends the server.
+    drop(heard);
+    let next = tokio::time::timeout(Duration::from_secs(60), watch.next()).await;
+    assert_eq!(
+        next.expect("the list is dropped for good").unwrap().instances[0]
+            .key
+            .port,
+        81
+    );
+}
