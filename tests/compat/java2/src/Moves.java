@@ -16,7 +16,8 @@ final class Moves {
     private static final int WATCHED_MS = 20000;
     /** A client that lost its node and finds no other: its instances have to leave 30 s after the node's last word. A stopping node speaks on. */
     private static final int LOST_WITHIN_MS = 35000;
-    private static final int STOPPING_MS = 10000;
+    /** The default of shutdown.grpc_ms. */
+    private static final int STOPPING_MS = 15000;
     /** The client tries again for 3 s by itself; an election takes 2 s at most. */
     private static final int ANSWERED_WITHIN_MS = 10000;
 
