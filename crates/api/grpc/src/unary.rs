@@ -254,7 +254,7 @@ async fn call_handler(
             received,
             deadline,
         },
-        received_ms: backend.naming.before_next_list_ms(),
+        received_ms: backend.naming.before_next_list_ms() + 1,
         span: &span,
     };
     let write_timeout = registry.config.write_timeout;
