@@ -51,7 +51,7 @@ pub struct ServerFlags {
     /// A PEM file with the private key of the certificate
     #[arg(long, value_name = "FILE")]
     pub tls_key: Option<String>,
-    /// A PEM file with the authority that signs the certificates of clients. Clients then need one
+    /// A PEM file with the certificate authority of clients. Clients then need one
     #[arg(long, value_name = "FILE")]
     pub tls_client_authority: Option<String>,
     /// All members of a new cluster, including this one: 1@host:port,2@host:port,3@host:port

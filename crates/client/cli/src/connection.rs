@@ -28,7 +28,7 @@ pub struct Connection {
         global = true
     )]
     pub server: Vec<String>,
-    /// A PEM file with the authority that signs the certificates of https servers [default: those of this machine]
+    /// A PEM file with the certificate authority of https servers [default: those of this machine]
     #[arg(long, env = "MUSTER_CA", value_name = "FILE", global = true)]
     pub ca: Option<PathBuf>,
     /// A PEM file with a certificate, for servers that require one

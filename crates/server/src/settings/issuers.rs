@@ -19,7 +19,7 @@ section! {
         /// The URL or file of the public keys (a JSON Web Key Set). Default: the `jwks_uri` in the metadata of the issuer, which must be
         /// on the same server.
         keys: Option<String> = None,
-        /// A PEM file with the authority that signs the certificate of the issuer. Default: the public authorities that this machine
+        /// A PEM file with the certificate authority of the issuer. Default: the public authorities that this machine
         /// knows.
         authority: Option<PathBuf> = None,
         /// The id of the console as a client of the issuer. With it, people can

@@ -16,7 +16,7 @@ section! {
         certificate: Option<PathBuf> = None,
         /// A PEM file with the private key of the certificate.
         key: Option<PathBuf> = None,
-        /// A PEM file with the authority that signs the certificates of the members.
+        /// A PEM file with the certificate authority of the members.
         authority: Option<PathBuf> = None,
         /// A DNS name that the certificates of all members contain. Other certificates of the same authority do not make
         /// a member.

@@ -27,7 +27,7 @@ section! {
         certificate: Option<PathBuf> = None,
         /// A PEM file with the private key, without a passphrase. Nacos: `nacos.remote.server.rpc.tls.certPrivateKey`.
         key: Option<PathBuf> = None,
-        /// A PEM file with the authority that signs the certificates of clients. If it is set, clients without such a
+        /// A PEM file with the certificate authority of clients. If it is set, clients without such a
         /// certificate are refused. Health probes and Prometheus usually have none: set `http` to `tls` for them.
         /// Nacos: `nacos.remote.server.rpc.tls.trustCollectionCertFile` with `mutualAuthEnable`.
         client_authority: Option<PathBuf> = None,

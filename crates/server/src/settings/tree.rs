@@ -184,7 +184,7 @@ section! {
         peers: Vec<String> = Vec::new(),
         /// A file with `USER:PASSWORD` for these servers.
         peers_login_file: Option<PathBuf> = None,
-        /// A PEM file with the authority that signs the certificates of these servers. Unset: the authorities of this machine.
+        /// A PEM file with the certificate authority of these servers. Unset: the authorities of this machine.
         peers_authority: Option<PathBuf> = None,
     }
 }
@@ -397,7 +397,7 @@ section! {
         /// A file with the URL of the server, such as `https://hooks.example/muster`. It is in a file because such a URL is often a
         /// secret. Unset: nothing is sent.
         url_file: Option<PathBuf> = None,
-        /// A PEM file with the authority that signs the certificate of the server. Unset: the authorities of this machine.
+        /// A PEM file with the certificate authority of the server. Unset: the authorities of this machine.
         authority: Option<PathBuf> = None,
         /// A file with a key that signs the requests.
         key_file: Option<PathBuf> = None,
@@ -429,7 +429,7 @@ section! {
         zipkin: Option<String> = None,
         /// The address of a collector that takes OpenTelemetry's format (OTLP over HTTP), such as `http://collector.example:4318`.
         otlp: Option<String> = None,
-        /// A PEM file with the authority that signs the certificates of these collectors. Unset: the authorities of this machine.
+        /// A PEM file with the certificate authority of these collectors. Unset: the authorities of this machine.
         authority: Option<PathBuf> = None,
         /// A file with `USER:PASSWORD` for these collectors, which is sent as `Authorization: Basic`.
         login_file: Option<PathBuf> = None,
