@@ -21,6 +21,8 @@ use std::time::{Duration, Instant};
 use tokio::sync::{oneshot, watch};
 use tracing::Instrument;
 
+/// A removal waits for a leader with a majority for this many of the longest election timeouts, 5 s by default.
+const REMOVAL_ELECTIONS: u32 = 5;
 /// Largest command. With the rest of its message it must fit into a call to another member, which has at most 16 MiB.
 const COMMAND_BYTES_MAX: usize = 15 << 20;
 /// How long a write waits until this member has applied it, after the leader has acknowledged it. Usually that takes
@@ -100,7 +102,7 @@ impl Consensus {
     }
 
     /// Compares the state of this member with those of the others, and returns whether it may serve. It may if too few of
-    /// them answer. Takes at most a second.
+    /// them answer. Takes at most two seconds.
     pub async fn check_state(&self) -> bool {
         self.node.check_state().await;
         let status = self.status();
@@ -153,6 +155,11 @@ impl Consensus {
     /// # Errors
     /// [`MemberChangeError`], for example for the last voter. It is not an error if `member` does not exist.
     pub async fn remove_member(&self, member: MemberId, deadline: Instant) -> Result<(), MemberChangeError> {
+        // A removal must not wait long for a majority: the member whose return restores it may be the one to remove.
+        let until = deadline.min(self.node.clock.now() + self.node.config.election_max * REMOVAL_ELECTIONS);
+        self.node
+            .ask_leader(Operation::ReadIndex(()), until, Retry::Always)
+            .await?;
         let operation = Operation::RemoveMember(MemberMessage { id: member.0 });
         self.change(operation, deadline).await.map(drop)
     }

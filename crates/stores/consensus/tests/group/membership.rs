@@ -1,6 +1,6 @@
 //! Changes of the membership.
 
-use crate::cluster::{Cluster, SILENCE, eventually, member};
+use crate::cluster::{Cluster, SILENCE, SOON, eventually, member};
 use muster_consensus::MemberChangeError;
 use muster_model::{Member, MemberId};
 use std::time::Duration;
@@ -260,5 +260,26 @@ async fn a_repeated_request_finishes_a_promotion_that_has_timed_out_halfway() {
     let is_added = || async { cluster.node(1).add_member(member(2), cluster.soon()).await.ok() };
     eventually("the member is added", is_added).await;
     cluster.voters(1, &[1, 2]).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_removal_does_not_wait_for_a_majority_to_come_back() {
+    let mut cluster = Cluster::started(3).await;
+    cluster.crash(2).await;
+    cluster.crash(3).await;
+    eventually("no leader", || async {
+        cluster.status(1).leader.is_none().then_some(())
+    })
+    .await;
+    let removing = cluster
+        .node(1)
+        .remove_member(MemberId(2), cluster.clock.now() + SOON * 100);
+    assert!(
+        tokio::time::timeout(SOON, removing)
+            .await
+            .expect("it still waits")
+            .is_err()
+    );
     cluster.stop().await;
 }
