@@ -143,3 +143,34 @@ async fn a_node_with_writes_that_the_cluster_has_lost_reloads_and_the_operator_g
     .await
     .unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_emptied_node_that_starts_without_the_members_stops_serving_and_the_others_keep_their_data() {
+    let mut cluster = muster_testkit::cluster(3).await.unwrap();
+    publish(&cluster, 1, "kept", 5).await;
+    cluster.kill(1).await.unwrap();
+    cluster.empty(1).unwrap();
+    cluster.start_alone(1).unwrap();
+    let address = cluster.address(1);
+    let refuses = || async {
+        for path in ["/health/ready", "/nacos/v3/admin/muster/subscribers"] {
+            let answer = cluster.http().get(&address, path, &[("serviceName", "a")]).await?;
+            ensure!(
+                answer.status == 503 && answer.body.contains("a cluster of its own"),
+                "{path}: {}",
+                answer.body
+            );
+        }
+        Ok(())
+    };
+    eventually(SOON, "the node refuses clients and operators", refuses)
+        .await
+        .unwrap();
+
+    cluster.kill(1).await.unwrap();
+    cluster.empty(1).unwrap();
+    cluster.restart(1).await.unwrap();
+    for node in cluster.ids() {
+        assert_eq!(count(&cluster, node, "kept").await.unwrap(), 5);
+    }
+}

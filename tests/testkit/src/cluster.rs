@@ -230,6 +230,15 @@ impl Cluster {
         self.node_mut(id).start(&arguments)
     }
 
+    /// As [`Cluster::start`], without the list of members.
+    ///
+    /// # Errors
+    /// Fails if the process cannot be started.
+    pub fn start_alone(&mut self, id: u64) -> anyhow::Result<()> {
+        let arguments = self.arguments.clone();
+        self.node_mut(id).start(&arguments)
+    }
+
     /// Gives another node an address and a folder, and does not start it.
     ///
     /// # Errors

@@ -6,7 +6,7 @@ use std::fmt;
 /// What this member knows about its partial failures.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Health {
-    /// Whether a majority has gone on without this member for 5 s. Then it must not serve.
+    /// Whether a majority has gone on without this member for 5 s, or it has a [`Fault::SecondCluster`]. Then it must not serve.
     pub is_behind: bool,
     /// Whether it is behind only because it has caught up too short a time ago.
     pub is_returning: bool,
@@ -20,6 +20,10 @@ pub enum Fault {
     SlowDisk,
     /// The process gets too little CPU time.
     Starved,
+    /// This member has founded a group of its own, and `member` counts it as a voter of another one.
+    SecondCluster {
+        member: MemberId,
+    },
     Link {
         member: MemberId,
         /// The address that does not work: that of `member`, or that of this member for [`LinkFault::NoCalls`].
@@ -51,6 +55,7 @@ impl Fault {
             Fault::DiskFull => "disk_full",
             Fault::SlowDisk => "slow_disk",
             Fault::Starved => "cpu_starved",
+            Fault::SecondCluster { .. } => "second_cluster",
             Fault::Link { fault, .. } => match fault {
                 LinkFault::NoAnswer => "no_answer",
                 LinkFault::NoCalls => "no_calls",
@@ -80,6 +85,13 @@ impl fmt::Display for Fault {
             Fault::Starved => {
                 return f
                     .write_str("the process gets too little CPU time: check its limit and the load of its machine");
+            }
+            Fault::SecondCluster { member } => {
+                return write!(
+                    f,
+                    "this node has started a cluster of its own, but also belongs to that of member {member}. To join that one, stop \
+                     this node, move its data folder away, and start it with the setting members. If that cluster is given up, stop its nodes"
+                );
             }
             Fault::Link { member, address, fault } => (member, address, fault),
         };

@@ -79,8 +79,13 @@ fn serve(node: &Arc<Node>, size: Size) {
         let node = weak.upgrade().filter(|node| node.check_running().is_ok());
         let node = node.ok_or(HandlerError::NotReady)?;
         let report = wire::decode(body).map_err(|error| HandlerError::Failed(error.to_string()))?;
+        if node.is_foreign(from) {
+            node.monitor.lock().foreign.record(from, &report, node.clock.now());
+            // The report of this member could make the caller think that it is behind.
+            return Err(HandlerError::NotReady);
+        }
         node.monitor.lock().called(from, report, node.clock.now());
-        Ok(node.report(size))
+        Ok(node.report(from, size))
     };
     let handler = move |from, body| std::future::ready(answer(from, body));
     node.transport.serve(route(size), Arc::new(handler));
@@ -131,9 +136,10 @@ impl Node {
     }
 
     /// Returns the report of this member, as a probe or as the answer to one.
-    fn report(&self, size: Size) -> Bytes {
+    fn report(&self, to: MemberId, size: Size) -> Bytes {
         let group = self.group();
         let mut report = self.monitor.lock().report(&group);
+        report.is_for_voter = group.voters().any(|voter| voter == to);
         if size == Size::Large {
             report.padding = Bytes::from_static(&PADDING);
         }
@@ -147,7 +153,7 @@ impl Node {
         let sent = self.clock.now();
         let answer = self
             .transport
-            .call(to, route(size), self.report(size), PROBE_WITHIN)
+            .call(to, route(size), self.report(to, size), PROBE_WITHIN)
             .await;
         let is_answered = matches!(answer, Ok(_) | Err(Error::NotReady(_) | Error::Failed { .. }));
         self.monitor

@@ -1,4 +1,4 @@
-// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: a1fffec28c8a5b28
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 340055f537026ae3
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -168,6 +168,9 @@ pub(crate) struct Probe {
     /// Makes the message larger than a packet.
     #[prost(bytes = "bytes", tag = "7")]
     pub padding: ::prost::bytes::Bytes,
+    /// The sender counts the receiver as a voter.
+    #[prost(bool, tag = "8")]
+    pub is_for_voter: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct Request {

@@ -81,7 +81,17 @@ impl Node {
     ///
     /// [`Readmit`]: Operation::Readmit
     pub(crate) async fn handle(&self, from: MemberId, operation: Operation, deadline: Instant) -> Response {
-        let leads = self.leads();
+        let is_foreign = !matches!(operation, Operation::Readmit(_)) && self.is_foreign(from);
+        let leads = self.leads() && !is_foreign;
+        // The new member could be one of the other group, which would then set its data aside.
+        if matches!(operation, Operation::AddMember(_) | Operation::Readmit(_))
+            && let Some(fault) = self.monitor.lock().foreign.fault()
+        {
+            return Response::new([match from == self.local() {
+                true => Outcome::Refused(fault.to_string()),
+                false => Outcome::NotDone(()),
+            }]);
+        }
         let outcome = match operation {
             Operation::Propose(proposed) => {
                 // The caller may have concluded that a request of an earlier term was lost, and may have repeated it.
@@ -94,6 +104,7 @@ impl Node {
                 self.uninitialized_founder(from, hello.founders_hash);
                 Outcome::Hello(self.hello())
             }
+            Operation::CompareState(_) if is_foreign => Outcome::NotDone(()),
             Operation::CompareState(theirs) => self.compare_state(theirs, deadline).await,
             Operation::Readmit(readmit) if !leads && !readmit.forwarded => {
                 self.forward_readmit(readmit, deadline).await

@@ -259,7 +259,7 @@ mod tests {
         for (term, is_written) in [(now + 1, false), (now, true), (0, true)] {
             let commands = vec!["a".into()];
             let operation = crate::wire::Operation::Propose(crate::wire::Commands { commands, term });
-            let response = consensus.node.handle(MemberId(2), operation, deadline).await;
+            let response = consensus.node.handle(MemberId(1), operation, deadline).await;
             assert_eq!(
                 matches!(response.into_outcome(), Outcome::Committed(_)),
                 is_written,

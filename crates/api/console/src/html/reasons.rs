@@ -112,6 +112,10 @@ const REASONS: &[(&str, &str)] = &[
         "had different data and has reloaded",
         "该节点曾与集群数据不一致，已重新加载；留存的数据中可能有丢失的写入",
     ),
+    (
+        "a cluster of its own",
+        "该节点自建了集群，但其他节点仍视其为成员。如需加入，请停止该节点，移走数据目录，并设置 members",
+    ),
     ("this node is behind", "该节点已落后于多数成员，暂不提供服务"),
     (
         "this node has caught up",

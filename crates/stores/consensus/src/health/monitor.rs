@@ -7,6 +7,7 @@ use super::machine::{STARVED_TIMERS, Timers};
 use crate::fault::{Fault, Health, LinkFault};
 use crate::proto::{Complaint, Probe};
 use crate::status::{Role, Status};
+use crate::stray::ForeignProbes;
 use muster_model::MemberId;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -51,7 +52,7 @@ impl Group {
         others.map(|member| (member.id, &*member.peer_address))
     }
 
-    fn voters(&self) -> impl Iterator<Item = MemberId> {
+    pub(crate) fn voters(&self) -> impl Iterator<Item = MemberId> {
         let voters = self.status.members.iter().filter(|known| known.voter);
         voters.map(|known| known.member.id)
     }
@@ -66,6 +67,7 @@ struct Peer {
 
 pub(crate) struct Monitor {
     lag: Lag,
+    pub(crate) foreign: ForeignProbes,
     peers: BTreeMap<MemberId, Peer>,
     timers: Timers,
     rounds: u64,
@@ -84,6 +86,7 @@ impl Monitor {
     pub(crate) fn new(now: Instant) -> Self {
         Self {
             lag: Lag::new(now),
+            foreign: ForeignProbes::default(),
             peers: BTreeMap::new(),
             timers: Timers::default(),
             rounds: 0,
@@ -97,14 +100,14 @@ impl Monitor {
 
     pub(crate) fn health(&self, now: Instant) -> Health {
         Health {
-            is_behind: self.lag.is_behind(),
+            is_behind: self.is_behind(),
             is_returning: self.lag.is_behind() && self.lag.is_in_step(now),
             faults: self.faults.clone(),
         }
     }
 
     pub(crate) fn is_behind(&self) -> bool {
-        self.lag.is_behind()
+        self.lag.is_behind() || self.foreign.fault().is_some()
     }
 
     /// Begins a round, whose timer was late by `late_by`. Returns the probes to send.
@@ -116,6 +119,7 @@ impl Monitor {
             self.lag.leads(group.now);
         }
         self.lag.update(group.now);
+        self.foreign.forget_old(group.now);
         self.update_faults(group);
         let probes_all = self.rounds.is_multiple_of(QUIET_ROUNDS) || !self.lag.is_in_step(group.now);
         let mut probes = Vec::new();
@@ -147,6 +151,7 @@ impl Monitor {
             can_take_over: !group.is_disk_slow && !group.is_disk_full && self.has_majority(group, Link::works),
             late_timers: self.timers.late(),
             padding: bytes::Bytes::new(),
+            is_for_voter: false,
         }
     }
 
@@ -287,6 +292,7 @@ impl Monitor {
             group.is_disk_full.then_some(Fault::DiskFull),
             group.is_disk_slow.then_some(Fault::SlowDisk),
             is_starved.then_some(Fault::Starved),
+            self.foreign.fault(),
         ];
         let local = group.status.members.iter().find(|known| known.member.id == group.local);
         let of_link = |(member, address): (MemberId, &str)| {

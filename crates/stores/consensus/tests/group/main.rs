@@ -13,4 +13,5 @@ mod membership;
 mod partial_failures;
 mod restarts;
 mod state_ahead_of_log;
+mod strays;
 mod writes;

@@ -1,0 +1,88 @@
+//! A member that has lost its disk, and founds another group under its old id.
+
+use crate::cluster::{Cluster, SILENCE, eventually, member};
+use muster_consensus::Role;
+
+/// More than the entries of a new group.
+const WRITES: usize = 20;
+
+/// Restarts the leader of a new group with an empty folder and `fellows` as the other founders. Returns it and the old followers.
+/// The last one is stopped, unless the old group `keeps_majority`.
+async fn with_stray(fellows: &[u64], keeps_majority: bool) -> (Cluster, [u64; 3]) {
+    let mut cluster = Cluster::started(3).await;
+    for command in ["a"; WRITES] {
+        cluster.propose(1, command).await.unwrap();
+    }
+    cluster.settled().await;
+    let stray = cluster.leader().await;
+    cluster.crash(stray).await;
+    let ids = [0, 1, 2].map(|step| (stray + step - 1) % 3 + 1);
+    if !keeps_majority {
+        cluster.crash(ids[2]).await;
+        cluster.network.cut(member(ids[1]).id, member(stray).id);
+    }
+    std::fs::remove_dir_all(cluster.data_dir(stray)).unwrap();
+    let new = [&[stray], fellows].concat();
+    let founders = std::mem::replace(&mut cluster.founders, new.iter().copied().map(member).collect());
+    for id in new {
+        cluster.start(id).await;
+    }
+    cluster.founders = founders;
+    eventually("it leads its own group", || async {
+        let to = Some(member(stray).id);
+        let _ = cluster.node(stray).transfer_leader(to, cluster.soon()).await;
+        (cluster.status(stray).role == Role::Leader).then_some(())
+    })
+    .await;
+    cluster.network.heal();
+    (cluster, ids)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_that_has_founded_its_own_group_takes_no_writes_of_the_others_and_stops_serving() {
+    let (mut cluster, [stray, one, other]) = with_stray(&[], true).await;
+    // Usually, this member still takes the stray one for its leader.
+    cluster.propose(one, "d").await.unwrap();
+    eventually("it notices", || async { cluster.node(stray).is_behind().then_some(()) }).await;
+    cluster.holds(stray, &[]).await;
+    let adding = cluster
+        .node(stray)
+        .add_member(member(one), cluster.clock.now() + SILENCE);
+    assert!(adding.await.unwrap_err().to_string().contains("a cluster of its own"));
+    for id in [one, other] {
+        assert!(cluster.node(id).check_state().await);
+    }
+
+    cluster.crash(stray).await;
+    std::fs::remove_dir_all(cluster.data_dir(stray)).unwrap();
+    cluster.start(stray).await;
+    for id in 1..=3 {
+        cluster.holds(id, &[&["a"; WRITES][..], &["d"]].concat()).await;
+    }
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stray_member_also_stops_if_the_others_have_no_leader_and_serves_when_they_are_gone() {
+    let (mut cluster, [stray, one, _]) = with_stray(&[], false).await;
+    tokio::time::sleep(SILENCE).await;
+    assert!(cluster.node(one).check_state().await);
+    assert_eq!(cluster.status(one).members.len(), 3, "it thinks that it was removed");
+    eventually("it stops", || async { cluster.node(stray).is_behind().then_some(()) }).await;
+    cluster.crash(one).await;
+    eventually("it serves", || async {
+        (!cluster.node(stray).is_behind()).then_some(())
+    })
+    .await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_keeps_its_data_against_the_leader_of_a_group_that_it_does_not_belong_to() {
+    let (cluster, [stray, one, _]) = with_stray(&[4, 5], false).await;
+    cluster.node(stray).read_barrier(cluster.soon()).await.unwrap();
+    assert!(cluster.status(stray).last_log_index < cluster.status(one).applied_index);
+    cluster.node(one).check_state().await;
+    assert!(!cluster.node(one).reloads());
+    cluster.stop().await;
+}
