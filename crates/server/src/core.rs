@@ -192,7 +192,9 @@ impl Core {
                 std::future::pending::<()>().await;
             }
         }
-        let give_up = self.clock.now() + leader_wait;
+        // A member in doubt first waits 10 s for missing voters, and the election follows.
+        let for_doubt = self.consensus.status().in_doubt.then(|| leader_wait / 2);
+        let give_up = self.clock.now() + leader_wait + for_doubt.unwrap_or_default();
         loop {
             let now = self.clock.now();
             let timeout = self.consensus.status().leader.map_or(LOOK_EVERY, |_| BARRIER_TIMEOUT);

@@ -65,6 +65,11 @@ fn no_acknowledged_write_is_lost_when_the_end_of_a_log_is_damaged() {
 }
 
 #[test]
+fn a_node_with_a_log_in_doubt_serves_no_old_data_just_before_the_election() {
+    run(3419, "loss", FULL);
+}
+
+#[test]
 fn ready_nodes_are_equal_again_after_their_states_have_diverged() {
     run(1, "diverge", FULL);
 }

@@ -75,7 +75,7 @@ section! {
         /// incomplete until clients have sent their beats.
         force_open: bool = false,
         /// The time that a starting node waits for a Raft leader. After that it answers clients with the persistent
-        /// instances on its disk.
+        /// instances on its disk. With a log in doubt, it waits 50 % longer.
         leader_wait_ms: u64 = 10_000,
         sources: SourceSettings = SourceSettings::default(),
         http: HttpSettings = HttpSettings::default(),
