@@ -48,6 +48,11 @@ pub(super) fn examine(folder: &Path, key: Option<&Path>) -> anyhow::Result<Vec<S
             path.display()
         ));
     }
+    if !disk.list(&raft.join("diverged"))?.is_empty() {
+        problems.push(
+            "raft/diverged may have the only copy of some writes: keep it, and see \"A node had different data\" in the runbook".to_owned(),
+        );
+    }
     for aside in ["raft/log.damaged", "raft/snapshots.damaged", "state.damaged"] {
         if !disk.list(&folder.join(aside))?.is_empty() {
             problems.push(format!(

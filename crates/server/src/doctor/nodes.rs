@@ -40,6 +40,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let ClusterStatus { local, members, .. } = client.cluster_status().await?;
     let is_member = members.iter().any(|member| member.id == local);
     let (keys, key_problems) = (muster_cli::explain_keys(&members), muster_cli::key_problems(&members));
+    let has_two_voters = members.iter().filter(|member| member.voter).count() == 2;
     let uneven = muster_cli::uneven_connections(&members);
     let nodes = join_all(members.into_iter().map(async |member| {
         Node {
@@ -84,6 +85,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
         .iter()
         .filter_map(|node| Some((node.id, &node.told.as_ref().ok()?.metrics)));
     let mut notes = backups::notes(metrics, now_ms / 1_000);
+    notes.extend(has_two_voters.then(|| "with two members, writes stop if either fails: add a third".to_owned()));
     notes.extend(keys);
     notes.extend(highest.map(muster_cli::explain_level));
     Ok((found, Some(notes.join("\n"))))
@@ -169,7 +171,9 @@ fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
         ));
     }
     // A removal needs a leader.
-    let may_remove = answers.iter().any(|told| told.status.leader.is_some())
+    let may_remove = answers
+        .iter()
+        .any(|told| told.status.ready && told.status.leader.is_some())
         && !answers.iter().any(|told| is_in_doubt(&told.status));
     for Node {
         id,
