@@ -28,6 +28,8 @@ pub struct Parts {
     pub link: Arc<Link>,
     pub sites: Arc<Sites>,
     pub eureka: Arc<LazyEureka>,
+    /// Whether clients may have lists from an earlier run of this node.
+    pub may_have_served: bool,
     /// Each of these is `None` if it is off.
     pub connections: Option<Arc<dyn ConnectionList>>,
     pub balancer: Option<Arc<Balancer>>,
@@ -60,6 +62,9 @@ impl States {
             dns: parts.dns,
             balancer: parts.balancer,
         }));
+        if parts.may_have_served {
+            operations.lost_subscribers.note_restart(server.clock.now());
+        }
         muster_operations::peers::serve(&operations);
         parts.sites.attach(&operations);
         let traces = parts.collector.map(|collector| {

@@ -272,6 +272,7 @@ impl Node {
             link,
             sites,
             eureka,
+            may_have_served: core.consensus.founding_level().is_none(),
             connections: Some(Arc::new(connections.clone())),
             balancer: Some(core.balance(Arc::new(connections.clone()))),
             dns: dns.map(|dns| dns.open(naming.clone(), auth.clone())),
@@ -284,7 +285,10 @@ impl Node {
         if let Some(webhook) = webhook {
             webhook.start(&operations, naming.clone(), tasks);
         }
-        let watching = async move { operations.last_hour.watch(&naming).await };
+        let watching = async move {
+            let removals = operations.lost_subscribers.watch(&naming, &operations.parts.clock);
+            tokio::join!(operations.last_hour.watch(&naming), removals);
+        };
         tasks.spawn_until_shutdown("minutes", TaskKind::Contained, watching);
         states.eureka.follow(eureka_servers, tasks).await;
 

@@ -236,6 +236,7 @@ impl Rig {
             eureka: Arc::new(LazyEureka::new(naming.clone(), self.bed.clock.clone())),
             connections,
             dns: None,
+            may_have_served: false,
             balancer: None,
             collector: self.collector.clone(),
         };

@@ -380,6 +380,19 @@ async fn an_instance_is_safe_to_stop_only_when_every_subscriber_on_every_node_ha
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_instance_is_not_safe_to_stop_while_the_subscribers_of_a_restarted_node_are_unknown() {
+    let mut cluster = cluster(3).await.unwrap();
+    let publisher = GrpcClient::connect(&cluster.grpc_address(1)).await.unwrap();
+    let both = [80, 81].map(|port| ("10.6.0.4".to_owned(), port));
+    publisher.publish_batch("drained", &both).await.unwrap();
+    cluster.kill(2).await.unwrap();
+    cluster.restart(2).await.unwrap();
+    let drain = ["instance", "drain", "drained", "10.6.0.4:80", "--timeout", "3"];
+    let (done, said) = muster(&cluster, &drain).await;
+    assert!(!done && said.contains("may not have asked again"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_instances_of_a_host_are_drained_and_enabled_with_one_command() {
     let cluster = cluster(3).await.unwrap();
     for (service, host, port) in [

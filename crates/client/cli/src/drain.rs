@@ -51,7 +51,7 @@ pub(crate) async fn run(
         disabled.with_context(|| unfinished(services[place..].iter()))?;
     }
     if output.format == Format::Table && all.iter().any(|drained| drained.progress.polling) {
-        output.line("waiting for about 30 s, because Eureka clients learn of the change only when they ask again")?;
+        output.line("waiting up to 32 s until Eureka clients, or those of a node that has just started or left, have asked again")?;
     }
     let give_up = Instant::now() + patience;
     let mut missing = Vec::new();
@@ -72,7 +72,9 @@ fn report(all: &[ServiceDrain], missing: &[String], output: &mut Output) -> anyh
         for line in missing.iter().take(LINES_MAX) {
             note(line);
         }
-        bail!("not safe to stop yet: {addresses}. It is disabled. Run the command again to wait longer");
+        bail!(
+            "not safe to stop yet: {addresses}. Run the command again to wait longer, or `instance enable` to undo it"
+        );
     }
     let confirmed: usize = all.iter().map(|drained| drained.progress.confirmed).sum();
     let left: BTreeSet<&String> = all.iter().flat_map(|drained| &drained.progress.left).collect();

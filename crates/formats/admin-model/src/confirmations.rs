@@ -85,7 +85,10 @@ impl Confirmations {
         let is_polled = members.iter().any(|member| member.polled);
         self.polling = is_polled && self.gone_at.is_none_or(|gone_at| now < gone_at + POLL);
         if self.polling {
-            missing.push("Eureka clients ask for changes every 30 s, and may not have asked yet".to_owned());
+            missing.push(
+                "Eureka clients, or those of a node that has just started or left, may not have asked again yet"
+                    .to_owned(),
+            );
         }
         missing
     }
@@ -113,7 +116,9 @@ impl Confirmations {
     fn look_at(&mut self, member: &MemberSubscribers) -> Vec<String> {
         let id = member.id;
         if let Some(error) = &member.error {
-            return vec![format!("member {id} does not tell its subscribers: {error}")];
+            return vec![format!(
+                "the subscribers at member {id} are unknown ({error}); if it is down, start or remove it"
+            )];
         }
         if member.shows {
             self.gone_ms.remove(&id);

@@ -20,6 +20,7 @@ pub mod events;
 pub mod failed_checks;
 pub mod last_hour;
 pub mod latest_edits;
+pub mod lost_subscribers;
 pub mod member_status;
 pub mod members;
 mod metrics;

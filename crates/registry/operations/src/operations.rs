@@ -4,6 +4,7 @@ use crate::balance::Balancer;
 use crate::drains::LatestDrains;
 use crate::last_hour::LastHour;
 use crate::latest_edits::LatestEdits;
+use crate::lost_subscribers::LostSubscribers;
 use crate::metrics;
 use crate::peer_counts::{PEER_COUNTS_KEPT, PeerCountsCache};
 use muster_config::Store;
@@ -52,6 +53,7 @@ pub struct Operations {
     pub drains: LatestDrains,
     pub edits: LatestEdits,
     pub last_hour: LastHour,
+    pub lost_subscribers: LostSubscribers,
     pub parts: Parts,
     pub(crate) peer_counts: PeerCountsCache,
 }
@@ -63,6 +65,7 @@ impl Operations {
             drains: LatestDrains::default(),
             edits: LatestEdits::default(),
             last_hour: LastHour::default(),
+            lost_subscribers: LostSubscribers::default(),
             parts,
             peer_counts: PeerCountsCache::new(PEER_COUNTS_KEPT),
         }

@@ -236,7 +236,7 @@ fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Resul
         head.shows |= !query.addresses.is_empty() && balancer.as_ref().is_some_and(|it| it.hold_for_drain(service));
         // A drain then waits until these clients have fetched a list. That list must show the change.
         polling.show_changes_of(service);
-        head.polled = polling.has_clients_of(service, now);
+        head.polled = polling.has_clients_of(service, now) || operations.lost_subscribers.look(naming, now);
     }
     let Some((service, since_ms)) = service.zip(query.since_ms) else {
         let subscribers = local(naming.push(), query);

@@ -39,6 +39,7 @@ pub(crate) fn http(input: &[u8]) {
             eureka: Arc::new(LazyEureka::new(naming.clone(), clock.clone())),
             connections: None,
             dns: None,
+            may_have_served: false,
             balancer: None,
             collector: Some(Arc::new(Collector::new(muster_collector::Config::default()))),
         };

@@ -25,7 +25,7 @@ texts! {
     have_confirmed "Subscribers that have confirmed the new list:" "已确认新列表的订阅者："
     may_return "A subscriber has left without confirming. It has some seconds to come back, because it may still have the old list." "有订阅者未确认就已离开。它可能仍持有旧列表，因此再等待几秒，看它是否重新连接。"
     still_enabled "An instance is enabled, so clients use it. If it was disabled before, it has registered again, for example after a restart." "有实例处于上线状态，客户端仍会使用它。如果此前已将其下线，说明它已重新注册（例如重启）。"
-    clients_poll "Eureka clients learn of the change only when they ask again, by default every 30 s." "Eureka 客户端不接收推送，默认每 30 秒查询一次，届时才会得知变更。"
+    clients_poll "Eureka clients learn of the change only when they ask again, by default every 30 s. So do the clients of a node that has just started or left." "Eureka 客户端不接收推送，默认每 30 秒查询一次，届时才会得知变更。刚启动或刚移除的节点上的客户端也是如此。"
     has_left_list "It is not registered any more" "该实例已不在服务列表中"
 }
 

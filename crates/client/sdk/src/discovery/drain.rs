@@ -45,7 +45,8 @@ impl Registration {
     ///
     /// First it disables the instances. Then it waits until all subscribers know that, as `muster instance drain` does. muster
     /// tells when that is, mostly within milliseconds. If Eureka clients use the registry, it takes about 32 s, because they ask
-    /// for changes every 30 s. With other servers than those of muster, the wait always takes 15 s.
+    /// for changes every 30 s. So it can after the start or removal of a node.
+    /// With other servers than those of muster, the wait always takes 15 s.
     /// [`NamingBuilder::drain_wait`](crate::NamingBuilder::drain_wait) sets another time.
     ///
     /// Go on serving until this returns. Then finish the calls in progress, and stop.
