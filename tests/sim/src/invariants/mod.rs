@@ -59,7 +59,7 @@ pub fn all(plan: &Plan) -> Vec<Box<dyn Invariant>> {
         Box::new(same_order::SameOrder::default()),
         Box::new(linearizable::Linearizable::default()),
         Box::new(living_are_listed::LivingAreListed::default()),
-        Box::new(dead_are_gone::DeadAreGone),
+        Box::new(dead_are_gone::DeadAreGone::default()),
         Box::new(deregistered_stay_gone::DeregisteredStayGone::default()),
         Box::new(stores_converge::StoresConverge::default()),
         Box::new(never_older::NeverOlder::default()),

@@ -24,6 +24,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 const PROMPT_MS: u64 = 2_000;
 const REPAIRED_MS: u64 = 12_000;
+/// How long a node waits for the ack of its third datagram. It pushes again only after the poll that follows.
+const LAST_ACK_MS: u64 = 10_000;
 const CALM_MS: u64 = 15_000;
 const REMEMBERED: usize = 700;
 
@@ -77,7 +79,7 @@ impl Invariant for SubscribersConverge {
                 .max(running.opened_ms.unwrap_or(now_ms));
             let by_datagram = client.name().starts_with("subscriber");
             let restarted = running.opened_ms.is_none_or(|opened_ms| held.since_ms < opened_ms);
-            let was_bad = sound_ms > 0 && now_ms < sound_ms + REPAIRED_MS;
+            let was_bad = sound_ms > 0 && now_ms < sound_ms + REPAIRED_MS + if by_datagram { LAST_ACK_MS } else { 0 };
             let lossy = by_datagram && world.plan().datagrams_lost_per_mille > 0;
             let limit_ms = match lossy || was_bad || restarted {
                 true => REPAIRED_MS,
