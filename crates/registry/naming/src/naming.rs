@@ -264,7 +264,7 @@ impl Naming {
         if status.health.is_behind {
             not_ready.push(match status.health.is_returning {
                 true => "this node has caught up, and waits for up to 15 s to see whether that lasts".to_owned(),
-                false => "this node is behind: a majority has gone on without it".to_owned(),
+                false => "this node is behind: other members have gone on without it".to_owned(),
             });
         }
         let ready = not_ready.is_empty();

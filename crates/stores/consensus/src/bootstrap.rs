@@ -43,6 +43,8 @@ const CHANGE_WITHIN: Duration = Duration::from_secs(10);
 const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(1);
 /// Interval between two checks of how the group records this member.
 const CHECK_EVERY: Duration = Duration::from_millis(500);
+/// A group that counts this member as a voter probes it within this time after its start.
+const PROBED_WITHIN: Duration = Duration::from_secs(10);
 
 /// What a member with an empty folder does next.
 #[derive(PartialEq, Eq, Debug)]
@@ -299,6 +301,7 @@ async fn readmit(node: &Node, others: &[MemberId], again: bool) -> Readmitted {
 /// A changed address does not need a removal: calls go by member id, the transport refuses answers of other members,
 /// and the data folder proves that this is the same member.
 async fn keep_record(node: &Node, mut identity: Identity) {
+    let started = node.clock.now();
     loop {
         node.clock.tick(CHECK_EVERY).await;
         let catches_up = node.catches_up.load(Ordering::Acquire) && !has_caught_up(node).await;
@@ -315,6 +318,10 @@ async fn keep_record(node: &Node, mut identity: Identity) {
         }
         let has_moved = recorded.is_some_and(|recorded| recorded.member != node.config.local);
         if !has_moved && !identity.rejoining {
+            continue;
+        }
+        // A move changes the membership, after which this member could not tell the calls of another group.
+        if may_be_stray(node, started) {
             continue;
         }
         let deadline = node.clock.now() + CHANGE_WITHIN;
@@ -336,6 +343,12 @@ async fn keep_record(node: &Node, mut identity: Identity) {
         };
         tracing::warn!(reason = refused, "the cluster has not recorded this member yet");
     }
+}
+
+/// Whether this member may have founded its group by mistake, and belongs to another one.
+fn may_be_stray(node: &Node, started: Instant) -> bool {
+    let awaits_probes = node.config.founders.len() > 1 && node.waited(started) < PROBED_WITHIN;
+    node.is_sole_founder() && (awaits_probes || node.monitor.lock().foreign.fault().is_some())
 }
 
 /// Whether this member has everything that was committed before this call, and so the newest membership.

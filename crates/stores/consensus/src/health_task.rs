@@ -110,7 +110,7 @@ fn publish(before: &Health, now: &Health) {
     }
     metrics::BEHIND.set(now.is_behind.into());
     match (before.is_behind, now.is_behind) {
-        (false, true) => tracing::warn!("a majority has gone on without this member; it does not serve clients"),
+        (false, true) => tracing::warn!("other members have gone on without this one; it does not serve clients"),
         (true, false) => tracing::info!("this member has caught up, or hears of no majority; it serves again"),
         _ => {}
     }

@@ -101,7 +101,6 @@ mod state_guard;
 mod state_machine;
 mod status;
 mod status_task;
-mod stray;
 #[cfg(test)]
 mod suite;
 mod term_limit;

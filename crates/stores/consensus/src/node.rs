@@ -20,6 +20,7 @@ use muster_runtime::{Clock, Shutdown};
 use muster_storage::{Disk, RaftLog};
 use muster_transport::Transport;
 use openraft::ReadPolicy;
+use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::{LinearizableReadError, RaftError};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
@@ -110,6 +111,19 @@ impl Node {
             }
         }
         status
+    }
+
+    /// Whether this member has founded its group alone, and the membership has not changed since.
+    pub(crate) fn is_sole_founder(&self) -> bool {
+        let stored = self.raft.metrics().borrow_watched().membership_config.clone();
+        stored.log_id().is_some_and(|id| id.index == 0)
+            && stored.voter_ids().eq([self.local().0])
+            && !self.catches_up.load(Ordering::Acquire)
+    }
+
+    /// Whether `caller` has certainly never been in this group.
+    pub(crate) fn is_foreign(&self, caller: MemberId) -> bool {
+        caller != self.local() && self.is_sole_founder()
     }
 
     pub(crate) fn leads(&self) -> bool {

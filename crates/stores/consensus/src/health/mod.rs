@@ -15,6 +15,7 @@ mod lag;
 mod link;
 mod machine;
 mod monitor;
+mod stray;
 
 pub(crate) use machine::SyncTimer;
 pub(crate) use monitor::{Group, Monitor, Size};

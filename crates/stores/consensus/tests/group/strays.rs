@@ -63,6 +63,23 @@ async fn a_member_that_has_founded_its_own_group_takes_no_writes_of_the_others_a
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stray_member_does_not_serve_after_a_restart_with_the_founders_and_another_address() {
+    let (mut cluster, [stray, ..]) = with_stray(&[], true).await;
+    cluster.crash(stray).await;
+    let mut moved = member(stray);
+    moved.client_address = "muster:8848".into();
+    cluster.start_at(moved).await.unwrap();
+    eventually("it stops", || async { cluster.node(stray).is_behind().then_some(()) }).await;
+    tokio::time::sleep(SILENCE).await;
+    assert_eq!(
+        cluster.status(stray).members[0].member,
+        member(stray),
+        "a move would end the refusal"
+    );
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stray_member_also_stops_if_the_others_have_no_leader_and_serves_when_they_are_gone() {
     let (mut cluster, [stray, one, _]) = with_stray(&[], false).await;
     tokio::time::sleep(SILENCE).await;
