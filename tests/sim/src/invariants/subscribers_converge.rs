@@ -11,14 +11,15 @@
 //!   long a wait as the link was bad. So it is, too, where the node was restarted since the subscriber asked it: it has
 //!   forgotten its subscribers, and they ask again within 10 s.
 //!
-//! From 15 s after the calm began it holds that very list, whatever its stamp.
+//! From 15 s after the calm began it holds that very list, whatever its stamp. The exception is a list whose time was still in the
+//! future at the subscription. No node knows that time after all have restarted with their clocks set back.
 
 use super::{Invariant, Violation};
 use crate::listeners::listed_by;
 use crate::names::Service;
 use crate::network::Place;
 use crate::requests::List;
-use crate::world::World;
+use crate::world::{WALL_START_MS, World};
 use muster_model::MemberId;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -42,6 +43,14 @@ impl SubscribersConverge {
         let stamps = self.stamps.get(&place)?;
         let before = stamps.iter().rev().find(|(seen_ms, _)| *seen_ms <= at_ms);
         before.map(|(_, stamp_ms)| *stamp_ms)
+    }
+
+    /// Whether the time of `list` is after `subscribed_ms`, and all nodes have restarted since it was made.
+    fn is_from_the_future(&self, world: &World, list: &List, subscribed_ms: u64) -> bool {
+        let running = world.field.nodes.iter().filter_map(|node| node.running.as_ref());
+        let first_ms = running.map(|it| it.started_ms).min().unwrap_or(0);
+        let is_older = |(seen_ms, stamp_ms): &(u64, u64)| *stamp_ms == list.stamp_ms && *seen_ms <= first_ms;
+        list.stamp_ms > WALL_START_MS + subscribed_ms && self.stamps.values().flatten().any(is_older)
     }
 }
 
@@ -103,7 +112,10 @@ impl Invariant for SubscribersConverge {
             let calm = world
                 .calm_ms
                 .is_some_and(|calm_ms| now_ms >= calm_ms.max(since_ms) + CALM_MS);
-            if !calm || held.list.instances == list.instances {
+            if !calm
+                || held.list.instances == list.instances
+                || self.is_from_the_future(world, &held.list, held.since_ms)
+            {
                 self.differ_since_ms.remove(&index);
                 continue;
             }

@@ -13,7 +13,7 @@ mod traffic;
 
 pub use assembly::Parts;
 pub use field::Field;
-pub use node::{Node, Running, State};
+pub use node::{Node, Running, State, WALL_START_MS};
 pub use plan::{Plan, Weights};
 
 use crate::clients::{Client, Hands, Operator};

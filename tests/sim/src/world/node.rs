@@ -18,7 +18,7 @@ use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 
 /// The wall time at the beginning of the world: a day in 2026.
-const WALL_START_MS: u64 = 1_790_000_000_000;
+pub const WALL_START_MS: u64 = 1_790_000_000_000;
 
 /// A member, which runs or does not.
 pub struct Node {
