@@ -1,13 +1,13 @@
 //! A member that has lost its disk, and founds another group under its old id.
 
-use crate::cluster::{Cluster, SILENCE, eventually, member};
+use crate::cluster::{Cluster, SILENCE, SOON, eventually, member};
 use muster_consensus::Role;
 
 /// More than the entries of a new group.
 const WRITES: usize = 20;
 
 /// Restarts the leader of a new group with an empty folder and `fellows` as the other founders. Returns it and the old followers.
-/// The last one is stopped, unless the old group `keeps_majority`.
+/// These are stopped, unless the old group `keeps_majority`.
 async fn with_stray(fellows: &[u64], keeps_majority: bool) -> (Cluster, [u64; 3]) {
     let mut cluster = Cluster::started(3).await;
     for command in ["a"; WRITES] {
@@ -15,11 +15,13 @@ async fn with_stray(fellows: &[u64], keeps_majority: bool) -> (Cluster, [u64; 3]
     }
     cluster.settled().await;
     let stray = cluster.leader().await;
-    cluster.crash(stray).await;
     let ids = [0, 1, 2].map(|step| (stray + step - 1) % 3 + 1);
-    if !keeps_majority {
-        cluster.crash(ids[2]).await;
-        cluster.network.cut(member(ids[1]).id, member(stray).id);
+    for old in &ids[1..] {
+        cluster.network.cut(member(*old).id, member(stray).id);
+    }
+    match keeps_majority {
+        true => cluster.crash(stray).await,
+        false => cluster.crash_all().await,
     }
     std::fs::remove_dir_all(cluster.data_dir(stray)).unwrap();
     let new = [&[stray], fellows].concat();
@@ -82,6 +84,7 @@ async fn a_stray_member_does_not_serve_after_a_restart_with_the_founders_and_ano
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stray_member_also_stops_if_the_others_have_no_leader_and_serves_when_they_are_gone() {
     let (mut cluster, [stray, one, _]) = with_stray(&[], false).await;
+    cluster.start(one).await;
     tokio::time::sleep(SILENCE).await;
     assert!(cluster.node(one).check_state().await);
     assert_eq!(cluster.status(one).members.len(), 3, "it thinks that it was removed");
@@ -96,9 +99,15 @@ async fn a_stray_member_also_stops_if_the_others_have_no_leader_and_serves_when_
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_keeps_its_data_against_the_leader_of_a_group_that_it_does_not_belong_to() {
-    let (cluster, [stray, one, _]) = with_stray(&[4, 5], false).await;
-    cluster.node(stray).read_barrier(cluster.soon()).await.unwrap();
-    assert!(cluster.status(stray).last_log_index < cluster.status(one).applied_index);
+    let (mut cluster, [stray, one, _]) = with_stray(&[4, 5], false).await;
+    let committed = cluster.node(stray).read_barrier(cluster.soon()).await.unwrap();
+    // With its longer log, it could win the vote of the stray member, which would then lead no group.
+    cluster.configure = |config| (config.election_min, config.election_max) = (SOON * 10, SOON * 20);
+    cluster.start(one).await;
+    eventually("it has applied more", || async {
+        (cluster.status(one).applied_index > committed).then_some(())
+    })
+    .await;
     cluster.node(one).check_state().await;
     assert!(!cluster.node(one).reloads());
     cluster.stop().await;
