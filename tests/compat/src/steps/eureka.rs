@@ -17,7 +17,7 @@ const PYTHON: Client = Client {
         "cancel",
     ],
     failover: FAILOVER,
-    ..Client::new("eureka-python", "0.13.3", script)
+    ..Client::new("eureka-python", "0.13.2", script)
 };
 
 const NODE: Client = Client {
