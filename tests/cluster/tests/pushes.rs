@@ -16,6 +16,8 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 const SOON: Duration = Duration::from_secs(15);
+/// A push within this time after a poll is sent twice.
+const ANSWER_WAIT: Duration = Duration::from_millis(500);
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
 /// A 1.x client that polls one node.
@@ -182,6 +184,7 @@ async fn an_ack_of_every_shape_ends_the_delivery() {
         acking.spawn(ack_all(socket, service, shape, tell.clone()));
         ports.push(port);
     }
+    tokio::time::sleep(ANSWER_WAIT).await;
     let mut next = async || -> (&str, u64, Listed) {
         let received = tokio::time::timeout(SOON, told.recv()).await;
         received.expect("a datagram").expect("the tasks are running")
@@ -298,6 +301,7 @@ async fn a_thousand_equal_registrations_push_nothing() {
         stream.subscribe("quiet").await.unwrap();
         streams.push(stream);
     }
+    tokio::time::sleep(ANSWER_WAIT).await;
     register(&cluster, 1, &old).await.unwrap();
     publisher.register("quiet", "10.1.0.2", 80).await.unwrap();
     for ear in &mut ears {

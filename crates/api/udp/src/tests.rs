@@ -196,6 +196,7 @@ async fn a_change_is_pushed_over_real_sockets_and_acks_in_every_format_end_the_d
         .send_to(java(probe["lastRefTime"].as_u64().unwrap()).as_bytes(), from)
         .await
         .unwrap();
+    tokio::time::sleep(muster_push::Config::default().answer_wait).await;
     for (nth, ack) in [java as fn(u64) -> String, node, java, node].into_iter().enumerate() {
         *lists.0.lock() = snapshot(2 + nth as u64, 0);
         push.changed(&service());

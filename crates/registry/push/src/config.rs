@@ -18,6 +18,8 @@ pub struct Config {
     /// Pauses before each repetition of an unacknowledged message on a connection. The stream loses nothing, so they help
     /// a client that was busy or failed to handle the message.
     pub stream_retries: Vec<Duration>,
+    /// Time in which a client is expected to receive and apply the answer to its poll. A push in this time is repeated at its end.
+    pub answer_wait: Duration,
     /// Time that the subscription of an address is kept after its last poll or ack. At least 90 s. The subscription of a
     /// connection lives as long as the connection.
     pub subscription_kept: Duration,
@@ -42,6 +44,8 @@ impl Default for Config {
             retries: vec![Duration::from_secs(1), Duration::from_secs(3), Duration::from_secs(10)],
             // 5 s, Nacos's timeout for the ack of a push (`PushConstants`). Nacos repeats without end.
             stream_retries: vec![Duration::from_secs(5); 2],
+            // Enough for one TCP retransmission. With a poll every 10 s, one push in 20 is repeated.
+            answer_wait: Duration::from_millis(500),
             subscription_kept: Duration::from_secs(90),
             subscriptions_max: 200_000,
             address_subscriptions_max: 200_000,

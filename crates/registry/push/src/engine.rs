@@ -13,6 +13,7 @@
 
 mod acks;
 mod attempts;
+mod overtaking;
 mod rights;
 mod subscribers;
 mod subscription;
@@ -91,6 +92,8 @@ pub(crate) struct Engine {
     /// Every `delayed_until` of a subscription.
     delayed: BTreeSet<(Instant, SubscriptionId)>,
     merges: BTreeSet<(Instant, ServiceKey)>,
+    /// Subscriptions whose push may have overtaken the answer to a poll, each at most once.
+    repeats: BTreeSet<(Instant, SubscriptionId)>,
     /// Timeouts: one per subscription in flight.
     ack_waits: BTreeSet<(Instant, SubscriptionId)>,
     /// One per subscription of an address. When an entry is due and the subscriber was seen since, it is moved on.
@@ -178,6 +181,7 @@ impl Engine {
             self.merges.first().map(|(at, _)| *at),
             self.ack_waits.first().map(|(at, _)| *at),
             self.delayed.first().map(|(at, _)| *at),
+            self.repeats.first().map(|(at, _)| *at),
             self.expiries.first().map(|(at, _)| *at),
             self.probes.first().map(|(at, _)| *at).filter(|_| self.allowed),
         ];
@@ -195,6 +199,9 @@ impl Engine {
         }
         while let Some((_, id)) = take_first_due(&mut self.delayed, now) {
             self.release(id);
+        }
+        while let Some((_, id)) = take_first_due(&mut self.repeats, now) {
+            self.make_repeat_due(id);
         }
         while let Some((_, service)) = take_first_due(&mut self.merges, now) {
             self.fire(&service, now);

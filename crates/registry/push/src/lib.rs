@@ -17,6 +17,7 @@
 //!   address. Tokens cannot be guessed, so only the receiver of a datagram can acknowledge it.
 //! - Java 1.x clients apply every datagram, also an old one that arrives late. So the newest list is sent again when
 //!   the ack of an already finished datagram arrives.
+//! - A push within 500 ms of a poll can overtake its answer, so it is repeated after that time. Only the ack of the repeat confirms it.
 //! - A Java 1.x client that can move between two registries only polls its own service, because pushes of both stop its beats.
 //!
 //! # Subscribers on a connection

@@ -370,6 +370,7 @@ impl Settings {
             node_bytes_per_second: self.push.node_bytes_per_second,
             retries: self.push.retries_ms.iter().copied().map(ms).collect(),
             stream_retries: self.push.stream_retries_ms.iter().copied().map(ms).collect(),
+            answer_wait: muster_push::Config::default().answer_wait,
             subscription_kept: ms(self.push.subscription_kept_ms),
             subscriptions_max: self.push.subscriptions_max,
             address_subscriptions_max: self.push.udp_subscriptions_max,

@@ -2,7 +2,7 @@
 
 use super::Engine;
 use super::subscribers::raise;
-use super::subscription::InFlight;
+use super::subscription::{InFlight, Repeat};
 use crate::address::FAILURES_MAX;
 use crate::delivery::SnapshotId;
 use crate::subscription::SubscriptionId;
@@ -126,7 +126,9 @@ impl Engine {
     ) -> Option<Attempt> {
         let subscription = self.subscriptions.get_mut(&id)?;
         let snapshot_id = SnapshotId::of(snapshot);
-        if !subscription.needs(snapshot_id) {
+        subscription.start_repeat();
+        let is_repeat_next = subscription.repeat() == Some(Repeat::Due);
+        if !subscription.needs(snapshot_id) && !is_repeat_next {
             subscription.dirty = false;
             self.finish(id);
             return None;
@@ -189,7 +191,7 @@ impl Engine {
         subscription.note_attempt(snapshot_id, age.map(|at| now.saturating_duration_since(at)), now);
         subscription.shown = snapshot_id;
         subscription.too_large = None;
-        subscription.dirty = false;
+        subscription.dirty = is_repeat_next;
         subscription.probe_granted = false;
         subscription.sent_since_poll = true;
         let delivery = Delivery {
@@ -205,6 +207,7 @@ impl Engine {
                 timing = Timing::Late;
             }
             address.sent(now);
+            self.repeat_if_overtaken(id, now);
         }
         Some(Attempt { id, delivery, timing })
     }

@@ -1,6 +1,6 @@
 //! Adds, renews, replaces, removes and lists subscriptions.
 
-use super::subscription::{CompactPush, Subscription};
+use super::subscription::{CompactPush, Repeat, Subscription};
 use super::{Engine, Service};
 use crate::config::FIRST_PUSH_DELAY;
 use crate::delivery::SnapshotId;
@@ -68,6 +68,7 @@ impl Engine {
         } else {
             self.queue_dirty([id]);
         }
+        self.note_answer(id, seen, now);
         Some(self.as_answer(poll_only))
     }
 
@@ -151,6 +152,7 @@ impl Engine {
                 told: (!connected).then_some(seen),
                 acked: None,
                 answered: (!connected).then_some(seen),
+                poll_answer: None,
                 shown: seen,
                 // The service may have changed since the snapshot was taken. The first attempt finds out.
                 dirty: true,
@@ -170,6 +172,7 @@ impl Engine {
             },
         );
         self.queue(id);
+        self.note_answer(id, seen, now);
         Some(self.as_answer(failing))
     }
 
@@ -221,6 +224,9 @@ impl Engine {
         let Some(subscription) = self.subscriptions.remove(&id) else {
             return;
         };
+        if let Some(Repeat::At(at)) = subscription.repeat() {
+            self.repeats.remove(&(at, id));
+        }
         let (recipient, key) = (subscription.recipient(), subscription.key);
         if let Some(in_flight) = subscription.in_flight {
             self.ack_waits.remove(&(in_flight.wait_ends, id));

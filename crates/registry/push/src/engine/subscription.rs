@@ -17,13 +17,15 @@ pub(super) struct Subscription {
     pub(super) info: Arc<SubscriptionInfo>,
     pub(super) last_seen: Instant,
     /// The newest list that need not be sent again: the subscriber acknowledged it, got it as the answer to a poll, or, on
-    /// a connection, left every attempt unacknowledged. `None` before the first push on a connection, and after a datagram
-    /// with an older list arrived late.
+    /// a connection, left every attempt unacknowledged. `None` before the first push on a connection, and when an older list may
+    /// have arrived after a newer one.
     pub(super) told: Option<SnapshotId>,
     /// The newest list that the subscriber certainly has: it acknowledged the push, or has polled again after the answer.
     pub(super) acked: Option<SnapshotId>,
     /// The answer to the last poll, if the client uses it. Not for connections.
     pub(super) answered: Option<SnapshotId>,
+    /// Only for clients that would let this answer replace a newer push.
+    pub(super) poll_answer: Option<Box<PollAnswer>>,
     /// The newest list that was ever sent, acknowledged or not. Nothing older is sent. `told <= shown`.
     pub(super) shown: SnapshotId,
     /// There may be a newer list than `told`.
@@ -51,6 +53,23 @@ pub(super) struct Subscription {
     pub(super) last_push: Option<CompactPush>,
     /// What the subscription has taken from its quota.
     pub(super) _permit: Permit,
+}
+
+/// The answer to the last poll of a subscriber.
+#[derive(Debug)]
+pub(super) struct PollAnswer {
+    pub(super) list: SnapshotId,
+    pub(super) arrives_by: Instant,
+    pub(super) repeat: Option<Repeat>,
+}
+
+/// The repeat of a push that may have overtaken an answer.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Repeat {
+    /// Also in `repeats`.
+    At(Instant),
+    /// The next delivery is the repeat. One that is in flight may have arrived before the answer.
+    Due,
 }
 
 /// A list that was pushed, for operators. A [`LastPush`] in half the memory, because each subscription has one.

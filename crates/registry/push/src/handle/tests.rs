@@ -195,6 +195,7 @@ async fn a_lost_datagram_is_sent_again_after_a_second_and_the_ack_ends_it() {
     let (node, a) = (node(Config::default()), service("a"));
     node.push.open();
     node.poll(&a, "10.0.0.1:5000");
+    tokio::time::sleep(Config::default().answer_wait).await;
     node.change(&a, 2);
     let_workers_run().await;
     let first = node.sink.taken();

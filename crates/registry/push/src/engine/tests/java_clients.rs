@@ -52,7 +52,7 @@ struct Net {
 impl Net {
     fn new() -> Self {
         let mut net = Self {
-            world: World::new(),
+            world: World::with_slow_answers(),
             services: [service("a"), service("b")],
             in_transit: Vec::new(),
             made: HashMap::new(),

@@ -7,8 +7,10 @@ mod convergence;
 mod crowds;
 mod deltas;
 mod java_clients;
+mod overtaking;
 
 use super::subscribers::SERVICES_PER_RECIPIENT_MAX;
+use super::subscription::Repeat;
 use super::*;
 use crate::delivery::SnapshotId;
 use crate::{Right, SendOutcome, SubscribeOutcome, SubscriptionInfo, Target};
@@ -98,9 +100,20 @@ impl World {
         world
     }
 
+    /// Answers to polls take time. In the other worlds they arrive at once.
+    fn with_slow_answers() -> Self {
+        let mut world = Self::new();
+        world.engine.config.answer_wait = Config::default().answer_wait;
+        world
+    }
+
     fn closed() -> Self {
+        let config = Config {
+            answer_wait: Duration::ZERO,
+            ..Config::default()
+        };
         Self {
-            engine: Engine::new(Config::default().bounded(), 0, Arc::default()),
+            engine: Engine::new(config.bounded(), 0, Arc::default()),
             now: Clock::system().now(),
             newest: HashMap::new(),
             next_token: 1,
@@ -248,6 +261,11 @@ impl World {
             .iter()
             .filter_map(|(id, s)| s.delayed_until.map(|until| (until, *id)));
         assert_eq!(engine.delayed, held.collect());
+        let repeats = engine.subscriptions.iter().filter_map(|(id, s)| match s.repeat()? {
+            Repeat::At(at) => Some((at, *id)),
+            Repeat::Due => None,
+        });
+        assert_eq!(engine.repeats, repeats.collect());
         assert!(engine.merges.len() <= engine.services.len());
         for (id, subscription) in &engine.subscriptions {
             assert!(
