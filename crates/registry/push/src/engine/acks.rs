@@ -110,9 +110,8 @@ impl Engine {
         subscription.note_ack(snapshot_id, now);
         let recipient = subscription.recipient();
         raise(&mut subscription.told, snapshot_id);
-        if subscription.repeat().is_none() {
-            raise(&mut subscription.acked, snapshot_id);
-        }
+        let proven = subscription.proven_by_ack(snapshot_id);
+        raise(&mut subscription.acked, proven);
         let is_answered = |sent: SnapshotId| !sent.is_newer_than(snapshot_id);
         let mut answered = std::mem::take(&mut subscription.sent);
         subscription.sent = answered.extract_if(.., |(_, sent)| !is_answered(*sent)).collect();

@@ -124,9 +124,9 @@ impl Engine {
         token: impl FnOnce(&ServiceSnapshot, &str) -> u64,
         now: Instant,
     ) -> Option<Attempt> {
+        self.start_repeat(id);
         let subscription = self.subscriptions.get_mut(&id)?;
         let snapshot_id = SnapshotId::of(snapshot);
-        subscription.start_repeat();
         let is_repeat_next = subscription.repeat() == Some(Repeat::Due);
         if !subscription.needs(snapshot_id) && !is_repeat_next {
             subscription.dirty = false;

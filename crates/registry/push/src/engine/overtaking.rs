@@ -1,7 +1,8 @@
 //! Repeats a datagram that may have overtaken the answer to a poll.
 //!
 //! The 1.x clients for Java, Go and Node apply whichever list arrives last, so the older answer would replace the push that they have
-//! acknowledged. The push is not delayed. The newest list is sent again when the answer has had time to arrive.
+//! acknowledged. The push is not delayed. The newest list is sent again when the answer has had time to arrive, and when the
+//! budgets have paid for the push. The repeat itself is free, because there is at most one for each poll.
 
 use super::Engine;
 use super::subscription::{PollAnswer, Repeat, Subscription};
@@ -10,19 +11,15 @@ use crate::subscription::SubscriptionId;
 use std::time::Instant;
 
 impl Subscription {
-    /// While there is one, an ack does not prove which list the subscriber has.
     pub(super) fn repeat(&self) -> Option<Repeat> {
-        self.poll_answer.as_ref()?.repeat
+        self.poll_answer.as_ref()?.repeat.map(|(repeat, _)| repeat)
     }
 
-    /// Makes the subscriber need the newest list again, if a repeat is due and a new delivery starts.
-    pub(super) fn start_repeat(&mut self) {
-        if self.in_flight.is_none()
-            && let Some(answer) = &mut self.poll_answer
-            && answer.repeat == Some(Repeat::Due)
-        {
-            answer.repeat = None;
-            self.told = None;
+    /// Returns the oldest list that the subscriber can hold after its ack of `acked`.
+    pub(super) fn proven_by_ack(&self, acked: SnapshotId) -> SnapshotId {
+        match self.poll_answer.as_ref().and_then(|answer| answer.repeat) {
+            Some((_, overtaken)) if acked.is_newer_than(overtaken) => overtaken,
+            _ => acked,
         }
     }
 }
@@ -30,6 +27,8 @@ impl Subscription {
 impl Engine {
     /// Records that a poll is answered with `list`.
     pub(super) fn note_answer(&mut self, id: SubscriptionId, list: SnapshotId, now: Instant) {
+        // This answer can overtake the previous one, too.
+        self.repeat_if_overtaken(id, now);
         let Some(subscription) = self.subscriptions.get_mut(&id) else {
             return;
         };
@@ -40,7 +39,7 @@ impl Engine {
         subscription.poll_answer = Some(Box::new(PollAnswer {
             list,
             arrives_by: now + self.config.answer_wait,
-            repeat: subscription.repeat(),
+            repeat: subscription.poll_answer.take().and_then(|previous| previous.repeat),
         }));
         // The caller has read the list earlier, so a newer one can have been pushed already.
         self.repeat_if_overtaken(id, now);
@@ -54,11 +53,9 @@ impl Engine {
             && answer.repeat.is_none()
             && subscription.shown.is_newer_than(answer.list)
         {
-            answer.repeat = Some(Repeat::At(answer.arrives_by));
+            answer.repeat = Some((Repeat::At(answer.arrives_by), answer.list));
             self.repeats.insert((answer.arrives_by, id));
-            if subscription.acked.is_some_and(|acked| acked.is_newer_than(answer.list)) {
-                subscription.acked = Some(answer.list);
-            }
+            subscription.acked = subscription.acked.map(|acked| subscription.proven_by_ack(acked));
         }
     }
 
@@ -66,10 +63,26 @@ impl Engine {
     pub(super) fn make_repeat_due(&mut self, id: SubscriptionId) {
         if let Some(subscription) = self.subscriptions.get_mut(&id)
             && let Some(answer) = &mut subscription.poll_answer
+            && let Some((repeat, _)) = &mut answer.repeat
         {
-            answer.repeat = Some(Repeat::Due);
+            *repeat = Repeat::Due;
             subscription.dirty = true;
             self.queue_dirty([id]);
+        }
+    }
+
+    /// Makes the subscriber need the newest list again, if a repeat is due and a new delivery starts.
+    pub(super) fn start_repeat(&mut self, id: SubscriptionId) {
+        if let Some(subscription) = self.subscriptions.get_mut(&id)
+            && subscription.in_flight.is_none()
+            && let Some(answer) = &mut subscription.poll_answer
+            && let Some((Repeat::Due, _)) = answer.repeat
+        {
+            answer.repeat = None;
+            subscription.told = None;
+            // The ack of an abandoned delivery must not count for the repeat.
+            let (recipient, abandoned) = (subscription.recipient(), std::mem::take(&mut subscription.sent));
+            self.finish_tokens(id, recipient, &abandoned);
         }
     }
 }

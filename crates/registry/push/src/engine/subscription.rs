@@ -60,7 +60,8 @@ pub(super) struct Subscription {
 pub(super) struct PollAnswer {
     pub(super) list: SnapshotId,
     pub(super) arrives_by: Instant,
-    pub(super) repeat: Option<Repeat>,
+    /// With the list of the answer that may have been overtaken, which can be an earlier one.
+    pub(super) repeat: Option<(Repeat, SnapshotId)>,
 }
 
 /// The repeat of a push that may have overtaken an answer.

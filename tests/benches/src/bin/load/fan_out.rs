@@ -61,7 +61,8 @@ async fn measure(args: &FanOut, running: &Running) -> Result<()> {
         for address in &addresses {
             http.subscribe(&service, *address)?;
         }
-        tokio::time::sleep(Duration::from_millis(200)).await;
+        // A push within 500 ms of a poll is sent twice. Real clients do not all poll just before a change.
+        tokio::time::sleep(Duration::from_millis(500)).await;
         round.store(n, Ordering::Release);
         let start = now();
         http.change(&service, n)?;

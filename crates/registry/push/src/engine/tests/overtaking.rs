@@ -64,6 +64,48 @@ fn a_late_ack_of_the_first_datagram_does_not_replace_the_repeat() {
 }
 
 #[test]
+fn the_ack_of_an_abandoned_delivery_does_not_count_for_the_repeat() {
+    let (mut world, a) = (World::with_slow_answers(), service("a"));
+    world.poll(&subscription(&a, 1));
+    world.change(&a);
+    let first = world.sent().remove(0);
+    world.engine.set_allowed(false);
+    world.pass(1_000);
+    assert!(world.sent().is_empty());
+    world.engine.set_allowed(true);
+    // The repeat is lost.
+    assert_eq!(revisions(&world.sent()), [2]);
+    assert!(!world.ack(&first) && !is_confirmed(&mut world, &a));
+    world.pass(1_000);
+    assert_eq!(acknowledged(&mut world), [2]);
+}
+
+#[test]
+fn the_newest_list_follows_two_answers_that_may_have_changed_places() {
+    let (mut world, a) = (World::with_slow_answers(), service("a"));
+    world.poll(&subscription(&a, 1));
+    world.change(&a);
+    world.poll(&subscription(&a, 1));
+    assert!(world.sent().is_empty());
+    world.pass(500);
+    assert_eq!(acknowledged(&mut world), [2]);
+}
+
+#[test]
+fn a_client_that_polls_a_busy_service_all_the_time_confirms_lists() {
+    let (mut world, a) = (World::with_slow_answers(), service("a"));
+    let first = SnapshotId::of(&world.list(&a));
+    for _ in 0..10 {
+        world.poll(&subscription(&a, 1));
+        world.change(&a);
+        world.pass(400);
+        assert_eq!(acknowledged(&mut world).len(), 1);
+    }
+    let acked = world.engine.subscriptions.values().find_map(|it| it.acked);
+    assert!(acked.unwrap().is_newer_than(first));
+}
+
+#[test]
 fn frequent_polls_cause_no_further_repeats() {
     let (mut world, a) = (World::with_slow_answers(), service("a"));
     world.poll(&subscription(&a, 1));
@@ -149,5 +191,9 @@ proptest! {
             client.step(step);
         }
         prop_assert_eq!(client.holds, client.world.list(&client.service).revision);
+        for step in [Step::Poll, Step::Answer].repeat(3) {
+            client.step(step);
+        }
+        prop_assert!(is_confirmed(&mut client.world, &client.service));
     }
 }
