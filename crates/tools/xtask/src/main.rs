@@ -161,7 +161,7 @@ fn fix() -> Vec<Step> {
 /// Suites in `tests/cluster` with thousands of clients or instances, or with two clusters.
 const BUSY: [&str; 3] = ["crowds::", "convergence::", "sites::"];
 /// `--short` leaves these out. Each waits long, and a similar test stays.
-const LONG: [&str; 31] = [
+const LONG: [&str; 34] = [
     "balance::three_minutes",
     "bootstrap::founders_that_start_apart",
     "connections::a_client_that_answers_nothing",
@@ -180,9 +180,11 @@ const LONG: [&str; 31] = [
     "links::no_write_fails_twice_and_nobody_is_marked_with_one_link_of_five",
     "links::no_write_fails_twice_with_any_link_of_five",
     "moves::a_client_that_changes_its_node_twice",
+    "moves::a_node_that_is_behind",
     "moves::a_node_that_stops_waits",
     "operators::an_operators_edit_survives",
     "partial_failures::a_cluster_routes_around",
+    "partial_failures::writes_succeed_with_a_far_leader",
     "pushes::with_skewed_clocks",
     "restarts::a_member_may_be_added_before",
     "restarts::a_member_is_removed_and_a_new",
@@ -193,6 +195,7 @@ const LONG: [&str; 31] = [
     "silence::callers_avoid",
     "takeovers::nobody_who_lives_is_marked_while_a_node_is_added",
     "takeovers::two_nodes_that_die_one_after",
+    "takeovers::when_all_nodes_are_killed",
 ];
 
 /// Each test starts a cluster, and the machine may have two cores. Most tests mostly wait, so two run at a time. The tests in
