@@ -2,4 +2,4 @@ apiVersion: v2
 name: muster
 description: A cluster of muster, a service registry for clients of Nacos and Eureka
 type: application
-version: 0.3.0
+version: 0.4.0
