@@ -19,7 +19,7 @@ pub fn muster() -> anyhow::Result<&'static Path> {
                 // In tests with the same features of the dependencies as `cargo test --workspace`: with those of one package
                 // most of them would be built a second time. In benchmarks as shipped.
                 let selection: &[&str] = if cfg!(debug_assertions) {
-                    &["--workspace", "--bin=muster", "--example=dev_features"]
+                    &["--workspace", "--bin=muster"]
                 } else {
                     &["--package=muster-server", "--features=dist", "--bin=muster"]
                 };

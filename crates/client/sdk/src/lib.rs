@@ -87,6 +87,44 @@ mod watch;
 pub use error::Error;
 #[cfg(feature = "reqwest")]
 pub use middleware::ServiceNames;
+/// Turns a trait into a client that calls a service over HTTP.
+///
+/// ```
+/// use muster_sdk::calls::CallError;
+/// use muster_sdk::{Naming, service_client};
+/// use serde::{Deserialize, Serialize};
+///
+/// #[derive(Serialize)]
+/// pub struct NewUser {
+///     name: String,
+/// }
+///
+/// #[derive(Deserialize)]
+/// pub struct User {
+///     id: u64,
+///     name: String,
+/// }
+///
+/// #[service_client(name = "user", path = "/users")]
+/// pub trait UserApi {
+///     #[get("/{id}")]
+///     #[timeout = "300ms"]
+///     async fn by_id(&self, id: u64, #[query] verbose: Option<bool>) -> Result<User, CallError>;
+///
+///     #[post]
+///     async fn create(&self, #[json] user: &NewUser) -> Result<User, CallError>;
+/// }
+///
+/// # async fn example(naming: Naming) -> Result<(), CallError> {
+/// // Keep the client, because it keeps connections and learns which instances are good.
+/// let users = UserApiClient::new(&naming);
+/// let user = users.by_id(7, None).await?;
+/// println!("{}", user.name);
+/// # Ok(())
+/// # }
+/// ```
+///
+#[doc(inline)]
 pub use muster_sdk_macros::service_client;
 #[cfg(feature = "traces")]
 pub use traces::{Traces, TracesBuilder};

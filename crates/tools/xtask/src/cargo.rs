@@ -36,16 +36,17 @@ pub(crate) fn program() -> &'static str {
 /// Fails if cargo does.
 pub(crate) fn build(profile: &str, programs: &[&str]) -> anyhow::Result<PathBuf> {
     let mut build = cargo();
-    // `--workspace` and the example `dev_features` select the same features of the dependencies as `cargo test --workspace`. With
-    // `--package` most of them would be built a second time.
+    // `--workspace` selects the same features of the dependencies as `cargo test --workspace`. With `--package` most of them would be
+    // built a second time.
     let target = root().join("target");
     build.args(["build", "--locked", "--workspace", "--profile", profile, "--target-dir"]);
     build.arg(&target);
+    if profile == "release" {
+        // What is measured runs without the paused clock of tokio.
+        build.args(["--exclude", "workspace-hack"]);
+    }
     for program in programs {
         build.args(["--bin", program]);
-    }
-    if profile == "dev" {
-        build.args(["--example", "dev_features"]);
     }
     if profile == "release" {
         // The server as it is shipped, for what is measured.

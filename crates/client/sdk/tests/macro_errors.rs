@@ -135,7 +135,8 @@ fn errors(source: &str) -> BTreeMap<u64, Vec<(String, String)>> {
     let package = Path::new(env!("CARGO_TARGET_TMPDIR")).join("errors");
     let manifest = format!(
         "[package]\nname = \"errors\"\nedition = \"2024\"\n[lib]\npath = \"lib.rs\"\n[workspace]\n\
-         [dependencies]\nmuster-sdk-macros = {{ path = {here:?} }}\n"
+         [dependencies]\nmuster-sdk-macros = {{ path = {:?} }}\n",
+        here.join("../sdk-macros")
     );
     std::fs::create_dir_all(&package).unwrap();
     std::fs::write(package.join("Cargo.toml"), manifest).unwrap();
