@@ -146,6 +146,7 @@ pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
         std::io::stdout().write_all(print_effective(&settings, &layers).as_bytes())?;
         return Ok(());
     }
+    muster_egress::restrict(settings.egress.allowlist()?);
     // Later, a package upgrade may have replaced the file, and the system then reports another path.
     let program = std::env::current_exe();
     let clock = Clock::system();

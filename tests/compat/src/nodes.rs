@@ -47,6 +47,7 @@ impl Nodes {
         let prepare = |node: &mut Node| {
             *node = Node::new(node.id, node.place.clone(), &folder);
             node.program = Some(bin.to_owned());
+            node.is_test_isolated = true;
             match plan.skew_s.get(node.id as usize - 1) {
                 None | Some(0) => Ok(()),
                 Some(&seconds) => node.skew_clock(seconds),

@@ -16,6 +16,8 @@
 //! - [`Random`] makes a test repeatable that chooses at random.
 //! - [`eventually`] waits until a condition holds, with a deadline.
 //!
+//! A node reaches only loopback ([`confine`]), or else runs in a network namespace of the test. So a test may register any address.
+//!
 //! Two clusters run at a time in a process. Further tests wait, because the machine may be small. So a test drops its cluster
 //! before it starts another one: two tests that hold one each would wait for each other.
 
@@ -47,7 +49,7 @@ pub use cluster::{Cluster, cluster, cluster_at, cluster_prepared, cluster_prepar
 pub use grpc::{Frames, GrpcClient, Heard, encode, list_of, naming_setup};
 pub use http::{Answer, Http};
 pub use netns::Hosts;
-pub use node::{Node, Place, Signal, clear_settings};
+pub use node::{Node, Place, Signal, confine};
 pub use ports::{PEER_OFFSET, SDK_OFFSET, free_port};
 pub use publisher::Publisher;
 pub use random::Random;

@@ -13,6 +13,9 @@ use std::time::Duration;
 
 /// The lines of a log that are printed when a test fails.
 const LOG_LINES_SHOWN: usize = 60;
+/// The environment variable of the setting `egress.allowed`, and its value in tests.
+const EGRESS_VARIABLE: &str = "MUSTER_EGRESS__ALLOWED";
+const LOOPBACK: &str = "127.0.0.0/8,::1,localhost";
 
 /// The addresses of a node.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -72,18 +75,21 @@ pub struct Node {
     pub program: Option<PathBuf>,
     /// Flags for the next start, instead of those that the cluster gives to all nodes: its key, the access mode and those of the test.
     pub flags: Option<Vec<String>>,
+    /// Whether the test itself runs in a network namespace without a route to other machines. The node then needs no egress
+    /// allowlist, which releases before 0.4.0 would refuse. The same holds for a node whose [`Place`] has a namespace.
+    pub is_test_isolated: bool,
     log_file: PathBuf,
     /// The node stops when the standard input of this process closes, so that no node outlives the test.
     running: Option<Child>,
 }
 
-/// Removes the settings of muster from the environment that a command inherits.
-pub fn clear_settings(command: &mut Command) -> &mut Command {
+/// Replaces the settings of muster in the environment that a command inherits by one: a node may reach only loopback.
+pub fn confine(command: &mut Command) -> &mut Command {
     let is_setting = |name: &str| name.starts_with("MUSTER_") || name == "RUST_LOG";
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_setting)) {
         command.env_remove(name);
     }
-    command
+    command.env(EGRESS_VARIABLE, LOOPBACK)
 }
 
 impl Node {
@@ -96,6 +102,7 @@ impl Node {
             environment: Vec::new(),
             program: None,
             flags: None,
+            is_test_isolated: false,
             log_file: folder.join(format!("node-{id}.log")),
             running: None,
         }
@@ -156,7 +163,11 @@ impl Node {
                 command
             }
         };
-        clear_settings(&mut command)
+        confine(&mut command);
+        if self.is_test_isolated || self.place.namespace.is_some() {
+            command.env_remove(EGRESS_VARIABLE);
+        }
+        command
             .arg("server")
             .args([
                 "--id",

@@ -122,7 +122,8 @@ impl Inner {
         let host = target.ip().to_canonical();
         let broadcast = matches!(host, IpAddr::V4(host) if host.is_broadcast());
         let wanted = target.port() != 0 && !host.is_unspecified() && !host.is_multicast() && !broadcast;
-        if !wanted || !(self.allowed.is_empty() || self.allowed.contain(host)) {
+        let is_allowed = (self.allowed.is_empty() || self.allowed.contain(host)) && muster_egress::allows(host);
+        if !wanted || !is_allowed {
             return None;
         }
         match (self.local.ip(), host) {

@@ -53,7 +53,11 @@ pub trait ConnectionList: Send + Sync {
 
 /// Resolves the address of a member that clients are sent to.
 pub async fn resolve(address: &str) -> Option<SocketAddr> {
-    match tokio::time::timeout(LOOKUP_WAIT, tokio::net::lookup_host(address)).await {
+    let lookup = async {
+        muster_egress::check(address.rsplit_once(':').map_or(address, |(host, _)| host))?;
+        tokio::net::lookup_host(address).await
+    };
+    match tokio::time::timeout(LOOKUP_WAIT, lookup).await {
         Ok(Ok(mut addresses)) => return addresses.next(),
         Ok(Err(error)) => tracing::warn!(address, %error, "cannot resolve the address of a member"),
         Err(_) => tracing::warn!(address, "timeout while resolving the address of a member"),

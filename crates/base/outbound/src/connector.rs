@@ -96,9 +96,15 @@ impl Connector {
     fn open(&self, url: Uri) -> Opening {
         let mut tcp = tcp(GaiResolver::new(), self.timeout);
         let proxy = match self.proxies.of(&url) {
-            Ok(Some(proxy)) => proxy,
-            Ok(None) => return boxed(HttpsConnector::from((tcp, self.tls.clone())).call(url), String::new()),
-            Err(reason) => return Box::pin(std::future::ready(Err(reason.into()))),
+            Ok(proxy) => proxy,
+            Err(reason) => return failed(reason),
+        };
+        let first_hop = proxy.as_ref().map_or(&url, Intercept::uri);
+        if let Err(denied) = muster_egress::check(first_hop.host().unwrap_or_default()) {
+            return failed(denied);
+        }
+        let Some(proxy) = proxy else {
+            return boxed(HttpsConnector::from((tcp, self.tls.clone())).call(url), String::new());
         };
         let route = format!("through the proxy {}: ", proxy.uri());
         if is_secure(&url) {
@@ -148,6 +154,10 @@ fn headers_for(proxy: Option<&Intercept>) -> HeaderMap {
         .into_iter()
         .chain([(USER_AGENT, HeaderValue::from_static(AGENT))])
         .collect()
+}
+
+fn failed(error: impl Into<BoxError>) -> Opening {
+    Box::pin(std::future::ready(Err(error.into())))
 }
 
 /// Gives all kinds of connections one type. The text of an error begins with `route`.

@@ -3,6 +3,7 @@
 //! - It trusts a file of authorities, or else those of this machine, which `SSL_CERT_FILE` and `SSL_CERT_DIR` can replace.
 //! - It uses a proxy only if its owner passes [`Proxies`].
 //! - If a name has addresses of IPv6 and IPv4, it begins to try the second kind after 300 ms (RFC 8305).
+//! - In a node, it connects only to the servers and proxies that the egress allowlist contains.
 //! - It follows no redirect, so a server cannot choose where a node connects to.
 //!
 //! Health checks and calls between members do not use this crate.

@@ -12,12 +12,15 @@
 //! # }
 //! ```
 //!
+//! A test bed restricts its process to loopback, so a test may register any address: no health check, push or call goes there.
+//!
 //! An ephemeral instance without beats expires after 30 s, also in tests that pause time. See [`Testbed::disable_expiry`].
 
 use crate::probes::Limits;
 use crate::read_model::ReadModel;
 use crate::{Changes, Components, Config, Context, MemberChange, Naming, RaftGroup, Rights, Unrestricted};
 use muster_consensus::{MemberChangeError, ProposeError, RaftMember, Role, Status};
+use muster_egress::Allowlist;
 use muster_ephemeral::{Ephemeral, Rules};
 use muster_membership::{MemberView, Membership, View};
 use muster_model::{
@@ -130,6 +133,7 @@ impl Testbed {
     }
 
     pub(crate) fn start_probing(parts: Parts, limits: Limits) -> Self {
+        muster_egress::restrict(Allowlist::loopback());
         let Parts {
             config,
             clock,

@@ -174,6 +174,9 @@ impl Settings {
                 wrong.refuse_if(true, key, &error.to_string());
             }
         }
+        if let Err(error) = self.egress.allowlist() {
+            wrong.refuse_if(true, "egress.allowed", &error.to_string());
+        }
         wrong.refuse_if(
             self.http.request_bytes_max < 4 * self.http.body_bytes_max,
             "http.request_bytes_max",

@@ -7,6 +7,7 @@
 mod backup;
 mod check;
 mod dns;
+mod egress;
 mod issuers;
 mod layers;
 pub(crate) mod log_filter;

@@ -2,6 +2,7 @@
 
 use super::backup::BackupSettings;
 use super::dns::DnsSettings;
+use super::egress::EgressSettings;
 use super::issuers::IssuerSettings;
 use super::member_list::MemberList;
 use super::peer::PeerSettings;
@@ -78,6 +79,7 @@ section! {
         /// instances on its disk. With a log in doubt, it waits 50 % longer.
         leader_wait_ms: u64 = 10_000,
         sources: SourceSettings = SourceSettings::default(),
+        egress: EgressSettings = EgressSettings::default(),
         http: HttpSettings = HttpSettings::default(),
         grpc: GrpcSettings = GrpcSettings::default(),
         eureka: EurekaSettings = EurekaSettings::default(),

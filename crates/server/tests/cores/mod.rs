@@ -16,7 +16,9 @@ impl Sink for NoClients {
     }
 }
 
+/// Returns the settings of a node, and restricts the process to loopback.
 pub(crate) fn settings(id: u64, folder: &Path) -> Settings {
+    muster_egress::restrict(muster_egress::Allowlist::loopback());
     Settings {
         id,
         data_dir: folder.join(id.to_string()),

@@ -1,6 +1,6 @@
 //! A standalone node, and the lines of its log.
 
-use muster_testkit::{Node, Place, clear_settings};
+use muster_testkit::{Node, Place, confine};
 use serde_json::Value;
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -28,7 +28,7 @@ pub(crate) struct Process {
 
 pub(crate) fn muster() -> Command {
     let mut command = Command::new(PROGRAM);
-    clear_settings(&mut command);
+    confine(&mut command);
     command
 }
 

@@ -45,9 +45,10 @@ impl Handshake for Plaintext {
 /// Opens a TCP connection to `address`, which is `host:port`. If the host has several addresses, it tries all of them.
 ///
 /// # Errors
-/// The address is wrong, or nobody accepts the connection.
+/// The address is wrong or not in the egress allowlist, or nobody accepts the connection.
 pub async fn connect_tcp(address: &str) -> io::Result<TcpStream> {
     let uri: Uri = format!("http://{address}").parse().map_err(io::Error::other)?;
+    muster_egress::check(uri.host().unwrap_or_default())?;
     let mut connector = HttpConnector::new();
     connector.set_nodelay(true);
     connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
