@@ -568,7 +568,7 @@ test('people sign in at an identity provider through any node, and a local admin
     + 'scopes=["openid","profile","groups"],roles=["groups=platform -> ROLE_ADMIN"]'
   const options = ['--base-port', own, '--data-dir', data, '--set', 'access.mode=enforced', '--set', `access.issuers=[{${issuer}}]`]
   // Without the proxies of this machine.
-  const nodes = spawn(MUSTER, ['dev', ...options], { stdio: 'ignore', env: {} })
+  const nodes = spawn(MUSTER, ['dev', ...options], { stdio: 'ignore', env: { MUSTER_EGRESS__ALLOWED: process.env.MUSTER_EGRESS__ALLOWED } })
   t.after(async () => {
     for (const server of [balancer, provider]) server.stop()
     if (nodes.kill('SIGINT')) await once(nodes, 'exit')

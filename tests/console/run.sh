@@ -4,6 +4,7 @@
 # pictures of all pages. With $FIGURES, pages with 10,000 services are measured.
 set -euo pipefail
 cd "$(dirname "$0")"
+. ../testkit/confine.sh
 
 for tool in node npm; do
   command -v "$tool" > /dev/null || { echo "run.sh: $tool is not installed" >&2; exit 1; }

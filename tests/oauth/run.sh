@@ -6,6 +6,7 @@ set -euo pipefail
 muster=$(realpath "${1:?run.sh MUSTER}")
 spring=${2-}
 cd "$(dirname "$0")"
+. ../testkit/confine.sh
 cache=$PWD/.cache
 mkdir -p "$cache"
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tries every call of a running node against the node's own description: `run.sh http://HOST:PORT [PREFIX]`. The node is to be
-# empty and of no use to anybody else. `cargo xtask openapi` starts one and runs this. MAX_EXAMPLES: calls of each operation.
+# empty, of no use to anybody else, and restricted to loopback by `egress.allowed`, because some calls name invented servers.
+# `cargo xtask openapi` starts one and runs this. MAX_EXAMPLES: calls of each operation.
 # PHASES: examples,coverage,fuzzing also goes to every limit that the description names.
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -34,7 +35,7 @@ leave_out=(
   # adds members that do not exist, with which the node has no majority any more; a removal of the last one is refused
   --exclude-operation-id admin_member_add
   --exclude-operation-id admin_member_remove
-  # connect to invented addresses
+  # wait for servers that do not exist
   --exclude-operation-id admin_migration_plan
   --exclude-operation-id admin_migration_start
   # waits for a member that does not exist

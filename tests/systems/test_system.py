@@ -10,7 +10,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from testkit import WAIT_SECONDS, Case, call, kill, node_arguments
+from testkit import CONFINED, WAIT_SECONDS, Case, call, kill, node_arguments
 
 ROOT = Path(__file__).resolve().parents[2]
 IS_WINDOWS = os.environ["SYSTEM"] == "windows"
@@ -39,7 +39,7 @@ class System(Case):
     def setUp(self):
         super().setUp()
         self.addresses = [f"127.0.0.1:{self.port + offset}" for offset in (0, 10, 20)]
-        self.environment = os.environ | {"HOME": str(self.folder), "MUSTER_SERVER": self.address}
+        self.environment = os.environ | CONFINED | {"HOME": str(self.folder), "MUSTER_SERVER": self.address}
 
     def start_muster(self, name, *words, before=()):
         return self.start(name, *before, *PROGRAM, *words, start_new_session=True)

@@ -21,6 +21,9 @@ PORT_OFFSETS = (-1000, 0, 1000, 1001)
 READY_PATH = "/health/ready"
 # Metadata that lets an ephemeral instance stay for an hour without beats.
 LONG_LEASE = {"preserved.heart.beat.timeout": "3600000", "preserved.ip.delete.timeout": "3600000"}
+# The hosts that a node may check, push to and call, and the environment variable that tells them to `muster dev`.
+LOOPBACK = "127.0.0.0/8,::1,localhost"
+CONFINED = {"MUSTER_EGRESS__ALLOWED": LOOPBACK}
 
 
 class Answer(NamedTuple):
@@ -79,7 +82,8 @@ def poll(expected: object, ask: Callable[[], object]) -> object:
 
 
 def node_arguments(address: str, data: str | Path, settings: Sequence[str] = (), members: Sequence[str] = ()) -> list[str]:
-    """Returns the arguments of muster for a node. `members` are the addresses of its cluster, in the order of their ids."""
+    """Returns the arguments for a node that reaches only loopback. `members` are the addresses of its cluster, in the order of their ids."""
+    settings = [f"egress.allowed={LOOPBACK}", *settings]
     arguments = ["server", f"--listen={address}", f"--data-dir={data}", *(f"--set={setting}" for setting in settings)]
     if members:
         listed = ",".join(f"{number}@{member}" for number, member in enumerate(members, 1))
@@ -140,6 +144,7 @@ class Case(unittest.TestCase):
         self.address = f"127.0.0.1:{self.port}"
         # Without proxies and settings of the machine. The commands and the clients keep their files in HOME.
         self.environment = {name: os.environ.get(name, "") for name in ("PATH", "LD_LIBRARY_PATH")} | {"HOME": str(self.folder)}
+        self.environment |= CONFINED
 
     def start(self, name: str, *command: object, **options: Any) -> subprocess.Popen[bytes]:
         """Starts a program. Its output is in the file `NAME.log`."""

@@ -79,6 +79,7 @@ def main() -> None:
     terminals: dict[str, Terminal] = {}
     with tempfile.TemporaryDirectory() as folder:
         os.environ.update(PATH=f"{program.parent}{os.pathsep}{os.environ['PATH']}", HOME=folder)
+        os.environ.update(CONFINED)
         try:
             commands = follow(Path(folder), terminals)
         finally:

@@ -4,6 +4,7 @@
 set -euo pipefail
 muster=$(realpath "${1:?run.sh MUSTER}")
 cd "$(dirname "$0")"
+. ../../testkit/confine.sh
 ../install.sh hoxton
 installed=$(realpath ../.cache/hoxton)
 work=$installed/run

@@ -149,7 +149,7 @@ async fn total(scenario: Scenario, protocol: Protocol, with_login: bool) -> Resu
     let folder = tempfile::tempdir()?;
     let counts = folder.path().join("counts");
     let mut command = Command::new("valgrind");
-    command
+    muster_testkit::confine(&mut command)
         .arg("--tool=callgrind")
         // Otherwise a thread that waits actively can keep the others from running.
         .arg("--fair-sched=yes")
