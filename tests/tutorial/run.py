@@ -16,6 +16,9 @@ import tempfile
 import time
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "testkit"))
+from testkit import CONFINED
+
 PAGE = Path(__file__).resolve().parents[2] / "docs/tutorial.md"
 WAIT_SECONDS = 60
 SHORT_COMMANDS = "4"
