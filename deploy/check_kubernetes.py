@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """check_kubernetes.py PROGRAM: installs the Helm chart in a real Kubernetes, and changes the number of nodes there.
 
-Kubernetes runs on this machine, in namespaces that end with the command. This needs root, micromamba, target/tools/debian, which .ci/run
-creates, and the Debian packages buildah, containerd, containernetworking-plugins, dnsmasq-base, python3-yaml and runc. The programs of
-Kubernetes come from conda-forge, and are installed to target/tools/kubernetes (800 MB). CI does not run this.
+Kubernetes runs on this machine, in namespaces that end with the command. This needs root, micromamba, target/tools/debian,
+and the Debian packages buildah, containerd, containernetworking-plugins, dnsmasq-base, python3-yaml and runc. The programs of
+Kubernetes come from conda-forge, and are installed to target/tools/kubernetes (800 MB). `.ci/run --full kubernetes` prepares and runs this.
 """
 
 import json

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """check_packages.py PROGRAM: packs a program with package.sh, installs each package as a user does, and starts what was installed.
 
-The Debian package and the image need root and a new Debian in target/tools/debian, which .ci/run creates. What cannot be checked on this
-machine is skipped, and the output says why.
+The Debian package and the image need root and a new Debian in target/tools/debian, which `.ci/run --full packages` creates. What cannot be
+checked on this machine is skipped, and the output says why.
 """
 
 import os

@@ -80,6 +80,7 @@ async fn all_answer(cluster: &Cluster, status: u16) {
 }
 
 /// Revokes a right at node 1 while its user is subscribed at all nodes.
+// In the gate.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_revoked_reader_gets_no_pushes_on_any_node_and_others_still_do() {
     let cluster = enforced().await;

@@ -185,7 +185,7 @@ async fn no_call_fails_while_all_instances_are_replaced_one_after_the_other() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes minutes: cargo xtask cluster --release --ignored a_thousand_instances"]
+#[ignore = "optimized: takes minutes, and needs --release"]
 async fn no_call_fails_while_a_thousand_instances_are_replaced_one_after_the_other() {
     replace(1_000, 3).await;
 }

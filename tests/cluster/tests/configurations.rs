@@ -34,6 +34,7 @@ async fn history(http: &Http, address: &str, id: &str) -> anyhow::Result<Value> 
     Ok(page)
 }
 
+// In the gate.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn after_kills_during_writes_all_nodes_have_one_row_for_each_acknowledged_change() {
     let mut cluster = cluster(3).await.unwrap();

@@ -171,7 +171,7 @@ fn seeds() -> Vec<u64> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes six minutes; MUSTER_STORM_SEEDS=2,3 names others than 2 to 16"]
+#[ignore = "cluster-long: takes six minutes; MUSTER_STORM_SEEDS=2,3 names others than 2 to 16"]
 async fn after_storms_of_many_seeds_all_nodes_are_equal_within_ten_seconds() {
     storms(&seeds(), 14).await;
 }
@@ -237,7 +237,7 @@ async fn twenty_thousand_differences_after_a_cut_are_gone_within_ten_seconds_and
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "for a release build: cargo xtask cluster --release --ignored a_hundred_thousand_differences"]
+#[ignore = "optimized: needs --release"]
 async fn a_hundred_thousand_differences_after_a_cut_are_gone_within_ten_seconds_and_a_node_starts_with_all() {
     many_differences(120).await.unwrap();
 }

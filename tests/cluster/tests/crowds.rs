@@ -83,7 +83,7 @@ async fn connections_that_never_read_cost_a_bounded_memory_and_slow_nobody() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "uses the number of clients at which Nacos failed"]
+#[ignore = "optimized: uses the number of clients at which Nacos failed"]
 async fn a_thousand_connections_that_never_read_cost_a_bounded_memory_and_slow_nobody() {
     connections_that_never_read(1_000, 600).await.unwrap();
 }
@@ -303,7 +303,7 @@ async fn while_three_nodes_are_restarted_in_turn_no_subscriber_sees_fewer_than_t
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "uses the number of clients at which Nacos failed"]
+#[ignore = "optimized: uses the number of clients at which Nacos failed"]
 async fn while_three_nodes_are_restarted_in_turn_no_subscriber_sees_fewer_than_ten_thousand_living() {
     rolling_restart(100, 100, Duration::from_secs(10)).await.unwrap();
 }
@@ -426,7 +426,7 @@ async fn after_all_nodes_are_killed_at_once_every_client_is_back_within_thirty_s
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "uses the number of clients at which Nacos failed"]
+#[ignore = "optimized: uses the number of clients at which Nacos failed"]
 async fn after_all_nodes_are_killed_at_once_ten_thousand_clients_are_back_within_thirty_seconds() {
     all_killed_at_once(10_000).await.unwrap();
 }

@@ -157,6 +157,7 @@ async fn a_follower_cut_off_refuses_persistent_writes_and_serves_ephemeral_ones(
     cut_off(&cluster, &hosts, follower).await.unwrap();
 }
 
+// In the gate.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_cut_off_refuses_persistent_writes_and_serves_ephemeral_ones() {
     let (cluster, hosts) = cluster_on_hosts(3).await;
@@ -164,6 +165,7 @@ async fn a_leader_cut_off_refuses_persistent_writes_and_serves_ephemeral_ones() 
     cut_off(&cluster, &hosts, leader).await.unwrap();
 }
 
+// In the gate.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_change_on_one_host_is_pushed_from_another() {
     let (cluster, hosts) = cluster_on_hosts(3).await;

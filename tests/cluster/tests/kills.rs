@@ -78,6 +78,7 @@ async fn killing_a_follower_loses_nothing() {
     kill_one(&mut cluster, follower).await.unwrap();
 }
 
+// In the gate.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn killing_the_leader_loses_nothing() {
     let mut cluster = cluster(3).await.unwrap();

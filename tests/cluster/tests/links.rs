@@ -164,7 +164,7 @@ async fn no_write_fails_twice_and_nobody_is_marked_with_one_link_of_five_cut() {
 
 /// Nine cuts.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes two minutes"]
+#[ignore = "cluster-long: takes two minutes"]
 async fn no_write_fails_twice_with_any_link_of_three_cut_either_way() {
     let (cluster, hosts) = cluster_on_hosts(3).await;
     play(&cluster, &hosts, &all_cuts(3), LONGER).await.unwrap();
@@ -172,7 +172,7 @@ async fn no_write_fails_twice_with_any_link_of_three_cut_either_way() {
 
 /// Thirty cuts.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes five minutes"]
+#[ignore = "cluster-long: takes five minutes"]
 async fn no_write_fails_twice_with_any_link_of_five_cut_either_way() {
     let (cluster, hosts) = cluster_on_hosts(5).await;
     play(&cluster, &hosts, &all_cuts(5), LONGER).await.unwrap();

@@ -16,7 +16,7 @@ const DRAIN_WAIT: Duration = Duration::from_secs(1);
 const COMPAT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../compat");
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Java and a Nacos server, see the first lines of this file"]
+#[ignore = "tools: needs Java and a Nacos server, see the first lines of this file"]
 async fn a_nacos_server_serves_the_client_and_learns_everything_again_after_its_restart() {
     let server = start_nacos(Path::new(COMPAT), None, &[]).await.unwrap();
     let port = server.http.port();
@@ -62,7 +62,7 @@ async fn a_nacos_server_serves_the_client_and_learns_everything_again_after_its_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Java and a Nacos server, see the first lines of this file"]
+#[ignore = "tools: needs Java and a Nacos server, see the first lines of this file"]
 async fn a_client_logs_in_to_a_nacos_server_that_refuses_others() {
     let settings = ["-Dnacos.core.auth.enabled=true"];
     let server = start_nacos(Path::new(COMPAT), None, &settings).await.unwrap();

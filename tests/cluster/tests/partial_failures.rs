@@ -544,7 +544,7 @@ async fn a_follower_with_a_full_disk_serves_nothing_old_while_the_others_go_on()
 macro_rules! table {
     ($($when:ident $name:ident: $fault:expr, $at:expr;)*) => { $(table!(@$when $name, $fault, $at);)* };
     (@always $($row:tt)*) => { table!(@test [] $($row)*); };
-    (@long $($row:tt)*) => { table!(@test [#[ignore = "all rows together take many minutes"]] $($row)*); };
+    (@long $($row:tt)*) => { table!(@test [#[ignore = "partial: all rows together take many minutes"]] $($row)*); };
     (@test [$(#[$ignore:meta])?] $name:ident, $fault:expr, $at:expr) => {
         #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
         $(#[$ignore])?

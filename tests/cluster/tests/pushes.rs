@@ -50,6 +50,7 @@ async fn register(cluster: &Cluster, node: u64, spec: &Spec) -> anyhow::Result<(
 }
 
 /// The subscriber is on its own host, whose kernel silently drops all UDP packets.
+// In the gate.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_subscriber_whose_datagrams_are_dropped_learns_a_change_within_three_seconds_and_slows_nobody() {
     let hosts = Hosts::new(4).unwrap();

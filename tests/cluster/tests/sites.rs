@@ -206,7 +206,7 @@ async fn subscribers_fail_over_to_another_site_and_an_operator_takes_over_during
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "a measurement; use --release"]
+#[ignore = "optimized: a measurement, which needs --release"]
 async fn an_idle_link_and_a_change_take_few_bytes_also_with_100_000_instances() {
     let (few, many) = (bytes_of_a_change(100).await, bytes_of_a_change(10_000).await);
     assert!(many < few * 3 / 2, "a change grows with the number of services");
@@ -266,7 +266,7 @@ async fn bytes_of_a_change(services: usize) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs tests/compat/install.sh"]
+#[ignore = "tools: needs tests/compat/install.sh"]
 async fn real_clients_never_get_an_empty_list_during_a_failover() {
     let sites = Sites::start().await;
     let mut script = tokio::process::Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../compat/sites/run.py"));

@@ -132,7 +132,7 @@ async fn nobody_who_lives_is_marked_while_a_node_is_added_and_one_removed() {
 
 /// All kinds of changes, each at the leader and at another node, with the usual leases, and for longer than these.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes six minutes"]
+#[ignore = "cluster-long: takes six minutes"]
 async fn nobody_who_lives_is_marked_for_minutes_of_nodes_coming_and_going() {
     for lease in [SHORT, USUAL] {
         let mut cluster = cluster(3).await.unwrap();
@@ -248,14 +248,14 @@ async fn two_die(later: Duration) {
 
 /// All are gone 35 s after the *last* node died: its successor does not know how long the clients were silent before.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes a minute; `ephemeral` has it with paused time"]
+#[ignore = "cluster-long: takes a minute; `ephemeral` has it with paused time"]
 async fn two_nodes_that_die_one_after_the_other_leave_nobody_behind_35_seconds_after_the_second() {
     two_die(Duration::from_secs(20)).await;
 }
 
 /// With clients that send beats, and clients with connections.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes 40 s; its siblings for beats and for connections are in `kills` and `connections`"]
+#[ignore = "cluster-long: takes 40 s; its siblings for beats and for connections are in `kills` and `connections`"]
 async fn two_nodes_that_die_at_once_leave_nobody_behind_after_35_seconds() {
     two_die(Duration::ZERO).await;
 }

@@ -135,6 +135,7 @@ async fn shown_by_all(cluster: &Cluster) -> BTreeMap<String, String> {
 }
 
 /// Snapshots are frequent, so that the state is restored from a snapshot, a checkpoint and the log.
+// In the gate.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn after_kill_9_of_all_nodes_each_shows_byte_for_byte_what_it_showed_before() {
     let flags = [

@@ -39,6 +39,9 @@ struct Arguments {
     /// How often all runs are repeated, each time with the next seed.
     #[arg(long, default_value_t = 1)]
     rounds: u64,
+    /// Start no further run after this many minutes.
+    #[arg(long)]
+    minutes: Option<u64>,
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// Only two short runs, for CI: at most two minutes.
@@ -59,11 +62,16 @@ async fn main() -> anyhow::Result<ExitCode> {
         return check(path);
     }
     let mut broken = Vec::new();
-    for round in 0..arguments.rounds {
-        for plan in plans(&arguments, arguments.seed + round) {
-            if !play(&plan, &arguments.folder).await? {
-                broken.push(repeat(&plan));
-            }
+    let begun = tokio::time::Instant::now();
+    let has_time = || {
+        arguments
+            .minutes
+            .is_none_or(|minutes| begun.elapsed().as_secs() / 60 < minutes)
+    };
+    let runs = (0..arguments.rounds).flat_map(|round| plans(&arguments, arguments.seed + round));
+    for plan in runs.take_while(|_| has_time()) {
+        if !play(&plan, &arguments.folder).await? {
+            broken.push(repeat(&plan));
         }
     }
     if broken.is_empty() {

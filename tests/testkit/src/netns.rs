@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "needs root and `ip`"]
+    #[ignore = "tools: needs root and `ip`"]
     fn a_cut_link_carries_nothing_until_it_is_healed() {
         let hosts = Hosts::new(2).unwrap();
         // A busy machine can need longer than one attempt.

@@ -83,7 +83,7 @@ fn the_fake_answers_as_each_version_of_nacos_has() {
 
 #[tokio::test]
 #[allow(clippy::disallowed_methods, reason = "it names the server")]
-#[ignore = "needs a new Nacos with logins: NACOS='2.3.2 127.0.0.1:8848', with the password nacos for the user nacos"]
+#[ignore = "manual: records a new Nacos with logins; set NACOS='2.3.2 127.0.0.1:8848', with the password nacos for the user nacos"]
 async fn a_real_nacos_answers_all_requests_of_its_conversation() {
     let given = std::env::var("NACOS").unwrap();
     let (version, address) = given.split_once(' ').unwrap();

@@ -127,7 +127,7 @@ macro_rules! histories {
         }
 
         #[test]
-        #[ignore = "takes minutes"]
+        #[ignore = "slow: takes minutes"]
         fn all_histories_hold_with_many_seeds() {
             for seed in 2..=SEEDS {
                 $(run(seed, $name());)*

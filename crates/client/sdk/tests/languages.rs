@@ -119,14 +119,14 @@ fn values(form: &[u8], name: &str) -> Vec<String> {
 }
 
 #[tokio::test]
-#[ignore = "needs Node.js"]
+#[ignore = "tools: needs Node.js"]
 async fn a_service_in_javascript_understands_the_calls() {
     let service = start("node", "server.mjs");
     call(&service.url).await;
 }
 
 #[tokio::test]
-#[ignore = "needs Python"]
+#[ignore = "tools: needs Python"]
 async fn a_service_in_python_understands_the_calls() {
     let service = start("python3", "server.py");
     call(&service.url).await;

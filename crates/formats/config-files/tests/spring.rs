@@ -167,7 +167,7 @@ fn loaded_by_spring(texts: &[String]) -> Vec<bool> {
 }
 
 #[test]
-#[ignore = "needs Java and Maven"]
+#[ignore = "tools: needs Java and Maven"]
 fn spring_loads_the_same_texts_as_the_check_accepts() {
     let edge_cases = edge_cases().into_iter().map(|(text, _)| text);
     let texts: Vec<_> = edge_cases.chain(generated(20_000)).collect();

@@ -41,10 +41,6 @@ pub(crate) fn build(profile: &str, programs: &[&str]) -> anyhow::Result<PathBuf>
     let target = root().join("target");
     build.args(["build", "--locked", "--workspace", "--profile", profile, "--target-dir"]);
     build.arg(&target);
-    if profile == "release" {
-        // What is measured runs without the paused clock of tokio.
-        build.args(["--exclude", "workspace-hack"]);
-    }
     for program in programs {
         build.args(["--bin", program]);
     }
@@ -62,15 +58,21 @@ pub(crate) fn build(profile: &str, programs: &[&str]) -> anyhow::Result<PathBuf>
 /// # Errors
 /// Fails if cargo does.
 pub(crate) fn metadata(options: &[&str]) -> anyhow::Result<Value> {
-    let output = cargo()
-        .args(["metadata", "--format-version", "1", "--locked"])
-        .args(options)
-        .output()
-        .context("cargo metadata")?;
-    ensure!(
-        output.status.success(),
-        "cargo metadata: {}",
-        String::from_utf8_lossy(&output.stderr)
-    );
-    Ok(serde_json::from_slice(&output.stdout)?)
+    let described = output(
+        cargo()
+            .args(["metadata", "--format-version", "1", "--locked"])
+            .args(options),
+    )?;
+    Ok(serde_json::from_str(&described)?)
+}
+
+/// Returns what a program prints.
+///
+/// # Errors
+/// Fails if the program does.
+pub(crate) fn output(command: &mut Command) -> anyhow::Result<String> {
+    let output = command.output().with_context(|| format!("{command:?}"))?;
+    let error = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.success(), "{command:?}: {error}");
+    Ok(String::from_utf8(output.stdout)?)
 }

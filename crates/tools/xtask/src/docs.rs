@@ -1,6 +1,6 @@
 //! `cargo xtask docs`: writes the generated pages in `docs/`, and checks all pages.
 
-use crate::cargo::build;
+use crate::cargo::{build, output};
 use crate::{api_pages, manual, metrics_page, root};
 use anyhow::{Context, ensure};
 use std::process::Command;
@@ -26,7 +26,7 @@ pub(crate) fn run(check: bool) -> anyhow::Result<()> {
         ("docs/metrics.md", metrics_page::page()?),
     ];
     write(&pages, check, "cargo xtask docs")?;
-    manual::check(&root(), &pages.map(|(path, _)| path))
+    manual::check(&root())
 }
 
 /// Writes the files whose content differs. With `check` it fails instead and names `command`, which writes them.
@@ -46,12 +46,4 @@ pub(crate) fn write(files: &[(&str, String)], check: bool, command: &str) -> any
     }
     ensure!(old.is_empty(), "out of date: {}; run {command}", old.join(", "));
     Ok(())
-}
-
-/// Returns what a program prints.
-fn output(command: &mut Command) -> anyhow::Result<String> {
-    let output = command.output().with_context(|| format!("{command:?}"))?;
-    let error = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "{command:?}: {error}");
-    Ok(String::from_utf8(output.stdout)?)
 }

@@ -10,10 +10,12 @@ mod console;
 mod deny;
 mod dist;
 mod docs;
+mod features;
 mod fuzz;
 mod histories;
 mod layers;
 mod manual;
+mod marks;
 mod metrics_page;
 mod modules;
 mod mutate;
@@ -37,19 +39,21 @@ const USAGE: &str = "\
 cargo xtask COMMAND
 
 Before each commit:
-  verify                    runs all checks and tests; writes no file
+  verify                    checks formats, lints and docs, and runs `cargo test --workspace`; needs no root, writes no file
   fix                       formats, applies the fixes of clippy, writes the generated files
 
 Single checks:
-  layers                    fails if a crate uses one of a later group, or if files of a crate use each other in a cycle
+  layers                    fails if a crate uses one of a later group, if files of a crate use each other in a cycle,
+                            or if `cargo run` and the tests need different features of a library
   layers --modules [CRATE]  only checks the files, of one crate or all
   deny                      checks licences and security advisories of the dependencies
-  docs [--check]            writes the references in docs/, and checks the links and the length of all pages;
+  docs [--check]            writes the references in docs/, and checks the links of all pages;
                             with --check it fails if a reference is out of date
   proto [--check]           writes or checks the Rust code of the messages in proto/
 
 Tests with real processes:
-  cluster [--release] [ARGS]  runs the tests in tests/cluster, with --short a part; passes other ARGS to them
+  cluster [--release] [ARGS]  runs the tests in tests/cluster; passes ARGS to them
+  marked PART [--release]   runs the tests that are marked for a part of CI, such as gate or slow; see tests/README.md
   compat [NAME]             runs real clients of Nacos, Eureka and Zipkin against three nodes
   oauth [spring]            uses the OAuth2 endpoints with Authlib and oauth4webapi, and with Spring Security
   console [--test-name-pattern=NAME]
@@ -64,9 +68,10 @@ Other tests:
   sim                       simulates a whole cluster in one thread, from one seed
   fuzz [TARGET]             fuzzes everything that reads input from outside
   mutate [NAME]             breaks one rule at a time and checks that a test fails; --sim: that the simulation fails;
-                            --check: only checks that the changes still fit the code
-  proof --short|--long [NAME ...]
-                            runs these suites one after another: two minutes, or a night
+                            --check: only checks that the changes still fit the code; --shard=K/N: one of N groups
+  proof --long [MINUTES [NAME ...]]
+                            runs the randomized suites one after another, and shares the minutes among them (default: 480)
+  proof --short             two minutes of histories and power failures
 
 Release:
   upgrade --record COMMIT   records the interfaces and the files of a release in tests/upgrade/releases
@@ -97,7 +102,9 @@ fn run(arguments: &[String]) -> anyhow::Result<()> {
         "verify" => run_all(verify(), rest.iter().any(|argument| argument == "--fail-fast")),
         "fix" => run_all(fix(), true),
         "layers" => match rest {
-            [] => layers::run().and_then(|()| modules::run(None)),
+            [] => layers::run()
+                .and_then(|()| modules::run(None))
+                .and_then(|()| features::check()),
             [option] if option == "--modules" => modules::run(None),
             [option, name] if option == "--modules" => modules::run(Some(name)),
             _ => bail!("layers takes only --modules [CRATE]"),
@@ -107,6 +114,7 @@ fn run(arguments: &[String]) -> anyhow::Result<()> {
         "deny" => deny::run(),
         "dist" => dist::run(rest),
         "cluster" => run_all(cluster(rest), false),
+        "marked" => marks::run(rest),
         "compat" | "openapi" => suites::run(command, rest),
         "console" => console::run(rest),
         "mutate" => mutate::run(rest),
@@ -127,23 +135,25 @@ fn run(arguments: &[String]) -> anyhow::Result<()> {
     }
 }
 
-/// The fast checks come first.
+/// The features that are off by default, because they add dependencies.
+const OPTIONAL_FEATURES: &str = "muster-sdk/reqwest,muster-sdk/traces,muster-shop/otlp";
+
+/// The checks that need only Rust: no root, no network and no other tool. The fast ones come first.
 fn verify() -> Vec<Step> {
-    let checks = vec![
+    let clippy =
+        |targets| format!("clippy --workspace --features {OPTIONAL_FEATURES} {targets} --locked -- -D warnings");
+    vec![
         Step::cargo("format", "fmt --all --check"),
         Step::cargo("layers", "xtask layers"),
-        Step::cargo("deny", "xtask deny"),
-        Step::cargo("lints", "clippy --workspace --all-targets --locked -- -D warnings"),
-        // `--all-targets` leaves this one out, as `cargo test` does.
-        Step::cargo(
-            "cluster lints",
-            "clippy --workspace --test cluster --locked -- -D warnings",
-        ),
-        Step::cargo("docs", "xtask docs --check"),
         Step::cargo("proto", "xtask proto --check"),
-        Step::cargo("tests", "test --workspace --locked"),
-    ];
-    checks.into_iter().chain(cluster(&[])).collect()
+        Step::cargo("mutations", "xtask mutate --check"),
+        Step::cargo("lints", &clippy("--all-targets")),
+        // `--all-targets` leaves this one out, as `cargo test` does.
+        Step::cargo("cluster lints", &clippy("--test cluster")),
+        Step::cargo("build", "test --workspace --locked --no-run"),
+        Step::cargo("tests", "test --workspace --locked --no-fail-fast"),
+        Step::cargo("docs", "xtask docs --check"),
+    ]
 }
 
 fn fix() -> Vec<Step> {
@@ -160,43 +170,6 @@ fn fix() -> Vec<Step> {
 
 /// Suites in `tests/cluster` with thousands of clients or instances, or with two clusters.
 const BUSY: [&str; 3] = ["crowds::", "convergence::", "sites::"];
-/// `--short` leaves these out. Each waits long, and a similar test stays.
-const LONG: [&str; 34] = [
-    "balance::three_minutes",
-    "bootstrap::founders_that_start_apart",
-    "connections::a_client_that_answers_nothing",
-    "connections::a_node_that_stops_sends",
-    "cuts::a_follower_cut_off",
-    "disks::a_damaged_snapshot",
-    "disks::a_node_whose_disk_is_almost_full",
-    "disks::a_node_with_a_damaged_log",
-    "disks::when_all_disks_are_almost_full",
-    "file_faults::a_node_heals_from_the_others",
-    "kills::a_node_that_stands_still",
-    "kills::instances_that_die_with_their_node",
-    "kills::killing_a_follower",
-    "late::a_beat_at_a_node_that_is_cut_off",
-    "links::a_node_that_finds_no_leader",
-    "links::no_write_fails_twice_and_nobody_is_marked_with_one_link_of_five",
-    "links::no_write_fails_twice_with_any_link_of_five",
-    "moves::a_client_that_changes_its_node_twice",
-    "moves::a_node_that_is_behind",
-    "moves::a_node_that_stops_waits",
-    "operators::an_operators_edit_survives",
-    "partial_failures::a_cluster_routes_around",
-    "partial_failures::writes_succeed_with_a_far_leader",
-    "pushes::with_skewed_clocks",
-    "restarts::a_member_may_be_added_before",
-    "restarts::a_member_is_removed_and_a_new",
-    "restarts::a_node_restarted_at_another",
-    "restarts::an_emptied_founder",
-    "restarts::an_orderly_end_of_a_node",
-    "sdk::no_list_lacks_an_instance",
-    "silence::callers_avoid",
-    "takeovers::nobody_who_lives_is_marked_while_a_node_is_added",
-    "takeovers::two_nodes_that_die_one_after",
-    "takeovers::when_all_nodes_are_killed",
-];
 
 /// Each test starts a cluster, and the machine may have two cores. Most tests mostly wait, so two run at a time. The tests in
 /// [`BUSY`] run alone, and so do tests that are chosen by name.
@@ -210,12 +183,10 @@ fn cluster(arguments: &[String]) -> Vec<Step> {
             .with(&["--".to_owned()])
             .with(&options)
     };
-    let is_short = rest == ["--short"];
-    if !rest.is_empty() && !is_short {
+    if !rest.is_empty() {
         return vec![step("cluster", "--test-threads=1 --nocapture").with(&rest)];
     }
-    let skipped = BUSY.iter().chain(LONG.iter().filter(|_| is_short));
-    let others: String = skipped.map(|suite| format!(" --skip {suite}")).collect();
+    let others: String = BUSY.iter().map(|suite| format!(" --skip {suite}")).collect();
     vec![
         step("cluster", &format!("--test-threads=2{others}")),
         step(
@@ -279,23 +250,4 @@ fn product_crates() -> anyhow::Result<BTreeMap<String, PathBuf>> {
         }
     }
     Ok(crates)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_test_that_the_short_run_leaves_out_exists() {
-        for entry in LONG {
-            let (suite, name) = entry.split_once("::").unwrap();
-            let text = std::fs::read_to_string(root().join(format!("tests/cluster/tests/{suite}.rs"))).unwrap();
-            assert!(
-                ["fn", "mod"]
-                    .iter()
-                    .any(|kind| text.contains(&format!("{kind} {name}"))),
-                "{entry}"
-            );
-        }
-    }
 }

@@ -1,22 +1,18 @@
-//! Checks the Markdown pages: every link leads to a file and a heading, and the written pages stay short.
+//! Checks the Markdown pages: every link leads to a file and a heading.
 
 use anyhow::{Context, Result, ensure};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The most words that the written pages may have together, counted as by `wc -w`. At 200 words a minute, that is under three hours.
-const WORDS_MAX: usize = 42_000;
-
 /// Files of these kinds can name pages in comments and texts.
 const SOURCES: [&str; 9] = ["rs", "toml", "yaml", "py", "sh", "service", "java", "js", "mjs"];
 
-/// Checks all pages and sources below `root`. The words of the pages in `generated` do not count.
+/// Checks all pages and sources below `root`.
 ///
 /// # Errors
-/// Fails with all broken links, or if there are too many words.
-pub(crate) fn check(root: &Path, generated: &[&str]) -> Result<()> {
+/// Fails with all broken links.
+pub(crate) fn check(root: &Path) -> Result<()> {
     let mut problems = Vec::new();
-    let mut words = 0;
     for file in files(root)? {
         let name = file.strip_prefix(root)?;
         let is_page = has_extension(&file, &["md"]);
@@ -31,22 +27,14 @@ pub(crate) fn check(root: &Path, generated: &[&str]) -> Result<()> {
         };
         let broken = targets.iter().filter(|target| !exists(base, target, &text));
         problems.extend(broken.map(|target| format!("{}: {target} does not exist", name.display())));
-        if is_page && !generated.iter().any(|page| name == Path::new(page)) {
-            words += text.split_whitespace().count();
-        }
-    }
-    if words > WORDS_MAX {
-        problems.push(format!(
-            "the written pages have {words} words, and {WORDS_MAX} are allowed"
-        ));
     }
     ensure!(problems.is_empty(), "\n{}", problems.join("\n"));
-    println!("all links work, and the written pages have {words} of {WORDS_MAX} words");
+    println!("all links work");
     Ok(())
 }
 
 /// Returns the files below `folder`, without hidden folders and what builds have written or downloaded.
-fn files(folder: &Path) -> Result<Vec<PathBuf>> {
+pub(crate) fn files(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).with_context(|| folder.display().to_string())? {
         let entry = entry?;
@@ -62,7 +50,7 @@ fn files(folder: &Path) -> Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-fn has_extension(file: &Path, extensions: &[&str]) -> bool {
+pub(crate) fn has_extension(file: &Path, extensions: &[&str]) -> bool {
     file.extension()
         .is_some_and(|it| extensions.iter().any(|one| it == *one))
 }
@@ -129,7 +117,7 @@ pub(crate) fn anchor(heading: &str) -> String {
 mod tests {
     use super::*;
 
-    /// Checks a folder with these files, in which `made.md` is generated. `D` in a text stands for the folder of the pages, so that this
+    /// Checks a folder with these files. `D` in a text stands for the folder of the pages, so that this
     /// file names no page.
     fn problems(files: &[(&str, &str)]) -> String {
         let root = tempfile::tempdir().unwrap();
@@ -138,7 +126,7 @@ mod tests {
             fs::create_dir_all(file.parent().unwrap()).unwrap();
             fs::write(file, text.replace("D/", "docs/")).unwrap();
         }
-        check(root.path(), &["made.md"]).map_or_else(|error| error.to_string(), |()| String::new())
+        check(root.path()).map_or_else(|error| error.to_string(), |()| String::new())
     }
 
     #[test]
@@ -166,10 +154,10 @@ mod tests {
     }
 
     #[test]
-    fn only_words_of_written_pages_count_towards_the_limit() {
-        let most = "word ".repeat(WORDS_MAX);
-        let others = [("made.md", "more"), ("target/a.md", "more"), (".cache/a.md", "more")];
-        assert_eq!(problems(&[&[("a.md", most.as_str())], &others[..]].concat()), "");
-        assert!(problems(&[("a.md", &most), ("D/b.md", "more")]).contains(&format!("{} words", WORDS_MAX + 1)));
+    fn pages_in_built_and_hidden_folders_are_not_checked() {
+        assert_eq!(
+            problems(&[("target/a.md", "[a](no.md)"), (".cache/a.md", "[a](no.md)")]),
+            ""
+        );
     }
 }

@@ -18,6 +18,8 @@ const FOLDER: &str = "tests/mutations";
 const INSTEAD: &str = "--- instead of";
 const SAYS: &str = "--- says";
 const OPTIONS: [&str; 2] = ["--check", "--sim"];
+/// `--shard=2/5` runs the second of five equal groups of the mutations.
+const SHARD: &str = "--shard=";
 /// How many simulations run for one mutation.
 const SEEDS: u64 = 100;
 /// The first build includes all dependencies.
@@ -56,10 +58,13 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
         .iter()
         .filter(|argument| !argument.starts_with("--"))
         .collect();
-    let unknown = arguments
-        .iter()
-        .find(|argument| argument.starts_with("--") && !OPTIONS.contains(&argument.as_str()));
-    ensure!(unknown.is_none(), "no option {unknown:?}; there are {OPTIONS:?}");
+    let unknown = arguments.iter().find(|argument| {
+        argument.starts_with("--") && !argument.starts_with(SHARD) && !OPTIONS.contains(&argument.as_str())
+    });
+    ensure!(
+        unknown.is_none(),
+        "no option {unknown:?}; there are {OPTIONS:?} and {SHARD}K/N"
+    );
     let mut mutations = read_all()?;
     for name in &names {
         ensure!(
@@ -68,6 +73,11 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
         );
     }
     mutations.retain(|it| names.is_empty() || names.contains(&&it.name));
+    if let Some(wanted) = arguments.iter().find_map(|argument| argument.strip_prefix(SHARD)) {
+        // Mutations of one crate share most of their builds.
+        mutations.sort_by(|a, b| a.package.cmp(&b.package));
+        mutations = shard(mutations, wanted).with_context(|| format!("{SHARD}{wanted} is not like {SHARD}2/5"))?;
+    }
     let workspace = metadata(&["--no-deps"])?;
     for mutation in &mutations {
         mutation.fits(&root())?;
@@ -111,6 +121,17 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     }
     println!("all {} were caught", mutations.len());
     Ok(())
+}
+
+/// Returns group K of N consecutive groups, for the text `K/N`.
+fn shard<T>(mut all: Vec<T>, wanted: &str) -> Option<Vec<T>> {
+    let (number, count) = wanted.split_once('/')?;
+    let (number, count): (usize, usize) = (number.parse().ok()?, count.parse().ok()?);
+    let length = all.len();
+    (1..=count).contains(&number).then(|| {
+        all.drain(length * (number - 1) / count..length * number / count)
+            .collect()
+    })
 }
 
 fn read_all() -> anyhow::Result<Vec<Mutation>> {
@@ -259,6 +280,7 @@ fn cargo(tree: &Path, seconds_max: &str, arguments: &[&str]) -> anyhow::Result<O
         .current_dir(tree)
         .env("CARGO_TARGET_DIR", build_folder())
         .env("CARGO_TERM_COLOR", "never")
+        .env("CARGO_INCREMENTAL", "1")
         // The counterexamples must not be kept: the rule was broken on purpose.
         .env("PROPTEST_FAILURE_PERSISTENCE", "off")
         .output()
@@ -291,6 +313,19 @@ fn copy_of_the_workspace() -> anyhow::Result<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_shards_together_have_each_mutation_once() {
+        let all = || Vec::from_iter(0..11);
+        assert_eq!(
+            ["1/3", "2/3", "3/3"].map(|it| shard(all(), it).unwrap()).concat(),
+            all()
+        );
+        assert_eq!(
+            ["0/3", "4/3", "1/0", "1"].map(|it| shard(all(), it)),
+            [const { None }; 4]
+        );
+    }
 
     #[test]
     fn every_mutation_fits_the_code() {

@@ -1,63 +1,104 @@
-//! `cargo xtask proof --short|--long [NAME ...]`: runs the suites that try to break the guarantees, one after another.
+//! `cargo xtask proof`: runs the randomized suites that try to break the guarantees, one after another.
 //!
-//! CI runs the short form. The long one takes a night. Each suite is a command of its own, which prints what it found and how to
-//! repeat it.
+//! These suites have no natural end, so they share a budget of minutes. Each prints what it has found and how to repeat it.
 
 use crate::steps::{Step, run_all};
-use anyhow::{bail, ensure};
+use clap::Parser;
+use clap::builder::PossibleValuesParser;
 
-/// Name, command of the short form (empty: not part of it), command of the long form.
-const SUITES: &[(&str, &str, &str)] = &[
-    // `cargo test` simulates some seeds of each world. More need an optimised build.
-    ("sim", "", "sim --seeds 10000"),
-    ("sites", "", "sim --world sites --seeds 200"),
-    // Needs the real clients of `tests/compat/install.sh`.
-    ("far-sites", "", "cluster --release --ignored sites::"),
-    (
-        "histories",
-        "histories --short",
-        "histories --release --seconds 30 --rounds 10",
-    ),
-    ("power", "power --seconds 20", "power --rounds 1000 --release"),
-    // Needs an optimised build, and a machine that does nothing else.
-    ("overload", "", "overload --minutes 60"),
-    // CI runs a part of it in a step of its own.
-    ("cluster", "", "cluster"),
-    // `cargo xtask cluster` replaces 20 instances.
-    ("drains", "", "cluster --release --ignored a_thousand_instances"),
-    // `cargo xtask cluster` has a few of the faults.
-    ("partial", "", "cluster --include-ignored partial_failures"),
-    ("takeovers", "", "cluster --ignored takeovers::"),
-    // Builds each release. `cargo test` opens their files and compares their interfaces.
-    ("upgrade", "", "upgrade"),
-    // Needs a build of its own. `cargo test` replays what it has found.
-    ("fuzz", "", "fuzz --seconds 1800"),
-    ("mutate", "mutate --check", "mutate"),
+/// A suite that stops after a given time.
+struct Suite {
+    name: &'static str,
+    /// Its share of the budget is this weight divided by the weights of all chosen suites.
+    weight: u64,
+    /// The command of xtask for a number of minutes.
+    command: fn(u64) -> String,
+}
+
+static SUITES: [Suite; 6] = [
+    Suite {
+        name: "sim",
+        weight: 6,
+        command: |minutes| format!("sim --seeds 1000000 --minutes {minutes}"),
+    },
+    Suite {
+        name: "sites",
+        weight: 2,
+        command: |minutes| format!("sim --world sites --seeds 1000000 --minutes {minutes}"),
+    },
+    Suite {
+        name: "histories",
+        weight: 3,
+        command: |minutes| format!("histories --release --seconds 30 --rounds 1000000 --minutes {minutes}"),
+    },
+    Suite {
+        name: "power",
+        weight: 2,
+        command: |minutes| format!("power --release --rounds 1000000 --seconds {}", 60 * minutes),
+    },
+    Suite {
+        name: "churn",
+        weight: 2,
+        command: |minutes| format!("overload churn --minutes {minutes}"),
+    },
+    Suite {
+        name: "fuzz",
+        weight: 5,
+        command: |minutes| format!("fuzz --total-seconds {}", 60 * minutes),
+    },
 ];
+
+/// Runs the randomized suites within a budget of minutes
+#[derive(Parser)]
+#[command(name = "cargo xtask proof", no_binary_name = true)]
+struct Arguments {
+    /// Only two minutes of histories and power failures, without an optimised build
+    #[arg(long, conflicts_with_all = ["long", "suites"], required_unless_present = "long")]
+    short: bool,
+    /// The minutes that the suites share, without their builds. Each suite gets at least one
+    #[arg(long, value_name = "MINUTES", num_args = 0..=1, default_missing_value = "480")]
+    long: Option<u32>,
+    /// The suites [default: all]
+    #[arg(value_parser = PossibleValuesParser::new(SUITES.iter().map(|suite| suite.name)))]
+    suites: Vec<String>,
+}
 
 /// # Errors
 /// Names the suites that failed. The others run nevertheless.
 pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
-    let known: Vec<&str> = SUITES.iter().map(|(name, ..)| *name).collect();
-    let (options, names): (Vec<&String>, Vec<&String>) = arguments.iter().partition(|word| word.starts_with("--"));
-    let is_long = match options.as_slice() {
-        [option] if *option == "--short" => false,
-        [option] if *option == "--long" => true,
-        _ => bail!("--short or --long is missing; suites: {}", known.join(", ")),
+    let arguments = Arguments::parse_from(arguments);
+    let commands = match arguments.long {
+        Some(minutes) => share(minutes.into(), &arguments.suites),
+        None => vec![
+            ("histories", "histories --short".to_owned()),
+            ("power", "power --seconds 20".to_owned()),
+        ],
     };
-    for name in &names {
-        ensure!(
-            known.contains(&name.as_str()),
-            "no suite {name:?}; there are {}",
-            known.join(", ")
-        );
-    }
-    let chosen = SUITES
+    let steps = commands
         .iter()
-        .filter(|(suite, ..)| names.is_empty() || names.iter().any(|name| name == suite));
-    let steps = chosen.filter_map(|(name, short, long)| {
-        let command = if is_long { long } else { short };
-        (!command.is_empty()).then(|| Step::cargo(name, &format!("xtask {command}")))
-    });
+        .map(|(name, command)| Step::cargo(name, &format!("xtask {command}")));
     run_all(steps.collect(), false)
+}
+
+/// Returns the name and the command of each chosen suite.
+fn share(minutes: u64, names: &[String]) -> Vec<(&'static str, String)> {
+    let is_chosen = |suite: &&Suite| names.is_empty() || names.iter().any(|name| name == suite.name);
+    let weights: u64 = SUITES.iter().filter(is_chosen).map(|suite| suite.weight).sum();
+    let command = |suite: &Suite| (suite.name, (suite.command)((minutes * suite.weight / weights).max(1)));
+    SUITES.iter().filter(is_chosen).map(command).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_chosen_suites_share_the_whole_budget() {
+        let commands = share(14, &["fuzz".to_owned(), "churn".to_owned()]);
+        let expected = [
+            ("churn", "overload churn --minutes 4"),
+            ("fuzz", "fuzz --total-seconds 600"),
+        ];
+        assert_eq!(commands, expected.map(|(name, command)| (name, command.to_owned())));
+    }
 }

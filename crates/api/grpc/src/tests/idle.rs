@@ -52,7 +52,7 @@ fn resident_bytes() -> usize {
 }
 
 #[tokio::test]
-#[ignore = "measures the memory of its process: to be run alone"]
+#[ignore = "slow: measures the memory of its process, so it must run alone"]
 async fn an_idle_connection_uses_little_more_memory_than_the_buffers_of_http_2() {
     const CONNECTIONS: usize = 2_000;
     let rig = Rig::with(|config| config.connections_max = 2 * CONNECTIONS).await;

@@ -123,7 +123,7 @@ fn unhex(text: &str) -> Vec<u8> {
 
 /// Run by hand, once per version: `cargo test -p muster-persistent -- --ignored write_fixtures`.
 #[test]
-#[ignore = "writes the fixtures of a new version"]
+#[ignore = "manual: writes the fixtures of a new version"]
 fn write_fixtures() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures");
     std::fs::write(format!("{folder}/snapshot-v1.bin"), frozen(&store_v1())).unwrap();

@@ -180,7 +180,7 @@ fn with_half_of_two_thousand_subscribers_unresponsive_the_others_get_lists_in_ti
 }
 
 #[test]
-#[ignore = "takes minutes: ten times as many subscribers as in the test above"]
+#[ignore = "slow: ten times as many subscribers as in the test above"]
 fn with_half_of_twenty_thousand_subscribers_unresponsive_the_others_get_lists_in_time() {
     check(20_000, 40);
 }

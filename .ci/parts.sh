@@ -1,0 +1,159 @@
+# shellcheck shell=bash
+# Sourced by .ci/run: the steps of the gate, and of each part of the full run. tests/README.md describes the parts.
+# `.ci/isolate` runs a step in a network namespace, and fails if a packet tries to leave it.
+
+muster=target/debug/muster
+
+build() {
+  step build cargo build --locked
+}
+
+gate() {
+  step checkers install_checkers
+  step scripts .ci/lint/run.py
+  step alerts promtool test rules deploy/prometheus/rules_test.yaml
+  step manifests python3 deploy/check.py
+  step deny cargo xtask deny
+  step verify .ci/isolate cargo xtask verify
+  step cluster .ci/isolate cargo xtask marked gate
+  step tutorial .ci/isolate tests/tutorial/run.py "$muster"
+  # One real client for each protocol: Nacos's HTTP and UDP, Nacos's gRPC, Eureka, Zipkin, OAuth2 and DNS.
+  step clients cargo xtask compat node python-3 eureka-python zipkin-python --only steps,config
+  step oauth cargo xtask oauth
+  step dns tests/infra/run.sh "$muster" test_dns
+}
+
+part_slow() {
+  step slow .ci/isolate cargo xtask marked slow
+}
+
+part_features() {
+  step features .ci/isolate cargo test --locked --workspace --features muster-sdk/reqwest,muster-sdk/traces,muster-shop/otlp \
+    --test service_names --test sent_spans --test start
+}
+
+part_tools() {
+  step languages install_java_and_go
+  step programs tests/compat/install.sh yaml nacos-3.1.0 java java2 go2 python-3 eureka-python dubbo
+  step tools .ci/isolate cargo xtask marked tools
+}
+
+part_cluster() {
+  step cluster .ci/isolate cargo xtask cluster
+}
+
+part_cluster-long() {
+  step cluster-long .ci/isolate cargo xtask marked cluster-long
+}
+
+part_partial() {
+  step partial .ci/isolate cargo xtask marked partial
+}
+
+part_optimized() {
+  step optimized .ci/isolate cargo xtask marked optimized --release
+}
+
+part_faults() {
+  step histories .ci/isolate cargo xtask histories
+  step power .ci/isolate cargo xtask power
+}
+
+part_overload() {
+  step overload .ci/isolate cargo xtask overload --minutes 5
+}
+
+part_sim() {
+  step sim .ci/isolate cargo xtask proof --long 16 sim sites
+}
+
+part_fuzz() {
+  step compiler need c++:g++
+  step fuzz .ci/isolate cargo xtask proof --long 15 fuzz
+}
+
+mutate() {
+  step "mutate-$1" .ci/isolate cargo xtask mutate --shard="$1/4"
+}
+
+part_mutate-1() { mutate 1; }
+part_mutate-2() { mutate 2; }
+part_mutate-3() { mutate 3; }
+part_mutate-4() { mutate 4; }
+
+part_upgrade() {
+  step upgrade cargo xtask upgrade
+}
+
+part_clients() {
+  step languages install_java_and_go
+  # The Rust client's TLS is OpenSSL's.
+  pkg-config --exists openssl 2> /dev/null || step openssl apt_install pkg-config libssl-dev
+  step clients cargo xtask compat all
+  # Clients that tell the server the address of their host are answered on loopback, as with `muster dev`.
+  step loopback cargo xtask compat node java go --only steps --listen 127.0.0.1
+}
+
+part_java() {
+  build
+  step languages install_java_and_go
+  step eureka cargo xtask compat eureka-spring eureka-spring-2021 eureka-netflix-1.10 eureka-netflix-2.0 eureka-nacos eureka-server
+  step dubbo cargo xtask compat dubbo-2.7 dubbo-modes
+  step hoxton tests/compat/hoxton/run.sh "$muster"
+  step oauth cargo xtask oauth spring
+}
+
+part_traces() {
+  build
+  step languages install_java_and_go
+  step zipkin cargo xtask compat zipkin zipkin-java
+  step relay cargo build --locked --package muster-sdk --features traces --example relay
+  step collector tests/compat/collector/run.sh "$muster" target/debug/examples/relay
+}
+
+part_apis() {
+  step languages install_java_and_go
+  step openapi cargo xtask openapi
+  step compare cargo xtask compat compare
+}
+
+part_console() {
+  step browser need chromium:chromium
+  step console cargo xtask console
+}
+
+part_infra() {
+  build
+  step languages install_java_and_go
+  step infra tests/infra/run.sh "$muster"
+  step sites tests/compat/sites/run.py "$muster"
+}
+
+part_migration() {
+  build
+  step languages install_java_and_go
+  step migration tests/compat/migration/run.py "$muster"
+}
+
+part_migration-faults() {
+  build
+  step languages install_java_and_go
+  step migration-faults tests/compat/migration/run.py "$muster" --bad-day
+}
+
+part_packages() {
+  build
+  step debian install_debian
+  step packages python3 deploy/check_packages.py "$muster"
+}
+
+part_kubernetes() {
+  build
+  step debian install_debian
+  step runtime apt_install containerd containernetworking-plugins dnsmasq-base runc
+  step kubernetes python3 deploy/check_kubernetes.py "$muster"
+}
+
+part_systems() {
+  step systems tests/systems/run.sh
+}
