@@ -55,7 +55,8 @@ impl Allowlist {
         self.is_empty() || self.networks.contain(address)
     }
 
-    fn allows_host(&self, host: &str) -> bool {
+    /// Whether the list allows `host`: a name, or an IP address with or without brackets.
+    pub fn allows_host(&self, host: &str) -> bool {
         let unbracketed = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
         if let Ok(address) = unbracketed.unwrap_or(host).parse() {
             return self.allows_address(address);

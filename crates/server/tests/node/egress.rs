@@ -90,6 +90,32 @@ fn a_node_calls_no_forbidden_site_or_nacos_and_names_the_setting() {
     assert_never_called(&forbidden);
 }
 
+#[tokio::test]
+async fn a_node_calls_no_forbidden_member_and_warns_of_it() {
+    let ((allowed, allowed_port), (forbidden, forbidden_port)) = (listen(ALLOWED), listen(FORBIDDEN));
+    let port = muster_testkit::free_port().unwrap();
+    let flags = [
+        format!("--set=egress.allowed={ALLOWED}"),
+        format!("--members=1@{ALLOWED}:{port},2@{FORBIDDEN}:1/{forbidden_port},3@{ALLOWED}:1/{allowed_port}"),
+    ];
+    let node = Process::spawn_at(port, &flags, Vec::new());
+    // By the second call of the allowed member, the first call of the other one is long due.
+    for _ in 0..2 {
+        eventually(WITHIN, "a call of the allowed member", || async {
+            Ok(allowed.accept()?)
+        })
+        .await
+        .unwrap();
+    }
+    assert_never_called(&forbidden);
+    let log = node.node.log();
+    assert!(
+        log.contains("does not contain 127.0.0.2: this node cannot call member 2"),
+        "{log}"
+    );
+    assert!(!log.contains("cannot call member 3"), "{log}");
+}
+
 #[test]
 fn an_invalid_entry_ends_the_start_and_the_error_contains_it() {
     let ended = said(&["server", "--print-config", "--set=egress.allowed=10.0.0.0/8,db:5432"]);
