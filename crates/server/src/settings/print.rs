@@ -2,6 +2,7 @@
 
 use super::backup::BackupSettings;
 use super::dns::DnsSettings;
+use super::egress::EgressSettings;
 use super::issuers::IssuerSettings;
 use super::layers::Layers;
 use super::peer::PeerSettings;
@@ -20,6 +21,7 @@ fn sections() -> Vec<(&'static str, &'static [&'static str], &'static [Field])> 
     sections![
         "": Settings,
         "sources": SourceSettings,
+        "egress": EgressSettings,
         "http": HttpSettings,
         "grpc": GrpcSettings,
         "eureka": EurekaSettings,
