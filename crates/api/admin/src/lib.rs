@@ -1,6 +1,6 @@
 //! The admin API: calls for operators and tools that are specific to muster.
 //!
-//! Each file has its routes and their handlers. `instance.rs` is a short example, and says how to add an endpoint.
+//! Each module contains a group of routes and their handlers. `instance.rs` is a short example, and says how to add an endpoint.
 
 mod access;
 mod changes;

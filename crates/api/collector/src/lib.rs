@@ -1,7 +1,8 @@
-//! A small collector of traces. It keeps the spans that clients send, and answers questions about them.
+//! A small trace collector. It stores the spans that clients send, and answers queries about them.
 //!
-//! Each node keeps what it has received in a limited memory, and a copy on its disk. When the memory is full, the oldest traces are
-//! deleted. A trace can have parts on several nodes, so a [`Reader`] asks all members and joins their parts (ADR 025).
+//! Each node keeps the spans that it receives in a memory buffer of limited size, with a copy on its disk. When the buffer is full, the
+//! oldest traces are deleted. The spans of one trace can be on several nodes, so a [`Reader`] queries all members and joins the results
+//! (ADR 025).
 //!
 //! ```text
 //! api, grpc ──> formats ──> store ──> answers ──> Reader ──> Search        which traces fit
@@ -10,10 +11,10 @@
 //!                                                        └─> statistics    rate, errors and durations
 //! ```
 //!
-//! One `worker` thread with a low priority does all this work, so that no number of spans delays the registry.
+//! One `worker` thread with a low priority does all this work, so that a flood of spans does not delay the registry.
 //!
-//! Clients can shorten the id of a trace to its lower 64 bits. So spans belong to one trace if these bits are equal, and the upper
-//! ones are equal or absent.
+//! Some clients shorten a trace id to its lower 64 bits. So two spans belong to the same trace if the lower 64 bits of their trace ids are
+//! equal, and the upper 64 bits are equal or absent.
 
 mod answers;
 mod api;

@@ -7,7 +7,7 @@
 //! returns the HTML. A visitor is an ordinary caller with the same permissions. `maud` escapes every text, so names and metadata
 //! of hostile clients are shown as they are.
 //!
-//! Every page works without the script. The content security policy allows no inline script and no `style` attribute.
+//! Every page works without JavaScript. The content security policy allows no inline script and no `style` attribute.
 
 mod access;
 mod assets;

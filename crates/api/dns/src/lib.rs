@@ -1,13 +1,13 @@
-//! A DNS server that tells programs without a client library where the instances of a service are. It forwards nothing.
+//! A DNS server for service discovery, for programs without a client library. It does not forward queries to other DNS servers.
 //!
 //! ```text
 //! server (UDP, TCP) ──► responder ──► zone ──► records      which service has this name, and its encoded records
 //!                           └───────► message               the response, within its size
 //! ```
 //! - `names` turns the key of a service into `service.group.namespace`.
-//! - Each query first takes the services that have changed from `naming`. So a change is in the next answer of the same node.
-//! - DNS has no login. The zone contains what one role may read, and other services look like unknown ones.
-//! - The zone remembers which instances resolvers may still have, so that drains can wait for them.
+//! - Before it answers a query, the zone fetches the changed services from `naming`. So the node's next answer contains each change.
+//! - DNS has no authentication. The zone contains the services that one role may read, and treats all other services as unknown names.
+//! - The zone remembers which instances may still be in the caches of resolvers, so that a drain can wait until these caches expire.
 
 mod config;
 mod message;

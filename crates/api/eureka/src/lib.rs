@@ -11,14 +11,14 @@
 //!                     newest       with the services that have changed
 //! ```
 //!
-//! An instance of an Eureka client is an ordinary ephemeral instance. What only Eureka clients know of it, such as its id, is
-//! attached to it as text ([`details`]). Several ids can share an [`address`]. Instances of other protocols are described from what they
-//! have ([`entry`]).
+//! An instance of an Eureka client is an ordinary ephemeral instance. The fields that only Eureka has, such as the instance id, are stored
+//! with it as text ([`details`]). Several instance ids can share an [`address`]. For an instance that was registered over another protocol,
+//! [`entry`] derives Eureka's fields from the instance's own data.
 //!
-//! A cluster that replaces Eureka servers replicates with them ([`servers`], [`received`]), until they are gone.
+//! During a migration, the cluster replicates with the old Eureka servers ([`servers`], [`received`]).
 //!
-//! Clients ask again and again for the whole registry and for what has changed. Both are written once for each [`snapshot`], and
-//! all clients with the same permissions get the same bytes.
+//! Clients poll for the whole registry and for the delta of recent changes. Both responses are rendered once for each [`snapshot`], and all
+//! clients with the same permissions get the same bytes.
 
 mod address;
 mod answer;

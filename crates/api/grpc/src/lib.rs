@@ -16,9 +16,13 @@
 //! HTTP/2 comes from hyper; `frame` adds gRPC's framing. Why not tonic's server: `docs/adr/011-grpc-on-hyper.md`.
 //!
 //! # Limits
-//! Limited are the connections; the calls, streams and unanswered requests of each; and the bytes of incomplete messages, of
-//! unread responses and of queued pushes, both per connection and in total. A client over a limit gets an error that names
-//! it. When a total is reached, only clients that use part of it are refused.
+//! The server limits:
+//! - the number of connections;
+//! - the calls, streams and unanswered requests of each connection;
+//! - the bytes of incomplete messages, unread responses and queued pushes, both per connection and in total.
+//!
+//! A client that exceeds a limit gets an error that names the limit. When a total is reached, the server refuses only the clients that use
+//! a part of that total.
 
 mod call;
 mod coarse_timer;

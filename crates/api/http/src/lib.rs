@@ -1,17 +1,17 @@
-//! The HTTP server, and what all its APIs share. Each API is a crate of its own, which gives the server an [`api::Api`].
+//! The HTTP server, and the code that all its APIs share. Each API is a crate of its own, which gives the server an [`api::Api`].
 //!
-//! An API has [`routes::Routes`], and each of them an [`endpoint::Endpoint`]: method, path, required permission and handler. A handler is
-//! an async function with axum's extractors and those of [`extract`]. Those for Nacos's and Eureka's clients take a [`call::Call`], and
-//! copy nothing.
+//! An API has [`routes::Routes`], and each route has an [`endpoint::Endpoint`]: method, path, required permission and handler. A handler is
+//! an async function that takes axum's extractors or those of [`extract`]. The handlers for Nacos's and Eureka's clients take a
+//! [`call::Call`], which borrows from the request to avoid copies.
 //!
 //! - `server` binds the listener, and `connections` serves each connection.
 //! - `service` routes a request with axum. It replaces all routes when the node reaches the next [`stage`].
-//! - `guard` takes it to its handler. Before, `admission` checks it and reads its body, `origins` says which web pages may send it,
-//!   and [`sender`] checks its permission.
+//! - `guard` passes the request to its handler. Before that, `admission` validates the request and reads its body, `origins` decides which
+//!   web origins may send it, and [`sender`] checks the caller's permission.
 //! - [`listings`] runs the requests that read many services, one after the other. Expensive work on configurations has its own
 //!   [`budget`].
 //! - A [`dialect`] turns a [`failure::Failure`] into a response in the format of the API.
-//! - [`openapi`] describes the endpoints from the same rows, and from what [`describe`] finds in the types of their handlers.
+//! - [`openapi`] generates the OpenAPI document from the endpoints, and from what [`describe`] finds in the types of their handlers.
 
 pub mod accounts;
 mod admission;

@@ -3,8 +3,8 @@
 //! Every endpoint is one row in an `endpoints.rs`: method, path, required permission, handler, parameters and answer. A handler reads
 //! the parameters, makes one call to the domain and encodes the answer.
 //!
-//! The type of an answer is beside its handler or in `muster_wire`, and derives its schema. Fields are sent in the order of their
-//! declaration. `json!` sorts them by name, also those of the types inside it.
+//! The type of a response is defined beside its handler or in `muster_wire`, and derives its JSON schema. Fields are sent in the order of
+//! their declaration. The macro `json!` sorts fields by name instead, including the fields of nested types.
 
 mod auth;
 mod clients;

@@ -1,7 +1,8 @@
-//! OAuth2: tokens for services and users, and what other servers need to check them.
+//! The OAuth2 authorization server: it issues tokens to services and users, and lets other servers verify these tokens.
 //!
 //! Errors have the form of RFC 6749, section 5.2. The paths have no prefix, because clients look for `/.well-known` at the root.
-//! Parameters can also be in the query, as with Spring's authorization server. So the query must never be logged.
+//! Parameters can also be in the query string, as with Spring's authorization server. The query string can therefore contain secrets, and
+//! must never be logged.
 
 mod audiences;
 mod authorize;

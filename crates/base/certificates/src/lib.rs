@@ -1,7 +1,7 @@
-//! Certificates and keys, as tools really write them.
+//! Reads TLS certificates and private keys, in the formats that common tools write.
 //!
 //! - [`certificates`], [`authorities`] and [`private_key`] read PEM and DER. [`chain_of`] puts a chain in order.
-//! - [`client_config`] says which servers a client trusts.
+//! - [`client_config`] builds the TLS configuration of a client, which decides which servers it trusts.
 //! - [`explain`] turns an error of TLS into a sentence that says what to do.
 //!
 //! No error contains a part of a key.

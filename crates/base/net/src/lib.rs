@@ -1,16 +1,16 @@
-//! What all listeners of this node share.
+//! The network code that all listeners of a node share.
 //!
 //! - [`tls`]: TLS and plaintext on one port, and certificates that are renewed while the node runs.
-//! - [`listener`]: how the TCP listeners are bound, and how they accept.
+//! - [`listener`]: binds the TCP listeners and accepts connections.
 //! - [`main_port`]: HTTP and gRPC on one port.
 //! - [`proxies`]: the addresses of clients behind a proxy.
 //! - [`limiter`], [`client_stream`] and [`timer`]: limits on the number and on the idle time of connections.
 //! - [`request_bytes`]: a limit on the memory of requests that arrive slowly.
-//! - [`request_rate`]: a limit on the requests of one address in a second.
-//! - [`catch_panic`] and [`timeout`]: limits on one request.
+//! - [`request_rate`]: a rate limit for each client address, in requests per second.
+//! - [`catch_panic`] and [`timeout`]: handle a request whose handler panics or takes too long.
 //! - [`fair_queue`]: a queue for requests that read many services.
-//! - [`readiness`]: whether the node serves, cheap enough to ask at every request.
-//! - [`silence`]: whether the machine at the other end of a connection is gone.
+//! - [`readiness`]: whether the node is ready to serve. The check is cheap enough for every request.
+//! - [`silence`]: detects that the machine at the other end of a connection is gone.
 //! - [`connections`]: the clients' long-lived connections, as other listeners see them.
 
 pub mod catch_panic;

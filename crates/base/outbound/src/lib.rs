@@ -1,8 +1,10 @@
-//! The HTTP client for the keys of issuers, the webhook, collectors of traces, Eureka servers, the command line and the client library.
+//! The client for outgoing HTTP requests. A node uses it to fetch the keys of token issuers, and to call the webhook, trace collectors and
+//! Eureka servers. The command line and the SDK use it, too.
 //!
-//! - It trusts a file of authorities, or else those of this machine, which `SSL_CERT_FILE` and `SSL_CERT_DIR` can replace.
+//! - It trusts the certificate authorities in a given file. Without a file, it trusts those of this machine, which `SSL_CERT_FILE` and
+//!   `SSL_CERT_DIR` can replace.
 //! - It uses a proxy only if its owner passes [`Proxies`].
-//! - If a name has addresses of IPv6 and IPv4, it begins to try the second kind after 300 ms (RFC 8305).
+//! - If a host name has both IPv6 and IPv4 addresses, it also tries the second address family after 300 ms (Happy Eyeballs, RFC 8305).
 //! - In a node, it connects only to the servers and proxies that the egress allowlist contains.
 //! - It follows no redirect, so a server cannot choose where a node connects to.
 //!

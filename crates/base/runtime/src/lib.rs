@@ -3,8 +3,8 @@
 //! - [`Clock`] reads the time. Tests can advance it and give nodes different times.
 //! - [`HybridClock`] issues [`Stamp`](muster_model::Stamp)s: wall time that never goes back and never falls behind a peer.
 //! - [`Tasks`] spawns tasks, decides what a panic means, and lets the shutdown wait for them.
-//! - [`Threads`] is a runtime of its own, for tasks that must not wait behind others.
-//! - [`Quota`] limits how much of something exists at the same time, in total and for each source address.
+//! - [`Threads`] is a separate tokio runtime, for tasks that must not wait behind others.
+//! - [`Quota`] limits the concurrent use of a resource, in total and for each source address.
 //! - [`system`] has everything that differs between Linux, macOS and Windows.
 //! - [`metric!`] defines a static metric.
 //! - [`blocking`] and [`background`] run blocking work on other threads. [`long_work`] runs long work on the calling thread,

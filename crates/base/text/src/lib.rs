@@ -1,4 +1,4 @@
-//! Reads text as people and their tools save it. Every command and setting reads its files through this crate.
+//! Reads text files in the encodings that editors and other tools use. Every command and setting reads its files through this crate.
 //!
 //! - [`read`] reads a file or standard input, and [`decode`] takes bytes that came another way. Both accept UTF-8 and UTF-16, with or
 //!   without a byte order mark, and GBK if the result looks like Chinese. Both keep line ends; [`read_lines`] unifies them.

@@ -55,7 +55,7 @@ impl Body {
         Self::wrap(StreamBody::new(stream.map(|chunk| chunk.map(Frame::data))))
     }
 
-    /// Turns the body of another library into this one.
+    /// Wraps an HTTP body of another library.
     pub fn wrap<B>(body: B) -> Self
     where
         B: hyper::body::Body<Data = Bytes> + Send + 'static,
@@ -139,11 +139,11 @@ impl Body {
 
     /// Reads the whole body.
     ///
-    /// The time for it is what is left of the call's timeout.
+    /// Reading must finish within the remaining timeout of the call.
     ///
     /// # Errors
-    /// [`CallError::BodyTooLarge`] if there are more than `limit` bytes, and the errors of a call if the connection fails
-    /// or the time is over.
+    /// [`CallError::BodyTooLarge`] if the body has more than `limit` bytes. The same errors as for a call if the connection fails or the
+    /// timeout expires.
     pub async fn collect(mut self, limit: usize) -> Result<Bytes, CallError> {
         match self.until.take() {
             None => self.read(limit).await,
@@ -163,7 +163,7 @@ impl Body {
 
     /// Waits for the next part of the body. Returns `None` at its end.
     ///
-    /// There is no limit of time, so that a service can send events for as long as it likes.
+    /// This method has no timeout, so a service can stream events for as long as it likes.
     pub async fn chunk(&mut self) -> Option<Result<Bytes, CallError>> {
         loop {
             match self.frame().await? {

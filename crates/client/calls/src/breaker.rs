@@ -6,7 +6,7 @@ use crate::verdict::Verdict;
 use crate::window::{Tally, Window};
 use std::time::Duration;
 
-/// Whether calls to a service are made.
+/// The state of a service's circuit breaker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CircuitState {

@@ -12,13 +12,13 @@ pub struct Endpoint {
     pub host: String,
     /// The port for calls.
     pub port: u16,
-    /// The part of the service that the instance belongs to.
+    /// The instance's cluster name, which Nacos uses for zones.
     pub cluster: String,
     /// The share of the calls, relative to the other instances. An instance with weight 0 gets no calls.
     pub weight: f64,
-    /// What the registry knows about the health of the instance.
+    /// Whether the registry reports the instance as healthy.
     pub healthy: bool,
-    /// What the instance says about itself, such as its `zone`.
+    /// The metadata that the instance has registered, such as its `zone`.
     pub metadata: Arc<BTreeMap<String, String>>,
 }
 
@@ -36,15 +36,16 @@ impl Endpoint {
     }
 }
 
-/// How far the source of a list has got with the first one. That decides what a call does while the list is empty.
+/// Whether the first instance list has arrived from the registry. This decides what a call does while the list is empty.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum FirstList {
-    /// It is on its way. Calls wait for it until their timeout.
+    /// The first list has not arrived yet. Calls wait for it until their timeout.
     Expected,
-    /// It is there, or nobody answers. Calls wait as [`Settings::instance_wait`](crate::Settings::instance_wait) says.
+    /// The first list has arrived, or no server answers. Calls wait for an instance as
+    /// [`Settings::instance_wait`](crate::Settings::instance_wait) says.
     Settled,
-    /// The registry does not give it, for this reason. Calls fail at once with [`CallError::NoList`](crate::CallError::NoList).
+    /// The registry has refused the list, for this reason. Calls fail at once with [`CallError::NoList`](crate::CallError::NoList).
     Refused(String),
 }
 
@@ -61,7 +62,8 @@ impl Endpoints {
         Self { lists, first: None }
     }
 
-    /// Lets the source of the lists say how far it has got with the first one. It must send a list before [`FirstList::Settled`].
+    /// Adds a channel that reports whether the first list has arrived. The sender must send a list before it reports
+    /// [`FirstList::Settled`].
     #[must_use]
     pub fn with_first_list(mut self, first: watch::Receiver<FirstList>) -> Self {
         self.first = Some(first);
@@ -78,7 +80,7 @@ impl Endpoints {
         self.lists.borrow().clone()
     }
 
-    /// Waits for a list that this value has not returned from `changed` yet.
+    /// Waits until the list changes, and returns the newest list.
     ///
     /// Returns `None` when no more lists can come.
     pub async fn changed(&mut self) -> Option<Arc<[Endpoint]>> {

@@ -21,10 +21,10 @@ pub enum CallError {
     /// The service did not answer within the timeout of the call.
     #[error("service {service} did not answer within {} ms", after.as_millis())]
     Timeout { service: String, after: Duration },
-    /// The deadline that the caller of this program has set is over.
+    /// The deadline of the incoming request, which the `RequestScope` carries, has passed.
     #[error("the deadline is over, service {service} has not answered")]
     DeadlineExceeded { service: String },
-    /// Too many calls failed recently, so this one was not made.
+    /// The circuit breaker is open because too many calls failed recently. The request has not been sent.
     #[error("too many calls to service {service} have failed, so it gets none for a while (the circuit is open)")]
     CircuitOpen { service: String },
     /// The service already has as many calls in flight as `Settings::calls_max` allows.
@@ -33,7 +33,7 @@ pub enum CallError {
     /// The body is longer than the reader accepts.
     #[error("the body is longer than {limit} bytes")]
     BodyTooLarge { limit: usize },
-    /// The source of a body failed.
+    /// The stream that produces a body returned an error.
     #[error("cannot read the body: {reason}")]
     Body { reason: String },
     /// The request cannot be sent as it is. Nothing has been sent.
@@ -46,7 +46,7 @@ pub enum CallError {
     /// The answer does not have the expected content. Only typed clients use this variant.
     #[error("cannot decode the answer: {reason}")]
     Decode { reason: String },
-    /// The registry does not give the list of the instances, for example because the password is wrong.
+    /// The registry has refused to return the instance list, for example because the password is wrong.
     #[error("the registry does not give the instances of service {service}: {reason}")]
     NoList { service: String, reason: String },
 }
@@ -61,9 +61,9 @@ impl From<http::Error> for CallError {
 }
 
 impl CallError {
-    /// Says whether a fallback may replace the answer.
+    /// Returns whether a fallback may replace this error.
     ///
-    /// A request that is wrong in itself fails everywhere, so the caller must see the error.
+    /// This is `false` if the caller must correct something: for an invalid request, a failed or oversized body, and a 4xx status.
     pub fn allows_fallback(&self) -> bool {
         match self {
             Self::InvalidRequest { .. } | Self::Body { .. } | Self::BodyTooLarge { .. } => false,

@@ -5,7 +5,7 @@ use crate::statistics::{Counters, Event};
 use std::sync::{Arc, OnceLock};
 use tokio::sync::Semaphore;
 
-/// Replaces the answer of a failed call.
+/// Provides a substitute result when a call fails.
 ///
 /// ```
 /// use muster_calls::{Body, CallError, Fallback, ServiceClient};
@@ -31,7 +31,8 @@ pub(crate) struct Fallbacks {
 }
 
 impl Fallback {
-    /// Returns a fallback for `request`. The service that gets the request counts and limits it.
+    /// Returns a fallback for `request`. The client that sends the request counts the fallback in its statistics, and applies its limit
+    /// `Settings::fallbacks_max`.
     pub fn for_request<B>(request: &mut http::Request<B>) -> Self {
         let fallback = Self::default();
         request.extensions_mut().insert(fallback.clone());
@@ -46,8 +47,7 @@ impl Fallback {
     /// Returns `answer`, or what `fallback` returns if the call failed.
     ///
     /// # Errors
-    /// The error of the call, if it does not allow a fallback, if too many fallbacks are running, or if the fallback fails,
-    /// too.
+    /// The original error of the call in three cases: the error allows no fallback, too many fallbacks are running, or the fallback fails.
     pub async fn or_else<T, F>(
         &self,
         answer: Result<T, CallError>,

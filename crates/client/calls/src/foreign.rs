@@ -26,7 +26,7 @@ impl ForeignCall {
         &self.address
     }
 
-    /// Tells how the call ended: the status of the answer, or why there is none.
+    /// Reports the result of the call: the status of the response, or the error if there was no response.
     pub fn end(mut self, answer: Result<StatusCode, CallError>) {
         let answer = answer.map(|status| {
             let mut response = Response::new(());

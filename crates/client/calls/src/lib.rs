@@ -1,4 +1,4 @@
-//! Calls from one service to another.
+//! Calls from one service to another, with load balancing, retries and a circuit breaker.
 //!
 //! ```
 //! use muster_calls::{CallError, Endpoint, Endpoints, ServiceClient, Settings};
@@ -14,29 +14,30 @@
 //!
 //! # How a call is made
 //!
-//! 1. The call gets a deadline: the timeout from the [`Settings`], or less if the caller of this program waits less
+//! 1. The call gets a deadline: the timeout from the [`Settings`], or the deadline of the incoming request if that is earlier
 //!    ([`RequestScope`]).
-//! 2. A request that is marked as cached gets the answer of an equal request of the same scope.
-//! 3. If too many calls failed recently, the call fails at once ([`Breaker`]), and also if too many are in flight. A
-//!    [`Fallback`] can replace the answer.
-//! 4. The call goes to one instance. Its share of the calls depends on its weight, its zone, its age and its earlier answers.
-//!    Of two instances that are drawn by these shares, the much quicker one gets the call ([`Rule::Latency`]).
-//! 5. If there is no good answer, the request goes to another instance, as far as that does no harm ([`Retry`]).
+//! 2. If the request is marked as cached, and an equal request was made in the same scope, it gets that request's response.
+//! 3. The call fails at once if the circuit breaker is open ([`Breaker`]), or if too many calls are in flight. A [`Fallback`] can replace
+//!    the error.
+//! 4. The load balancer chooses an instance. An instance's share of the calls depends on its weight, its zone, its age and its earlier
+//!    responses. Two instances are drawn by these shares, and if one is much faster, it gets the call ([`Rule::Latency`]).
+//! 5. If the attempt fails and the request is safe to repeat, it is retried at another instance ([`Retry`]).
 //!
-//! [`ServiceClient::snapshot`] shows the state of all that, and counts what happened.
+//! [`ServiceClient::snapshot`] returns the state of the circuit breaker and of each instance, with counters for metrics.
 //!
-//! # When an instance is left out
+//! # When an instance gets no calls
 //!
-//! - One pause of an instance is forgotten within a second. An instance that stays slow gets a trial call at growing intervals, up to
-//!   about 30 s.
-//! - An instance gets no calls for 10 s after 5 failures in a row, or if its share of failures in its latest 20 or 100 calls is 30 points
-//!   above that of the others. The time doubles if the instance is still bad. The more often the others fail, the more failures it takes.
-//!   If all instances fail together, none is left out.
-//! - If an instance does not answer for 250 ms, the client tries to open a connection to it, at most once in a second. If that fails for
-//!   500 ms, for example because the network to its zone is cut, it gets no calls, either. Idempotent calls that wait for it go to another
-//!   instance. Others go on waiting until their timeout.
-//! - At most half of the instances are left out in these ways, so that the others are not overloaded. If more cannot be reached, some calls
-//!   begin there, and the idempotent ones go on to another instance after less than a second.
+//! - **Slow instances.** A single pause stops counting within a second. An instance that stays slow gets only trial calls, at
+//!   growing intervals of up to about 30 s.
+//! - **Failing instances.** An instance is ejected for 10 s after 5 failures in a row. It is also ejected if its failure rate in its latest
+//!   20 or 100 calls is 30 percentage points above that of the other instances. The ejection time doubles if the instance still fails
+//!   afterwards. The more often the other instances fail, the more failures an ejection takes. If all instances fail together, none is
+//!   ejected.
+//! - **Unreachable instances.** If an instance does not answer for 250 ms, the client probes it by opening a connection, at most once a
+//!   second. If the probe does not connect within 500 ms, for example because the network to its zone is cut, the instance is ejected.
+//!   Idempotent calls that wait for it go to another instance. Other calls keep waiting until their timeout.
+//! - **The limit.** At most half of the instances are ejected, so that the others are not overloaded. If more than half are unreachable,
+//!   some calls still go to an unreachable instance first. Idempotent calls then move to another instance in less than a second.
 //!
 //! # Blocking code
 //!
@@ -70,9 +71,9 @@
 //!
 //! # How it is built
 //!
-//! The rules are plain functions of their arguments, among them the time and random numbers: `plan` has the shares and the
-//! choice, `health` and `outliers` the ejection of instances, `breaker` and `retry` what their names say. `client` puts them into the order
-//! above. `balancer` keeps the newest list and what was learnt about each instance.
+//! The rules are pure functions, which take the time and random numbers as arguments. `plan` computes the shares and chooses an instance.
+//! `health` and `outliers` decide which instances are ejected. `breaker` is the circuit breaker, and `retry` decides about retries.
+//! `client` runs these steps in the order above. `balancer` keeps the newest instance list and the statistics of each instance.
 
 #![warn(missing_docs)]
 

@@ -33,15 +33,15 @@ impl CallOptions {
         self
     }
 
-    /// Says that the service can get the request twice without harm. Without it, only the methods that HTTP defines as
-    /// idempotent are sent again.
+    /// Marks the request as idempotent, so that it may be retried. Without this option, only the methods that HTTP defines as idempotent
+    /// are retried after the request has been sent.
     pub const fn idempotent(mut self) -> Self {
         self.idempotent = true;
         self
     }
 
-    /// Shares the answer between equal requests of one `RequestScope`. Only for GET and HEAD without a body, and for answers of
-    /// at most 1 MiB: in a scope, a longer one is the error `CallError::BodyTooLarge`.
+    /// Shares one response between equal requests of the same `RequestScope`. This applies only to GET and HEAD requests without a body.
+    /// Inside a scope, a response of more than 1 MiB fails with `CallError::BodyTooLarge`.
     pub const fn cached(mut self) -> Self {
         self.cached = true;
         self

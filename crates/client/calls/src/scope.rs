@@ -38,12 +38,12 @@ tokio::task_local! {
     static CURRENT: RequestScope;
 }
 
-/// The request that this program is answering. All calls that belong to it share three things:
+/// The context of the incoming request that this program is handling. All outgoing calls in the scope share three things:
 ///
-/// - its deadline: they do not take longer than the caller waits;
-/// - its trace headers, which are passed on;
-/// - the answers to requests that are marked with [`CallOptions::cached`](crate::CallOptions::cached): an equal request gets
-///   the same answer. The answers are gone with the scope, so they do not get old.
+/// - the request's deadline: no call takes longer than the request's sender waits;
+/// - the request's trace headers, which are passed on;
+/// - a response cache for requests that are marked with [`CallOptions::cached`](crate::CallOptions::cached). The cache is dropped with the
+///   scope, so its entries need no expiry.
 ///
 /// ```
 /// # use muster_calls::RequestScope;
@@ -140,12 +140,12 @@ impl RequestScope {
         self
     }
 
-    /// Runs `work` in this scope. Tasks that it starts are not in the scope.
+    /// Runs `work` in this scope. Tasks that `work` spawns are not in the scope.
     pub async fn run<F: Future>(self, work: F) -> F::Output {
         CURRENT.scope(self, work).await
     }
 
-    /// Returns how long the caller of this program still waits. `None` if there is no scope or no deadline.
+    /// Returns the time until the deadline of the current scope. `None` if there is no scope or no deadline.
     pub fn time_left() -> Option<Duration> {
         let until = Self::current()?.until?;
         Some(until.saturating_duration_since(Instant::now()))

@@ -38,8 +38,8 @@ struct Inner {
 }
 
 impl Services {
-    /// `connect` returns the client for a service. It is called once for each service and must not wait; a call waits for
-    /// the first list.
+    /// Creates the set of clients. `connect` creates the client for a service name. It is called once for each service, and must not block.
+    /// It need not wait for the first instance list, because calls do that.
     pub fn new(connect: impl Fn(&str) -> ServiceClient + Send + Sync + 'static) -> Self {
         Self(Arc::new(Inner {
             connect: Box::new(connect),
@@ -50,7 +50,7 @@ impl Services {
     /// Returns the client for the service `name`.
     ///
     /// # Errors
-    /// [`CallError::InvalidRequest`] if 1,000 other services have been called and have instances.
+    /// [`CallError::InvalidRequest`] if the limit of 1,000 clients is reached. Clients of services without instances are dropped first.
     pub fn client(&self, name: &str) -> Result<ServiceClient, CallError> {
         let mut clients = self.0.clients.lock();
         if let Some(client) = clients.get(name) {
@@ -85,7 +85,7 @@ impl Services {
         self.client(name)?.send(request).await
     }
 
-    /// Gets `url`, such as `http://order-service/orders/7`.
+    /// Sends a GET request for `url`, such as `http://order-service/orders/7`.
     ///
     /// # Errors
     /// As [`Services::send`].

@@ -14,39 +14,40 @@ use std::time::Duration;
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Settings {
-    /// The time for a call with all its attempts, until the whole answer is read. Default: 10 s.
+    /// The timeout of a call, including all its attempts and reading the whole response. Default: 10 s.
     pub timeout: Duration,
-    /// The time for one attempt. The next attempt goes to another instance. Default: none, the timeout of the call is the
-    /// only limit.
+    /// The timeout of one attempt. The next attempt goes to another instance. Default: none, so only the call's timeout applies.
     pub attempt_timeout: Option<Duration>,
-    /// After this time without an answer, an idempotent request is also sent to another instance, and the first good answer
-    /// counts. Choose a time within which almost all answers come. These requests are attempts as those of [`Retry`], with the
-    /// same limits. If the other instance answers first, the call to the first one counts as failed. Default: none.
+    /// The delay for hedged requests. If an idempotent request has no response after this time, it is also sent to another instance, and
+    /// the first good response is used. Choose a time within which almost all responses arrive. Default: none.
+    ///
+    /// A hedged request counts as an attempt against the limits of [`Retry`]. If the second instance answers first, the attempt at the
+    /// first instance counts as failed.
     pub hedge_after: Option<Duration>,
-    /// The time for opening a connection. Default: 1 s.
+    /// The timeout for opening a connection. Default: 1 s.
     pub connect_timeout: Duration,
-    /// How long calls wait for an instance after the list has become empty. Later they fail at once. While the first list is on its way
-    /// from the registry, they wait until their timeout. Default: 500 ms, as in Ribbon's `RetryRule`.
+    /// How long after the list has become empty calls still wait for an instance. After this time, calls fail at once. Before the first
+    /// list has arrived from the registry, calls wait until their timeout. Default: 500 ms, as in Ribbon's `RetryRule`.
     pub instance_wait: Duration,
-    /// How many calls can be in flight. One more fails at once. Default: 1,024, as in Envoy.
+    /// The most calls that can be in flight. A call above this limit fails at once. Default: 1,024, as in Envoy.
     pub calls_max: usize,
     /// How many fallbacks can run at the same time. Default: 1,024.
     pub fallbacks_max: usize,
     /// How an instance is chosen. Default: [`Rule::Latency`].
     pub rule: Rule,
-    /// The zone of this program. Calls stay in it as far as its instances can serve them. The zone of an instance is its
-    /// metadata `zone`, or else its cluster. Default: none, all zones are equal.
+    /// The zone of this program. Calls prefer instances in this zone, as far as these can serve them. The zone of an instance is its
+    /// metadata `zone`, or else its cluster name. Default: none, so no zone is preferred.
     pub zone: Option<String>,
-    /// How long the share of a new instance grows until it is complete. Default: 30 s.
+    /// The time over which a new instance's share of the calls grows to its full value. Default: 30 s.
     pub slow_start: Duration,
-    /// If the registry reports a smaller share of the instances as healthy, all instances get calls, because the report is probably
-    /// wrong. Default: 0.5, the panic threshold of Envoy.
+    /// The panic threshold, between 0 and 1. If the share of instances that the registry reports as healthy is below it, unhealthy
+    /// instances get calls too, because the report is probably wrong. Default: 0.5, as in Envoy.
     pub panic_share: f64,
-    /// When an instance gets no calls because its answers are bad.
+    /// When a failing instance is ejected from load balancing.
     pub ejection: Ejection,
-    /// When a request is sent again.
+    /// When a failed request is retried.
     pub retry: Retry,
-    /// When calls to the whole service stop. `None` turns the breaker off. Default: on.
+    /// The circuit breaker, which stops all calls to the service. `None` turns it off. Default: on.
     pub breaker: Option<Breaker>,
 }
 
@@ -109,12 +110,12 @@ impl Settings {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Rule {
-    /// By weight, but of two instances the one that is much quicker.
+    /// Draws two instances by weight, and prefers one of them if its latency is much lower.
     #[default]
     Latency,
-    /// By weight only.
+    /// Chooses at random, in proportion to the weights.
     Random,
-    /// One after the other, without weights.
+    /// Chooses the instances in turn, and ignores their weights.
     RoundRobin,
     /// The quicker an instance has been on average, the more calls it gets. Weights do not count. Every 30 s the shares are
     /// computed again.
@@ -137,25 +138,25 @@ impl Rule {
     }
 }
 
-/// When an instance gets no calls for a while because its answers are bad.
+/// Outlier detection: when a failing instance is ejected, so that it gets no calls for a while.
 ///
-/// It must be worse than the others: if all instances fail, none is ejected, and the [`Breaker`] protects the service. The more often
-/// the others fail, the more failures it takes, so that no instance is ejected by chance.
+/// An instance is ejected only if it fails more than the other instances. If all instances fail, none is ejected, and the [`Breaker`]
+/// protects the service. The more often the others fail, the more failures an ejection takes, so that no instance is ejected by chance.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Ejection {
-    /// After this many failures in a row, the share of failures of an instance counts as 1. So it does at once if the instance is
-    /// silent and cannot be reached. Default: 5, as in Envoy.
+    /// After this many consecutive failures, an instance's failure rate counts as 1. For an instance that neither answers nor accepts a
+    /// connection, the rate counts as 1 at once. Default: 5, as in Envoy.
     pub failures_in_a_row: u32,
-    /// An instance is ejected if its share of failures is higher than that of the other instances by at least this much. Default:
-    /// 0.3.
+    /// An instance is ejected if its failure rate exceeds that of the other instances by at least this much. The default, 0.3, means 30
+    /// percentage points.
     pub failure_share: f64,
-    /// The share of failures is that of this many latest calls, or that of the latest 100. With fewer calls in 30 s, only failures in a
-    /// row count. Default: 20.
+    /// The fewest calls from which a failure rate is computed. The rate is checked over this many latest calls, and over the latest 100. If
+    /// an instance had fewer calls in the last 30 s, only consecutive failures can eject it. Default: 20.
     pub calls_min: u32,
-    /// The time without calls. It doubles when the instance is still bad afterwards. Default: 10 s, as in Ribbon.
+    /// The duration of the first ejection. It doubles each time that the instance still fails afterwards. Default: 10 s, as in Ribbon.
     pub time: Duration,
-    /// The longest time without calls. Default: 5 min.
+    /// The longest duration of an ejection. Default: 5 min.
     pub time_max: Duration,
     /// At most this share of the instances is ejected at the same time, so that the others can do their work. Instances that the
     /// registry reports as unhealthy do not count. Default: 0.5. In Envoy, it is `max_ejection_percent`.
@@ -182,17 +183,17 @@ impl Default for Ejection {
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Retry {
-    /// The number of attempts with the first one. Default: 3.
+    /// The most attempts for one call, including the first attempt. Default: 3.
     pub attempts: u32,
-    /// The longest pause before the second attempt. It doubles for each further one. The pause is a random part of it.
+    /// The backoff before the second attempt, which doubles for each further attempt. The actual pause is a random time up to the backoff.
     /// Default: 25 ms.
     pub pause: Duration,
-    /// The longest pause before a further attempt. Default: 1 s.
+    /// The upper limit of the backoff. Default: 1 s.
     pub pause_max: Duration,
-    /// How many retries are allowed for each call, on average over 10 s. The limit keeps retries from overloading a service that
-    /// is failing already. Default: 0.2, as in Finagle.
+    /// The retry budget: the allowed ratio of retries to calls, over the last 10 s. It keeps retries from overloading a service that is
+    /// failing already. Default: 0.2, as in Finagle.
     pub budget: f64,
-    /// How many retries are allowed in each second in addition. Default: 10, as in Finagle.
+    /// The retries per second that are allowed in addition to `budget`. Default: 10, as in Finagle.
     pub budget_per_second: u32,
 }
 
@@ -208,14 +209,14 @@ impl Default for Retry {
     }
 }
 
-/// When calls to a service stop because too many fail, and how they start again.
+/// The settings of the circuit breaker, which stops all calls to a service while too many of them fail.
 ///
 /// Calls that fail, calls without an answer in time, and calls above [`Settings::calls_max`] count as failed. Answers with
 /// a status from 400 to 499 do not count.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Breaker {
-    /// The calls that are judged. Default: those of 10 s.
+    /// The sliding window over which the shares of failed and slow calls are computed. Default: the last 10 s.
     pub window: BreakerWindow,
     /// The breaker opens only if the window has at least this many calls. Default: 20.
     pub calls_min: u32,
@@ -225,23 +226,23 @@ pub struct Breaker {
     pub slow_after: Duration,
     /// The breaker opens when this share of the calls is slow, between 0 and 1. Default: 1.
     pub slow_share: f64,
-    /// The time without calls. It doubles each time that the trials fail. Default: 5 s.
+    /// How long the breaker stays open. The time doubles whenever the trial calls fail. Default: 5 s.
     pub open: Duration,
-    /// The longest time without calls. Default: 60 s.
+    /// The longest time that the breaker stays open. Default: 60 s.
     pub open_max: Duration,
-    /// The number of trial calls after that time. Default: 3.
+    /// The number of trial calls in the half-open state. Default: 3.
     pub trials: u32,
     /// How the trial calls are made. Default: [`TrialMode::InTurn`].
     pub trial_mode: TrialMode,
 }
 
-/// Which calls a [`Breaker`] judges.
+/// The sliding window of a [`Breaker`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum BreakerWindow {
-    /// Those of this time.
+    /// The calls within this time before the present.
     Time(Duration),
-    /// This number of calls.
+    /// This number of latest calls.
     Calls(u32),
 }
 

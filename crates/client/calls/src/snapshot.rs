@@ -11,13 +11,13 @@ use std::time::Duration;
 pub struct Snapshot {
     /// The name of the service.
     pub service: String,
-    /// How it is called at present.
+    /// The client's current settings.
     pub settings: Settings,
-    /// Whether calls are made.
+    /// The state of the circuit breaker.
     pub circuit: CircuitState,
     /// The number of calls whose answers are not completely read.
     pub in_flight: u32,
-    /// One event for each call, whatever the number of its attempts, and more for its retries and its fallback.
+    /// The counters of the service. Each call counts once, however many attempts it took. Retries and fallbacks are additional events.
     pub counts: Counts,
     /// The instances in the newest list.
     pub instances: Vec<InstanceSnapshot>,
@@ -29,7 +29,7 @@ pub struct Snapshot {
 pub struct InstanceSnapshot {
     /// Host and port.
     pub address: String,
-    /// The part of the service that the instance belongs to.
+    /// The instance's cluster name, which Nacos uses for zones.
     pub cluster: String,
     /// The share of the calls that the instance gets, between 0 and 1.
     pub share: f64,
@@ -37,8 +37,8 @@ pub struct InstanceSnapshot {
     pub in_flight: u32,
     /// The response time that the next call can expect.
     pub expected_time: Duration,
-    /// How much longer the instance gets no calls, because its answers were bad.
+    /// The remaining time of the instance's ejection. `None` if it is not ejected.
     pub ejected_for: Option<Duration>,
-    /// One event for each attempt.
+    /// The counters of the instance. Each attempt counts once.
     pub counts: Counts,
 }

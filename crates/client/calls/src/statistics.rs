@@ -104,7 +104,7 @@ impl Counters {
     }
 }
 
-/// What has happened since the client was created.
+/// Event counters and response times, since the client was created.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Counts {
     events: [u64; Event::ALL.len()],
@@ -118,8 +118,8 @@ impl Counts {
         self.events[event as usize]
     }
 
-    /// Returns the number of answers by response time, as for a histogram: each limit with the number of answers that
-    /// came within it. The last entry has no limit and counts all answers.
+    /// Returns the response times as a cumulative histogram. Each entry has the upper bound of a bucket, and the number of responses that
+    /// arrived within it. The last entry has no bound and counts all responses.
     pub fn response_times(&self) -> impl Iterator<Item = (Option<Duration>, u64)> {
         let limits = LIMITS_MS.iter().map(|limit| Some(Duration::from_millis(*limit)));
         let mut sum = 0;

@@ -1,4 +1,4 @@
-//! The commands of operators, on top of the client library.
+//! The command line for operators, built on the SDK.
 //!
 //! [`Command`] is the parsed command line, and [`run`] executes it. The result goes to standard output as a table or as
 //! JSON. If a command fails, it prints one line to standard error and the exit code is 1.

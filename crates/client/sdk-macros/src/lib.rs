@@ -1,7 +1,7 @@
 //! The attribute `#[service_client]`, which `muster_sdk` re-exports.
 //!
-//! [`method`] reads the methods of the trait, with [`path`] for the paths. [`client`] writes the client. The client only
-//! uses what `muster_sdk::typed` contains, so the code that all clients share is there and not in each expansion.
+//! [`method`] parses the methods of the trait, and [`path`] their URL paths. [`client`] generates the client. The generated code calls
+//! `muster_sdk::typed` for everything that all clients share, which keeps each expansion small.
 
 #![warn(missing_docs)]
 
@@ -21,7 +21,7 @@ use proc_macro::TokenStream;
 /// | --- | --- |
 /// | `name = "user"` | the name of the service in the registry |
 /// | `group = "PAYMENT"` | its group. The default is `DEFAULT_GROUP` |
-/// | `path = "/users"` | what the paths of all methods start with |
+/// | `path = "/users"` | the prefix of the paths of all methods |
 ///
 /// # Attributes of methods
 ///
@@ -31,8 +31,8 @@ use proc_macro::TokenStream;
 /// | `#[timeout = "300ms"]` | the longest time for the call with all its attempts, in `ms` or `s` |
 /// | `#[idempotent]` | the call may be sent again after a failure, although its HTTP method does not promise that |
 /// | `#[cache]` | equal calls in one `RequestScope` are sent once |
-/// | `#[fallback = "NoUsers"]` | a value that implements the trait. It answers if the service cannot |
-/// | `#[fallback_fn = "no_user"]` | the same for one method: an `async fn` with its arguments, except `&self`, and its result |
+/// | `#[fallback = "NoUsers"]` | a value that implements the trait. Its method is called when a call to the service fails |
+/// | `#[fallback_fn = "no_user"]` | the fallback of one method: an `async fn` with the same arguments, except `&self`, and result |
 ///
 /// # Attributes of arguments
 ///
@@ -58,10 +58,11 @@ use proc_macro::TokenStream;
 /// | `Option<T>` | `None` if the status is 404 or 204, or the JSON is `null` |
 /// | any other | JSON |
 ///
-/// Aliases count as the types that they stand for. `Vec<u8>` and aliases of `String` take JSON only if `Content-Type` names no other format.
+/// A type alias is read like the type that it stands for. `Vec<u8>` and aliases of `String` are parsed as JSON only if `Content-Type` names
+/// no other format.
 ///
-/// Any status other than 2xx is an error. So is an answer of more than 16 MiB (`CallError::BodyTooLarge`): read it as a stream, from
-/// `http::Response<Body>`.
+/// Any status other than 2xx is an error. A response body of more than 16 MiB fails with `CallError::BodyTooLarge`. To read a larger body,
+/// return `http::Response<Body>` and read its stream.
 #[proc_macro_attribute]
 pub fn service_client(arguments: TokenStream, item: TokenStream) -> TokenStream {
     client::expand(arguments.into(), item.into()).into()

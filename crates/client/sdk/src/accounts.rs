@@ -45,9 +45,10 @@ impl Client {
         self.post_secrets(LOGIN, &secrets).await?.json()
     }
 
-    /// Creates the first administrator. The servers must be on this machine, or `bootstrap_token` is the content of the file
-    /// `bootstrap-token` in the data folder of the server. With that of the file `recovery-token`, replaces the password of an
-    /// administrator.
+    /// Creates the first administrator. If the server is on another machine, pass the content of the file `bootstrap-token` in its data
+    /// folder as `bootstrap_token`.
+    ///
+    /// To replace the lost password of an administrator, pass the content of the file `recovery-token` instead.
     ///
     /// # Errors
     /// [`Error`].
@@ -74,7 +75,7 @@ impl Client {
         self.post_secrets(USER, &secrets).await.map(drop)
     }
 
-    /// Sets a new password. All logins of the user end.
+    /// Sets a new password, which revokes all tokens of the user.
     ///
     /// # Errors
     /// [`Error`].
@@ -159,8 +160,8 @@ impl Client {
         self.post_secrets(&path, &[("users", &users.to_string())]).await?.json()
     }
 
-    /// Lets new keys sign all tokens. Old tokens stay valid until they expire, but refresh tokens only for a week. If `ends_others`
-    /// is true, all tokens end now, also the one of this client.
+    /// Rotates the keys that sign tokens. Existing tokens stay valid until they expire, but refresh tokens for a week at most. If
+    /// `ends_others` is true, all tokens are revoked at once, including the token of this client.
     ///
     /// # Errors
     /// [`Error`].

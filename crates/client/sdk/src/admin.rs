@@ -56,7 +56,7 @@ pub enum MemberChange {
 /// A change of instances by an operator. `None` keeps a value.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct InstanceChange {
-    /// First takes back all changes by operators.
+    /// Whether to undo all earlier edits by operators before this change is applied.
     pub reset: bool,
     /// Whether clients see the instances.
     pub enabled: Option<bool>,
@@ -163,8 +163,8 @@ impl Client {
         set.await.map(drop)
     }
 
-    /// Returns a snapshot of the replicated state, with users and passwords. With `newest`, it contains every acknowledged
-    /// write, which needs a leader.
+    /// Returns a snapshot of the replicated state, with users and passwords. If `newest` is true, the snapshot contains every acknowledged
+    /// write, and the call needs a leader.
     ///
     /// # Errors
     /// [`Error`].
@@ -184,8 +184,10 @@ impl Client {
             .await
     }
 
-    /// Adds what the cluster lacks of a snapshot, except accounts and switches. A node before version 0.3.0 treats the call as
-    /// [`restore`](Self::restore) with `overwrite`, so send it only what is missing.
+    /// Restores the entries of a snapshot that the cluster does not have, except accounts and switches.
+    ///
+    /// A node before version 0.3.0 treats this call as [`restore`](Self::restore) with `overwrite`. So pass a snapshot that contains only
+    /// the missing entries.
     ///
     /// # Errors
     /// [`Error`].
@@ -219,17 +221,18 @@ impl Client {
         Ok(MemberId(answer.json::<NewLeader>()?.leader))
     }
 
-    /// Lets the called node try a persistent write that changes nothing.
+    /// Tests whether persistent writes work: the called node makes a write that changes no data.
     ///
     /// # Errors
-    /// [`Error`]: what another write would get. A node before version 0.3.0 answers 404.
+    /// The [`Error`] that a real write would get. A node before version 0.3.0 answers 404.
     pub async fn try_write(&self) -> Result<(), Error> {
         self.call(Method::POST, TRY_WRITE, &[], Repeat::IfNotDone)
             .await
             .map(drop)
     }
 
-    /// Lets the members ask gRPC clients to move until all have about the same number. Does not wait for the clients.
+    /// Rebalances the gRPC connections: the members ask clients to reconnect until all members have about the same number of connections.
+    /// Returns without waiting for the clients.
     ///
     /// # Errors
     /// [`Error`], for example during a migration.
@@ -269,8 +272,8 @@ impl Client {
         self.get(SERVICES, &parameters).await?.json()
     }
 
-    /// Returns the services of a namespace that follow `after` in the order of [`Client::services`], `count` at most. Unlike pages
-    /// by number, they are complete if other services are deleted meanwhile.
+    /// Returns at most `count` services of a namespace that follow `after`, in the order of [`Client::services`]. Unlike paging by page
+    /// number, this skips no service if other services are deleted between two calls.
     ///
     /// # Errors
     /// [`Error`].
@@ -358,7 +361,7 @@ impl Client {
         self.get(SERVICE, &of_service(service)).await?.json()
     }
 
-    /// Registers a persistent instance, or replaces it. Unlike for [`Client::register`], the audit shows who has done it.
+    /// Registers a persistent instance, or replaces it. Unlike [`Client::register`], this call records the user in the audit log.
     ///
     /// # Errors
     /// [`Error`]. It is safe to repeat the call.
@@ -370,7 +373,7 @@ impl Client {
         added.await.map(drop)
     }
 
-    /// Deregisters an instance of any kind. Unlike for [`Client::deregister`], the audit shows who has done it.
+    /// Deregisters an instance of any kind. Unlike [`Client::deregister`], this call records the user in the audit log.
     ///
     /// # Errors
     /// [`Error`].
@@ -381,8 +384,8 @@ impl Client {
         removed.await.map(drop)
     }
 
-    /// Changes instances of a service, or all of them if `addresses` is empty. With `dry_run`, only returns what would
-    /// be.
+    /// Changes the instances of a service at `addresses`, or all its instances if `addresses` is empty. With `dry_run`, returns the result
+    /// without changing anything.
     ///
     /// # Errors
     /// [`Error::Refused`] with status 404 if the service or an instance does not exist. Nothing is changed then.
@@ -437,8 +440,8 @@ impl Client {
         self.list_subscribers(service, addresses, None).await
     }
 
-    /// As [`Client::subscribers`], but only counts the subscribers that are `waiting` for a list. `since_ms` contains the time of
-    /// that list for each member.
+    /// As [`Client::subscribers`], but returns only the number of subscribers that have not acknowledged a recent list, in `waiting`.
+    /// `since_ms` maps each member id to a time in milliseconds. A list of that member is recent if it is from this time or later.
     ///
     /// # Errors
     /// [`Error`].

@@ -32,7 +32,7 @@ const UPLOAD_TIMEOUT: Duration = Duration::from_secs(65);
 
 type Parameters = Vec<(&'static str, String)>;
 
-/// Which configurations to list. An empty text matches all, and `*` in group, id and content is any text.
+/// A filter for listing configurations. An empty field matches everything. In `group`, `id` and `content`, `*` matches any text.
 #[derive(Clone, Debug, Default)]
 #[allow(missing_docs, reason = "the names say everything")]
 pub struct ConfigFilter {
@@ -44,13 +44,14 @@ pub struct ConfigFilter {
     pub with_contents: bool,
 }
 
-/// What a [`ConfigWriter`] says about its writes. Servers before version 0.3.0 ignore it: see [`Client::config_limits`].
+/// The options for the writes of a [`ConfigWriter`]. Servers before version 0.3.0 ignore them. [`Client::config_limits`] detects such
+/// servers.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct ConfigWriteOptions {
-    /// One line for the history.
+    /// A note of one line, which the history shows with the write.
     pub note: String,
-    /// Also ends the gray versions whose clients would not get a publication.
+    /// Whether a publication also ends the gray versions that would hide the new content from their clients.
     pub end_gray: bool,
     /// Allows plain text to replace a cipher text.
     pub plain_text: bool,
@@ -119,7 +120,7 @@ impl Client {
         }
     }
 
-    /// Returns the main content and the gray versions. With `is_strong`, it sees every acknowledged write, and needs a leader.
+    /// Returns the main content and the gray versions. If `is_strong` is true, the read sees every acknowledged write, and needs a leader.
     pub async fn config(&self, key: &ConfigKey, is_strong: bool) -> Result<ServedConfig, Error> {
         let consistency = is_strong.then(|| ("consistency", "strong".to_owned()));
         self.get(CONFIG, &named(key, consistency)).await?.json()
@@ -142,14 +143,15 @@ impl Client {
             .json()
     }
 
-    /// Counts the clients that have their version of a configuration, and names at most `count` clients.
+    /// Counts the clients that have received the version of a configuration that is meant for them. Lists at most `count` clients.
     pub async fn config_delivery(&self, key: &ConfigKey, count: usize) -> Result<ConfigDelivery, Error> {
         self.get(CLIENTS, &named(key, [("count", count.to_string())]))
             .await?
             .json()
     }
 
-    /// As [`Client::config_delivery`], and says who gets the main content, or the gray version with this name.
+    /// As [`Client::config_delivery`], and also reports which clients get the gray version named `gray`, or the main content if `gray` is
+    /// `None`.
     pub async fn version_delivery(
         &self,
         key: &ConfigKey,
@@ -161,7 +163,7 @@ impl Client {
         self.get(CLIENTS, &parameters).await?.json()
     }
 
-    /// Returns a writer whose writes have these options, and whose results say which clients do not get them.
+    /// Returns a writer that applies `options` to each write. Its results also report which clients do not get the new content.
     pub fn config_writer(&self, options: &ConfigWriteOptions) -> ConfigWriter<'_> {
         let flags = [
             ("endGray", options.end_gray),
@@ -178,7 +180,8 @@ impl Client {
         self.config_writer(&ConfigWriteOptions::default())
     }
 
-    /// Publishes the main content or a gray version, if the present one has this revision. 0 stands for none.
+    /// Publishes the main content, or the gray version `gray`. The write is a compare-and-set: it succeeds only if the version that it
+    /// replaces has `revision`. Pass 0 if that version must not exist yet.
     pub async fn publish_config(
         &self,
         key: &ConfigKey,
@@ -192,12 +195,12 @@ impl Client {
             .map(changed)
     }
 
-    /// Publishes an earlier version again, if the main content has this revision. 0 stands for none.
+    /// Publishes the earlier `version` again, but only if the main content has `revision`. Pass 0 if there must be no main content.
     pub async fn roll_back_config(&self, key: &ConfigKey, version: u64, revision: u64) -> Result<ConfigChanged, Error> {
         self.plain_writer().roll_back(key, version, revision).await.map(changed)
     }
 
-    /// Changes the share of the clients that get the rollout of a configuration.
+    /// Sets the percentage of clients that get the gray version of a rollout.
     pub async fn set_rollout(&self, key: &ConfigKey, percent: u8) -> Result<ConfigChanged, Error> {
         self.plain_writer().set_rollout(key, percent).await
     }
@@ -217,7 +220,7 @@ impl Client {
         self.plain_writer().remove(key).await
     }
 
-    /// Checks up to 1,000 configurations, and writes them unless one is refused or this is a dry run.
+    /// Imports up to 1,000 configurations. All are validated first. Nothing is written if one of them is refused, or if `dry_run` is true.
     pub async fn import_configs(
         &self,
         items: &[ConfigItem],

@@ -15,17 +15,17 @@ use std::time::Duration;
 const TIMEOUT: Duration = Duration::from_secs(125);
 
 impl Client {
-    /// Reads a Nacos cluster, and returns what a link would do.
+    /// Reads a Nacos cluster, and returns what a link with it would copy or refuse. Changes nothing.
     pub async fn migration_plan(&self, source: &NacosSource) -> Result<MigrationPlan, Error> {
         self.with_source("/plan", source).await
     }
 
-    /// Links the cluster with Nacos, or changes the link. Returns what it has found there.
+    /// Links this cluster with Nacos, or changes the settings of the link. Returns what the link has found in Nacos.
     pub async fn start_migration(&self, source: &NacosSource) -> Result<MigrationPlan, Error> {
         self.with_source("", source).await
     }
 
-    /// Returns how far the migration is.
+    /// Returns the progress of the migration.
     pub async fn migration_status(&self) -> Result<MigrationStatus, Error> {
         self.migration(Method::GET, "", &[]).await
     }
@@ -35,8 +35,8 @@ impl Client {
         self.migration(Method::GET, "", &[]).await
     }
 
-    /// Ends [undecided](MigrationReport::undecided) differences in favour of one side, and waits until they are copied. It
-    /// refuses those that have changed since they were listed.
+    /// Resolves [undecided](MigrationReport::undecided) differences by keeping the data of the side `keep`, and waits until that data is
+    /// copied to the other side. The server refuses differences that have changed since they were listed.
     pub async fn resolve_migration(&self, keep: Side, differences: &[&Undecided]) -> Result<(), Error> {
         let lines: Vec<_> = differences
             .iter()
@@ -47,26 +47,27 @@ impl Client {
         done.map(drop)
     }
 
-    /// Gives the link another login at Nacos.
+    /// Replaces the user and password with which the link logs in to Nacos.
     pub async fn change_migration_login(&self, user: &str, password: &str) -> Result<(), Error> {
         let form = [("user", user), ("password", password)];
         let done: Result<serde_json::Value, _> = self.migration(Method::POST, "/login", &form).await;
         done.map(drop)
     }
 
-    /// Returns the ids of the connections at one side whose programs register a service: `name` or `group@@name`.
+    /// Returns the connection ids of the clients at `side` that register `service`, which is `name` or `group@@name`.
     pub async fn clients_of_service(&self, side: Side, service: &str) -> Result<Vec<String>, Error> {
         let form = [("side", side.as_str()), ("service", service)];
         self.migration(Method::GET, "/clients", &form).await
     }
 
-    /// Asks clients of the other side to connect again, and keeps their instances listed meanwhile.
+    /// Asks the clients with these connection ids to reconnect, so that they move to the side `to`. Their instances stay listed meanwhile.
     pub async fn move_clients(&self, to: Side, ids: &[&str]) -> Result<MovedClients, Error> {
         let form = [("to", to.as_str()), ("clients", &ids.join(","))];
         self.migration(Method::POST, "/move", &form).await
     }
 
-    /// Removes the link and the copies.
+    /// Ends the migration: removes the link and the copied ephemeral instances. Without `force`, the server refuses unless it is safe to
+    /// switch Nacos off.
     pub async fn finish_migration(&self, force: bool) -> Result<(), Error> {
         let form = [("force", if force { "true" } else { "false" })];
         let done: Result<serde_json::Value, _> = self.migration(Method::POST, "/finish", &form).await;

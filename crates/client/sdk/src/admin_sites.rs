@@ -12,7 +12,7 @@ impl Client {
         self.slow_call(Method::GET, "sites", &[]).await
     }
 
-    /// Reads another site, or changes its addresses and login. Returns when its instances are copied.
+    /// Adds a site whose instances this cluster copies, or changes the site's addresses and login. Returns when its instances are copied.
     pub async fn add_site(&self, site: &NewSite) -> Result<SiteStatus, Error> {
         let form = [
             ("from", Some(&*site.from)),
@@ -24,15 +24,18 @@ impl Client {
         self.change_site("sites", &site.name, &form).await
     }
 
-    /// Stops reading a site. It needs `force` while clients get its instances.
+    /// Stops copying from a site. While clients get instances of that site, the server refuses unless `force` is true.
     pub async fn remove_site(&self, name: &str, force: bool) -> Result<(), Error> {
         self.change_site::<IgnoredAny>("sites/remove", name, &[("force", force.then_some("true"))])
             .await
             .map(drop)
     }
 
-    /// Keeps read-only copies of a site's configurations. If this cluster has some that differ, it only returns a plan: call it again
-    /// with [`FollowPlan::confirmation`]. `prune` removes those that the site lacks.
+    /// Keeps read-only copies of the site's configurations that match `pattern`. With `prune`, matching local configurations that the site
+    /// does not have are removed.
+    ///
+    /// If local configurations differ from those of the site, the call only returns a plan. To carry out the plan, call again with
+    /// [`FollowPlan::confirmation`].
     pub async fn follow_site(
         &self,
         name: &str,
@@ -52,7 +55,8 @@ impl Client {
         .await
     }
 
-    /// Makes the configurations of one pattern writable, or those of all. Returns the patterns.
+    /// Stops following `pattern`, or all patterns of the site if it is `None`. The copies become ordinary, writable configurations. Returns
+    /// the patterns.
     pub async fn unfollow_site(&self, name: &str, pattern: Option<&str>) -> Result<Vec<String>, Error> {
         self.change_site("sites/unfollow", name, &[("pattern", pattern)]).await
     }

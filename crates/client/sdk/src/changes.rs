@@ -20,7 +20,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(40);
 /// The longest event. One has less than 4 KiB.
 const EVENT_BYTES_MAX: usize = 1 << 20;
 
-/// The changes of instances, as a server learns of them.
+/// A stream of instance changes, in the order in which one server learns of them.
 pub struct ChangeEvents {
     server: String,
     body: Incoming,
@@ -38,8 +38,8 @@ struct End {
 }
 
 impl Client {
-    /// Follows the changes of a namespace, of one group or of one service. Begins with those that the server remembers since
-    /// `since_ms`, in milliseconds since the Unix epoch, or with the next one if that is 0.
+    /// Opens a stream of the instance changes in a namespace, a group or a service. The stream begins with the changes that the server
+    /// remembers since `since_ms`, in milliseconds since the Unix epoch. If `since_ms` is 0, it contains only new changes.
     ///
     /// # Errors
     /// [`Error`].
@@ -78,7 +78,7 @@ impl ChangeEvents {
     /// Waits for the next change.
     ///
     /// # Errors
-    /// [`Error::Unreachable`] with the reason why there are no more. Open another stream, which begins with the last change.
+    /// [`Error::Unreachable`] with the reason why the stream has ended. To continue, open another stream from the time of the last change.
     pub async fn next(&mut self) -> Result<Change, Error> {
         loop {
             if let Some(change) = self.events.pop_front() {

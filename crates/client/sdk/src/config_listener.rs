@@ -15,7 +15,8 @@ const LISTENER: &str = "/v1/cs/configs/listener";
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
 impl Client {
-    /// Returns the content that an application at this address gets, or `None` if the configuration does not exist.
+    /// Returns the content that the server gives to an application at this client's IP address, or `None` if the configuration does not
+    /// exist.
     ///
     /// # Errors
     /// [`Error`].
@@ -35,7 +36,8 @@ impl Client {
         }
     }
 
-    /// Tells a server that the caller has `copy`, and returns whether it should get another content. Waits up to `wait` for one.
+    /// Long-polls a configuration. `copy` is the content that the caller has, or `None` if it has none. Returns `true` when the server has
+    /// a different content for the caller, and `false` if `wait` passes without a change.
     ///
     /// # Errors
     /// [`Error`].

@@ -21,7 +21,7 @@ pub struct Tls {
 pub struct Connector(muster_outbound::Connector);
 
 impl Connector {
-    /// Without `tls`, it trusts the certificate authorities of this machine.
+    /// Creates a connector. Without `tls`, it trusts the certificate authorities of this machine.
     ///
     /// # Errors
     /// [`Error::BadFile`].

@@ -57,7 +57,7 @@ pub enum Error {
         server: String,
         /// The HTTP status, or the code of Nacos's gRPC protocol, which has the same meaning.
         status: u16,
-        /// Its explanation.
+        /// The server's error message.
         message: String,
     },
     /// This library does not understand the answer of a server.
@@ -82,7 +82,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// Whether a login or a permission is missing.
+    /// Returns whether the request was refused because a login or a permission is missing.
     pub fn is_denied(&self) -> bool {
         matches!(self, Error::Refused { status: 401 | 403, .. })
     }

@@ -1,4 +1,4 @@
-//! The client library of muster, a service registry. It also works with Nacos 2.x and 3.x.
+//! The client library of muster, a service registry and configuration centre. It also works with Nacos 2.x and 3.x.
 //!
 //! A program registers its instances, and finds those of other services:
 //!
@@ -15,8 +15,8 @@
 //! }
 //! ```
 //!
-//! It calls other services by their names. Create one client for each service, and keep it. It chooses an instance for each call, keeps
-//! connections open, and learns which instances are good:
+//! The program calls other services by their names. Create one client for each service, and keep it. The client chooses an instance for
+//! each call, keeps connections open, and avoids slow and failing instances:
 //!
 //! ```no_run
 //! # async fn example(naming: muster_sdk::Naming) -> Result<(), muster_sdk::calls::CallError> {
@@ -28,9 +28,9 @@
 //! # }
 //! ```
 //!
-//! - [`Naming`] is the client of the registry. [`NamingBuilder`] has its settings: login, TLS, lists on disk.
-//! - [`Registration`] keeps instances registered, and deregisters them at the end.
-//! - [`Endpoints`] is the list of a service, which the registry keeps up to date.
+//! - [`Naming`] is the client of the registry. [`NamingBuilder`] has its settings, such as the login, TLS and the disk cache.
+//! - [`Registration`] keeps instances registered, and deregisters them when it is dropped.
+//! - [`Endpoints`] is the instance list of a service, which the registry keeps up to date.
 //! - [`Configs`] reads, publishes and watches configurations.
 //! - [`ServiceClient`] calls a service. [`calls`] has everything about balancing, retries and circuit breakers.
 //! - [`service_client`] turns a trait into a typed client of a service.

@@ -17,8 +17,8 @@ use reqwest_middleware::{Error, Middleware, Next, Result};
 /// # }
 /// ```
 ///
-/// The host of a URL is the name of a service if the scheme is `http`, and if it has neither a dot nor a port. Other requests stay
-/// as they are. `reqwest` changes hosts to lower case, so the names must be written in this way.
+/// The host of a URL is treated as a service name if the scheme is `http` and the host has neither a dot nor a port. Other requests pass
+/// unchanged. `reqwest` converts hosts to lower case, so the services must have names in lower case.
 ///
 /// The instance is chosen as for a [`ServiceClient`](crate::ServiceClient), which also learns from the answers. Requests are sent
 /// once, and there is no circuit breaker. Add a middleware for retries before this one, so that each attempt can go to another

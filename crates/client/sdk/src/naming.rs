@@ -16,11 +16,11 @@ const SERVICE: &str = "/v1/ns/service";
 /// The enabled instances of a service, healthy or not.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listed {
-    /// In the order of the server.
+    /// The instances, in the order in which the server has listed them.
     pub instances: Vec<Instance>,
-    /// Whether so few instances are healthy that the server shows all as healthy.
+    /// Whether the service's protect threshold is reached: so few instances are healthy that the server lists all as healthy.
     pub protected: bool,
-    /// The time after which the server expects the next request.
+    /// The polling interval that the server asks for.
     pub cache: Duration,
     /// The time of the list in milliseconds since the Unix epoch. Later lists of the same server are never older.
     pub stamp_ms: u64,
@@ -194,7 +194,7 @@ impl Client {
     /// Creates a service without instances.
     ///
     /// # Errors
-    /// [`Error::Refused`]: it exists.
+    /// [`Error::Refused`] if the service already exists.
     pub async fn create_service(&self, service: &ServiceKey, record: &ServiceRecord) -> Result<(), Error> {
         self.write_service(Method::POST, service, record, None).await
     }
@@ -202,7 +202,7 @@ impl Client {
     /// Replaces the settings of a service.
     ///
     /// # Errors
-    /// [`Error::Refused`]: it does not exist.
+    /// [`Error::Refused`] if the service does not exist.
     pub async fn update_service(&self, service: &ServiceKey, record: &ServiceRecord) -> Result<(), Error> {
         self.write_service(Method::PUT, service, record, None).await
     }
@@ -258,7 +258,7 @@ impl Client {
     /// Deletes a service.
     ///
     /// # Errors
-    /// [`Error::Refused`]: it has instances, or does not exist.
+    /// [`Error::Refused`] if the service has instances, or does not exist.
     pub async fn delete_service(&self, service: &ServiceKey) -> Result<(), Error> {
         let answer = self
             .call(Method::DELETE, SERVICE, &service_parameters(service), Repeat::IfNotDone)

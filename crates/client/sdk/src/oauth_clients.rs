@@ -11,12 +11,12 @@ use std::fmt;
 const CLIENTS: &str = "/v3/admin/muster/access/clients";
 const SECRET: &str = "/v3/admin/muster/access/client-secret";
 
-/// The settings of an OAuth2 client. What is `None` stays as it is; a new client gets the defaults of the server.
+/// The settings of an OAuth2 client. A field that is `None` keeps its value, or gets the server's default in a new client.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OAuthClientSettings {
     /// The names of its roles.
     pub roles: Option<Vec<String>>,
-    /// What its tokens can be limited to: `read`, `write`, `admin`, `trust`, or words of other servers.
+    /// The scopes that the client may request: `read`, `write`, `admin`, `trust`, or scopes that other servers define.
     pub scopes: Option<Vec<String>>,
     /// The servers that its tokens are for. The cluster itself is `muster`.
     pub audiences: Option<Vec<String>>,
@@ -24,13 +24,13 @@ pub struct OAuthClientSettings {
     pub token_seconds: Option<u32>,
     /// How it may get tokens: `client_credentials`, `authorization_code`, `refresh_token`.
     pub grant_types: Option<Vec<String>>,
-    /// Where users go after they have logged in.
+    /// The URIs to which users may be redirected after they have logged in.
     pub redirect_uris: Option<Vec<String>>,
-    /// Whether its access tokens are stored, and not JSON Web Tokens.
+    /// Whether its access tokens are opaque tokens that the server stores, instead of JSON Web Tokens.
     pub opaque: Option<bool>,
     /// How long its refresh tokens are valid, in seconds.
     pub refresh_seconds: Option<u32>,
-    /// Whether each refresh token can be used once.
+    /// Whether refresh tokens are rotated, so that each can be used only once.
     pub rotates_refresh: Option<bool>,
     /// Its public keys, as a JSON Web Key Set. A new client with keys has no secret. An empty text removes the keys.
     pub keys: Option<String>,
@@ -84,13 +84,13 @@ impl fmt::Debug for ChosenSecret {
     }
 }
 
-/// The settings of an OAuth2 client that servers have from version 0.2.0. What is `None` stays as it is.
+/// Further settings of an OAuth2 client, which servers support from version 0.2.0. A field that is `None` keeps its value.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct OAuthClientExtras {
     /// Its only secret, in place of one that the server creates.
     pub secret: Option<ChosenSecret>,
-    /// Names that other servers are told beside its roles. They allow nothing in the cluster.
+    /// Authorities that are reported to other servers in addition to the client's roles. They grant no permission in the cluster.
     pub authorities: Option<Vec<String>>,
     /// Whether it may ask for any scope of other servers.
     pub any_scope: Option<bool>,
@@ -134,7 +134,8 @@ impl Client {
         Ok(self.get(CLIENTS, &[]).await?.json::<OAuthClients>()?.clients)
     }
 
-    /// Registers an OAuth2 client. Returns its secret, which the server does not tell again. A `public` client and one with keys have none.
+    /// Registers an OAuth2 client, and returns its secret. The secret cannot be read again later. A `public` client and a client with keys
+    /// have no secret.
     ///
     /// # Errors
     /// [`Error`].
@@ -148,7 +149,7 @@ impl Client {
         self.create_oauth_client_with(id, public, settings, &extras).await
     }
 
-    /// Does the same with further settings. Returns no secret if one is chosen.
+    /// As [`Client::create_oauth_client`], with further settings. Returns no secret if these settings contain a chosen one.
     ///
     /// # Errors
     /// [`Error`].
@@ -175,7 +176,8 @@ impl Client {
         updated.await.map(drop)
     }
 
-    /// Does the same with further settings. A chosen secret replaces all others, and the tokens of the client stay valid.
+    /// As [`Client::update_oauth_client`], with further settings. A chosen secret replaces all other secrets, and the client's tokens stay
+    /// valid.
     ///
     /// # Errors
     /// [`Error`].
@@ -192,8 +194,8 @@ impl Client {
         self.send_form(Method::PUT, CLIENTS, &parameters).await.map(drop)
     }
 
-    /// Creates a new secret for an OAuth2 client. The one before stays valid, unless the new one `ends_others`: then all tokens of the
-    /// client end, too.
+    /// Creates a new secret for an OAuth2 client. The previous secret stays valid. If `ends_others` is true, the previous secret and all
+    /// tokens of the client are revoked instead.
     ///
     /// # Errors
     /// [`Error`].
@@ -203,7 +205,7 @@ impl Client {
         created.await?.json()
     }
 
-    /// Does the same with a chosen secret.
+    /// As [`Client::create_oauth_secret`], with a secret that the caller has chosen.
     ///
     /// # Errors
     /// [`Error`].
@@ -222,7 +224,7 @@ impl Client {
         self.send_secrets(method, path, &form).await
     }
 
-    /// Deletes an OAuth2 client. All its tokens end. Does nothing if it does not exist.
+    /// Deletes an OAuth2 client, and revokes all its tokens. Does nothing if the client does not exist.
     ///
     /// # Errors
     /// [`Error`].

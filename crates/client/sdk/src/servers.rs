@@ -313,7 +313,7 @@ fn refusal(server: String, status: StatusCode, body: &[u8]) -> Error {
     }
 }
 
-/// The innermost cause, which is "connection refused" and not just "client error".
+/// Returns the message of the innermost source of `error`, such as "connection refused" instead of "client error".
 #[cfg(feature = "operator")]
 pub fn innermost(error: &dyn std::error::Error) -> String {
     let mut deepest = error;

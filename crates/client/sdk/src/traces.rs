@@ -29,8 +29,8 @@ pub struct TracesBuilder {
     writes_sw8: bool,
 }
 
-/// Sends spans to collectors: those of the calls to other services, and those of the requests that this program answers. Other programs
-/// can begin the traces. The called services continue them, because they get the headers of W3C, B3 or SkyWalking.
+/// Sends spans to trace collectors: the spans of calls to other services, and of the requests that this program handles. A trace can begin
+/// in another program. The called services continue the trace, because each call carries W3C, B3 or SkyWalking headers.
 ///
 /// A collector that is slow or dead delays nothing. Then spans are dropped, and the metric `muster_tracing_spans_total` of the crate
 /// `prometheus` counts them.
@@ -77,10 +77,10 @@ impl Traces {
         }
     }
 
-    /// Returns the layer that records. Add it to the subscriber of the program.
+    /// Returns the `tracing` layer that records spans. Add it to the program's subscriber.
     ///
-    /// The spans have the level `DEBUG`. So give the filter of the log to the layer of the log, as above. A filter for the whole subscriber
-    /// hides the spans from this layer, too, and so does the feature `release_max_level_info` of `tracing`.
+    /// The spans have the level `DEBUG`. So put your log filter on the logging layer only, as in the example of [`Traces`]. A filter on the
+    /// whole subscriber also hides the spans from this layer, and so does the feature `release_max_level_info` of `tracing`.
     pub fn layer<S>(&self) -> impl Layer<S> + Send + Sync + use<S>
     where
         S: Subscriber + for<'a> LookupSpan<'a>,
@@ -144,8 +144,8 @@ impl TracesBuilder {
         self
     }
 
-    /// Sets how many traces this program begins in a second, for each kind of request or call. The default is 10. For other traces, the
-    /// program that has begun them decides, up to 100 in a second.
+    /// Sets the sampling limit: how many new traces this program starts per second, for each kind of request or call. The default is 10.
+    /// For a trace that another program has started, that program's sampling decision applies, up to 100 traces per second.
     pub fn per_second(mut self, traces: u32) -> Self {
         self.per_second = traces;
         self

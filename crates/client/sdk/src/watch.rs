@@ -61,7 +61,7 @@ impl Client {
 }
 
 impl Watch {
-    /// Sets the name of the application that lists of subscribers show.
+    /// Sets the application name, which the server shows in its lists of subscribers.
     #[must_use]
     pub fn by(mut self, application: &str) -> Self {
         application.clone_into(&mut self.application);

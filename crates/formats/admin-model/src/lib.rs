@@ -1,4 +1,4 @@
-//! The answers of muster's admin API. The server writes these types, and the client library and the command line read them.
+//! The response types of muster's admin API. The server serializes them, and the SDK and the command line deserialize them.
 //!
 //! The OpenAPI document is derived from them, so their comments also describe the API.
 

@@ -1,10 +1,10 @@
 //! Configurations as files, for the command line, the console and Nacos's routes. Nothing here calls a server.
 //!
 //! - [`read`] and [`read_folder`] turn Nacos's zip exports, SQL dumps and folders into a [`Bundle`], within [`Limits`].
-//!   [`write_zip`] and [`write_folder`] write what they read.
-//! - [`check_syntax`] finds the first mistake in a content.
+//!   [`write_zip`] and [`write_folder`] write configurations as a zip export or a folder.
+//! - [`check_syntax`] finds the first syntax error in the content of a configuration.
 //! - [`diff`] and [`unified_diff`] compare two contents, and [`mask`] hides their secrets.
-//! - [`merge`] combines two changes of a content.
+//! - [`merge`] combines two edits of the same content (a three-way merge).
 
 mod archive;
 mod bundle;

@@ -9,18 +9,18 @@
 //!   somebody changes a user, a role or a permission.
 //! - [`Auth::login`] checks a password and issues a token. A token is signed and stored nowhere, so logins cost no replication.
 //! - [`Auth::issue_token`] does the same for OAuth2 clients. The rights of such a token are those of the client, limited by its scope.
-//! - [`Auth::approve`] lets a user log in for a client, and [`Auth::exchange_code`] gives the client tokens of the user. Refresh tokens
-//!   are the only ones that are stored, unless a client wants all of them to be.
+//! - [`Auth::approve`] lets a user authorize an OAuth2 client, and [`Auth::exchange_code`] gives that client tokens for the user. Only
+//!   refresh tokens are stored, unless the client is set to use opaque access tokens, which are stored, too.
 //! - A change is replicated by Raft, and every member then sees it after some milliseconds. [`Auth::changes`] reports it, so that open
 //!   streams can be checked again.
-//! - Tokens of external issuers are accepted, too. [`IssuerConfig`] says which, and which roles they have. People sign in to the console
-//!   there with [`Auth::begin_provider_login`].
-//! - Hashing passwords is slow on purpose. It runs on few threads of low priority, and [`LoginError::TooManyAttempts`] stops whoever
-//!   guesses.
-//! - [`Auth::record`] keeps changes and refusals for operators.
+//! - Tokens of external issuers are accepted, too. [`IssuerConfig`] names a trusted issuer and the roles that its tokens get.
+//!   [`Auth::begin_provider_login`] lets people sign in to the console through such an issuer.
+//! - Hashing passwords is slow on purpose. It runs on a few threads of low priority. A caller that guesses passwords is refused with
+//!   [`LoginError::TooManyAttempts`].
+//! - [`Auth::record`] adds changes and refused requests to the audit log.
 //!
-//! A token contains the time when the password of its user was set. A new password therefore ends all tokens of that user.
-//! [`Auth::log_out`] ends a single one.
+//! A token contains the time when the password of its user was set. A new password therefore revokes all tokens of that user.
+//! [`Auth::log_out`] revokes a single token.
 
 mod access_token;
 mod accounts;

@@ -12,8 +12,8 @@
 //! - [`Promotion`] merges a gray version with the main content.
 //! - [`Listener`] tells one client which of its configurations have changed. It does not lead a client back to an older content.
 //!
-//! The limits on number and size are checked by the member that receives a request, against its own state. Members that
-//! write at the same moment can exceed a limit by the writes that are on their way.
+//! The member that receives a request checks the limits on the number and size of configurations against its own state. So concurrent
+//! writes through several members can exceed a limit, by at most the writes that are in flight.
 
 mod barriers;
 mod cache;

@@ -8,13 +8,14 @@
 //!       <── batches ─ publisher: two nodes <── instances of muster's clients
 //! ```
 //!
-//! - An ephemeral instance belongs to the side that its client uses, and the other side lists a copy. Only originals are sent, so
-//!   nothing goes in circles.
+//! - An ephemeral instance belongs to the side (Nacos or muster) that its client is connected to. The other side lists a copy. Copies are
+//!   never sent back, so replication cannot loop.
 //! - While a client changes sides, both sides list its instances (`holds`, `moves`).
-//! - Configurations and persistent instances are on both sides. The side that has changed since they were last equal wins
-//!   (`merge`). A change that may be a loss of data waits for a person (`decisions`), and so do changes of `accounts`.
-//! - `status` says that Nacos is not needed only after everything was read again (`recheck`).
-//! - The `record` of the link is in the replicated state. Without one, a node only waits for it.
+//! - Both sides store configurations and persistent instances. If they differ, the side that has changed since they were last equal wins
+//!   (`merge`). A change that may be a loss of data is not copied until an operator decides (`decisions`). The same holds for changes of
+//!   `accounts`.
+//! - Before `status` reports that Nacos can be switched off, the link reads all data of Nacos again (`recheck`).
+//! - The settings of the link are a `record` in the replicated state. Until this record exists, the link does nothing.
 
 mod accounts;
 mod beats;

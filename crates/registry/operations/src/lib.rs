@@ -1,11 +1,11 @@
-//! What operators ask about a cluster and do to it. The admin API, Nacos's API and the console share it. It knows no HTTP request.
+//! The queries and commands of operators. The admin API, Nacos's API and the console share this crate, which does not depend on HTTP.
 //!
-//! - [`subscribers`], [`subscriber_counts`], [`recent_changes`], [`change_progress`] and [`failed_checks`] collect what each member
-//!   alone knows. [`ask_members`] sends their requests, and [`peers`] answers them.
+//! - [`subscribers`], [`subscriber_counts`], [`recent_changes`], [`change_progress`] and [`failed_checks`] collect data that is not
+//!   replicated, by asking every member. [`ask_members`] sends their requests, and [`peers`] answers them.
 //! - [`why`] says whether clients use an instance. [`selection`] finds the instances that an operator names.
 //! - [`drains`] says when disabled instances can be stopped, and [`latest_edits`] takes an edit back.
 //! - [`members`] changes the members of the cluster, and [`member_status`] shows them.
-//! - [`balance`] spreads the gRPC connections evenly, and [`moves`] does so at once.
+//! - [`balance`] spreads the gRPC connections evenly over the members, and [`moves`] moves clients at once when an operator asks for it.
 //! - [`config_listeners`] says which clients have which version of a configuration.
 //! - [`webhook`] posts the changes of instances.
 

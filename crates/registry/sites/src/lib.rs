@@ -1,4 +1,5 @@
-//! Several sites: each is a cluster of its own, and only reads the others (docs/adr/030-sites.md).
+//! Replication between sites, such as data centres (docs/adr/030-sites.md). Each site is a separate cluster, which only reads from the
+//! other sites. The *home* is the site that data comes from, and a *reader* is a site that copies it.
 //!
 //! ```text
 //! home, any node                       reader, one node                       its other nodes
@@ -7,9 +8,10 @@
 //! drains <───────────────────────feed──> confirmations of its subscribers
 //! ```
 //!
-//! - Only originals are passed on, so nothing goes in circles.
-//! - A site that does not answer is not empty. A change that may be a loss of data waits for a person.
-//! - Without a site, a node only waits for a `record`.
+//! - A site passes on only its own data, never its copies, so replication cannot loop.
+//! - A site that does not answer is not treated as a site without data.
+//! - A change that may be a loss of data is not copied until an operator confirms it.
+//! - The sites to read are a `record` in the replicated state. Until a site is added, a node only waits for this record.
 
 mod commands;
 mod error;

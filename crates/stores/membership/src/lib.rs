@@ -1,8 +1,8 @@
 //! Which members of the cluster exist, which of them are alive, and which one is responsible for an ephemeral client.
 //!
 //! # The list of members
-//! `server` passes the list in: first as configured, later as the Raft group stores it. Only the second list makes this
-//! node a member ([`View::belongs`]). Everything else here works without a Raft leader.
+//! `server` passes in the list of members: first the list from the settings, and later the list that the Raft group has stored. This node
+//! counts as a member only when it is in the stored list ([`View::belongs`]). Everything else here works without a Raft leader.
 //!
 //! # Failure detection
 //! Every member pings every other member twice a second. Member B is alive for member A when B answers A's pings

@@ -6,8 +6,8 @@
 //!                                                    │ changed keys, every `checkpoint_every`
 //!                                                    └─────────> sled (muster_storage::Table)
 //! ```
-//! - [`Persistent`] is the handle. It encodes each write as a command (`command`) and proposes it to the Raft group. The
-//!   command describes the change, not the whole list, and has an id. It is repeated only when it is certainly lost (`retry`).
+//! - [`Persistent`] is the handle. It encodes each write as a command (`command`) and proposes it to the Raft group. The command describes
+//!   the change, not the whole list, and has an id. It is proposed again only when the first proposal is certainly lost (`retry`).
 //! - A command is proposed only when all members know its feature level (`level`, `upgrade`).
 //! - Every member applies the committed commands in the same order (`store`, `rules`). The result depends on nothing else, so
 //!   all members hold the same bytes.

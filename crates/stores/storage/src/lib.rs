@@ -13,10 +13,10 @@
 //! before a snapshot is deleted. A checkpoint may be lost at any time, because the snapshot and the log contain
 //! everything that is in it.
 //!
-//! All but the last reach the disk through [`Disk`], the last one through [`Tables`]. [`testing::FaultyDisk`] implements
-//! both for tests: it loses what was not synced, writes only a part, runs full, fails to sync, and loses power.
+//! [`SledTables`] reaches the disk through [`Tables`], and the other types through [`Disk`]. [`testing::FaultyDisk`] implements both traits
+//! for tests. It simulates the loss of unsynced data, partial writes, a full disk, failed syncs and power loss.
 //!
-//! With [`Keys`], a [`DataFolder`] encrypts what passes through both.
+//! With [`Keys`], a [`DataFolder`] encrypts all data that is written through these two traits.
 //!
 //! This crate does not depend on openraft. Positions, votes and entries are plain values of its own.
 

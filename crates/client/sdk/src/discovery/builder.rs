@@ -99,8 +99,8 @@ impl NamingBuilder {
         self
     }
 
-    /// Reads the servers from an address endpoint, again every 30 s. `endpoint` is its URL, or its host as for Nacos's clients.
-    /// The answer has one server in each line.
+    /// Fetches the server list from an address endpoint, and refreshes it every 30 s. `endpoint` is a URL, or only a host as for Nacos's
+    /// clients. The response must have one server on each line.
     pub fn endpoint(mut self, endpoint: impl Into<String>) -> Self {
         self.endpoint = Some(endpoint.into());
         self
@@ -128,8 +128,8 @@ impl NamingBuilder {
         self
     }
 
-    /// Sets the zone of this program. Its instances get it as metadata `zone`, unless they have another one. Calls to other
-    /// services stay in it as far as possible.
+    /// Sets the zone of this program. The instances that it registers get the zone as metadata `zone`, unless they set that key themselves.
+    /// Calls to other services prefer instances in this zone.
     pub fn zone(mut self, zone: impl Into<String>) -> Self {
         self.zone = Some(zone.into());
         self
@@ -181,10 +181,11 @@ impl NamingBuilder {
         self
     }
 
-    /// Stores the newest lists and configurations in a folder. If no server can be reached when the program starts, it uses them.
+    /// Caches the newest instance lists and configurations in a folder. If no server can be reached when the program starts, the client
+    /// uses this cache.
     ///
-    /// The folder has a file for each of them, at most 1,000 of each kind. While it also contains a file `failover`, clients use the stored
-    /// lists even if servers answer. So an operator can correct them in an emergency.
+    /// The folder has one file for each list and each configuration, at most 1,000 of each kind. While it also contains a file named
+    /// `failover`, clients use the cached lists even if servers answer. So an operator can edit the lists in an emergency.
     pub fn cache_dir(mut self, folder: impl Into<PathBuf>) -> Self {
         self.cache_dir = Some(folder.into());
         self
@@ -196,7 +197,7 @@ impl NamingBuilder {
         self
     }
 
-    /// Sets how long functions wait for the registry. The default is 10 s.
+    /// Sets the timeout of requests to the registry. The default is 10 s.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self
@@ -209,7 +210,7 @@ impl NamingBuilder {
         self
     }
 
-    /// Sets how [`Naming::service`] calls other services.
+    /// Sets the timeouts, load balancing, retries and circuit breaker of the clients that [`Naming::service`] returns.
     pub fn calls(mut self, settings: Settings) -> Self {
         self.calls = settings;
         self
@@ -217,15 +218,17 @@ impl NamingBuilder {
 
     /// Lets operators change how services are called, while this program runs. The default is `false`.
     ///
-    /// The changes for the service `orders` are the configuration `orders.calls` in its group, such as `{"timeout_ms": 500}`. The
-    /// other settings stay as the program has set them. Do not use [`ServiceClient::configure`](crate::ServiceClient::configure)
-    /// then: the client replaces such settings when it reads the configuration again, for example after a reconnect.
+    /// The client reads the settings for the service `orders` from the configuration `orders.calls` in the service's group, for example
+    /// `{"timeout_ms": 500}`. Settings that the configuration does not name stay as the program has set them.
+    ///
+    /// Do not combine this with [`ServiceClient::configure`](crate::ServiceClient::configure). The client overwrites those settings
+    /// whenever it reads the configuration again, for example after a reconnect.
     pub fn follow_settings(mut self, follows: bool) -> Self {
         self.follows_settings = follows;
         self
     }
 
-    /// Creates the client. It connects at once, and does not wait for that.
+    /// Creates the client. It starts to connect in the background, and this function does not wait for the connection.
     ///
     /// # Errors
     /// [`Error::BadServer`], [`Error::BadFile`].

@@ -34,8 +34,8 @@ use tokio::time::Instant;
 /// The client uses one of the servers. When that one fails or is being stopped, it connects to another one, registers everything
 /// again and renews its subscriptions. Callers notice nothing. While no server can be reached, all lists stay as they are.
 ///
-/// A task of the tokio runtime does this. It ends when neither the client, nor a [`Registration`], nor a list is used any
-/// longer.
+/// A background task on the tokio runtime does this work. The task ends when the client, all its [`Registration`]s and all its instance
+/// lists have been dropped.
 #[derive(Clone)]
 pub struct Naming {
     pub(super) handle: Arc<Handle>,
@@ -87,8 +87,8 @@ impl Naming {
 
     /// Returns the enabled instances of a service, healthy or not. The list is empty if the service does not exist.
     ///
-    /// The first question subscribes the client to the service. So further questions are answered from memory, until nobody has
-    /// asked for a minute.
+    /// The first query subscribes the client to the service, so further queries are answered from memory. The subscription ends after a
+    /// minute without a query.
     ///
     /// # Errors
     /// [`Error::Refused`], [`Error::Unreachable`].
@@ -96,7 +96,7 @@ impl Naming {
         Ok(self.watch(service).await?.current())
     }
 
-    /// Watches a service. Returns when the first list is there.
+    /// Subscribes to a service, and returns its instance list, which stays up to date. Waits until the first list has arrived.
     ///
     /// If no server can be reached, the first list is the one that was stored last, see
     /// [`NamingBuilder::cache_dir`](crate::NamingBuilder::cache_dir).
@@ -111,7 +111,7 @@ impl Naming {
         Ok(Endpoints::new(lists))
     }
 
-    /// Returns the present list of a service, and then each new one.
+    /// Returns a stream that yields the current instance list of a service, and then each new list.
     ///
     /// # Errors
     /// Those of [`Naming::watch`].
@@ -126,12 +126,13 @@ impl Naming {
 
     /// Returns a client that calls the instances of a service. Its first calls wait for the first list.
     ///
-    /// Create one for each service, and keep it or its clones. A new one has no connections yet, and knows nothing about the instances.
+    /// Create one client for each service, and keep it or its clones. A new client has no open connections and no statistics of the
+    /// instances.
     pub fn service(&self, service: impl Into<Service>) -> ServiceClient {
         self.service_with(service, self.handle.calls.clone())
     }
 
-    /// As [`Naming::service`], with settings for this service. If they name no zone, the zone of this program counts.
+    /// As [`Naming::service`], with settings for this service. If `settings` has no zone, the zone of this program is used.
     pub fn service_with(&self, service: impl Into<Service>, mut settings: Settings) -> ServiceClient {
         let service = service.into();
         settings.zone = settings.zone.or_else(|| self.handle.zone.clone());

@@ -24,7 +24,8 @@ const DISK_AFTER: Duration = Duration::from_secs(2);
 /// The pause before a request is sent again.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// The configurations of one group. It uses the connection, login and folder of its [`Naming`]. Clones are cheap.
+/// Reads, publishes and watches the configurations of one group. It shares the connection, the login and the cache folder of its
+/// [`Naming`]. Clones are cheap.
 ///
 /// ```no_run
 /// #[derive(serde::Deserialize)]
@@ -70,7 +71,7 @@ impl Configs {
         }
     }
 
-    /// Asks a server for a content. Returns `None` if the configuration does not exist.
+    /// Fetches the content of the configuration `id` (Nacos's data id) from a server. Returns `None` if the configuration does not exist.
     ///
     /// # Errors
     /// [`Error::Refused`], [`Error::Unreachable`].
@@ -90,7 +91,7 @@ impl Configs {
         value.map_err(|reason| bad_config(id, reason))
     }
 
-    /// Watches a content. Returns when the first one is there, or when it is known that the configuration does not exist yet.
+    /// Watches the configuration `id`. Waits until its content has arrived, or until it is known that the configuration does not exist yet.
     ///
     /// # Errors
     /// [`Error::Refused`], [`Error::Unreachable`].
@@ -109,8 +110,8 @@ impl Configs {
         self.watch_with(id, from_json).await
     }
 
-    /// As [`Configs::watch`], with a parser such as `|text| toml::from_str(text)`. It runs once for each content, in the task of the
-    /// client. If it rejects a later content, the value stays.
+    /// As [`Configs::watch`], with a parser such as `|text| toml::from_str(text)`. The parser runs once for each new content, in the
+    /// client's background task. If it rejects a later content, the watch keeps the last valid value.
     ///
     /// # Errors
     /// [`Error::Refused`], [`Error::Unreachable`], and [`Error::BadConfig`] if the first content is rejected.
@@ -159,7 +160,8 @@ impl Configs {
         self.publish(id, &content).await
     }
 
-    /// Publishes `content` unless the configuration has another one than `expected`. Returns whether it has done so.
+    /// Publishes `content`, unless the configuration's current content differs from `expected` (compare-and-set). Returns whether it was
+    /// published.
     ///
     /// # Errors
     /// Those of [`Configs::publish`].
@@ -167,7 +169,7 @@ impl Configs {
         self.write(id, content, Some(expected)).await
     }
 
-    /// Removes a configuration. It need not exist.
+    /// Removes a configuration. Succeeds also if the configuration does not exist.
     ///
     /// # Errors
     /// Those of [`Configs::publish`].

@@ -22,7 +22,7 @@ const WAIT: Duration = Duration::from_secs(15);
 /// The default if Eureka clients use the registry, or may at another site. They ask for changes every 30 s.
 const POLLED_WAIT: Duration = Duration::from_secs(45);
 
-/// What is known about the callers of an instance that was drained.
+/// The result of a drain: whether the subscribers have confirmed that they no longer list the instance.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Drained {
@@ -31,29 +31,32 @@ pub enum Drained {
         /// The number of subscribers.
         subscribers: usize,
     },
-    /// Some subscribers have not confirmed it in time.
+    /// Some subscribers have not confirmed the new list in time.
     Unconfirmed {
         /// What is missing, one sentence for each subscriber or server.
         missing: Vec<String>,
     },
-    /// The registry does not tell what its subscribers have confirmed. The client waited for this time instead.
+    /// The registry does not report confirmations, so the client waited for this duration instead.
     Waited(Duration),
 }
 
 impl Registration {
     /// Takes the instances out of use, and then deregisters them.
     ///
-    /// First it disables the instances. Then it waits until all subscribers know that, as `muster instance drain` does. muster
-    /// tells when that is, mostly within milliseconds. If Eureka clients use the registry, it takes about 32 s, because they ask
-    /// for changes every 30 s. So it can after the start or removal of a node.
-    /// With other servers than those of muster, the wait always takes 15 s.
-    /// [`NamingBuilder::drain_wait`](crate::NamingBuilder::drain_wait) sets another time.
+    /// First it disables the instances. Then it waits until all subscribers have a list without them, as `muster instance drain` does:
+    ///
+    /// - With muster, the wait usually takes milliseconds.
+    /// - If Eureka clients use the registry, it takes about 32 s, because they poll for changes every 30 s. It can take as long shortly
+    ///   after a node was started or removed.
+    /// - Other servers, such as Nacos, do not report confirmations, so the wait always takes 15 s.
+    ///
+    /// [`NamingBuilder::drain_wait`](crate::NamingBuilder::drain_wait) changes how long this function waits.
     ///
     /// Go on serving until this returns. Then finish the calls in progress, and stop.
     ///
     /// # Errors
-    /// [`Error::Refused`], [`Error::Unreachable`]: the registry has not confirmed that the instances are disabled or
-    /// deregistered. They leave it with the connection.
+    /// [`Error::Refused`], [`Error::Unreachable`]: the registry has not confirmed that the instances are disabled or deregistered. It
+    /// removes them at the latest when the connection closes.
     pub async fn drain(mut self) -> Result<Drained, Error> {
         let wait = self.handle.drain_wait;
         let watched = self.watched().await;

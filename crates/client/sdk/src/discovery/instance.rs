@@ -50,7 +50,7 @@ impl Instance {
         Self { weight, ..self }
     }
 
-    /// Sets the part of the service that the instance belongs to.
+    /// Sets the instance's cluster name, which Nacos uses for zones.
     #[must_use]
     pub fn with_cluster(self, cluster: impl Into<String>) -> Self {
         Self {
@@ -59,7 +59,7 @@ impl Instance {
         }
     }
 
-    /// Adds a pair of metadata.
+    /// Adds a key and its value to the metadata.
     #[must_use]
     pub fn with_metadata(mut self, key: impl Into<String>, value: impl Into<String>) -> Self {
         self.metadata.insert(key.into(), value.into());

@@ -7,7 +7,7 @@ use crate::error::Error;
 use std::fmt;
 use std::sync::Arc;
 
-/// Keeps instances registered. Dropped, it deregisters them.
+/// Keeps instances registered. Dropping it deregisters them.
 ///
 /// The client registers them again after each reconnect. If the program dies, the registry removes them as soon as it notices
 /// the end of the connection.
@@ -32,7 +32,8 @@ impl Registration {
     /// Deregisters the instances, and waits until the registry has confirmed it.
     ///
     /// # Errors
-    /// [`Error::Unreachable`]: no server has confirmed it. The instances leave the registry with the connection.
+    /// [`Error::Unreachable`]: no server has confirmed the deregistration. The registry removes the instances at the latest when the
+    /// connection closes.
     pub async fn deregister(self) -> Result<(), Error> {
         let removed = self.handle.publications.lock().remove(&self.service, self.id);
         self.handle.confirmed(removed).await
