@@ -1,4 +1,4 @@
-//! Checks the Markdown pages: every link leads to a file and a heading.
+//! Checks the Markdown pages: every link leads to a file and a heading, and a Chinese page has the commands of its English page.
 
 use anyhow::{Context, Result, ensure};
 use std::fs;
@@ -10,7 +10,7 @@ const SOURCES: [&str; 9] = ["rs", "toml", "yaml", "py", "sh", "service", "java",
 /// Checks all pages and sources below `root`.
 ///
 /// # Errors
-/// Fails with all broken links.
+/// Fails with all broken links, and all Chinese pages whose blocks of code differ.
 pub(crate) fn check(root: &Path) -> Result<()> {
     let mut problems = Vec::new();
     for file in files(root)? {
@@ -27,6 +27,15 @@ pub(crate) fn check(root: &Path) -> Result<()> {
         };
         let broken = targets.iter().filter(|target| !exists(base, target, &text));
         problems.extend(broken.map(|target| format!("{}: {target} does not exist", name.display())));
+        if let Some(english) = english_page(name).filter(|_| is_page) {
+            let original = fs::read_to_string(root.join(&english)).with_context(|| english.clone())?;
+            if !code(&text).eq(code(&original)) {
+                problems.push(format!(
+                    "{}: the blocks of code differ from those of {english}",
+                    name.display()
+                ));
+            }
+        }
     }
     ensure!(problems.is_empty(), "\n{}", problems.join("\n"));
     println!("all links work");
@@ -55,14 +64,28 @@ pub(crate) fn has_extension(file: &Path, extensions: &[&str]) -> bool {
         .is_some_and(|it| extensions.iter().any(|one| it == *one))
 }
 
-/// Returns the lines of a page that are not in a block of code.
-fn prose(page: &str) -> impl Iterator<Item = &str> {
+/// Returns the path of the English page that a Chinese page translates.
+fn english_page(page: &Path) -> Option<String> {
+    let page = page.to_str().filter(|page| page.contains("zh-CN"))?;
+    Some(page.replace("zh-CN/", "").replace(".zh-CN", ""))
+}
+
+/// Returns each line of a page, and whether it belongs to a block of code.
+fn lines(page: &str) -> impl Iterator<Item = (&str, bool)> {
     let mut in_code = false;
-    page.lines().filter(move |line| {
+    page.lines().map(move |line| {
         let is_fence = line.trim_start().starts_with("```");
         in_code ^= is_fence;
-        !in_code && !is_fence
+        (line, in_code || is_fence)
     })
+}
+
+fn prose(page: &str) -> impl Iterator<Item = &str> {
+    lines(page).filter_map(|(line, is_code)| (!is_code).then_some(line))
+}
+
+fn code(page: &str) -> impl Iterator<Item = &str> {
+    lines(page).filter_map(|(line, is_code)| is_code.then_some(line))
 }
 
 /// Returns the targets of the links and pictures of a page, except those on other servers.
@@ -150,6 +173,19 @@ mod tests {
     fn a_source_that_names_a_missing_page_fails() {
         for text in ["// See `D/no.md`.", "# D/no.md.", "include_str!(\"../../D/no.md\")"] {
             assert!(problems(&[("a.rs", text)]).contains("no.md does not exist"), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_chinese_page_must_have_the_commands_of_its_english_page() {
+        for (english, chinese) in [("README.md", "README.zh-CN.md"), ("D/a.md", "D/zh-CN/a.md")] {
+            let original = (english, "Start:\n```\nmuster dev\n```");
+            assert_eq!(
+                problems(&[original, (chinese, "Other words:\n```\nmuster dev\n```")]),
+                ""
+            );
+            let found = problems(&[original, (chinese, "Start:\n```\nmuster server\n```")]);
+            assert!(found.contains("the blocks of code differ"), "{found}");
         }
     }
 

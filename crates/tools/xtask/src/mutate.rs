@@ -235,7 +235,15 @@ impl Mutation {
         let ran = cargo(
             tree,
             TEST_SECONDS_MAX,
-            &["test", "--package", &package, "--no-fail-fast", "--", &self.test],
+            &[
+                "test",
+                "--package",
+                &package,
+                "--no-fail-fast",
+                "--",
+                "--include-ignored",
+                &self.test,
+            ],
         )?;
         Ok(outcome_of(&self.test, &String::from_utf8_lossy(&ran.stdout)))
     }
