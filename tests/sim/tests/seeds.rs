@@ -1,4 +1,7 @@
 //! Runs a few seeds of each world, and checks that a seed repeats exactly. Each runs in its own process.
+//!
+//! Without optimisation, a seed takes up to half a minute. So `cargo test` runs one or two for each kind of world: faults of nodes,
+//! partial faults, the link with Nacos, and sites. `cargo xtask marked slow` runs the others.
 
 use std::process::Command;
 
@@ -40,16 +43,19 @@ fn a_seed_repeats_everything_that_happens_and_another_seed_does_not() {
 // Complete seeds, in worlds that together have every fault. Each is a test, so that they run in parallel.
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn no_promise_is_broken_when_members_come_and_go() {
     run(1, "members", FULL);
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn no_promise_is_broken_when_disks_fail_and_power_goes() {
     run(1, "disk", FULL);
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn no_promise_is_broken_in_cuts_and_splits() {
     run(1, "cuts", FULL);
 }
@@ -65,21 +71,25 @@ fn no_acknowledged_write_is_lost_when_the_end_of_a_log_is_damaged() {
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_node_with_a_log_in_doubt_serves_no_old_data_just_before_the_election() {
     run(3419, "loss", FULL);
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn ready_nodes_are_equal_again_after_their_states_have_diverged() {
     run(1, "diverge", FULL);
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn no_promise_is_broken_while_members_run_different_versions() {
     run(1, "versions", FULL);
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn connections_spread_by_themselves_and_no_list_lacks_a_moving_client() {
     assert!(run(1, "balance", SHORT).contains(" moves"));
 }
@@ -93,6 +103,7 @@ fn strike(seed: u64, world: &str, site: &str, fault: &str) {
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn an_idle_leader_that_is_far_away_still_takes_writes() {
     strike(9, "far", "leader", "idle for 10000");
     // No other member would lead better.
@@ -100,6 +111,7 @@ fn an_idle_leader_that_is_far_away_still_takes_writes() {
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn writes_go_on_when_nobody_can_call_the_leader() {
     strike(8, "closed", "leader", "(Drops, In)");
 }
@@ -110,6 +122,7 @@ fn a_follower_with_a_full_disk_stops_serving_and_leads_no_listener_back() {
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_follower_that_can_send_only_small_packets_to_the_leader_stops_serving() {
     strike(10, "mtu", "link", "(SmallPackets, In)");
 }
@@ -121,6 +134,7 @@ fn migrate(seed: u64, episodes: &str) {
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn nacos_1_keeps_its_data_through_a_restore_in_muster_and_a_new_reader() {
     migrate(0, "muster-restored,reader-killed");
 }
@@ -131,36 +145,43 @@ fn an_emptied_nacos_2_3_deletes_nothing_in_muster() {
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_disabled_instance_stays_so_on_its_way_back_to_nacos_2_0() {
     migrate(1, "there-and-back");
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_restored_nacos_2_5_rolls_nothing_back_in_muster() {
     migrate(3, "nacos-restored,failing");
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn the_instances_of_an_overloaded_nacos_3_stay_listed() {
     migrate(4, "overloaded");
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_link_does_not_end_because_a_nacos_with_clients_is_cut_off() {
     migrate(2, "cut-off");
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_beta_release_that_nacos_has_lost_waits_for_a_person_also_after_a_failed_read() {
     migrate(3, "beta-lost-unread");
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn settings_and_beta_releases_that_both_sides_have_changed_wait_for_a_person() {
     migrate(4, "both-edited");
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_change_right_after_a_large_restore_is_copied_as_usual() {
     migrate(4, "large-restore");
 }
@@ -171,26 +192,31 @@ fn it_is_not_safe_while_a_restore_runs() {
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_lost_configuration_and_its_beta_release_are_decided_together() {
     migrate(2, "beta-lost");
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_beta_release_that_changed_while_the_link_was_down_waits_for_a_person() {
     migrate(2, "beta-unwatched");
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn the_status_says_why_the_accounts_cannot_be_read() {
     migrate(3, "accounts-unread");
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn the_plan_names_a_persistent_instance_that_differs() {
     migrate(3, "instance-differs");
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_link_does_not_end_if_nacos_has_run_unread_before_it_stopped() {
     migrate(2, "failed-and-off");
 }
@@ -203,31 +229,37 @@ fn no_list_gets_shorter_while_instances_flap_and_the_nodes_of_two_sites_fail() {
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_site_serves_its_copies_through_a_cut_and_a_restart() {
     run(1, "sites", &["--episodes", "cut,restart-in-cut"]);
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_home_that_loses_data_erases_no_copy() {
     run(2, "sites", &["--episodes", "mass-removal,home-restored,home-emptied"]);
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_site_gets_only_what_its_user_may_read_and_survives_a_sick_home() {
     run(3, "sites", &["--episodes", "revoked,late-permission,sick,mistakes"]);
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_site_gets_changes_over_a_bad_link_or_says_why_not() {
     run(5, "sites", &["--episodes", "reader-cut,balancer,slow,many-configs"]);
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn the_password_for_a_site_outlasts_a_change_of_keys() {
     run(6, "sites", &["--episodes", "new-keys"]);
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
 fn a_drain_waits_for_other_sites_or_names_them() {
     run(4, "sites", &["--episodes", "drain"]);
 }
