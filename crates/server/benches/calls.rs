@@ -4,7 +4,7 @@
 //! a call costs with its sockets.
 
 #[allow(dead_code, reason = "tests use the rest")]
-#[path = "../tests/cores/mod.rs"]
+#[path = "../tests/in_process/cores.rs"]
 mod cores;
 
 use cores::{NoClients, context, instance, service};

@@ -15,6 +15,7 @@ fn check(what: &str, mib_max: usize, work: impl FnOnce()) {
 
 // in its own program, because memory is counted for the whole process
 #[test]
+#[ignore = "slow: parses files of megabytes in one thread"]
 fn costly_files_and_contents_need_little_memory() {
     let long_key = format!("? {}\n:\n{}", "k".repeat(100_000), "- {}\n".repeat(4_000));
     let file = zipped(".metadata.yml", &long_key);

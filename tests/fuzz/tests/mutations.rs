@@ -47,6 +47,7 @@ fn run(target: &Target, seed: u64, time: Duration) -> (u64, Option<PathBuf>) {
 
 // in its own program, because memory is counted for the whole process
 #[test]
+#[ignore = "slow: a second of random inputs for each target"]
 #[allow(clippy::print_stdout, reason = "prints the number of inputs")]
 fn every_target_accepts_mutations_of_its_corpus() {
     let seed = number("FUZZ_SEED").unwrap_or(SEED);
@@ -59,6 +60,6 @@ fn every_target_accepts_mutations_of_its_corpus() {
     }
     assert!(
         broken.is_empty(),
-        "rules are broken; repeat all: FUZZ_SEED={seed} cargo test -p muster-fuzz --test mutations; repeat one: {broken:#?}"
+        "rules are broken; repeat all: FUZZ_SEED={seed} cargo test -p muster-fuzz --test mutations -- --ignored; repeat one: {broken:#?}"
     );
 }

@@ -1,6 +1,6 @@
 //! A Nacos server in memory, without sockets and without a clock of its own.
 //!
-//! It knows the requests of muster's link, and repeats what real servers have answered: `tests/fake_nacos.rs` compares it with the
+//! It knows the requests of muster's link, and repeats what real servers have answered: `tests/testkit/fake_nacos.rs` compares it with the
 //! conversations in `nacos/`. What takes time is in [`FakeNacos::advance`]. It checks no health, and its only password is `nacos`.
 
 mod accounts;

@@ -158,8 +158,10 @@ async fn closing_a_connection_with_two_modules_does_not_remove_its_instances_fir
         assert_eq!((rig.connections.count(), rig.listed("s")), (1, 1));
         drop(time);
         drop((client, config));
+        tokio::time::pause();
         rig.until("it ends with its transport", |rig| rig.listed("s") == 0)
             .await;
+        tokio::time::resume();
     }
 }
 

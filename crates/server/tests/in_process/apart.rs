@@ -1,8 +1,6 @@
 //! A node that is overloaded by clients still takes part in its Raft group.
 
-mod cores;
-
-use cores::{NoClients, context, instance, service, settings};
+use crate::cores::{NoClients, context, instance, service, settings};
 use muster_model::{Kind, MemberId};
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks, Threads};
 use muster_server::core::{Core, World};

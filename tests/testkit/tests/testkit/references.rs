@@ -51,7 +51,10 @@ fn product() -> String {
 #[test]
 fn every_text_that_tests_look_for_in_logs_is_in_the_product() {
     let product = product();
-    let constants = include_str!("../src/log_lines.rs").split_once("pub const").unwrap().1;
+    let constants = include_str!("../../src/log_lines.rs")
+        .split_once("pub const")
+        .unwrap()
+        .1;
     let texts: Vec<_> = constants.split('"').skip(1).step_by(2).collect();
     assert!(texts.len() > 9, "{texts:?}");
     let missing: Vec<_> = texts.into_iter().filter(|text| !product.contains(text)).collect();
@@ -60,7 +63,7 @@ fn every_text_that_tests_look_for_in_logs_is_in_the_product() {
 
 #[test]
 fn every_reason_that_the_console_translates_is_in_the_product() {
-    let file = include_str!("../../../crates/api/console/src/html/reasons.rs");
+    let file = include_str!("../../../../crates/api/console/src/html/reasons.rs");
     let product = product().replace(file, "");
     let table = file.split_once("const REASONS").unwrap().1.split_once("];").unwrap().0;
     // Each text has its translation behind it.

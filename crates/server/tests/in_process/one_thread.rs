@@ -1,8 +1,6 @@
 //! A cluster in one thread, with in-memory disks and an in-memory network. The simulation needs this.
 
-mod cores;
-
-use cores::{NoClients, context, instance, service, settings};
+use crate::cores::{NoClients, context, instance, service, settings};
 use muster_model::{Kind, MemberId};
 use muster_runtime::{Clock, Shutdown, Tasks, keep_to_one_thread};
 use muster_server::core::{Core, World};

@@ -1,9 +1,6 @@
 //! A cluster whose nodes know different feature levels, in one thread.
 
-#[expect(dead_code, reason = "these tests register no instance")]
-mod cores;
-
-use cores::{NoClients, context, settings};
+use crate::cores::{NoClients, context, settings};
 use muster_consensus::Level;
 use muster_model::MemberId;
 use muster_persistent::Transaction;

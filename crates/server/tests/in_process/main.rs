@@ -1,0 +1,6 @@
+//! Clusters whose nodes run in the process of the test.
+
+mod apart;
+mod cores;
+mod levels;
+mod one_thread;
