@@ -1,13 +1,6 @@
 //! `cargo xtask marked PART`: runs the Rust tests that have the mark of a part of CI.
 //!
-//! | test | mark | runs in |
-//! | --- | --- | --- |
-//! | outside of `tests/cluster` | none | the gate, by `cargo test --workspace` |
-//! | in `tests/cluster` | none | the part `cluster` of the full run |
-//! | in `tests/cluster` | a line `// In the gate.` above its attributes | the gate, and the part `cluster` |
-//! | any | `#[ignore = "PART: reason"]` | the part `PART` of the full run |
-//!
-//! `#[ignore = "manual: reason"]` is for the functions that write fixtures into the repository. No part runs them.
+//! tests/README.md describes the marks.
 
 use crate::cargo::{cargo, output};
 use crate::manual::{files, has_extension};
