@@ -1,13 +1,12 @@
 //! First starts, and members that have lost their disks.
 
-use crate::cluster::{Cluster, SILENCE, command, eventually, member};
+use crate::cluster::{Cluster, SILENCE, command, eventually, member, synced};
 use muster_consensus::{ProposeError, Role};
 use muster_model::MemberId;
-use muster_storage::{Identity, LogConfig, RaftLog, RealDisk, Vote};
-use std::sync::Arc;
+use muster_storage::{Identity, LogConfig, RaftLog, Vote};
 use std::time::Duration;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn founders_can_start_in_any_order_and_bootstrap_one_group() {
     let mut cluster = Cluster::new(3);
     cluster.start(2).await;
@@ -31,7 +30,7 @@ async fn founders_can_start_in_any_order_and_bootstrap_one_group() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_single_founder_forms_a_group() {
     let mut cluster = Cluster::started(1).await;
     cluster.propose(1, "a").await.unwrap();
@@ -42,7 +41,7 @@ async fn a_single_founder_forms_a_group() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn founders_with_different_lists_do_not_bootstrap() {
     let mut cluster = Cluster::new(3);
     cluster.start(1).await;
@@ -59,7 +58,7 @@ async fn founders_with_different_lists_do_not_bootstrap() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_with_an_empty_folder_rejoins_and_gets_all_data() {
     let mut cluster = Cluster::new(3);
     cluster.configure = |config| config.snapshot_every_entries = 50;
@@ -71,7 +70,7 @@ async fn a_member_with_an_empty_folder_rejoins_and_gets_all_data() {
     }
     let emptied = cluster.follower().await;
     cluster.crash(emptied).await;
-    std::fs::remove_dir_all(cluster.data_dir(emptied)).unwrap();
+    cluster.replace_disk(emptied);
     cluster.start(emptied).await;
     let expected: Vec<_> = texts.iter().map(String::as_str).collect();
     cluster.holds(emptied, &expected).await;
@@ -81,7 +80,7 @@ async fn a_member_with_an_empty_folder_rejoins_and_gets_all_data() {
 }
 
 /// Found by the simulation (seeds 1048, 1390): the member asked only the founders, and none of them was the leader.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn an_emptied_founder_rejoins_through_a_leader_that_is_no_founder() {
     let mut cluster = Cluster::started(3).await;
     cluster.propose(1, "a").await.unwrap();
@@ -91,14 +90,14 @@ async fn an_emptied_founder_rejoins_through_a_leader_that_is_no_founder() {
     node.transfer_leader(Some(MemberId(4)), until).await.unwrap();
     eventually("4 leads", || async { (cluster.leader().await == 4).then_some(()) }).await;
     cluster.crash(3).await;
-    std::fs::remove_dir_all(cluster.data_dir(3)).unwrap();
+    cluster.replace_disk(3);
     cluster.start(3).await;
     cluster.holds(3, &["a"]).await;
     cluster.voters(3, &[1, 2, 3, 4]).await;
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn an_emptied_member_does_not_vote_again_while_the_others_are_down() {
     let mut cluster = Cluster::started(3).await;
     let leader = cluster.leader().await;
@@ -113,7 +112,7 @@ async fn an_emptied_member_does_not_vote_again_while_the_others_are_down() {
     cluster.propose(leader, "kept").await.unwrap();
     cluster.crash(emptied).await;
     cluster.crash(leader).await;
-    std::fs::remove_dir_all(cluster.data_dir(emptied)).unwrap();
+    cluster.replace_disk(emptied);
     cluster.start(missing).await;
     cluster.start(emptied).await;
     // The two members have time for an election.
@@ -131,7 +130,7 @@ async fn an_emptied_member_does_not_vote_again_while_the_others_are_down() {
 }
 
 /// The two are a majority and know of no group, but the third member still has the data.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn two_emptied_founders_of_three_do_not_start_a_second_group() {
     let mut cluster = Cluster::started(3).await;
     cluster.propose(1, "kept").await.unwrap();
@@ -142,7 +141,7 @@ async fn two_emptied_founders_of_three_do_not_start_a_second_group() {
         cluster.crash(id).await;
     }
     for id in [1, 2] {
-        std::fs::remove_dir_all(cluster.data_dir(id)).unwrap();
+        cluster.replace_disk(id);
         cluster.start(id).await;
     }
     let has_group = |cluster: &Cluster, id| cluster.status(id).initialized || cluster.status(id).leader.is_some();
@@ -161,9 +160,10 @@ async fn two_emptied_founders_of_three_do_not_start_a_second_group() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_folder_of_another_member_or_without_its_log_does_not_start() {
-    let mut cluster = Cluster::started(1).await;
+    let mut cluster = Cluster::on_real_files(1);
+    cluster.start_all(1).await;
     cluster.crash(1).await;
     std::fs::rename(cluster.data_dir(1), cluster.data_dir(2)).unwrap();
     let refused = cluster.start_at(member(2)).await.unwrap_err();
@@ -176,17 +176,17 @@ async fn a_folder_of_another_member_or_without_its_log_does_not_start() {
 
 /// Marks a stopped member as one that was getting its data from the others.
 fn mark_as_rejoining(cluster: &Cluster, id: u64) {
-    let folder = cluster.data_dir(id);
-    let identity = Identity::load(&RealDisk, &folder).unwrap().unwrap();
+    let (disk, folder) = (cluster.disk(id), cluster.data_dir(id));
+    let identity = Identity::load(&*disk, &folder).unwrap().unwrap();
     let rejoining = Identity {
         rejoining: true,
         ..identity
     };
-    rejoining.store(&RealDisk, &folder).unwrap();
+    rejoining.store(&*disk, &folder).unwrap();
 }
 
 /// Otherwise a node would answer clients with a part of the instances if there is no leader for a while.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_that_was_getting_its_data_is_not_initialized_until_it_has_everything() {
     let mut cluster = Cluster::started(3).await;
     for id in 1..=3 {
@@ -205,7 +205,7 @@ async fn a_member_that_was_getting_its_data_is_not_initialized_until_it_has_ever
 }
 
 /// Its old log says that it votes, but the leader has removed it since, and sends it nothing.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_rejoining_member_does_not_take_an_old_membership_for_the_newest() {
     let mut cluster = Cluster::started(3).await;
     let (away, leader) = cluster.remove_crashed_follower().await;
@@ -219,7 +219,7 @@ async fn a_rejoining_member_does_not_take_an_old_membership_for_the_newest() {
 }
 
 /// The log of a cluster that has grown from one member begins with a membership of that member alone.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_first_member_does_not_elect_itself_while_it_gets_its_log_again() {
     let mut cluster = Cluster::started(1).await;
     // The leader sends each of them in a message of its own.
@@ -235,7 +235,7 @@ async fn the_first_member_does_not_elect_itself_while_it_gets_its_log_again() {
         adding.await.unwrap();
     }
     cluster.crash(1).await;
-    std::fs::remove_dir_all(cluster.data_dir(1)).unwrap();
+    cluster.replace_disk(1);
     cluster.founders = (1..=3).map(member).collect();
     let leader = cluster.leader().await;
     cluster
@@ -253,18 +253,18 @@ async fn led_by_another_member() -> Cluster {
     let mut cluster = Cluster::started(1).await;
     cluster.crash(1).await;
     let log = LogConfig::new(cluster.data_dir(1).join("log"));
-    let log = RaftLog::open(log, Arc::new(RealDisk), Box::new(|_| {})).unwrap();
+    let log = RaftLog::open(log, cluster.disk(1), Box::new(|_| {})).unwrap();
     let vote = Vote {
         term: log.state().vote.unwrap().term + 1,
         leader: 2,
         committed: true,
     };
-    log.save_vote(vote, Box::new(|saved| saved.unwrap())).unwrap();
+    synced(|done| log.save_vote(vote, done)).await;
     log.close();
     cluster
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_first_member_does_not_elect_itself_if_it_restarts_while_it_gets_its_log_again() {
     let mut cluster = led_by_another_member().await;
     mark_as_rejoining(&cluster, 1);
@@ -277,7 +277,7 @@ async fn the_first_member_does_not_elect_itself_if_it_restarts_while_it_gets_its
 }
 
 /// The last leader has taken itself out of the group, and the power failed before this member elected itself.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_only_voter_leads_after_a_restart_even_if_it_was_not_the_last_leader() {
     let mut cluster = led_by_another_member().await;
     cluster.start(1).await;
@@ -286,7 +286,7 @@ async fn the_only_voter_leads_after_a_restart_even_if_it_was_not_the_last_leader
 }
 
 /// The mark stays if the disk refuses the write that removes it. With one thread, the task of openraft runs only when `start` waits.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_only_voter_leads_after_a_restart_if_it_has_led_before_even_if_it_is_marked() {
     let mut cluster = Cluster::started(1).await;
     cluster.crash(1).await;
@@ -297,12 +297,12 @@ async fn the_only_voter_leads_after_a_restart_if_it_has_led_before_even_if_it_is
 }
 
 /// Otherwise it would take an old membership for the newest if it restarts before.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_that_an_operator_adds_is_marked_until_it_has_everything() {
     let mut cluster = Cluster::started(3).await;
     cluster.start(4).await;
     let is_marked = || {
-        let identity = Identity::load(&RealDisk, &cluster.data_dir(4)).unwrap();
+        let identity = Identity::load(&*cluster.disk(4), &cluster.data_dir(4)).unwrap();
         identity.unwrap().incomplete
     };
     eventually("it waits", || async { is_marked().then_some(()) }).await;

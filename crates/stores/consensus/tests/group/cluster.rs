@@ -1,21 +1,22 @@
-//! A cluster of members in one process, with real files and a simulated network that can be partitioned.
+//! A cluster of members in one thread, with in-memory disks and an in-memory network that can be partitioned.
 //!
-//! The tests use real time, because the log does not work with a paused clock. The election timeouts are those of the
-//! product: shorter ones fail on a busy machine.
+//! The tests run on tokio's paused clock, with the timeouts of the product. Election timeouts are random, so runs differ.
 
 use bytes::Bytes;
 use muster_consensus::testing::Journal;
 use muster_consensus::{Committed, Config, Consensus, Files, Level, ProposeError, Role, StartError, Status};
 use muster_model::{Member, MemberId};
-use muster_runtime::{Clock, Shutdown, Tasks};
+use muster_runtime::{Clock, Shutdown, Tasks, keep_to_one_thread};
 use muster_storage::testing::FaultyDisk;
-use muster_storage::{Disk, RealDisk};
+use muster_storage::{Disk, Done, RealDisk};
 use muster_transport::memory::{MemoryTransport, Network};
 use std::collections::BTreeMap;
 use std::future::Future;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use tempfile::TempDir;
+use tokio::sync::oneshot;
 
 pub(crate) const SOON: Duration = Duration::from_secs(30);
 /// Longer than the time after which a silent leader counts as lost: twice the longest election timeout (1 s).
@@ -23,12 +24,13 @@ pub(crate) const SILENCE: Duration = Duration::from_millis(2_500);
 
 pub(crate) struct Cluster {
     pub(crate) network: Network,
-    pub(crate) folder: tempfile::TempDir,
+    /// If set, the members use real files in this folder instead of `disks`.
+    real_folder: Option<TempDir>,
     pub(crate) clock: Clock,
     pub(crate) founders: Vec<Member>,
     /// Changes the settings of every node that starts.
     pub(crate) configure: fn(&mut Config),
-    /// Nodes without an entry use real files.
+    /// A node without an entry gets an empty disk when it starts.
     pub(crate) disks: BTreeMap<u64, FaultyDisk>,
     /// Nodes without an entry know the newest level.
     pub(crate) known_levels: BTreeMap<u64, Level>,
@@ -69,17 +71,45 @@ pub(crate) async fn eventually<T, F: Future<Output = Option<T>>>(what: &str, mut
         .unwrap_or_else(|_| panic!("never: {what}"))
 }
 
+/// Keeps all work in the thread of the test, and returns a clock that follows tokio's. A paused clock would not wait for
+/// other threads.
+pub(crate) fn simulated_clock() -> Clock {
+    keep_to_one_thread(true);
+    Clock::manual(1_700_000_000_000)
+}
+
+/// Starts a write to a Raft log, and waits until it is synced. In one thread, `RaftLog::close` does not wait for that.
+pub(crate) async fn synced(write: impl FnOnce(Done) -> std::io::Result<()>) {
+    let (done, result) = oneshot::channel();
+    write(Box::new(|written| done.send(written).unwrap())).unwrap();
+    result.await.unwrap().unwrap();
+}
+
+/// Returns the paths of the files in `folder`.
+pub(crate) fn files(disk: &FaultyDisk, folder: &Path) -> Vec<PathBuf> {
+    let names = disk.list(folder).unwrap();
+    names.iter().map(|name| folder.join(name)).collect()
+}
+
 impl Cluster {
     pub(crate) fn new(size: u64) -> Self {
         Self {
             network: Network::new(),
-            folder: tempfile::tempdir().unwrap(),
-            clock: Clock::system(),
+            real_folder: None,
+            clock: simulated_clock(),
             founders: (1..=size).map(member).collect(),
             configure: |_| {},
             disks: BTreeMap::new(),
             known_levels: BTreeMap::new(),
             nodes: BTreeMap::new(),
+        }
+    }
+
+    /// For tests that move or delete folders. An in-memory disk has only files.
+    pub(crate) fn on_real_files(size: u64) -> Self {
+        Self {
+            real_folder: Some(tempfile::tempdir().unwrap()),
+            ..Self::new(size)
         }
     }
 
@@ -103,7 +133,21 @@ impl Cluster {
     }
 
     pub(crate) fn data_dir(&self, id: u64) -> PathBuf {
-        self.folder.path().join(id.to_string())
+        let folder = self.real_folder.as_ref().map_or(Path::new("/data"), TempDir::path);
+        folder.join(id.to_string())
+    }
+
+    /// Returns the disk of a member that has started before.
+    pub(crate) fn disk(&self, id: u64) -> Arc<dyn Disk> {
+        match self.real_folder {
+            Some(_) => Arc::new(RealDisk),
+            None => Arc::new(self.disks[&id].mount()),
+        }
+    }
+
+    /// Gives a stopped member an empty disk.
+    pub(crate) fn replace_disk(&mut self, id: u64) {
+        self.disks.remove(&id).unwrap();
     }
 
     pub(crate) async fn start(&mut self, id: u64) {
@@ -114,14 +158,13 @@ impl Cluster {
         let id = local.id;
         let mut config = Config::new(self.data_dir(id.0), local, self.founders.clone());
         (self.configure)(&mut config);
-        let disk: Arc<dyn Disk> = match self.disks.get(&id.0) {
-            Some(disk) => Arc::new(disk.mount()),
-            None => Arc::new(RealDisk),
-        };
+        if self.real_folder.is_none() {
+            self.disks.entry(id.0).or_insert_with(|| FaultyDisk::new(id.0));
+        }
         let transport = self.network.join(id);
         let journal = Journal::knowing(self.known_levels.get(&id.0).copied().unwrap_or(Level::NEWEST));
         let tasks = Tasks::new(Shutdown::new());
-        let files = Files::open(disk, &config).await?;
+        let files = Files::open(self.disk(id.0), &config).await?;
         let consensus = Consensus::start(
             files,
             config,

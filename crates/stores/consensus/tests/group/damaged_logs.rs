@@ -1,22 +1,20 @@
 //! Members whose logs or snapshots have flipped bits.
 
-use crate::cluster::{Cluster, SILENCE, eventually};
-use std::fs;
-use std::path::Path;
+use crate::cluster::{Cluster, SILENCE, eventually, files};
 
 /// Flips a bit in the log of a stopped member, before records that were synced later.
-fn damage(data_dir: &Path) {
-    let logs = fs::read_dir(data_dir.join("log")).unwrap();
-    let logs = logs.map(|entry| entry.unwrap().path());
-    let largest = logs.max_by_key(|path| fs::metadata(path).unwrap().len()).unwrap();
-    let mut bytes = fs::read(&largest).unwrap();
-    let at = bytes.len() / 3;
-    bytes[at] ^= 1;
-    fs::write(&largest, bytes).unwrap();
+fn damage(cluster: &Cluster, id: u64) {
+    let (disk, folder) = (cluster.disk(id), cluster.data_dir(id).join("log"));
+    let names = disk.list(&folder).unwrap();
+    let logs = names.iter().map(|name| disk.open(&folder.join(name)).unwrap());
+    let largest = logs.max_by_key(|file| file.length().unwrap()).unwrap();
+    let (at, mut byte) = (largest.length().unwrap() / 3, [0]);
+    largest.read_at(at, &mut byte).unwrap();
+    largest.write_at(at, &[byte[0] ^ 1]).unwrap();
 }
 
-async fn with_entries(size: u64) -> (Cluster, Vec<String>) {
-    let cluster = Cluster::started(size).await;
+async fn with_entries(mut cluster: Cluster) -> (Cluster, Vec<String>) {
+    cluster.start_all(cluster.founders.len() as u64).await;
     let entries: Vec<_> = (0..30).map(|number| format!("entry {number}")).collect();
     for entry in &entries {
         cluster.propose(1, entry).await.unwrap();
@@ -24,9 +22,9 @@ async fn with_entries(size: u64) -> (Cluster, Vec<String>) {
     (cluster, entries)
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_with_a_damaged_log_sets_it_aside_and_heals_from_the_others() {
-    let (mut cluster, entries) = with_entries(3).await;
+    let (mut cluster, entries) = with_entries(Cluster::on_real_files(3)).await;
     let entries: Vec<_> = entries.iter().map(String::as_str).collect();
     for id in 1..=3 {
         cluster.holds(id, &entries).await;
@@ -34,7 +32,7 @@ async fn a_member_with_a_damaged_log_sets_it_aside_and_heals_from_the_others() {
     // The second one is the leader. It also recovers from the others.
     for id in [cluster.follower().await, cluster.leader().await] {
         cluster.crash(id).await;
-        damage(&cluster.data_dir(id));
+        damage(&cluster, id);
         cluster.start(id).await;
         cluster.holds(id, &entries).await;
         cluster.voters(id, &[1, 2, 3]).await;
@@ -44,12 +42,12 @@ async fn a_member_with_a_damaged_log_sets_it_aside_and_heals_from_the_others() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn members_whose_logs_are_all_damaged_do_not_start_a_new_group() {
-    let (mut cluster, _) = with_entries(3).await;
+    let (mut cluster, _) = with_entries(Cluster::new(3)).await;
     for id in 1..=3 {
         cluster.crash(id).await;
-        damage(&cluster.data_dir(id));
+        damage(&cluster, id);
     }
     for restart in 0..2 {
         for id in 1..=3 {
@@ -63,16 +61,16 @@ async fn members_whose_logs_are_all_damaged_do_not_start_a_new_group() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_only_member_does_not_start_with_a_damaged_log() {
-    let (mut cluster, _) = with_entries(1).await;
+    let (mut cluster, _) = with_entries(Cluster::new(1)).await;
     cluster.crash(1).await;
-    damage(&cluster.data_dir(1));
+    damage(&cluster, 1);
     let error = cluster.start_at(crate::cluster::member(1)).await.unwrap_err();
     assert!(error.to_string().contains("the raft log is damaged"), "{error}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_replaces_its_damaged_snapshot_for_a_member_that_needs_it() {
     let mut cluster = Cluster::new(3);
     cluster.configure = |config| config.snapshot_every_entries = 20;
@@ -82,7 +80,7 @@ async fn a_leader_replaces_its_damaged_snapshot_for_a_member_that_needs_it() {
     for damage in damages {
         let emptied = cluster.follower().await;
         cluster.crash(emptied).await;
-        fs::remove_dir_all(cluster.data_dir(emptied)).unwrap();
+        cluster.replace_disk(emptied);
         let leader = cluster.leader().await;
         // Stop right after a snapshot, so that the next regular one is far away.
         let before = cluster.status(leader).snapshot_index;
@@ -94,11 +92,11 @@ async fn a_leader_replaces_its_damaged_snapshot_for_a_member_that_needs_it() {
             (cluster.status(leader).purged_index > before).then_some(())
         })
         .await;
-        for file in fs::read_dir(cluster.data_dir(leader).join("snapshots")).unwrap() {
-            let path = file.unwrap().path();
-            let mut bytes = fs::read(&path).unwrap();
-            damage(&mut bytes);
-            fs::write(path, bytes).unwrap();
+        let disk = &cluster.disks[&leader];
+        let snapshots = files(disk, &cluster.data_dir(leader).join("snapshots"));
+        assert!(!snapshots.is_empty());
+        for path in snapshots {
+            disk.edit(&path, damage);
         }
         cluster.start(emptied).await;
         let expected: Vec<_> = entries.iter().map(String::as_str).collect();

@@ -3,21 +3,13 @@
 use crate::cluster::{Cluster, command, eventually};
 use bytes::Bytes;
 use muster_consensus::{ProposeError, Role};
-use muster_storage::testing::FaultyDisk;
 
 /// Less than half of the default reserve.
 pub(crate) const ALMOST_FULL_BYTES: u64 = 100 << 20;
 
-pub(crate) async fn on_faulty_disks(size: u64) -> Cluster {
-    let mut cluster = Cluster::new(size);
-    cluster.disks = (1..=size).map(|id| (id, FaultyDisk::new(id))).collect();
-    cluster.start_all(size).await;
-    cluster
-}
-
 /// Found by a test attack: 155 writes of 1 MiB filled a disk of 200 MB, because the log was purged only by the number
 /// of entries.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_log_with_large_entries_is_purged_by_its_size() {
     let mut cluster = Cluster::new(1);
     cluster.configure = |config| config.log_bytes_max = 4 << 20;
@@ -26,15 +18,10 @@ async fn a_log_with_large_entries_is_purged_by_its_size() {
         let large = Bytes::from(vec![7; 1 << 20]);
         cluster.node(1).propose(large, cluster.soon()).await.unwrap();
     }
-    let log = cluster.data_dir(1).join("log");
+    let (disk, log) = (cluster.disk(1), cluster.data_dir(1).join("log"));
     let log_bytes = || -> u64 {
-        let segments = std::fs::read_dir(&log).unwrap();
-        // A segment can be removed while the folder is read.
-        segments
-            .flatten()
-            .filter_map(|segment| segment.metadata().ok())
-            .map(|data| data.len())
-            .sum()
+        let length = |name: &String| disk.open(&log.join(name)).unwrap().length().unwrap();
+        disk.list(&log).unwrap().iter().map(length).sum()
     };
     eventually("the log is purged", || async {
         (cluster.status(1).purged_index > 30 && log_bytes() < 40 << 20).then_some(())
@@ -43,9 +30,9 @@ async fn a_log_with_large_entries_is_purged_by_its_size() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn when_all_disks_are_almost_full_writes_are_refused_by_name_and_the_members_go_on() {
-    let cluster = on_faulty_disks(3).await;
+    let cluster = Cluster::started(3).await;
     cluster.propose(1, "before").await.unwrap();
     cluster
         .disks
@@ -65,9 +52,9 @@ async fn when_all_disks_are_almost_full_writes_are_refused_by_name_and_the_membe
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_whose_disk_is_almost_full_hands_over_and_writes_go_on() {
-    let cluster = on_faulty_disks(3).await;
+    let cluster = Cluster::started(3).await;
     let full = cluster.leader().await;
     cluster.disks[&full].fill_up_after(ALMOST_FULL_BYTES);
     let new = cluster.leader_but(full).await;

@@ -3,7 +3,6 @@
 use crate::cluster::{Cluster, eventually};
 use muster_model::MemberId;
 use std::fs;
-use std::path::Path;
 
 /// Makes the members skip one command that the others apply.
 async fn skip_at(cluster: &Cluster, skipping: &[u64], command: &str) {
@@ -37,23 +36,17 @@ async fn reload(cluster: &mut Cluster, id: u64) -> String {
     drop(stopped);
     cluster.start(id).await;
     assert_eq!(cluster.status(id).diverged_states, 1);
-    let mut kept = fs::read_dir(cluster.data_dir(id).join("diverged")).unwrap();
-    String::from_utf8_lossy(&fs::read(kept.next().unwrap().unwrap().path()).unwrap()).into_owned()
+    let (disk, folder) = (cluster.disk(id), cluster.data_dir(id).join("diverged"));
+    let kept = disk.open(&folder.join(&disk.list(&folder).unwrap()[0])).unwrap();
+    let mut state = vec![0; kept.length().unwrap() as usize];
+    kept.read_at(0, &mut state).unwrap();
+    String::from_utf8_lossy(&state).into_owned()
 }
 
-fn copy(from: &Path, to: &Path) {
-    fs::create_dir_all(to).unwrap();
-    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
-        match entry.path().is_dir() {
-            true => copy(&entry.path(), &to.join(entry.file_name())),
-            false => drop(fs::copy(entry.path(), to.join(entry.file_name())).unwrap()),
-        }
-    }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_follower_with_another_state_keeps_it_aside_and_reloads() {
-    let mut cluster = Cluster::started(3).await;
+    let mut cluster = Cluster::on_real_files(3);
+    cluster.start_all(3).await;
     cluster.propose(1, "first").await.unwrap();
     let follower = cluster.follower().await;
     skip_at(&cluster, &[follower], "skipped").await;
@@ -70,7 +63,7 @@ async fn a_follower_with_another_state_keeps_it_aside_and_reloads() {
 }
 
 /// Old binaries have skipped an entry that the leader knew. The entry is still in the logs, so a replay would differ again.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_that_differs_from_the_majority_gets_a_snapshot_and_not_the_log() {
     let mut cluster = Cluster::started(3).await;
     cluster.propose(1, "first").await.unwrap();
@@ -86,7 +79,7 @@ async fn a_leader_that_differs_from_the_majority_gets_a_snapshot_and_not_the_log
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_that_differs_without_a_majority_waits_with_its_data_until_one_decides() {
     let mut cluster = Cluster::started(3).await;
     let absent = cluster.follower().await;
@@ -111,11 +104,10 @@ async fn a_member_that_differs_without_a_majority_waits_with_its_data_until_one_
 async fn lose_writes(cluster: &mut Cluster, elections: usize) -> [u64; 3] {
     let holder = cluster.leader().await;
     let [behind, reverted] = [1, 2].map(|step| (holder + step - 1) % 3 + 1);
-    let backup = cluster.folder.path().join("backup");
     cluster.crash(behind).await;
     cluster.propose(holder, "first").await.unwrap();
     cluster.crash(reverted).await;
-    copy(&cluster.data_dir(reverted), &backup);
+    let backup = cluster.disks[&reverted].copy();
     cluster.start(reverted).await;
     let term = cluster.status(holder).term + elections as u64;
     while cluster.status(holder).term < term {
@@ -130,8 +122,7 @@ async fn lose_writes(cluster: &mut Cluster, elections: usize) -> [u64; 3] {
     let follower = cluster.follower().await;
     cluster.crash(follower).await;
     cluster.crash(holder + reverted - follower).await;
-    fs::remove_dir_all(cluster.data_dir(reverted)).unwrap();
-    fs::rename(&backup, cluster.data_dir(reverted)).unwrap();
+    cluster.disks.insert(reverted, backup);
     cluster.start(behind).await;
     cluster.start(reverted).await;
     cluster.propose(behind, "second").await.unwrap();
@@ -139,7 +130,7 @@ async fn lose_writes(cluster: &mut Cluster, elections: usize) -> [u64; 3] {
     [holder, behind, reverted]
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_notices_at_once_that_the_leader_lacks_what_it_has_applied() {
     let mut cluster = Cluster::started(3).await;
     let [holder, ..] = lose_writes(&mut cluster, 0).await;
@@ -152,7 +143,7 @@ async fn a_member_notices_at_once_that_the_leader_lacks_what_it_has_applied() {
 }
 
 /// The reverted member has written the lost entries as the leader, and wins the same term again.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_notices_a_leader_that_has_led_in_the_same_term_before() {
     let mut cluster = Cluster::started(3).await;
     let [holder, ..] = lose_writes(&mut cluster, 1).await;
@@ -172,7 +163,7 @@ async fn a_member_notices_a_leader_that_has_led_in_the_same_term_before() {
 
 /// The log with the lost writes has the higher term, so its member wins an election. If both others dropped their logs, no
 /// majority could add them again.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn members_keep_their_data_against_a_leader_that_differs_from_all_of_them() {
     let mut cluster = Cluster::started(3).await;
     let [holder, one, other] = lose_writes(&mut cluster, 10).await;

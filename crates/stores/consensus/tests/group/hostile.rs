@@ -32,7 +32,7 @@ async fn send(cluster: &Cluster, from: u64, to: u64, route: Route, vote: Vote) -
 }
 
 /// Found by a test attack: after one message with the highest term no leader was ever elected again.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_term_that_is_far_ahead_is_refused_and_elections_go_on() {
     let cluster = Cluster::started(3).await;
     let leader = cluster.leader().await;
@@ -60,7 +60,7 @@ async fn a_term_that_is_far_ahead_is_refused_and_elections_go_on() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_cannot_send_the_vote_of_another_one() {
     let cluster = Cluster::started(3).await;
     let leader = cluster.leader().await;
@@ -77,7 +77,7 @@ async fn a_member_cannot_send_the_vote_of_another_one() {
 }
 
 /// It would follow that leader, but elect itself in the next term immediately, so that the other group never keeps a leader.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_only_voter_of_a_group_refuses_the_leader_of_another_one() {
     let mut cluster = Cluster::started(1).await;
     // It belongs to no group.

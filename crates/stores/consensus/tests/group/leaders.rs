@@ -5,7 +5,7 @@ use muster_consensus::{ProposeError, Role};
 use muster_model::MemberId;
 use std::time::Duration;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_new_leader_takes_over_when_the_old_one_is_cut_off_and_nothing_acknowledged_is_lost() {
     let cluster = Cluster::started(3).await;
     let old = cluster.leader().await;
@@ -44,7 +44,7 @@ async fn a_new_leader_takes_over_when_the_old_one_is_cut_off_and_nothing_acknowl
 }
 
 /// openraft alone reports the last leader until another one is elected.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_that_is_cut_off_reports_no_leader_and_refuses_writes() {
     let cluster = Cluster::started(3).await;
     let follower = cluster.follower().await;
@@ -65,7 +65,7 @@ async fn a_member_that_is_cut_off_reports_no_leader_and_refuses_writes() {
 
 /// In its old term, the leader could write a different entry at an index that the others have committed. It also does not know
 /// the committed index: after a restart of all members, a linearizable read got an index below an acknowledged write.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_restarted_leader_does_not_continue_in_its_old_term() {
     let mut cluster = Cluster::started(3).await;
     for round in 0..3 {
@@ -87,7 +87,7 @@ async fn a_restarted_leader_does_not_continue_in_its_old_term() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_only_member_stays_leader_without_traffic() {
     let cluster = Cluster::started(1).await;
     // A leader with followers would step down after this time without an answer.
@@ -97,7 +97,7 @@ async fn the_only_member_stays_leader_without_traffic() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn any_member_can_request_a_leader_transfer() {
     let cluster = Cluster::started(3).await;
     let follower = cluster.follower().await;

@@ -3,14 +3,14 @@
 use crate::cluster::{Cluster, eventually, member};
 use muster_consensus::{Level, MemberLevel};
 use muster_model::MemberId;
-use muster_storage::{Identity, RealDisk};
+use muster_storage::Identity;
 
 async fn restart_knowing(cluster: &mut Cluster, id: u64, level: Level) {
     cluster.known_levels.insert(id, level);
     cluster.start(id).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn members_report_their_levels_and_a_new_group_knows_the_lowest() {
     let mut cluster = Cluster::new(3);
     cluster.known_levels.insert(2, Level::SECOND);
@@ -33,7 +33,7 @@ async fn members_report_their_levels_and_a_new_group_knows_the_lowest() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_that_comes_back_with_an_older_program_gets_no_entries_and_says_why() {
     let mut cluster = Cluster::started(3).await;
     let old = cluster.follower().await;
@@ -41,7 +41,7 @@ async fn a_member_that_comes_back_with_an_older_program_gets_no_entries_and_says
     let leader = cluster.leader().await;
     cluster.propose(leader, "level 3").await.unwrap();
     assert_eq!(
-        Identity::required_level(&RealDisk, &cluster.data_dir(leader)).unwrap(),
+        Identity::required_level(&*cluster.disk(leader), &cluster.data_dir(leader)).unwrap(),
         3
     );
     restart_knowing(&mut cluster, old, Level::SECOND).await;
@@ -60,7 +60,7 @@ async fn a_member_that_comes_back_with_an_older_program_gets_no_entries_and_says
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_stops_at_an_entry_that_it_does_not_understand() {
     let cluster = Cluster::started(1).await;
     cluster.propose(1, "a").await.unwrap();
@@ -73,12 +73,12 @@ async fn a_member_stops_at_an_entry_that_it_does_not_understand() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn an_older_program_is_not_added() {
     let mut cluster = Cluster::started(1).await;
     restart_knowing(&mut cluster, 2, Level::SECOND).await;
     eventually("it waits to be added", || async {
-        let identity = Identity::load(&RealDisk, &cluster.data_dir(2)).unwrap();
+        let identity = Identity::load(&*cluster.disk(2), &cluster.data_dir(2)).unwrap();
         identity.unwrap().incomplete.then_some(())
     })
     .await;
@@ -92,16 +92,16 @@ async fn an_older_program_is_not_added() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_folder_of_a_higher_level_is_refused() {
     let mut cluster = Cluster::started(1).await;
     cluster.crash(1).await;
-    Identity::require_level(&RealDisk, &cluster.data_dir(1), Level::NEWEST.0 + 1).unwrap();
+    Identity::require_level(&*cluster.disk(1), &cluster.data_dir(1), Level::NEWEST.0 + 1).unwrap();
     let refused = cluster.start_at(member(1)).await.unwrap_err();
     assert!(refused.to_string().contains("start a newer program"), "{refused}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn level_2_is_written_to_a_snapshot_and_leaves_the_identity_to_the_second_release() {
     let cluster = Cluster::started(1).await;
     let index = cluster.propose(1, "level 2").await.unwrap().index;
@@ -109,6 +109,9 @@ async fn level_2_is_written_to_a_snapshot_and_leaves_the_identity_to_the_second_
         (cluster.status(1).snapshot_index >= index).then_some(())
     })
     .await;
-    assert_eq!(Identity::required_level(&RealDisk, &cluster.data_dir(1)).unwrap(), 1);
+    assert_eq!(
+        Identity::required_level(&*cluster.disk(1), &cluster.data_dir(1)).unwrap(),
+        1
+    );
     cluster.stop().await;
 }

@@ -1,8 +1,6 @@
 //! Members that have lost the end of their log.
 
-use crate::cluster::{Cluster, eventually, member};
-use std::fs;
-use std::path::PathBuf;
+use crate::cluster::{Cluster, eventually, files, member};
 use std::time::Duration;
 
 /// Longer than a member in doubt waits for a missing voter, and an election.
@@ -11,16 +9,15 @@ const LAST: &str = "the last write";
 
 /// Changes the segment that contains [`LAST`]. `edit` gets the offset of the command.
 fn edit_log(cluster: &Cluster, id: u64, edit: fn(&mut Vec<u8>, usize)) {
-    let files = fs::read_dir(cluster.data_dir(id).join("log")).unwrap();
-    let mut found = files.filter_map(|file| {
-        let path = file.unwrap().path();
-        let bytes = fs::read(&path).unwrap();
+    let disk = &cluster.disks[&id];
+    let segments = files(disk, &cluster.data_dir(id).join("log"));
+    let mut found = segments.iter().filter_map(|path| {
+        let bytes = disk.read(path);
         let at = bytes.windows(LAST.len()).position(|part| part == LAST.as_bytes())?;
-        Some((path, bytes, at))
+        Some((path, at))
     });
-    let (path, mut bytes, at) = found.next().unwrap();
-    edit(&mut bytes, at);
-    fs::write(path, bytes).unwrap();
+    let (path, at) = found.next().unwrap();
+    disk.edit(path, |bytes| edit(bytes, at));
 }
 
 /// Flips a bit in the last command of a member that was killed before it wrote anything else.
@@ -39,13 +36,13 @@ fn tear(bytes: &mut Vec<u8>, _: usize) {
     bytes.extend_from_slice(&[9, 0, 0, 0, 7]);
 }
 
-fn doubt_file(cluster: &Cluster, id: u64) -> PathBuf {
-    cluster.data_dir(id).join("log/doubt")
+fn has_doubt_file(cluster: &Cluster, id: u64) -> bool {
+    cluster.disk(id).open(&cluster.data_dir(id).join("log/doubt")).is_ok()
 }
 
 async fn doubt_ends(cluster: &Cluster, id: u64) {
     eventually("the doubt ends", || async {
-        (!doubt_file(cluster, id).exists()).then_some(())
+        (!has_doubt_file(cluster, id)).then_some(())
     })
     .await;
 }
@@ -89,7 +86,7 @@ async fn waits_for_the_member_with_the_write(damage: fn(&mut Vec<u8>, usize)) {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_that_has_lost_an_acknowledged_write_elects_no_leader_that_lacks_it() {
     tokio::join!(
         waits_for_the_member_with_the_write(flip),
@@ -116,7 +113,7 @@ async fn waits_for_an_added_voter(founders: u64, configured: u64, damage: fn(&mu
 
     if configured > founders {
         // As if an older release had added the members.
-        fs::remove_file(cluster.data_dir(1).join("grown")).unwrap();
+        cluster.disk(1).remove(&cluster.data_dir(1).join("grown")).unwrap();
     }
     cluster.founders = (1..=configured).map(member).collect();
     cluster.start(1).await;
@@ -134,7 +131,7 @@ async fn waits_for_an_added_voter(founders: u64, configured: u64, damage: fn(&mu
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_waits_for_a_voter_that_the_lost_end_of_its_log_had_added() {
     tokio::join!(
         waits_for_an_added_voter(1, 1, cut),
@@ -149,7 +146,7 @@ async fn majority_starts(damage: fn(&mut Vec<u8>, usize), expected: &[&str]) {
     for id in 1..=2 {
         edit_log(&cluster, id, damage);
         cluster.start(id).await;
-        assert!(doubt_file(&cluster, id).exists());
+        assert!(has_doubt_file(&cluster, id));
     }
     cluster.propose(1, "after").await.unwrap();
     for id in 1..=2 {
@@ -159,7 +156,7 @@ async fn majority_starts(damage: fn(&mut Vec<u8>, usize), expected: &[&str]) {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_majority_starts_when_the_last_write_of_each_member_is_torn() {
     // In the second case, the disks have reported a sync that they had not done.
     tokio::join!(
@@ -168,7 +165,7 @@ async fn a_majority_starts_when_the_last_write_of_each_member_is_torn() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_only_member_starts_without_the_end_of_its_log() {
     let mut cluster = stopped(1).await;
     edit_log(&cluster, 1, flip);
@@ -179,7 +176,7 @@ async fn the_only_member_starts_without_the_end_of_its_log() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_sends_a_follower_again_what_the_follower_has_acknowledged_and_lost() {
     let mut cluster = Cluster::started(3).await;
     cluster.propose(1, LAST).await.unwrap();

@@ -1,4 +1,4 @@
-//! Whole Raft groups in one process.
+//! Whole Raft groups in one thread, on a paused clock.
 
 mod bootstrap;
 mod cluster;

@@ -5,7 +5,7 @@ use muster_consensus::MemberChangeError;
 use muster_model::{Member, MemberId};
 use std::time::Duration;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn members_are_added_removed_and_replaced_at_run_time() {
     let mut cluster = Cluster::started(3).await;
     cluster.propose(1, "a").await.unwrap();
@@ -40,7 +40,7 @@ async fn members_are_added_removed_and_replaced_at_run_time() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_new_member_adds_itself_if_its_settings_say_so() {
     let mut cluster = Cluster::started(3).await;
     cluster.propose(1, "a").await.unwrap();
@@ -53,7 +53,7 @@ async fn a_new_member_adds_itself_if_its_settings_say_so() {
 }
 
 /// In Kubernetes, all new nodes start at the same time with the list of all nodes.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn new_members_with_a_longer_list_of_founders_add_themselves_to_the_group() {
     let mut cluster = Cluster::started(3).await;
     cluster.propose(1, "a").await.unwrap();
@@ -69,7 +69,7 @@ async fn new_members_with_a_longer_list_of_founders_add_themselves_to_the_group(
 }
 
 /// In Kubernetes, the pods above the new number stop at the same time, and may start again later with their old disks.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn members_leave_together_and_join_again_with_their_old_folders() {
     let mut cluster = Cluster::new(3);
     cluster.configure = |config| config.joins = true;
@@ -93,7 +93,7 @@ async fn members_leave_together_and_join_again_with_their_old_folders() {
 }
 
 /// In Kubernetes, a pod can be new when the number of nodes is reduced again.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_that_has_not_joined_yet_can_leave() {
     let mut cluster = Cluster::started(3).await;
     cluster.start(4).await;
@@ -102,7 +102,7 @@ async fn a_member_that_has_not_joined_yet_can_leave() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_does_not_leave_if_the_others_are_no_majority() {
     let mut cluster = Cluster::started(3).await;
     let leader = cluster.leader().await;
@@ -119,7 +119,7 @@ async fn a_member_does_not_leave_if_the_others_are_no_majority() {
 }
 
 /// Each of the three can leave, but not all of them.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn members_that_leave_together_leave_a_majority_behind() {
     let mut cluster = Cluster::started(5).await;
     let leader = cluster.leader().await;
@@ -134,7 +134,7 @@ async fn members_that_leave_together_leave_a_majority_behind() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_that_does_not_answer_never_becomes_a_voter() {
     let cluster = Cluster::started(1).await;
     let deadline = cluster.clock.now() + Duration::from_millis(300);
@@ -146,7 +146,7 @@ async fn a_member_that_does_not_answer_never_becomes_a_voter() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_removal_that_would_leave_no_majority_is_refused() {
     let mut cluster = Cluster::started(3).await;
     let leader = cluster.leader().await;
@@ -173,7 +173,7 @@ async fn a_removal_that_would_leave_no_majority_is_refused() {
 }
 
 /// Its log says that it belongs to the group, with the old address.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_removed_member_that_returns_with_a_new_address_stays_out_until_it_is_added() {
     let mut cluster = Cluster::started(3).await;
     let (removed, leader) = cluster.remove_crashed_follower().await;
@@ -196,7 +196,7 @@ async fn a_removed_member_that_returns_with_a_new_address_stays_out_until_it_is_
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_new_address_of_a_returning_member_is_recorded() {
     let mut cluster = Cluster::started(3).await;
     let moved_id = cluster.follower().await;
@@ -221,7 +221,7 @@ async fn the_new_address_of_a_returning_member_is_recorded() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_is_added_although_the_leader_changes_while_it_catches_up() {
     let mut cluster = Cluster::started(3).await;
     cluster.start(4).await;
@@ -242,7 +242,7 @@ async fn a_member_is_added_although_the_leader_changes_while_it_catches_up() {
 }
 
 /// A promotion has two steps. The request ends after the first, because the leader does not hear the new member.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_repeated_request_finishes_a_promotion_that_has_timed_out_halfway() {
     let mut cluster = Cluster::started(1).await;
     cluster.start(2).await;
@@ -263,7 +263,7 @@ async fn a_repeated_request_finishes_a_promotion_that_has_timed_out_halfway() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_removal_does_not_wait_for_a_majority_to_come_back() {
     let mut cluster = Cluster::started(3).await;
     cluster.crash(2).await;

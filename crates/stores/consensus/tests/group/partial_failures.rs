@@ -1,7 +1,7 @@
 //! Members that run, but are far away, half cut off, or cannot store anything.
 
 use crate::cluster::{Cluster, SILENCE, command, eventually};
-use crate::disks::{ALMOST_FULL_BYTES, on_faulty_disks};
+use crate::disks::ALMOST_FULL_BYTES;
 use bytes::Bytes;
 use muster_consensus::Fault;
 use muster_model::MemberId;
@@ -35,7 +35,7 @@ async fn until_written(cluster: &Cluster, id: u64, command: Bytes) {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn writes_and_strong_reads_work_after_a_pause_with_round_trips_of_300_ms() {
     let cluster = Cluster::started(3).await;
     let leader = cluster.leader().await;
@@ -55,7 +55,7 @@ async fn writes_and_strong_reads_work_after_a_pause_with_round_trips_of_300_ms()
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_that_nobody_can_call_hands_over_and_is_behind_until_the_repair() {
     let cluster = Cluster::started(3).await;
     let old = cluster.leader().await;
@@ -71,7 +71,7 @@ async fn a_leader_that_nobody_can_call_hands_over_and_is_behind_until_the_repair
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_whose_links_pass_only_small_packets_is_replaced() {
     let cluster = Cluster::started(3).await;
     let old = cluster.leader().await;
@@ -91,7 +91,7 @@ async fn a_leader_whose_links_pass_only_small_packets_is_replaced() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_follower_that_can_call_nobody_is_behind_although_it_gets_all_entries() {
     let cluster = Cluster::started(3).await;
     let follower = cluster.follower().await;
@@ -100,7 +100,7 @@ async fn a_follower_that_can_call_nobody_is_behind_although_it_gets_all_entries(
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_leadership_is_not_transferred_to_a_member_that_does_not_answer() {
     let cluster = Cluster::started(3).await;
     let leader = cluster.leader().await;
@@ -115,9 +115,9 @@ async fn the_leadership_is_not_transferred_to_a_member_that_does_not_answer() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_follower_that_hears_only_the_leader_knows_that_it_lacks_entries() {
-    let cluster = on_faulty_disks(3).await;
+    let cluster = Cluster::started(3).await;
     let leader = cluster.leader().await;
     let full = cluster.follower_of(leader);
     let third = 6 - leader - full;
@@ -129,9 +129,9 @@ async fn a_follower_that_hears_only_the_leader_knows_that_it_lacks_entries() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_follower_with_a_full_disk_is_behind_but_serves_again_when_the_others_are_gone() {
-    let mut cluster = on_faulty_disks(3).await;
+    let mut cluster = Cluster::started(3).await;
     let full = cluster.follower().await;
     cluster.disks[&full].fill_up_after(ALMOST_FULL_BYTES);
     until_written(&cluster, full, command("missed")).await;

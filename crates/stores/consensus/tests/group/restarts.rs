@@ -2,7 +2,7 @@
 
 use crate::cluster::{Cluster, command, eventually};
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn everything_acknowledged_survives_a_restart_of_all() {
     let mut cluster = Cluster::started(3).await;
     let mut expected = Vec::new();
@@ -28,7 +28,7 @@ async fn everything_acknowledged_survives_a_restart_of_all() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_restarted_member_applies_its_committed_entries_without_the_others() {
     let mut cluster = Cluster::started(3).await;
     let at = cluster.follower().await;
@@ -42,7 +42,7 @@ async fn a_restarted_member_applies_its_committed_entries_without_the_others() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_lagging_member_gets_a_snapshot_and_the_log_after_it() {
     let mut cluster = Cluster::new(3);
     cluster.configure = |config| config.snapshot_every_entries = 50;

@@ -1,17 +1,20 @@
 //! Members whose state is ahead of their log. This happens after a power loss, if the member had applied entries that
 //! the others had on their disks, but it had not synced them itself.
 
+use crate::cluster::{simulated_clock, synced};
 use bytes::Bytes;
 use muster_consensus::testing::Journal;
 use muster_consensus::{Config, Consensus, Files};
 use muster_model::{Member, MemberId};
 use muster_runtime::{Clock, Shutdown, Tasks};
-use muster_storage::{LogConfig, LogEntry, RaftLog, Reading, RealDisk};
+use muster_storage::testing::FaultyDisk;
+use muster_storage::{LogConfig, LogEntry, RaftLog, Reading};
 use muster_transport::memory::Network;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+const DATA_DIR: &str = "/data";
 const SOON: Duration = Duration::from_secs(15);
 /// Number of commands in the log and in the state.
 const IN_LOG: u64 = 30;
@@ -25,7 +28,7 @@ struct Single {
 }
 
 impl Single {
-    async fn start(data_dir: &Path, journal: &Journal) -> Self {
+    async fn start(disk: &FaultyDisk, journal: &Journal) -> Self {
         let local = Member {
             id: MemberId(1),
             client_address: "10.0.0.1:8848".to_owned(),
@@ -36,12 +39,12 @@ impl Single {
             election_min: Duration::from_millis(150),
             election_max: Duration::from_millis(300),
             snapshot_every_entries: 10,
-            ..Config::new(data_dir.to_owned(), local.clone(), vec![local.clone()])
+            ..Config::new(DATA_DIR.into(), local.clone(), vec![local.clone()])
         };
-        let (tasks, clock) = (Tasks::new(Shutdown::new()), Clock::system());
+        let (tasks, clock) = (Tasks::new(Shutdown::new()), simulated_clock());
         let transport = Network::new().join(local.id);
         let machine = Arc::new(journal.clone());
-        let files = Files::open(Arc::new(RealDisk), &config).await.unwrap();
+        let files = Files::open(Arc::new(disk.mount()), &config).await.unwrap();
         let consensus = Consensus::start(files, config, transport, machine, clock.clone(), &tasks).await;
         Self {
             consensus: consensus.unwrap(),
@@ -64,26 +67,13 @@ impl Single {
     }
 }
 
-fn copy(from: &Path, to: &Path) {
-    std::fs::create_dir_all(to).unwrap();
-    for entry in std::fs::read_dir(from).unwrap() {
-        let entry = entry.unwrap();
-        let (path, copied) = (entry.path(), to.join(entry.file_name()));
-        if path.is_dir() {
-            copy(&path, &copied);
-        } else {
-            std::fs::copy(&path, &copied).unwrap();
-        }
-    }
-}
-
-/// Returns a state and a data folder whose log ends before it.
-async fn state_ahead_of_log(folder: &Path) -> (Journal, PathBuf) {
-    let (journal, kept, lost) = (Journal::new(), folder.join("kept"), folder.join("lost"));
+/// Returns a state and a disk whose log ends before it.
+async fn state_ahead_of_log() -> (Journal, FaultyDisk) {
+    let (journal, kept) = (Journal::new(), FaultyDisk::new(1));
     let single = Single::start(&kept, &journal).await;
     single.propose(IN_LOG).await;
     single.end().await;
-    copy(&kept, &lost);
+    let lost = kept.copy();
     let single = Single::start(&kept, &journal).await;
     single.propose(IN_STATE - IN_LOG).await;
     single.end().await;
@@ -91,8 +81,8 @@ async fn state_ahead_of_log(folder: &Path) -> (Journal, PathBuf) {
 }
 
 /// Checks that the member starts, accepts writes, and has a snapshot of the entries that its log lacks.
-async fn check_start(data_dir: &Path, journal: &Journal) {
-    let single = Single::start(data_dir, journal).await;
+async fn check_start(disk: &FaultyDisk, journal: &Journal) {
+    let single = Single::start(disk, journal).await;
     single.propose(1).await;
     assert_eq!(journal.commands().len() as u64, IN_STATE + 1);
     let status = single.consensus.status();
@@ -101,25 +91,24 @@ async fn check_start(data_dir: &Path, journal: &Journal) {
     single.end().await;
     // Start again with an empty state, which must be restored from the disk.
     let empty = Journal::new();
-    let single = Single::start(data_dir, &empty).await;
+    let single = Single::start(disk, &empty).await;
     single.propose(1).await;
     assert_eq!(empty.commands().len() as u64, IN_STATE + 2);
     single.end().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_whose_state_is_ahead_of_its_log_starts_and_writes_a_snapshot() {
-    let folder = tempfile::tempdir().unwrap();
-    let (journal, lost) = state_ahead_of_log(folder.path()).await;
+    let (journal, lost) = state_ahead_of_log().await;
     check_start(&lost, &journal).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn uncommitted_entries_of_an_old_leader_are_removed_at_the_start() {
-    let folder = tempfile::tempdir().unwrap();
-    let (journal, lost) = state_ahead_of_log(folder.path()).await;
+    let (journal, lost) = state_ahead_of_log().await;
     // Append old entries, so that the log is longer than the state.
-    let log = RaftLog::open(LogConfig::new(lost.join("log")), Arc::new(RealDisk), Box::new(|_| {})).unwrap();
+    let config = LogConfig::new(Path::new(DATA_DIR).join("log"));
+    let log = RaftLog::open(config, Arc::new(lost.mount()), Box::new(|_| {})).unwrap();
     let last = log.state().last.unwrap();
     let read = match log.read(last.index..last.index + 1, 1) {
         Reading::Ready(entries) => entries,
@@ -134,7 +123,7 @@ async fn uncommitted_entries_of_an_old_leader_are_removed_at_the_start() {
             ..read[0].clone()
         })
         .collect();
-    log.append(tail, Box::new(|written| written.unwrap())).unwrap();
+    synced(|done| log.append(tail, done)).await;
     log.close();
     check_start(&lost, &journal).await;
 }

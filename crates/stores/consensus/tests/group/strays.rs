@@ -23,7 +23,7 @@ async fn with_stray(fellows: &[u64], keeps_majority: bool) -> (Cluster, [u64; 3]
         true => cluster.crash(stray).await,
         false => cluster.crash_all().await,
     }
-    std::fs::remove_dir_all(cluster.data_dir(stray)).unwrap();
+    cluster.replace_disk(stray);
     let new = [&[stray], fellows].concat();
     let founders = std::mem::replace(&mut cluster.founders, new.iter().copied().map(member).collect());
     for id in new {
@@ -40,7 +40,7 @@ async fn with_stray(fellows: &[u64], keeps_majority: bool) -> (Cluster, [u64; 3]
     (cluster, ids)
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_that_has_founded_its_own_group_takes_no_writes_of_the_others_and_stops_serving() {
     let (mut cluster, [stray, one, other]) = with_stray(&[], true).await;
     // Usually, this member still takes the stray one for its leader.
@@ -56,7 +56,7 @@ async fn a_member_that_has_founded_its_own_group_takes_no_writes_of_the_others_a
     }
 
     cluster.crash(stray).await;
-    std::fs::remove_dir_all(cluster.data_dir(stray)).unwrap();
+    cluster.replace_disk(stray);
     cluster.start(stray).await;
     for id in 1..=3 {
         cluster.holds(id, &[&["a"; WRITES][..], &["d"]].concat()).await;
@@ -64,7 +64,7 @@ async fn a_member_that_has_founded_its_own_group_takes_no_writes_of_the_others_a
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_stray_member_does_not_serve_after_a_restart_with_the_founders_and_another_address() {
     let (mut cluster, [stray, ..]) = with_stray(&[], true).await;
     cluster.crash(stray).await;
@@ -81,7 +81,7 @@ async fn a_stray_member_does_not_serve_after_a_restart_with_the_founders_and_ano
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_stray_member_also_stops_if_the_others_have_no_leader_and_serves_when_they_are_gone() {
     let (mut cluster, [stray, one, _]) = with_stray(&[], false).await;
     cluster.start(one).await;
@@ -97,7 +97,7 @@ async fn a_stray_member_also_stops_if_the_others_have_no_leader_and_serves_when_
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_keeps_its_data_against_the_leader_of_a_group_that_it_does_not_belong_to() {
     let (mut cluster, [stray, one, _]) = with_stray(&[4, 5], false).await;
     let committed = cluster.node(stray).read_barrier(cluster.soon()).await.unwrap();

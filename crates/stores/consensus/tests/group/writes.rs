@@ -1,11 +1,10 @@
 //! Writes and linearizable reads.
 
 use crate::cluster::{Cluster, SOON, command, eventually};
-use muster_consensus::metrics::NOT_SHOWN_HERE;
 use muster_consensus::{ProposeError, Role};
 use std::time::Duration;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn proposals_at_any_member_are_applied_in_one_order_on_all() {
     let cluster = Cluster::started(3).await;
     for (at, text) in [(1, "a"), (2, "b"), (3, "c")] {
@@ -18,21 +17,18 @@ async fn proposals_at_any_member_are_applied_in_one_order_on_all() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_follower_has_applied_what_it_acknowledges() {
     let cluster = Cluster::started(3).await;
     let follower = cluster.follower().await;
     for number in 0..100 {
-        let late = NOT_SHOWN_HERE.get();
         cluster.propose(follower, &number.to_string()).await.unwrap();
-        let has_applied = cluster.nodes[&follower].journal.commands().len() == number + 1;
-        // If the machine hangs for half a second, the follower stops waiting, and counts this write.
-        assert!(has_applied || NOT_SHOWN_HERE.get() > late, "write {number}");
+        assert_eq!(cluster.nodes[&follower].journal.commands().len(), number + 1);
     }
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_read_barrier_shows_all_earlier_acknowledged_writes() {
     let cluster = Cluster::started(3).await;
     let leader = cluster.leader().await;
@@ -46,7 +42,7 @@ async fn a_read_barrier_shows_all_earlier_acknowledged_writes() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_member_without_a_majority_refuses_writes_within_the_deadline() {
     let mut cluster = Cluster::started(3).await;
     let leader = cluster.leader().await;
@@ -80,7 +76,7 @@ async fn a_member_without_a_majority_refuses_writes_within_the_deadline() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn proposals_above_the_limit_are_refused_and_the_others_committed() {
     let mut cluster = Cluster::new(1);
     cluster.start(1).await;
@@ -98,7 +94,7 @@ async fn proposals_above_the_limit_are_refused_and_the_others_committed() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_failed_state_machine_stops_the_member_and_the_status_has_the_reason() {
     let cluster = Cluster::started(1).await;
     let mut watch = cluster.node(1).watch();
