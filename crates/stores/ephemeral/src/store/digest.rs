@@ -8,11 +8,13 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// Number of leaves. When two members differ in a leaf, they exchange the list of its records. So the leaves are small:
 /// of a million instances each has 244.
-pub(crate) const LEAVES: usize = 4_096;
+///
+/// The unit tests of this crate have fewer leaves. They simulate hours, and a node locks every leaf several times a second.
+pub(crate) const LEAVES: usize = if cfg!(test) { 64 } else { 4_096 };
 
 /// Returns the leaf of a key: the upper bits of its hash.
 pub(crate) fn leaf_of(hash: u64) -> usize {
-    (hash >> 52) as usize
+    (hash >> (u64::BITS - LEAVES.ilog2())) as usize
 }
 
 /// Returns the minute of a write. Tombstones have one digest for each minute, and members compare only minutes that

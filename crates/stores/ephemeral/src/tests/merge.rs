@@ -98,7 +98,7 @@ fn after(records: impl IntoIterator<Item = (u16, u64, u64)>) -> Reading {
 }
 
 proptest! {
-    // Each case makes four stores of 4,096 leaves.
+    // Each case makes four stores.
     #![proptest_config(ProptestConfig::with_cases(64))]
     #[test]
     fn writes_in_any_order_repetition_and_grouping_give_the_same_store(
