@@ -943,8 +943,18 @@ async fn after_a_restart_of_all_nodes_instances_of_connections_stay_for_thirty_s
 /// A node that was isolated or suspended ends its connections late. It does not know where their clients are now.
 #[tokio::test(start_paused = true)]
 async fn the_late_end_of_a_connection_does_not_remove_its_client_from_the_node_that_it_has_moved_to() {
+    end_late_after_a_move(2).await;
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "slow: ten rounds of a partition"]
+async fn the_late_end_of_a_connection_does_not_remove_its_moved_client_in_ten_rounds() {
+    end_late_after_a_move(10).await;
+}
+
+async fn end_late_after_a_move(rounds: usize) {
     // The order in which the other members receive the end is random.
-    for round in 0..10 {
+    for round in 0..rounds {
         let network = Network::new();
         let nodes = ready_cluster(&network, 3).await;
         let s = service("a");

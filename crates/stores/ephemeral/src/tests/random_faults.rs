@@ -536,18 +536,41 @@ async fn run(acts: Vec<Act>) {
     }
 }
 
+fn run_paused(acts: Vec<Act>) {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_time()
+        .start_paused(true)
+        .build()
+        .unwrap();
+    runtime.block_on(run(acts));
+}
+
+/// Each case simulates three nodes for at least two minutes. The cases in `proptest-regressions` run in addition.
+fn cases(cases: u32) -> ProptestConfig {
+    ProptestConfig {
+        cases,
+        max_shrink_iters: 40,
+        ..ProptestConfig::default()
+    }
+}
+
 proptest! {
-    // Each case simulates three nodes for at least two minutes.
-    #![proptest_config(ProptestConfig { cases: 12, max_shrink_iters: 40, ..ProptestConfig::default() })]
+    #![proptest_config(cases(3))]
     #[test]
     fn after_random_faults_all_members_list_exactly_the_living_instances(
         acts in prop::collection::vec(act(), 1..30),
     ) {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_time()
-            .start_paused(true)
-            .build()
-            .unwrap();
-        runtime.block_on(run(acts));
+        run_paused(acts);
+    }
+}
+
+proptest! {
+    #![proptest_config(cases(12))]
+    #[test]
+    #[ignore = "slow: twelve random cases"]
+    fn after_many_cases_of_random_faults_all_members_list_exactly_the_living_instances(
+        acts in prop::collection::vec(act(), 1..30),
+    ) {
+        run_paused(acts);
     }
 }
