@@ -31,12 +31,21 @@ impl Api {
         }
     }
 
-    /// Creates the first administrator at node 1, which is on loopback, and returns a client of that node that is logged in.
+    /// Returns a client of the node at `address` without a login.
+    pub fn at(address: String) -> Self {
+        Self {
+            http: Http::new(),
+            address,
+            token: None,
+        }
+    }
+
+    /// Creates the first administrator at this node, which is on loopback, and returns a client that is logged in.
     ///
     /// # Errors
     /// Fails if the node refuses it for too long.
-    pub async fn first_admin(cluster: &Cluster) -> anyhow::Result<Self> {
-        let mut api = Self::of(cluster, 1);
+    pub async fn first_admin(&self) -> anyhow::Result<Self> {
+        let mut api = self.clone();
         let create = format!("POST /nacos/v3/auth/user/admin?password={PASSWORD}");
         let log_in = format!("POST /nacos/v1/auth/login?username=nacos&password={PASSWORD}");
         // An attempt that fails with a timeout can have created the user, so the login decides.

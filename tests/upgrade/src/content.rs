@@ -60,6 +60,18 @@ const LEVEL_3_WRITES: &[&str] = &[
     r#"POST /api/v2/spans [{"traceId":"00000000000000aNUMBER","id":"00000000000000b1","name":"get","kind":"SERVER","timestamp":1700000000000000,"duration":5,"localEndpoint":{"serviceName":"{}"},"tags":{"city":"東京"}}]"#,
 ];
 
+/// Notes, a promotion, a gray version that knows its base, and spans that are long enough to be compressed. `LONG` is a text that repeats.
+const LEVEL_4_WRITES: &[&str] = &[
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=noted&content=first",
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=noted&content=promoted&tag=blue",
+    "POST /nacos/v3/admin/muster/config/gray/promote?namespaceId={}&groupName=SHOP&dataId=noted&grayName=tag_blue&note=For 東京",
+    "POST /nacos/v3/admin/muster/config/rollback?namespaceId={}&groupName=SHOP&dataId=noted&version=1&note=Too early",
+    "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=noted&content=based&tag=green",
+    r#"POST /api/v2/spans [{"traceId":"00000000000000cNUMBER","id":"00000000000000d1","name":"query","timestamp":1700000000000000,"duration":9,"localEndpoint":{"serviceName":"{}-long"},"tags":{"sql":"LONG"}},{"traceId":"00000000000000cNUMBER","id":"00000000000000d2","parentId":"00000000000000d1","name":"retry","timestamp":1700000000000001,"duration":7,"localEndpoint":{"serviceName":"{}-long"},"tags":{"sql":"LONG","error":"timeout"}}]"#,
+    "PUT /nacos/v1/ns/operator/switches?entry=balanceConnections&value=false",
+    "PUT /nacos/v1/ns/operator/switches?entry=sites&value=local",
+];
+
 /// A switch for each part, with a value that is not its default.
 const SWITCHES: [&str; 3] = [
     "defaultCacheMillis&value=4000",
@@ -96,6 +108,20 @@ const LEVEL_3_READS: &[&str] = &[
     "GET /api/v2/traces?serviceName={}&endTs=1700000001000&lookback=2000",
 ];
 
+/// The group `EAST` comes from the other [site](crate::site).
+const LEVEL_4_READS: &[&str] = &[
+    "GET /nacos/v3/admin/muster/config?namespaceId={}&groupName=SHOP&dataId=noted",
+    "GET /nacos/v3/admin/muster/config/history?namespaceId={}&groupName=SHOP&dataId=noted",
+    "GET /nacos/v3/admin/muster/config?namespaceId={}&groupName=EAST&dataId=followed",
+    "GET /nacos/v3/admin/muster/config/history?namespaceId={}&groupName=EAST&dataId=restored",
+    "GET /nacos/v3/admin/muster/config/version?namespaceId={}&groupName=EAST&dataId=restored&version=1",
+    "GET /nacos/v1/ns/service?namespaceId={}&groupName=EAST&serviceName=restored",
+    "GET /api/v2/traces?serviceName={}-long&endTs=1700000001000&lookback=2000",
+];
+
+/// Shows the other site. Only its name, its servers, the user and the followed configurations are stored.
+const SITES_READ: &str = "GET /nacos/v3/admin/muster/sites";
+
 /// Shows the link with Nacos. Only its servers are stored.
 const LINK_READ: &str = "GET /nacos/v3/admin/muster/migration";
 
@@ -112,9 +138,11 @@ pub(crate) async fn write(api: &Api, number: usize, program: &Program) -> anyhow
         .iter()
         .chain(if has_records { RECORD_WRITES } else { &[] })
         .chain(if program.has_level_3() { LEVEL_3_WRITES } else { &[] })
+        .chain(if program.has_level_4() { LEVEL_4_WRITES } else { &[] })
     {
         let request = request.replace("{}", part).replace("NO_CHECKS", NO_CHECKS);
         let request = request.replace("NUMBER", &number.to_string());
+        let request = request.replace("LONG", &"select 1; ".repeat(40));
         api.ok(&request.replace("PASSWORD", PASSWORD)).await?;
     }
     api.ok(&format!(
@@ -155,6 +183,7 @@ pub(crate) async fn read(api: &Api, program: &Program) -> anyhow::Result<Content
         .chain(switches)
         .chain(if program.has_records() { RECORD_READS } else { &[] })
         .chain(if program.has_level_3() { LEVEL_3_READS } else { &[] })
+        .chain(if program.has_level_4() { LEVEL_4_READS } else { &[] })
     {
         for request in PARTS.map(|part| request.replace("{}", part)) {
             let mut answer = api.ok(&request).await?;
@@ -166,6 +195,14 @@ pub(crate) async fn read(api: &Api, program: &Program) -> anyhow::Result<Content
         let link = api.ok(LINK_READ).await?;
         let servers = link["nacos"].get("servers").context("no link")?;
         content.insert(LINK_READ.to_owned(), json!({"nacos": {"servers": servers}}));
+    }
+    if program.has_level_4() {
+        let sites = api.ok(SITES_READ).await?;
+        let site = sites.get(0).context("no site")?;
+        let configs = json!({"patterns": site["configs"]["patterns"], "count": site["configs"]["count"]});
+        let stored =
+            json!({"name": site["name"], "servers": site["servers"], "user": site["user"], "configs": configs});
+        content.insert(SITES_READ.to_owned(), json!([stored]));
     }
     Ok(without_config_ids(content))
 }
@@ -185,9 +222,9 @@ pub(crate) fn without_config_ids(mut content: Content) -> Content {
     content
 }
 
-/// Returns what a backup has of `content`: all but the traces and the link with Nacos.
+/// Returns what a backup has of `content`: all but the traces, the link with Nacos and the sites.
 pub fn saved(mut content: Content) -> Content {
-    content.retain(|request, _| request != LINK_READ && !request.contains("/traces"));
+    content.retain(|request, _| request != LINK_READ && request != SITES_READ && !request.contains("/traces"));
     content
 }
 

@@ -1,47 +1,111 @@
-//! The files that a release writes: a data folder, backups and an export.
+//! The files that a release writes: data folders, backups and an export.
 
 use crate::api::{Api, WITHIN};
-use crate::content::{self, Content};
+use crate::content::{self, Content, PARTS};
 use crate::nacos;
 use crate::program::{Program, output};
+use crate::site::Site;
 use anyhow::{Context, ensure};
 use muster_testkit::{Cluster, eventually};
 use serde_json::json;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The data folder of a node that was killed.
-const DATA: &str = "data.tar.gz";
+pub const DATA: &str = "data.tar.gz";
 const CONTENT: &str = "content.json";
 pub const BACKUP: &str = "backup";
 pub const ENCRYPTED_BACKUP: &str = "backup.encrypted";
 pub const BACKUP_KEY: &str = "backup.key";
 pub const EXPORT: &str = "export.jsonl";
+/// The folder of a release's second fixture, whose data folder is encrypted with [`STORAGE_KEY`].
+pub const ENCRYPTED: &str = "encrypted";
+pub const STORAGE_KEY: &str = "storage.key";
+/// The folder `backup.dir` with one backup, which is encrypted with [`BACKUP_KEY`].
+pub const SCHEDULED: &str = "scheduled.tar.gz";
 /// With this flag, a node has the folder of traces.
 pub const COLLECTOR: &str = "--set=collector.enabled=true";
 
 /// Lets a release write its files into `folder`, together with what it answers when it has this data.
 pub(crate) async fn record(program: &Program, folder: &Path) -> anyhow::Result<()> {
+    record_plain(program, folder).await?;
+    if program.has_level_4() {
+        record_encrypted(program, &folder.join(ENCRYPTED)).await?;
+    }
+    Ok(())
+}
+
+async fn record_plain(program: &Program, folder: &Path) -> anyhow::Result<()> {
+    let (mut cluster, api) = fill(program, &[], folder).await?;
+    if program.has_command("snapshot") {
+        save_backups(program, &api, folder)?;
+    }
+    if program.has_command("export") {
+        fs::write(folder.join(EXPORT), program.ask(&api, &["export"])?)?;
+    }
+    cluster.kill(1).await?;
+    pack(&cluster.node(1).data_dir, &folder.join(DATA))
+}
+
+/// Records a node that has encrypted its data folder from its first start, and its scheduled backup.
+async fn record_encrypted(program: &Program, folder: &Path) -> anyhow::Result<()> {
+    fs::create_dir_all(folder)?;
+    for name in [STORAGE_KEY, BACKUP_KEY] {
+        fs::write(folder.join(name), program.run(&["key", "new"])?)?;
+    }
+    let scratch = tempfile::tempdir()?;
+    let backups = scratch.path().join("backups");
+    let flags = [key_flags(folder), schedule_flags(folder, &backups)].concat();
+    let (mut cluster, _) = fill(program, &flags, folder).await?;
+    // A node writes no backup while the folder is missing, so the first one has all data.
+    fs::create_dir(&backups)?;
+    eventually(WITHIN, "a scheduled backup", || async {
+        ensure!(!scheduled_backups(&backups)?.is_empty());
+        Ok(())
+    })
+    .await?;
+    cluster.kill(1).await?;
+    pack(&backups, &folder.join(SCHEDULED))?;
+    pack(&cluster.node(1).data_dir, &folder.join(DATA))
+}
+
+/// Starts a node with `flags`, writes all parts, and records its answers in `folder`. Returns the node and its administrator.
+async fn fill(program: &Program, flags: &[String], folder: &Path) -> anyhow::Result<(Cluster, Api)> {
     let has_records = program.has_records();
-    let with = |flag| Vec::from_iter(program.has_level_3().then_some(COLLECTOR).into_iter().chain(flag));
+    let with = |flag| {
+        let collector = program.has_level_3().then_some(COLLECTOR);
+        Vec::from_iter(flags.iter().map(String::as_str).chain(collector).chain(flag))
+    };
     let mut cluster = program
         .cluster(1, &with(Some("--set=raft.snapshot_every_entries=10")))
         .await?;
     cluster.leader(WITHIN).await?;
     let mut api = if has_records {
-        Api::first_admin(&cluster).await?
+        Api::of(&cluster, 1).first_admin().await?
     } else {
         Api::of(&cluster, 1)
     };
     if program.has_level_3() {
         nacos::link(&api).await?;
     }
-    let mut logins = content::write(&api, 0, program).await?;
+    let site = if program.has_level_4() {
+        Some(Site::connect(program, &api).await?)
+    } else {
+        None
+    };
+    let write = async |api: &Api, number| {
+        let logins = content::write(api, number, program).await?;
+        if let Some(site) = &site {
+            site.share(program, api, PARTS[number]).await?;
+        }
+        anyhow::Ok(logins)
+    };
+    let mut logins = write(&api, 0).await?;
     write_snapshot(&cluster, &api).await?;
 
     restart(&mut cluster, program, &with(None)).await?;
-    logins.extend(content::write(&api, 1, program).await?);
+    logins.extend(write(&api, 1).await?);
     // A node that stops writes its checkpoint.
     restart(
         &mut cluster,
@@ -52,24 +116,14 @@ pub(crate) async fn record(program: &Program, folder: &Path) -> anyhow::Result<(
     if has_records {
         api.log_in("nacos").await?;
     }
-    logins.extend(content::write(&api, 2, program).await?);
+    logins.extend(write(&api, 2).await?);
 
     let mut content = content::read(&api, program).await?;
     content.extend(logins.into_iter().map(|login| (login, json!({}))));
     let line = |(request, answer)| format!("{}: {answer}", json!(request));
     let lines: Vec<String> = content.iter().map(line).collect();
     fs::write(folder.join(CONTENT), format!("{{\n{}\n}}\n", lines.join(",\n")))?;
-    if program.has_command("snapshot") {
-        save_backups(program, &api, folder)?;
-    }
-    if program.has_command("export") {
-        fs::write(folder.join(EXPORT), program.ask(&api, &["export"])?)?;
-    }
-    cluster.kill(1).await?;
-    let mut tar = Command::new("tar");
-    tar.args(["--owner=0", "--group=0", "--numeric-owner", "-czf"])
-        .arg(folder.join(DATA));
-    output(tar.arg("-C").arg(&cluster.node(1).data_dir).arg(".")).map(drop)
+    Ok((cluster, api))
 }
 
 /// Writes until a snapshot contains everything that was written before.
@@ -103,20 +157,51 @@ fn save_backups(program: &Program, api: &Api, folder: &Path) -> anyhow::Result<(
         .map(drop)
 }
 
-/// Unpacks the data folder of a release into `folder`.
+fn pack(folder: &Path, archive: &Path) -> anyhow::Result<()> {
+    let mut tar = Command::new("tar");
+    tar.args(["--owner=0", "--group=0", "--numeric-owner", "-czf"])
+        .arg(archive);
+    output(tar.arg("-C").arg(folder).arg(".")).map(drop)
+}
+
+/// Unpacks [`DATA`] or [`SCHEDULED`] into `folder`.
 ///
 /// # Errors
 /// Fails if `tar` does.
-pub fn unpack(release: &Path, folder: &Path) -> anyhow::Result<()> {
+pub fn unpack(archive: &Path, folder: &Path) -> anyhow::Result<()> {
     fs::create_dir_all(folder)?;
-    output(
-        Command::new("tar")
-            .arg("-xzf")
-            .arg(release.join(DATA))
-            .arg("-C")
-            .arg(folder),
-    )
-    .map(drop)
+    output(Command::new("tar").arg("-xzf").arg(archive).arg("-C").arg(folder)).map(drop)
+}
+
+/// Returns the flags with which a node opens the data folder of `fixture`.
+pub fn key_flags(fixture: &Path) -> Vec<String> {
+    let key = Some(fixture.join(STORAGE_KEY)).filter(|key| key.exists());
+    Vec::from_iter(key.map(|key| format!("--set=storage.key_file={}", key.display())))
+}
+
+/// Returns the flags with which a node writes a backup into `backups` each second, under the key of `fixture`.
+pub fn schedule_flags(fixture: &Path, backups: &Path) -> Vec<String> {
+    vec![
+        format!("--set=backup.dir={}", backups.display()),
+        format!("--set=backup.key_file={}", fixture.join(BACKUP_KEY).display()),
+        "--set=backup.interval_ms=1000".to_owned(),
+    ]
+}
+
+/// Returns the finished backups in the folder `backup.dir`, sorted by their paths.
+///
+/// # Errors
+/// Fails if the folder cannot be read.
+pub fn scheduled_backups(backups: &Path) -> anyhow::Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
+    for series in fs::read_dir(backups)? {
+        for file in fs::read_dir(series?.path())? {
+            files.push(file?.path());
+        }
+    }
+    files.retain(|file| file.extension().is_some_and(|extension| extension == "backup"));
+    files.sort();
+    Ok(files)
 }
 
 /// Returns what the files of a release contain.

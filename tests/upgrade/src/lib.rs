@@ -12,10 +12,13 @@ pub mod api;
 pub mod content;
 pub mod fixtures;
 pub mod interfaces;
+mod isolation;
 pub mod load;
 mod nacos;
 pub mod program;
 pub mod rolling;
+mod site;
+pub mod standalone;
 
 use anyhow::ensure;
 use program::Program;

@@ -1,7 +1,7 @@
-//! Runs released programs. `cargo xtask upgrade` builds them and calls this program.
+//! Runs released programs. `cargo xtask upgrade` builds them, and calls this program in a network namespace without routes.
 
 use clap::Parser;
-use muster_upgrade::interfaces::statuses;
+use muster_upgrade::interfaces::{self, statuses};
 use muster_upgrade::program::Program;
 use muster_upgrade::rolling;
 use std::path::PathBuf;
@@ -12,6 +12,8 @@ enum Command {
     Upgrade { program: PathBuf },
     /// Record only the statuses again, into the folder of a release
     Statuses { program: PathBuf, folder: PathBuf },
+    /// Record only the items of the SDK again, from the source code into the folder of a release
+    Sdk { source: PathBuf, folder: PathBuf },
     /// Record the interfaces and the files of a release
     Record {
         commit: String,
@@ -24,12 +26,13 @@ enum Command {
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
     match Command::parse() {
-        Command::Upgrade { program } => rolling::run(&Program::at(&program)?).await,
-        Command::Statuses { program, folder } => statuses::record(&Program::at(&program)?, &folder).await,
+        Command::Upgrade { program } => rolling::run(&Program::released(&program)?).await,
+        Command::Statuses { program, folder } => statuses::record(&Program::released(&program)?, &folder).await,
+        Command::Sdk { source, folder } => interfaces::record_sdk(&source, &folder),
         Command::Record {
             commit,
             program,
             source,
-        } => muster_upgrade::record(&commit, &Program::at(&program)?, &source).await,
+        } => muster_upgrade::record(&commit, &Program::released(&program)?, &source).await,
     }
 }

@@ -1,6 +1,7 @@
 //! A `muster` program of any version.
 
 use crate::api::Api;
+use crate::isolation;
 use anyhow::{Context, ensure};
 use muster_testkit::{Cluster, Node, cluster_prepared};
 use std::path::{Path, PathBuf};
@@ -12,16 +13,25 @@ pub struct Program {
     path: PathBuf,
     /// The output of `muster --help`.
     help: String,
+    is_released: bool,
 }
 
 impl Program {
-    /// # Errors
-    /// Fails if the program does not run.
-    pub fn at(path: &Path) -> anyhow::Result<Self> {
+    fn at(path: &Path, is_released: bool) -> anyhow::Result<Self> {
         Ok(Self {
             path: path.to_owned(),
             help: output(Command::new(path).arg("--help"))?,
+            is_released,
         })
+    }
+
+    /// Returns the program of a release. Its nodes get no egress allowlist, which releases before 0.4.0 refuse.
+    ///
+    /// # Errors
+    /// Fails if this process has a route to another machine, or if the program does not run.
+    pub fn released(path: &Path) -> anyhow::Result<Self> {
+        isolation::check()?;
+        Self::at(path, true)
     }
 
     /// Returns the program of this workspace.
@@ -29,7 +39,7 @@ impl Program {
     /// # Errors
     /// Fails if it does not build.
     pub fn current() -> anyhow::Result<Self> {
-        Self::at(muster_testkit::muster()?)
+        Self::at(muster_testkit::muster()?, false)
     }
 
     /// Whether `muster NAME` exists.
@@ -45,6 +55,11 @@ impl Program {
     /// Whether the program has the history and the gray versions of configurations, the link with Nacos, and traces on disk.
     pub fn has_level_3(&self) -> bool {
         self.has_command("migrate")
+    }
+
+    /// Whether the program has sites, notes of configurations, encrypted data folders and scheduled backups.
+    pub fn has_level_4(&self) -> bool {
+        self.has_command("site")
     }
 
     /// Runs a command that asks no server, and returns its output.
@@ -68,6 +83,7 @@ impl Program {
     /// Lets `node` run this program from its next start on, with only these flags besides its addresses.
     pub fn install(&self, node: &mut Node, flags: &[&str]) {
         node.program = Some(self.path.clone());
+        node.is_test_isolated = self.is_released;
         node.flags = Some(flags.iter().map(|&flag| flag.to_owned()).collect());
     }
 

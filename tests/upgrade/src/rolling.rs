@@ -199,7 +199,7 @@ impl Clients {
     }
 
     async fn add_records(&mut self, cluster: &Cluster) -> anyhow::Result<()> {
-        let admin = Api::first_admin(cluster).await?;
+        let admin = Api::of(cluster, 1).first_admin().await?;
         let mut nodes = NODES.map(|id| Api::of(cluster, id));
         for api in &mut nodes {
             api.token.clone_from(&admin.token);

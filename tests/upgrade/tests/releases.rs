@@ -1,15 +1,44 @@
 //! The program of this workspace against the recorded interfaces and files of each release.
 
 use anyhow::{Context, ensure};
-use futures_util::future::try_join_all;
-use muster_testkit::{cluster_prepared, eventually};
+use muster_testkit::eventually;
 use muster_upgrade::api::{Api, WITHIN};
 use muster_upgrade::content::{self, Content};
-use muster_upgrade::fixtures::{self, BACKUP, BACKUP_KEY, COLLECTOR, ENCRYPTED_BACKUP, EXPORT};
+use muster_upgrade::fixtures::{
+    self, BACKUP, BACKUP_KEY, COLLECTOR, DATA, ENCRYPTED, ENCRYPTED_BACKUP, EXPORT, SCHEDULED, STORAGE_KEY,
+};
 use muster_upgrade::interfaces::{self, Interfaces, SETTINGS, statuses};
 use muster_upgrade::program::Program;
+use muster_upgrade::standalone::Standalone;
 use muster_upgrade::{releases, workspace};
+use std::collections::BTreeSet;
+use std::fmt::Debug;
+use std::fs;
 use std::path::{Path, PathBuf};
+
+/// Checks all cases at once, because each mostly waits. Each has a thread: its commands block, and requests of the others would time out.
+fn check_each<T: Debug + Sync>(
+    cases: &[T],
+    check: impl AsyncFn(&T) -> anyhow::Result<()> + Sync,
+) -> anyhow::Result<()> {
+    let run = |case| {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        runtime.block_on(check(case)).with_context(|| format!("{case:?}"))
+    };
+    std::thread::scope(|scope| {
+        let threads: Vec<_> = cases.iter().map(|case| scope.spawn(move || run(case))).collect();
+        threads
+            .into_iter()
+            .try_for_each(|thread| thread.join().expect("a check has panicked"))
+    })
+}
+
+/// Returns the entries of a file in `tests/upgrade`, without comments and empty lines.
+fn listed(file: &str) -> anyhow::Result<BTreeSet<String>> {
+    let text = fs::read_to_string(workspace().join("tests/upgrade").join(file))?;
+    let entries = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+    Ok(entries.map(str::to_owned).collect())
+}
 
 /// Where the two releases contradict each other, the later one counts.
 const CHANGED_BY_DDCB051D: &[&str] = &[
@@ -51,58 +80,77 @@ fn every_released_command_flag_and_setting_exists() -> anyhow::Result<()> {
 }
 
 #[test]
-fn every_released_item_of_the_sdk_exists_with_its_signature() -> anyhow::Result<()> {
-    let current = interfaces::of_sdk(&workspace())?;
-    releases()?
+fn every_released_item_of_the_sdk_exists_with_its_signature_and_no_exhaustive_one_has_grown() -> anyhow::Result<()> {
+    let (current, accepted) = (interfaces::of_sdk(&workspace())?, listed("sdk-breaks.txt")?);
+    let mut breaks = BTreeSet::new();
+    for release in releases()? {
+        check_kept(&release, &["sdk"], &current)?;
+        let released = Interfaces::read(&release)?;
+        ensure!(
+            released.names("exhaustive").next().is_some(),
+            "{} has no exhaustive items",
+            release.display()
+        );
+        breaks.extend(released.grown(&current));
+    }
+    let new: Vec<_> = breaks.difference(&accepted).collect();
+    ensure!(
+        new.is_empty(),
+        "these break released programs; put new data into new `#[non_exhaustive]` types: {new:#?}"
+    );
+    let missed: Vec<_> = accepted.difference(&breaks).collect();
+    ensure!(missed.is_empty(), "accepted, but not found: {missed:#?}");
+    Ok(())
+}
+
+/// So an entry in the file cannot excuse a change that is not released.
+#[test]
+fn the_accepted_breaks_of_the_sdk_are_those_between_releases() -> anyhow::Result<()> {
+    let released = releases()?
         .iter()
-        .try_for_each(|release| check_kept(release, &["sdk"], &current))
+        .map(|release| Interfaces::read(release))
+        .collect::<anyhow::Result<Vec<_>>>()?;
+    let mut unreleased = listed("sdk-breaks.txt")?;
+    for one in &released {
+        for found in released.iter().flat_map(|other| one.grown(other)) {
+            unreleased.remove(&found);
+        }
+    }
+    ensure!(unreleased.is_empty(), "no release has these breaks: {unreleased:#?}");
+    Ok(())
 }
 
 #[test]
 fn every_released_route_field_of_an_answer_and_metric_exists() -> anyhow::Result<()> {
     let program = Program::current()?;
-    let check = async |release: PathBuf| {
-        let current = interfaces::of_node(&program, &workspace(), Some(&Interfaces::read(&release)?)).await?;
+    check_each(&releases()?, async |release| {
+        let current = interfaces::of_node(&program, &workspace(), Some(&Interfaces::read(release)?)).await?;
         let kinds = ["route", "answer", "request", "grpc", "output", "metric"];
-        check_kept(&release, &kinds, &current)
-    };
-    let run = |release| {
-        tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build()?
-            .block_on(check(release))
-    };
-    // Each one mostly waits. It needs a thread, because its commands block, and requests of the others would time out.
-    std::thread::scope(|scope| {
-        let threads: Vec<_> = releases()?
-            .into_iter()
-            .map(|release| scope.spawn(move || run(release)))
-            .collect();
-        threads
-            .into_iter()
-            .try_for_each(|thread| thread.join().expect("a check has panicked"))
+        check_kept(release, &kinds, &current)
     })
 }
 
-#[tokio::test]
-async fn the_requests_of_every_release_get_the_same_statuses_and_codes() -> anyhow::Result<()> {
-    let (program, releases) = (Program::current()?, releases()?);
-    let replays = releases.iter().map(|release| statuses::changed(&program, release));
-    let mut changed = try_join_all(replays).await?.concat();
-    let corrected = std::fs::read_to_string(workspace().join("tests/upgrade/corrected.txt"))?;
-    changed.retain(|change| !corrected.lines().any(|line| line == change));
-    ensure!(changed.is_empty(), "changed:\n{}", changed.join("\n"));
-    Ok(())
+#[test]
+fn the_requests_of_every_release_get_the_same_statuses_and_codes() -> anyhow::Result<()> {
+    let (program, corrected) = (Program::current()?, listed("corrected.txt")?);
+    check_each(&releases()?, async |release| {
+        let mut changed = statuses::changed(&program, release).await?;
+        changed.retain(|change| !corrected.contains(change));
+        ensure!(changed.is_empty(), "changed:\n{}", changed.join("\n"));
+        Ok(())
+    })
 }
 
 fn text(path: &Path) -> String {
     path.display().to_string()
 }
 
-/// Returns the releases that have written this file. There must be one.
-fn releases_with(file: &str) -> anyhow::Result<Vec<PathBuf>> {
-    let mut found = releases()?;
-    found.retain(|release| release.join(file).exists());
+/// Returns the folders of releases, and their encrypted fixtures, that have this file. There must be one.
+fn fixtures_with(file: &str) -> anyhow::Result<Vec<PathBuf>> {
+    let both = releases()?
+        .into_iter()
+        .flat_map(|release| [release.join(ENCRYPTED), release]);
+    let found: Vec<_> = both.filter(|fixture| fixture.join(file).exists()).collect();
     ensure!(!found.is_empty(), "no release has {file}");
     Ok(found)
 }
@@ -117,114 +165,160 @@ async fn check_content(mut api: Api, content: &Content) -> anyhow::Result<()> {
     content::check(&api, content).await
 }
 
-/// Opens the data folder of each release after `change`, and once more after this program has written to it.
-async fn open_data_folders(change: impl Fn(&Path) -> std::io::Result<()>) -> anyhow::Result<()> {
-    for release in releases()? {
-        let mut cluster = cluster_prepared(1, &[COLLECTOR], |node| {
-            fixtures::unpack(&release, &node.data_dir)?;
-            Ok(change(&node.data_dir)?)
-        })
-        .await?;
-        let content = fixtures::content(&release)?;
-        check_content(Api::of(&cluster, 1), &content)
-            .await
-            .context(text(&release))?;
-        let write = "POST /nacos/v1/ns/service?serviceName=new&namespaceId=new";
-        Api::of(&cluster, 1).ok(write).await?;
-        cluster.stop(1).await?;
-        cluster.restart(1).await?;
-        check_content(Api::of(&cluster, 1), &content)
-            .await
-            .context(text(&release))?;
-        let log = cluster.node(1).log();
-        ensure!(!log.contains("ERROR") && !log.contains("damaged"), "{log}");
-    }
-    Ok(())
+/// Starts a node with `flags` and the data folder of `fixture`, after `change`.
+async fn open(
+    fixture: &Path,
+    flags: &[String],
+    change: impl FnOnce(&Path) -> std::io::Result<()>,
+) -> anyhow::Result<Standalone> {
+    let flags: Vec<_> = flags.iter().map(String::as_str).chain([COLLECTOR]).collect();
+    Standalone::prepared(&Program::current()?, &flags, |folder| {
+        fixtures::unpack(&fixture.join(DATA), folder)?;
+        Ok(change(folder)?)
+    })
+    .await
 }
 
-#[tokio::test]
-async fn the_data_folder_of_every_release_opens_with_all_its_content() -> anyhow::Result<()> {
-    open_data_folders(|_| Ok(())).await
+/// Returns the log of a node, which must name no problem.
+fn clean_log(standalone: &Standalone) -> anyhow::Result<String> {
+    let log = standalone.node.log();
+    ensure!(!log.contains("ERROR") && !log.contains("damaged"), "{log}");
+    Ok(log)
 }
 
-#[tokio::test]
-async fn the_first_encrypted_format_opens_and_folders_keep_their_content_when_their_key_changes() -> anyhow::Result<()>
-{
-    let [encrypted, release] =
-        ["encrypted", "releases/0eb7c47b"].map(|name| workspace().join("tests/upgrade").join(name));
-    let (key, file) = (
-        std::fs::read_to_string(release.join(BACKUP_KEY))?,
-        tempfile::NamedTempFile::new()?,
-    );
-    let setting = format!("--set=storage.key_file={}", file.path().display());
-    // The way back decrypts every file.
-    for (fixture, keys) in [(&encrypted, format!("none\n{key}")), (&release, key)] {
-        std::fs::write(&file, keys)?;
-        let mut cluster = cluster_prepared(1, &[COLLECTOR, &setting], |node| {
-            fixtures::unpack(fixture, &node.data_dir)
-        })
-        .await?;
-        check_content(Api::of(&cluster, 1), &fixtures::content(&release)?).await?;
-        cluster.stop(1).await?;
-        let log = cluster.node(1).log();
-        ensure!(
-            log.contains("rewriting") && !log.contains("ERROR") && !log.contains("damaged"),
-            "{log}"
-        );
-        Program::current()?.run(&[
-            "doctor",
-            "--data-dir",
-            &text(&cluster.node(1).data_dir),
-            "--key",
-            &text(file.path()),
-        ])?;
+const WRITE: &str = "POST /nacos/v1/ns/service?serviceName=new&namespaceId=new";
+
+/// Opens each data folder after `change`, and once more after this program has written to it.
+fn open_data_folders(change: impl Fn(&Path) -> std::io::Result<()> + Sync) -> anyhow::Result<()> {
+    let mut all = releases()?;
+    all.extend(fixtures_with(STORAGE_KEY)?);
+    check_each(&all, async |fixture| {
+        let mut standalone = open(fixture, &fixtures::key_flags(fixture), &change).await?;
+        let content = fixtures::content(fixture)?;
+        check_content(standalone.api(), &content).await?;
+        standalone.api().ok(WRITE).await?;
+        standalone.stop().await?;
+        standalone.start().await?;
+        check_content(standalone.api(), &content).await?;
+        clean_log(&standalone).map(drop)
+    })
+}
+
+#[test]
+fn the_data_folder_of_every_release_opens_with_all_its_content() -> anyhow::Result<()> {
+    open_data_folders(|_| Ok(()))
+}
+
+#[test]
+fn the_first_encrypted_format_opens_and_folders_keep_their_content_when_their_key_changes() -> anyhow::Result<()> {
+    let [first, release] = ["encrypted", "releases/0eb7c47b"].map(|name| workspace().join("tests/upgrade").join(name));
+    let key = fs::read_to_string(release.join(BACKUP_KEY))?;
+    // The data folder, the folder with its content, and the file of keys. The way back decrypts every file.
+    let mut cases = vec![
+        (first, release.clone(), format!("none\n{key}")),
+        (release.clone(), release, key.clone()),
+    ];
+    for fixture in fixtures_with(STORAGE_KEY)? {
+        let old = fs::read_to_string(fixture.join(STORAGE_KEY))?;
+        cases.push((fixture.clone(), fixture, format!("{key}{old}")));
     }
-    Ok(())
+    check_each(&cases, async |(fixture, answers, keys)| {
+        let file = tempfile::NamedTempFile::new()?;
+        fs::write(&file, keys)?;
+        let setting = format!("--set=storage.key_file={}", file.path().display());
+        let mut standalone = open(fixture, &[setting], |_| Ok(())).await?;
+        check_content(standalone.api(), &fixtures::content(answers)?).await?;
+        standalone.stop().await?;
+        let log = clean_log(&standalone)?;
+        ensure!(log.contains("rewriting"), "{log}");
+        let folder = text(&standalone.node.data_dir);
+        Program::current()?
+            .run(&["doctor", "--data-dir", &folder, "--key", &text(file.path())])
+            .map(drop)
+    })
 }
 
 /// With a checkpoint, a node does not need to read the snapshot.
-#[tokio::test]
-async fn the_snapshot_and_the_log_of_every_release_have_all_its_content() -> anyhow::Result<()> {
-    open_data_folders(|folder| std::fs::remove_dir_all(folder.join("state"))).await
+#[test]
+fn the_snapshot_and_the_log_of_every_release_have_all_its_content() -> anyhow::Result<()> {
+    open_data_folders(|folder| fs::remove_dir_all(folder.join("state")))
 }
 
 #[test]
 fn doctor_finds_no_problem_in_the_data_folder_of_any_release() -> anyhow::Result<()> {
-    for release in releases()? {
-        let folder = tempfile::tempdir()?;
-        fixtures::unpack(&release, folder.path())?;
-        Program::current()?.run(&["doctor", "--data-dir", &text(folder.path())])?;
-    }
-    Ok(())
+    let program = Program::current()?;
+    check_each(&fixtures_with(DATA)?, async |fixture| {
+        let (folder, key) = (tempfile::tempdir()?, fixture.join(STORAGE_KEY));
+        fixtures::unpack(&fixture.join(DATA), folder.path())?;
+        let with_key = key.exists().then(|| format!("--key={}", key.display()));
+        let data_dir = format!("--data-dir={}", folder.path().display());
+        let arguments: Vec<_> = ["doctor", &data_dir].into_iter().chain(with_key.as_deref()).collect();
+        program.run(&arguments).map(drop)
+    })
 }
 
-#[tokio::test]
-async fn the_backups_of_every_release_are_restored_with_all_their_content() -> anyhow::Result<()> {
-    let program = Program::current()?;
-    for release in releases_with(BACKUP)? {
-        let [plain, encrypted, key] = [BACKUP, ENCRYPTED_BACKUP, BACKUP_KEY].map(|name| text(&release.join(name)));
-        for file in [vec![plain.as_str()], vec![&encrypted, "--key", &key]] {
-            let cluster = program.cluster(1, &[]).await?;
-            let admin = Api::first_admin(&cluster).await?;
-            program.ask(&admin, &[&["snapshot", "restore"], &file[..]].concat())?;
-            let content = content::saved(fixtures::content(&release)?);
-            check_content(Api::of(&cluster, 1), &content)
-                .await
-                .context(file[0].to_owned())?;
-        }
+#[test]
+fn the_backups_of_every_release_are_restored_with_all_their_content() -> anyhow::Result<()> {
+    let (program, scratch) = (Program::current()?, tempfile::tempdir()?);
+    let encrypted = |file: &Path, fixture: &Path| vec![text(file), "--key".to_owned(), text(&fixture.join(BACKUP_KEY))];
+    let mut cases = Vec::new();
+    for release in fixtures_with(BACKUP)? {
+        cases.push((vec![text(&release.join(BACKUP))], release.clone()));
+        cases.push((encrypted(&release.join(ENCRYPTED_BACKUP), &release), release));
     }
-    Ok(())
+    for (number, fixture) in fixtures_with(SCHEDULED)?.into_iter().enumerate() {
+        let backups = scratch.path().join(number.to_string());
+        fixtures::unpack(&fixture.join(SCHEDULED), &backups)?;
+        let file = fixtures::scheduled_backups(&backups)?.pop().context("no backup")?;
+        cases.push((encrypted(&file, &fixture), fixture));
+    }
+    check_each(&cases, async |(file, fixture)| {
+        let standalone = Standalone::empty(&program, &[]).await?;
+        let restore: Vec<_> = ["snapshot", "restore"]
+            .into_iter()
+            .chain(file.iter().map(String::as_str))
+            .collect();
+        program.ask(&standalone.api().first_admin().await?, &restore)?;
+        check_content(standalone.api(), &content::saved(fixtures::content(fixture)?)).await
+    })
 }
 
-#[tokio::test]
-async fn the_export_of_every_release_is_imported_with_all_its_content() -> anyhow::Result<()> {
+#[test]
+fn a_node_continues_the_scheduled_backups_of_every_release() -> anyhow::Result<()> {
+    check_each(&fixtures_with(SCHEDULED)?, async |fixture| {
+        let backups = tempfile::tempdir()?;
+        fixtures::unpack(&fixture.join(SCHEDULED), backups.path())?;
+        let released = fixtures::scheduled_backups(backups.path())?
+            .pop()
+            .context("no backup")?;
+        let flags = [
+            fixtures::key_flags(fixture),
+            fixtures::schedule_flags(fixture, backups.path()),
+        ]
+        .concat();
+        let standalone = open(fixture, &flags, |_| Ok(())).await?;
+        standalone.api().ok(WRITE).await?;
+        let next = text(&released.with_file_name("000002-"));
+        eventually(WITHIN, "the second backup of the series", || async {
+            let files = fixtures::scheduled_backups(backups.path())?;
+            ensure!(files.iter().any(|file| text(file).starts_with(&next)), "{files:?}");
+            Ok(())
+        })
+        .await?;
+        let log = clean_log(&standalone)?;
+        let is_read = !log.contains("cannot read a backup") && !log.contains("key_file has changed");
+        ensure!(released.exists() && is_read, "{log}");
+        Ok(())
+    })
+}
+
+#[test]
+fn the_export_of_every_release_is_imported_with_all_its_content() -> anyhow::Result<()> {
     let program = Program::current()?;
-    for release in releases_with(EXPORT)? {
-        let cluster = program.cluster(1, &[]).await?;
-        let api = Api::first_admin(&cluster).await?;
+    check_each(&fixtures_with(EXPORT)?, async |release| {
+        let standalone = Standalone::empty(&program, &[]).await?;
+        let api = standalone.api().first_admin().await?;
         program.ask(&api, &["import", &text(&release.join(EXPORT))])?;
-        let content = content::exported(fixtures::content(&release)?);
-        check_content(api, &content).await.context(text(&release))?;
-    }
-    Ok(())
+        check_content(api, &content::exported(fixtures::content(release)?)).await
+    })
 }

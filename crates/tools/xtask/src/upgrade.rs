@@ -20,6 +20,9 @@ struct Arguments {
     /// Records the interfaces and the files of these commits instead
     #[arg(long, requires = "commits")]
     record: bool,
+    /// Records only the items of the SDK again, from the source code of these commits
+    #[arg(long, conflicts_with = "record")]
+    record_sdk: bool,
 }
 
 /// # Errors
@@ -27,7 +30,7 @@ struct Arguments {
 pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     let mut arguments = Arguments::parse_from(arguments);
     if arguments.commits.is_empty() {
-        for entry in fs::read_dir(root().join("tests/upgrade/releases"))? {
+        for entry in fs::read_dir(recorded())? {
             arguments
                 .commits
                 .push(entry?.file_name().to_string_lossy().into_owned());
@@ -40,22 +43,40 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     for commit in &arguments.commits {
         println!("==> {commit}");
         let program = programs.join(commit).join("muster");
-        if !program.exists() {
+        if !program.exists() && !arguments.record_sdk {
             build_release(commit, &program)?;
         }
-        let mut releases = command(built.join("releases"));
+        let mut releases = isolated(&built.join("releases"));
         releases.env("MUSTER_BIN", built.join("muster"));
         if arguments.record {
             releases.args(["record", commit]).arg(program).arg(export(commit)?);
+        } else if arguments.record_sdk {
+            releases.arg("sdk").arg(export(commit)?).arg(recorded().join(commit));
         } else {
             releases.arg("upgrade").arg(program);
         }
-        if !releases.status()?.success() {
+        if !releases
+            .status()
+            .context("network namespaces need Linux, root and `unshare`")?
+            .success()
+        {
             failed.push(commit.as_str());
         }
     }
     ensure!(failed.is_empty(), "failed for {}", failed.join(", "));
     Ok(())
+}
+
+/// Returns a command that runs `program` in a new network namespace with only loopback, because released nodes have no egress allowlist.
+fn isolated(program: &Path) -> Command {
+    let mut unshare = command("unshare");
+    unshare.args(["--net", "sh", "-c", r#"ip link set lo up && exec "$0" "$@""#]);
+    unshare.arg(program);
+    unshare
+}
+
+fn recorded() -> PathBuf {
+    root().join("tests/upgrade/releases")
 }
 
 fn cache() -> PathBuf {

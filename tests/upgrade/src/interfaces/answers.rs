@@ -3,8 +3,9 @@
 use super::{Interfaces, metrics, requests};
 use crate::api::{Api, NO_CHECKS, WITHIN};
 use crate::program::Program;
+use crate::standalone::Standalone;
 use anyhow::Context;
-use muster_testkit::{Answer, Cluster, GrpcClient, Subscriber, eventually};
+use muster_testkit::{Answer, GrpcClient, Subscriber, eventually};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -24,8 +25,8 @@ pub async fn of_node(program: &Program, source: &Path, released: Option<&Interfa
     } else {
         &[]
     };
-    let cluster = program.cluster(1, flags).await?;
-    let api = prepare(program, &cluster).await?;
+    let standalone = Standalone::empty(program, flags).await?;
+    let api = prepare(program, &standalone).await?;
     let subscriber = Subscriber::bind(Ipv4Addr::LOCALHOST.into()).await?;
     let subscribe = format!(
         "GET /nacos/v1/ns/instance/list?serviceName=orders&clientIP=127.0.0.1&udpPort={}",
@@ -39,12 +40,7 @@ pub async fn of_node(program: &Program, source: &Path, released: Option<&Interfa
     }
     add_answers(&mut all, &api, &subscribe, sent).await?;
     set_up(&api, &subscribe, |_| true).await?;
-    for request in requests::UNDOCUMENTED {
-        let name: Vec<&str> = request.split(' ').take(2).collect();
-        if let Some(parts) = parts_of(&api.send(request).await?) {
-            all.add(format!("request {}", name.join(" ")), parts);
-        }
-    }
+    // After a request of an Eureka client, `instance drain` would wait 32 s for its next one.
     for line in requests::COMMANDS {
         let arguments: Vec<&str> = line.split(' ').chain(["--output", "json"]).collect();
         if let Ok(output) = program.ask(&api, &arguments) {
@@ -55,21 +51,29 @@ pub async fn of_node(program: &Program, source: &Path, released: Option<&Interfa
             );
         }
     }
+    set_up(&api, &subscribe, |_| true).await?;
+    for request in requests::UNDOCUMENTED {
+        let name: Vec<&str> = request.split(' ').take(2).collect();
+        if let Some(parts) = parts_of(&api.send(request).await?) {
+            all.add(format!("request {}", name.join(" ")), parts);
+        }
+    }
     if program.has_records() {
         add_oauth(&mut all, &api).await?;
     }
-    add_grpc(&mut all, &cluster).await?;
+    add_grpc(&mut all, &standalone.node.grpc_address()).await?;
     let page = std::fs::read_to_string(source.join("docs/metrics.md"))?;
-    metrics::add(&mut all, &cluster.metrics(1).await?, &page)?;
+    let served = standalone.api().send("GET /metrics").await?.ok()?;
+    metrics::add(&mut all, &served.body, &page)?;
     Ok(all)
 }
 
 /// Creates the administrator, and the service `ledger` with a persistent instance.
-pub(super) async fn prepare(program: &Program, cluster: &Cluster) -> anyhow::Result<Api> {
+pub(super) async fn prepare(program: &Program, standalone: &Standalone) -> anyhow::Result<Api> {
     let api = if program.has_records() {
-        Api::first_admin(cluster).await?
+        standalone.api().first_admin().await?
     } else {
-        Api::of(cluster, 1)
+        standalone.api()
     };
     eventually(WITHIN, "a service", || {
         api.ok("POST /nacos/v1/ns/service?serviceName=ledger")
@@ -83,9 +87,7 @@ pub(super) async fn prepare(program: &Program, cluster: &Cluster) -> anyhow::Res
 }
 
 async fn set_up(api: &Api, subscribe: &str, is_needed: impl Fn(&str) -> bool) -> anyhow::Result<()> {
-    for (_, request) in requests::SETUP.iter().filter(|(part, _)| is_needed(part)) {
-        api.send(request).await?;
-    }
+    requests::set_up(api, is_needed).await?;
     api.ok(subscribe).await.map(drop)
 }
 
@@ -172,8 +174,8 @@ async fn add_oauth(all: &mut Interfaces, api: &Api) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn add_grpc(all: &mut Interfaces, cluster: &Cluster) -> anyhow::Result<()> {
-    let client = GrpcClient::connect(&cluster.grpc_address(1)).await?;
+async fn add_grpc(all: &mut Interfaces, address: &str) -> anyhow::Result<()> {
+    let client = GrpcClient::connect(address).await?;
     let request = serde_json::from_str(requests::GRPC_FIELDS)?;
     for kind in requests::GRPC {
         let (answered, answer) = client.call(kind, &request).await?;

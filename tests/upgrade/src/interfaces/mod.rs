@@ -59,6 +59,41 @@ impl Interfaces {
         }
         gone
     }
+
+    /// Returns the additions in `later` that break a program which writes out an item of the SDK in full.
+    pub fn grown(&self, later: &Self) -> Vec<String> {
+        let mut grown = Vec::new();
+        for name in self.names("exhaustive") {
+            let key = format!("exhaustive {name}");
+            match later.0.get(&key) {
+                None => grown.extend(later.has_item(name).then(|| format!("{name} is no longer exhaustive"))),
+                Some(members) => {
+                    let gained = members.difference(&self.0[&key]);
+                    grown.extend(gained.map(|member| format!("{name} gains {member}")));
+                }
+            }
+        }
+        grown
+    }
+
+    /// Whether the SDK has this item or this variant.
+    fn has_item(&self, name: &str) -> bool {
+        let has_variant = |(owner, variant)| {
+            let parts = self.0.get(&format!("sdk {owner}"));
+            parts.is_some_and(|parts| parts.contains(&format!("variant {variant}")))
+        };
+        self.0.contains_key(&format!("sdk {name}")) || name.rsplit_once("::").is_some_and(has_variant)
+    }
+
+    /// Writes one interface in each line.
+    fn write(&self, release: &Path) -> anyhow::Result<()> {
+        let line = |(key, parts)| format!("{}: {}", serde_json::json!(key), serde_json::json!(parts));
+        let lines: Vec<String> = self.0.iter().map(line).collect();
+        Ok(fs::write(
+            release.join(FILE),
+            format!("{{\n{}\n}}\n", lines.join(",\n")),
+        )?)
+    }
 }
 
 /// A field of an answer is `path is type`. The value `null` fits every type.
@@ -72,7 +107,7 @@ fn is_kept(part: &str, kept: &BTreeSet<String>) -> bool {
     kinds.any(|other| other == kind || other == "null" || kind == "null")
 }
 
-/// Writes the interfaces of a release into its folder, one in each line.
+/// Writes the interfaces of a release into its folder.
 pub(crate) async fn record(program: &Program, source: &Path, folder: &Path) -> anyhow::Result<()> {
     // What differs between two nodes is not an interface: a port as the name of a field, for example.
     let mut all = of_node(program, source, None).await?;
@@ -83,13 +118,23 @@ pub(crate) async fn record(program: &Program, source: &Path, folder: &Path) -> a
     });
     all.0.extend(of_program(program)?.0);
     all.0.extend(of_sdk(source)?.0);
-    let line = |(key, parts)| format!("{}: {}", serde_json::json!(key), serde_json::json!(parts));
-    let lines: Vec<String> = all.0.iter().map(line).collect();
-    fs::write(folder.join(FILE), format!("{{\n{}\n}}\n", lines.join(",\n")))?;
+    all.write(folder)?;
     Ok(fs::write(
         folder.join(SETTINGS),
         program.run(&["server", "--print-config"])?,
     )?)
+}
+
+/// Replaces the recorded items of the SDK in the folder of a release by those in `source`, its source code.
+///
+/// # Errors
+/// Fails if a file cannot be read or written.
+pub fn record_sdk(source: &Path, release: &Path) -> anyhow::Result<()> {
+    let mut all = Interfaces::read(release)?;
+    all.0
+        .retain(|key, _| !key.starts_with("sdk ") && !key.starts_with("exhaustive "));
+    all.0.extend(of_sdk(source)?.0);
+    all.write(release)
 }
 
 #[cfg(test)]

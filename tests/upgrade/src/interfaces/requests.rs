@@ -1,6 +1,6 @@
 //! The requests whose answers are compared. The keys in the folders of releases refer to them, so these lists only grow.
 
-use crate::api::PASSWORD;
+use crate::api::{Api, PASSWORD};
 
 /// The value for each parameter of the OpenAPI document. Parameters that are not listed are not sent.
 const VALUES: &[(&str, &str)] = &[
@@ -64,8 +64,10 @@ pub(super) fn value(path: &str, name: &str) -> Option<&'static str> {
     values.find(|(known, _)| *known == name).map(|(_, value)| value)
 }
 
+const CREATE_USER: &str = "POST /nacos/v1/auth/users?username=reader&password=only-for-tests";
+
 /// Creates what the requests ask for, if the path contains the text. It may exist already, and a release may not have it.
-pub(super) const SETUP: &[(&str, &str)] = &[
+const SETUP: &[(&str, &str)] = &[
     ("/ns/service", "POST /nacos/v1/ns/service?serviceName=empty"),
     (
         "/ns/service",
@@ -83,10 +85,7 @@ pub(super) const SETUP: &[(&str, &str)] = &[
         "/cs/",
         "POST /nacos/v1/cs/configs?dataId=app&group=DEFAULT_GROUP&content=a=b&type=text&appName=shop&desc=d&config_tags=t",
     ),
-    (
-        "/auth/",
-        "POST /nacos/v1/auth/users?username=reader&password=only-for-tests",
-    ),
+    ("/auth/", CREATE_USER),
     ("/auth/", "POST /nacos/v1/auth/roles?username=reader&role=readers"),
     (
         "/auth/",
@@ -94,6 +93,21 @@ pub(super) const SETUP: &[(&str, &str)] = &[
     ),
     ("/access/", "POST /nacos/v3/admin/muster/access/clients?client_id=shop"),
 ];
+
+/// Sends the requests of [`SETUP`] whose text `is_needed` accepts.
+pub(super) async fn set_up(api: &Api, is_needed: impl Fn(&str) -> bool) -> anyhow::Result<()> {
+    for &(_, request) in SETUP.iter().filter(|(part, _)| is_needed(part)) {
+        // A node hashes the password before it refuses a user that exists.
+        if request == CREATE_USER {
+            let found = api.send("GET /nacos/v1/auth/users/search?username=reader").await?;
+            if found.status == 200 && found.body.contains(r#""reader""#) {
+                continue;
+            }
+        }
+        api.send(request).await?;
+    }
+    Ok(())
+}
 
 /// Requests to routes that are not in the OpenAPI document: Eureka and the collector of traces.
 pub(super) const UNDOCUMENTED: &[&str] = &[

@@ -3,6 +3,7 @@
 use super::answers::{METHODS, prepare};
 use super::{Interfaces, requests};
 use crate::program::Program;
+use crate::standalone::Standalone;
 use anyhow::Context;
 use muster_testkit::Answer;
 use std::fs;
@@ -88,17 +89,12 @@ fn requests_of(released: &Interfaces) -> Vec<String> {
 }
 
 async fn outcomes(program: &Program, sent: &[String]) -> anyhow::Result<Vec<String>> {
-    let cluster = program.cluster(1, &[]).await?;
-    let api = prepare(program, &cluster).await?;
+    let standalone = Standalone::empty(program, &[]).await?;
+    let api = prepare(program, &standalone).await?;
     let (mut all, mut last_path) = (Vec::new(), "");
     for request in sent {
         let path = request.split([' ', '?']).nth(1).context("no path")?;
-        for (_, setup) in requests::SETUP
-            .iter()
-            .filter(|(part, _)| path != last_path && path.contains(part))
-        {
-            api.send(setup).await?;
-        }
+        requests::set_up(&api, |part| path != last_path && path.contains(part)).await?;
         last_path = path;
         all.push(outcome(&api.send(request).await.context(request.clone())?));
     }

@@ -1,0 +1,91 @@
+//! A node that is alone in its cluster.
+//!
+//! The test kit runs only two clusters at a time, to protect their elections. A single node has no peers that could time out, and with a
+//! recorded folder it mostly waits for the Nacos and the site that are gone. So any number of these nodes run at once.
+
+use crate::api::{Api, WITHIN};
+use crate::program::Program;
+use anyhow::{Context, ensure};
+use muster_testkit::{Node, Place, Signal, eventually, free_port};
+use std::path::Path;
+use tempfile::TempDir;
+
+/// The node ends, and its folder is removed, when this value is dropped.
+pub struct Standalone {
+    pub node: Node,
+    _folder: TempDir,
+}
+
+impl Standalone {
+    /// Starts a node with an empty data folder, and waits until it is ready.
+    ///
+    /// # Errors
+    /// Fails if it does not become ready.
+    pub async fn empty(program: &Program, flags: &[&str]) -> anyhow::Result<Self> {
+        Self::prepared(program, flags, |_| Ok(())).await
+    }
+
+    /// The same as [`Standalone::empty`], but `prepare` fills the data folder first.
+    ///
+    /// # Errors
+    /// Fails if `prepare` does, or if the node does not become ready.
+    pub async fn prepared(
+        program: &Program,
+        flags: &[&str],
+        prepare: impl FnOnce(&Path) -> anyhow::Result<()>,
+    ) -> anyhow::Result<Self> {
+        let folder = tempfile::tempdir()?;
+        let mut node = Node::new(1, Place::loopback(free_port()?), folder.path());
+        let members = format!("--members=1@{}", node.address());
+        program.install(&mut node, &[flags, &[&members]].concat());
+        prepare(&node.data_dir)?;
+        let mut standalone = Self { node, _folder: folder };
+        standalone.start().await?;
+        Ok(standalone)
+    }
+
+    /// Returns a client without a login.
+    pub fn api(&self) -> Api {
+        Api::at(self.node.address())
+    }
+
+    /// Starts the stopped node, and waits until it is ready.
+    ///
+    /// # Errors
+    /// Fails with the end of the log if it does not become ready.
+    pub async fn start(&mut self) -> anyhow::Result<()> {
+        self.node.start(&self.node.flags.clone().unwrap_or_default())?;
+        let api = self.api();
+        let ended = eventually(WITHIN, "the node is ready", || {
+            let (ended, api) = (self.node.exit_status(), &api);
+            async move {
+                match ended? {
+                    None => api.ok("GET /health/ready").await.map(|_| None),
+                    ended => Ok(ended),
+                }
+            }
+        });
+        let ended = ended.await.with_context(|| self.node.log_tail())?;
+        ensure!(
+            ended.is_none(),
+            "the node ended with {ended:?}:\n{}",
+            self.node.log_tail()
+        );
+        Ok(())
+    }
+
+    /// Stops the node with SIGTERM, and waits until it has ended.
+    ///
+    /// # Errors
+    /// Fails if it ends with an error, or does not end.
+    pub async fn stop(&mut self) -> anyhow::Result<()> {
+        self.node.signal(Signal::Term)?;
+        let status = self.node.ended(WITHIN).await?;
+        ensure!(
+            status.success(),
+            "the node ended with {status}:\n{}",
+            self.node.log_tail()
+        );
+        Ok(())
+    }
+}
