@@ -10,24 +10,22 @@ const OPEN_LABELS: [&str; 3] = ["le", "route", "version"];
 /// that a node serves only after an event.
 pub(super) fn add(all: &mut Interfaces, served: &str, page: &str) -> anyhow::Result<()> {
     let listed = Regex::new(r"(?m)^\| `(muster_\w+)` \| (\w+)")?;
-    let typed = Regex::new(r"^# TYPE (\w+) (\w+)")?;
-    let label = Regex::new(r#"(\w+)="([^"]*)""#)?;
     for found in listed.captures_iter(page) {
         all.add(format!("metric {}", &found[1]), [found[2].to_owned()]);
     }
     let mut key = String::new();
+    // Without optimisation, a regular expression needs a second for these lines.
     for line in served.lines() {
-        if let Some(found) = typed.captures(line) {
-            key = format!("metric {}", &found[1]);
-            all.add(key.clone(), [found[2].to_owned()]);
-        } else if !line.starts_with('#') {
-            for found in label.captures_iter(line) {
-                let is_open = OPEN_LABELS.contains(&&found[1]);
-                all.add(
-                    key.clone(),
-                    [format!("{}={}", &found[1], if is_open { "" } else { &found[2] })],
-                );
-            }
+        if let Some((name, kind)) = line.strip_prefix("# TYPE ").and_then(|rest| rest.split_once(' ')) {
+            key = format!("metric {name}");
+            all.add(key.clone(), [kind.to_owned()]);
+        } else if let Some((_, labels)) = line.split_once('{').filter(|_| !line.starts_with('#')) {
+            let pairs = labels.split("\",").filter_map(|pair| pair.split_once("=\""));
+            let parts = pairs.map(|(name, rest)| match rest.split('"').next() {
+                Some(value) if !OPEN_LABELS.contains(&name) => format!("{name}={value}"),
+                _ => format!("{name}="),
+            });
+            all.add(key.clone(), parts);
         }
     }
     Ok(())

@@ -98,8 +98,11 @@ impl Interfaces {
 
 /// A field of an answer is `path is type`. The value `null` fits every type.
 fn is_kept(part: &str, kept: &BTreeSet<String>) -> bool {
+    if kept.contains(part) {
+        return true;
+    }
     let Some((path, kind)) = part.rsplit_once(" is ") else {
-        return kept.contains(part);
+        return false;
     };
     let mut kinds = kept
         .iter()
