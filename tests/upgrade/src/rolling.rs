@@ -78,6 +78,8 @@ async fn follow_the_advice(cluster: &mut Cluster, new: &Program) -> anyhow::Resu
 }
 
 async fn upgrade_and_roll_back(cluster: &mut Cluster, old: &Program, new: &Program) -> anyhow::Result<()> {
+    // Releases before 0.2.0 report no level.
+    let old_level = cluster.status(1).await?["feature_level"]["known"].as_u64();
     let mut clients = Clients::start(cluster).await?;
     if old.has_records() {
         clients.add_records(cluster).await?;
@@ -104,7 +106,7 @@ async fn upgrade_and_roll_back(cluster: &mut Cluster, old: &Program, new: &Progr
         }
         clients.add_records(cluster).await?;
     }
-    finish(cluster, old, new).await?;
+    finish(cluster, old, old_level, new).await?;
     for leader in NODES {
         lead(cluster, leader).await?;
         clients.load.progress().await?;
@@ -114,20 +116,25 @@ async fn upgrade_and_roll_back(cluster: &mut Cluster, old: &Program, new: &Progr
     Ok(())
 }
 
-/// Finishes the upgrade. The old program must refuse a data folder from then on, and leave it as it is.
-async fn finish(cluster: &mut Cluster, old: &Program, new: &Program) -> anyhow::Result<()> {
+/// Finishes the upgrade. If that raises the feature level above `old_level`, the old program must refuse a data folder from then on, and
+/// leave it as it is. Otherwise it must still run.
+async fn finish(cluster: &mut Cluster, old: &Program, old_level: Option<u64>, new: &Program) -> anyhow::Result<()> {
     new.ask(&Api::of(cluster, 1), &["cluster", "finish-upgrade"])?;
-    eventually(WITHIN, "node 3 has the newest level", || async {
+    let level = eventually(WITHIN, "node 3 has the newest level", || async {
         let level = &cluster.status(3).await?["feature_level"];
         ensure!(level["known"].is_u64() && level["cluster"] == level["known"], "{level}");
-        Ok(())
+        Ok(level["cluster"].as_u64())
     })
     .await?;
-    cluster.stop(3).await?;
-    old.install(cluster.node_mut(3), FLAGS);
-    cluster.start(3)?;
-    let ended = cluster.node_mut(3).ended(WITHIN).await?;
-    ensure!(!ended.success(), "the old program accepts the data folder");
+    if level == old_level {
+        replace(cluster, 3, old, FLAGS).await?;
+    } else {
+        cluster.stop(3).await?;
+        old.install(cluster.node_mut(3), FLAGS);
+        cluster.start(3)?;
+        let ended = cluster.node_mut(3).ended(WITHIN).await?;
+        ensure!(!ended.success(), "the old program accepts the data folder");
+    }
     replace(cluster, 3, new, FLAGS).await
 }
 
