@@ -75,6 +75,7 @@ Other tests:
 
 Release:
   upgrade --record COMMIT   records the interfaces and the files of a release in tests/upgrade/releases
+  upgrade --record-sdk      records only the items of the SDK again, for all releases
   dist [--static]           builds the program for production, and packs it in target/dist-packages; with --static it runs
                             on every Linux, and the build needs musl-gcc and the musl target of rustup. It also builds for
                             Windows and ARM if their tools are installed
@@ -150,7 +151,9 @@ fn verify() -> Vec<Step> {
         Step::cargo("lints", &clippy("--all-targets")),
         // `--all-targets` leaves this one out, as `cargo test` does.
         Step::cargo("cluster lints", &clippy("--test cluster")),
-        Step::cargo("build", "test --workspace --locked --no-run"),
+        // The two commands of the README, in three steps that each print their time.
+        Step::cargo("build", "build --locked"),
+        Step::cargo("build of the tests", "test --workspace --locked --no-run"),
         Step::cargo("tests", "test --workspace --locked --no-fail-fast"),
         Step::cargo("docs", "xtask docs --check"),
     ]
