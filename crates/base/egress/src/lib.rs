@@ -102,12 +102,13 @@ pub fn allows(address: IpAddr) -> bool {
 /// Checks that this process may resolve and connect to `host`: a name, or an IP address with or without brackets.
 ///
 /// # Errors
-/// [`io::ErrorKind::PermissionDenied`], with a message that names the host and the setting.
+/// [`io::ErrorKind::PermissionDenied`], with a message that names the setting. It leaves out the host, which can be part of a
+/// secret URL.
 pub fn check(host: &str) -> io::Result<()> {
     if ALLOWLIST.get().is_none_or(|list| list.allows_host(host)) {
         return Ok(());
     }
-    let message = format!("the host {host} is not in the setting egress.allowed");
+    let message = "the host is not in the setting egress.allowed";
     Err(io::Error::new(io::ErrorKind::PermissionDenied, message))
 }
 

@@ -95,18 +95,20 @@ impl Connector {
 
     fn open(&self, url: Uri) -> Opening {
         let mut tcp = tcp(GaiResolver::new(), self.timeout);
-        let proxy = match self.proxies.of(&url) {
-            Ok(proxy) => proxy,
-            Err(reason) => return failed(reason),
-        };
-        let first_hop = proxy.as_ref().map_or(&url, Intercept::uri);
-        if let Err(denied) = muster_egress::check(first_hop.host().unwrap_or_default()) {
+        let check = |hop: &Uri| muster_egress::check(hop.host().unwrap_or_default());
+        // Also with a proxy, which would pass the request on.
+        if let Err(denied) = check(&url) {
             return failed(denied);
         }
-        let Some(proxy) = proxy else {
-            return boxed(HttpsConnector::from((tcp, self.tls.clone())).call(url), String::new());
+        let proxy = match self.proxies.of(&url) {
+            Ok(Some(proxy)) => proxy,
+            Ok(None) => return boxed(HttpsConnector::from((tcp, self.tls.clone())).call(url), String::new()),
+            Err(reason) => return failed(reason),
         };
         let route = format!("through the proxy {}: ", proxy.uri());
+        if let Err(denied) = check(proxy.uri()) {
+            return failed(format!("{route}{denied}"));
+        }
         if is_secure(&url) {
             let tunnel = Tunnel::new(proxy.uri().clone(), tcp).with_headers(headers_for(Some(&proxy)));
             boxed(HttpsConnector::from((tunnel, self.tls.clone())).call(url), route)

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 const ALLOWED: &str = "127.0.0.1";
 const FORBIDDEN: &str = "127.0.0.2";
+const REFUSAL: &str = "the host is not in the setting egress.allowed";
 const WITHIN: Duration = Duration::from_secs(60);
 
 fn restricted_node() -> Process {
@@ -85,9 +86,31 @@ fn a_node_calls_no_forbidden_site_or_nacos_and_names_the_setting() {
         let ended = said(&[command, &[&from, "--server", &node.http]].concat());
         let why = String::from_utf8_lossy(&ended.stderr);
         assert!(!ended.status.success(), "{command:?}");
-        assert!(why.contains("127.0.0.2 is not in the setting egress.allowed"), "{why}");
+        assert!(why.contains(REFUSAL), "{why}");
     }
     assert_never_called(&forbidden);
+}
+
+#[test]
+fn an_allowed_proxy_gets_no_request_for_a_forbidden_host() {
+    let (proxy, port) = listen(ALLOWED);
+    let variables = [
+        ("http_proxy", format!("{ALLOWED}:{port}")),
+        ("no_proxy", "other.invalid".to_owned()),
+    ];
+    let url_file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&url_file, "http://secret.invalid/").unwrap();
+    let flags = [format!("--set=webhook.url_file={}", url_file.path().display())];
+    let mut node = Process::spawn(&flags, variables.map(|(name, value)| (name.to_owned(), value)).into());
+    node.line("ready");
+    node.ask(
+        "POST",
+        "/nacos/v1/ns/instance?serviceName=orders&ip=127.0.0.1&port=1",
+        "",
+    );
+    node.line_where(|line| line.to_string().contains(REFUSAL));
+    assert_never_called(&proxy);
+    assert!(!node.node.log().contains("secret.invalid"));
 }
 
 #[tokio::test]
@@ -130,5 +153,5 @@ fn a_node_of_the_test_kit_calls_no_host_beyond_loopback() {
     // Linux connects to this machine for the unspecified address, so the call stays here even if the rule is broken.
     let ended = said(&["site", "add", "east", "--from=0.0.0.0:1", "--server", &node.http]);
     let why = String::from_utf8_lossy(&ended.stderr);
-    assert!(why.contains("0.0.0.0 is not in the setting egress.allowed"), "{why}");
+    assert!(why.contains(REFUSAL), "{why}");
 }
