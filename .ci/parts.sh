@@ -86,12 +86,15 @@ part_upgrade() {
 }
 
 part_clients() {
-  step languages install_java_and_go
-  # The Rust client's TLS is OpenSSL's.
-  pkg-config --exists openssl 2> /dev/null || step openssl apt_install pkg-config libssl-dev
+  step languages install_client_languages
   step clients cargo xtask compat all
   # Clients that tell the server the address of their host are answered on loopback, as with `muster dev`.
   step loopback cargo xtask compat node java go --only steps --listen 127.0.0.1
+}
+
+part_logins() {
+  step languages install_client_languages
+  step logins cargo xtask compat all --login --only steps,access
 }
 
 part_java() {
@@ -155,5 +158,6 @@ part_kubernetes() {
 }
 
 part_systems() {
+  step languages install_java_and_go
   step systems tests/systems/run.sh
 }

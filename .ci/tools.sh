@@ -32,6 +32,12 @@ install_java_and_go() {
   need javac:default-jdk-headless mvn:maven go:golang-go
 }
 
+install_client_languages() {
+  install_java_and_go || return
+  # The Rust client's TLS is OpenSSL's.
+  pkg-config --exists openssl 2> /dev/null || apt_install pkg-config libssl-dev
+}
+
 # The checkers of the dependencies, the alert rules and the manifests.
 install_checkers() {
   [ -x target/tools/bin/pip ] || python3 -m venv target/tools || return

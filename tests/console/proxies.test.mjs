@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url'
 import { signIn, startProvider } from './provider.mjs'
 import { freePort, LONG, until } from './rig.mjs'
 
-const { MUSTER, CHROMIUM, PATH } = process.env
+const { MUSTER, MUSTER_EGRESS__ALLOWED, CHROMIUM, PATH } = process.env
 const { chromium } = createRequire(new URL('.cache/package.json', import.meta.url))('playwright-core')
 const TOOLS = fileURLToPath(new URL('../infra/.cache/root/usr', import.meta.url))
 const LIBRARIES = existsSync(`${TOOLS}/lib`) ? readdirSync(`${TOOLS}/lib`).map(name => `${TOOLS}/lib/${name}`) : []
@@ -66,7 +66,7 @@ const SETUPS = {
 }
 
 function start(t, [program, ...words], errors = 'ignore') {
-  const env = { PATH: `${TOOLS}/sbin:${PATH}:/usr/sbin`, LD_LIBRARY_PATH: LIBRARIES.join(':') }
+  const env = { PATH: `${TOOLS}/sbin:${PATH}:/usr/sbin`, LD_LIBRARY_PATH: LIBRARIES.join(':'), MUSTER_EGRESS__ALLOWED }
   const process = spawn(program, words, { stdio: ['ignore', 'ignore', errors], env })
   t.after(async () => process.kill(program === MUSTER ? 'SIGKILL' : 'SIGTERM') && await once(process, 'exit'))
 }

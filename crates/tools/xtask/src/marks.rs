@@ -44,7 +44,20 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     };
     if part == GATE {
         let command = format!("{} --exact --test-threads=2", Targets::Cluster.test_command(is_release));
-        return run_all(vec![Step::cargo("cluster", &command).with(&gate_tests()?)], false);
+        let tests = gate_tests()?;
+        // The harness succeeds if a name selects nothing.
+        let selected = |option| {
+            harness(
+                &command,
+                ["--list", option].into_iter().chain(tests.iter().map(String::as_str)),
+            )
+        };
+        let [all, ignored] = [selected("--include-ignored")?, selected("--ignored")?].map(|list| names(&list).count());
+        ensure!(
+            (all, ignored) == (tests.len(), 0),
+            "one of these tests is ignored or has another name: {tests:?}"
+        );
+        return run_all(vec![Step::cargo("cluster", &command).with(&tests)], false);
     }
     let mut steps = Vec::new();
     for (_, targets) in marks()?.into_iter().filter(|(name, _)| name == part) {
@@ -97,14 +110,24 @@ fn part_of(reason: &str) -> Option<&str> {
 
 /// Asks the executables for the tests of a part, because macros write some of the tests.
 fn marked_tests(test_command: &str, part: &str) -> anyhow::Result<Vec<String>> {
-    let harness = |arguments: &[&str]| output(cargo().args(test_command.split_whitespace()).args(arguments));
-    let list = harness(&["--list", "--ignored"])?;
-    let mut arguments = vec!["--exact"];
-    arguments.extend(list.lines().filter_map(|line| line.strip_suffix(": test")));
+    let list = harness(test_command, ["--list", "--ignored"])?;
     // Without `--ignored`, the harness runs none of these tests and prints their reasons.
-    let tests = tests_of(part, &harness(&arguments)?);
+    let tests = tests_of(
+        part,
+        &harness(test_command, ["--exact"].into_iter().chain(names(&list)))?,
+    );
     ensure!(!tests.is_empty(), "no executable has a test with the mark {part:?}");
     Ok(tests)
+}
+
+/// Returns what the test executables print for these arguments.
+fn harness<'a>(test_command: &str, arguments: impl IntoIterator<Item = &'a str>) -> anyhow::Result<String> {
+    output(cargo().args(test_command.split_whitespace()).args(arguments))
+}
+
+/// Returns the names in the output of `--list`.
+fn names(list: &str) -> impl Iterator<Item = &str> {
+    list.lines().filter_map(|line| line.strip_suffix(": test"))
 }
 
 fn tests_of(part: &str, report: &str) -> Vec<String> {
