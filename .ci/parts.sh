@@ -9,16 +9,20 @@ build() {
 }
 
 gate() {
+  # One real client for each of these protocols: Nacos's HTTP and UDP, Nacos's gRPC, Eureka and Zipkin.
+  local clients=(node python-3 eureka-python zipkin-python)
+  # The linters leave one core idle. If the installation fails, the step clients tries again and says why.
+  tests/compat/install.sh "${clients[@]}" > /dev/null 2>&1 &
   step checkers install_checkers
   step scripts .ci/lint/run.py
   step alerts promtool test rules deploy/prometheus/rules_test.yaml
   step manifests python3 deploy/check.py
   step deny cargo xtask deny
+  wait
   step verify .ci/isolate cargo xtask verify
   step cluster .ci/isolate cargo xtask marked gate
   step tutorial .ci/isolate tests/tutorial/run.py "$muster"
-  # One real client for each protocol: Nacos's HTTP and UDP, Nacos's gRPC, Eureka, Zipkin, OAuth2 and DNS.
-  step clients cargo xtask compat node python-3 eureka-python zipkin-python --only steps,config
+  step clients cargo xtask compat "${clients[@]}" --only steps,config
   step oauth cargo xtask oauth
   step dns tests/infra/run.sh "$muster" test_dns
 }

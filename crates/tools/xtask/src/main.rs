@@ -139,7 +139,7 @@ fn run(arguments: &[String]) -> anyhow::Result<()> {
 /// The features that are off by default, because they add dependencies.
 const OPTIONAL_FEATURES: &str = "muster-sdk/reqwest,muster-sdk/traces,muster-shop/otlp";
 
-/// The checks that need only Rust: no root, no network and no other tool. The fast ones come first.
+/// The checks that need only Rust: no root, no network and no other tool. The fast checks come first.
 fn verify() -> Vec<Step> {
     let clippy =
         |targets| format!("clippy --workspace --features {OPTIONAL_FEATURES} {targets} --locked -- -D warnings");
@@ -148,12 +148,12 @@ fn verify() -> Vec<Step> {
         Step::cargo("layers", "xtask layers"),
         Step::cargo("proto", "xtask proto --check"),
         Step::cargo("mutations", "xtask mutate --check"),
+        // The README's two commands build these. Each step prints its time.
+        Step::cargo("build", "build --locked"),
+        Step::cargo("build of the tests", "test --workspace --locked --no-run"),
         Step::cargo("lints", &clippy("--all-targets")),
         // `--all-targets` leaves this one out, as `cargo test` does.
         Step::cargo("cluster lints", &clippy("--test cluster")),
-        // The two commands of the README, in three steps that each print their time.
-        Step::cargo("build", "build --locked"),
-        Step::cargo("build of the tests", "test --workspace --locked --no-run"),
         Step::cargo("tests", "test --workspace --locked --no-fail-fast"),
         Step::cargo("docs", "xtask docs --check"),
     ]
