@@ -55,8 +55,7 @@ impl Allowlist {
         self.is_empty() || self.networks.contain(address)
     }
 
-    /// Whether the list allows `host`: a name, or an IP address with or without brackets.
-    pub fn allows_host(&self, host: &str) -> bool {
+    fn allows_host(&self, host: &str) -> bool {
         let unbracketed = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
         if let Ok(address) = unbracketed.unwrap_or(host).parse() {
             return self.allows_address(address);
@@ -110,6 +109,14 @@ pub fn check(host: &str) -> io::Result<()> {
     }
     let message = "the host is not in the setting egress.allowed";
     Err(io::Error::new(io::ErrorKind::PermissionDenied, message))
+}
+
+/// Like [`check`], for `host:port`.
+///
+/// # Errors
+/// As for [`check`].
+pub fn check_authority(authority: &str) -> io::Result<()> {
+    check(authority.rsplit_once(':').map_or(authority, |(host, _)| host))
 }
 
 #[cfg(test)]

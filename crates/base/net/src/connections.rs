@@ -54,7 +54,7 @@ pub trait ConnectionList: Send + Sync {
 /// Resolves the address of a member that clients are sent to.
 pub async fn resolve(address: &str) -> Option<SocketAddr> {
     let lookup = async {
-        muster_egress::check(address.rsplit_once(':').map_or(address, |(host, _)| host))?;
+        muster_egress::check_authority(address)?;
         tokio::net::lookup_host(address).await
     };
     match tokio::time::timeout(LOOKUP_WAIT, lookup).await {

@@ -366,8 +366,6 @@ impl Settings {
         }
         warnings.extend(issuers::warnings(&self.access.issuers));
         warnings.extend(self.tls.warnings());
-        let other_members = self.members.members().iter().filter(|member| member.id.0 != self.id);
-        warnings.extend(other_members.filter_map(|member| self.egress.warning(member)));
         if self.peer.plaintext_too {
             warnings.push("peer.plaintext_too is set: connections at the port for members need no proof".to_owned());
         }

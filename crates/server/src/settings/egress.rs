@@ -2,7 +2,6 @@
 
 use super::section::section;
 use muster_egress::{Allowlist, InvalidEntry};
-use muster_model::Member;
 
 section! {
     /// The hosts that this node may connect or send to. Answers to clients are not restricted.
@@ -21,17 +20,5 @@ impl EgressSettings {
     /// An entry is neither a network nor a host name.
     pub fn allowlist(&self) -> Result<Allowlist, InvalidEntry> {
         Allowlist::parse(&self.allowed)
-    }
-
-    /// Returns a warning if the node may not call `member`. It is no error, because the member may have left or moved since the first start.
-    pub(super) fn warning(&self, member: &Member) -> Option<String> {
-        let (host, _) = member.peer_address.rsplit_once(':')?;
-        let is_forbidden = !self.allowlist().ok()?.allows_host(host);
-        is_forbidden.then(|| {
-            format!(
-                "egress.allowed does not contain {host}: this node cannot call member {}",
-                member.id
-            )
-        })
     }
 }

@@ -132,11 +132,12 @@ async fn a_node_calls_no_forbidden_member_and_warns_of_it() {
     }
     assert_never_called(&forbidden);
     let log = node.node.log();
-    assert!(
-        log.contains("does not contain 127.0.0.2: this node cannot call member 2"),
-        "{log}"
-    );
-    assert!(!log.contains("cannot call member 3"), "{log}");
+    let warnings: Vec<_> = log
+        .lines()
+        .filter(|line| line.contains("cannot call a member"))
+        .collect();
+    let is_right = |line: &&str| line.contains(FORBIDDEN) && line.contains(REFUSAL);
+    assert!(!warnings.is_empty() && warnings.iter().all(is_right), "{log}");
 }
 
 #[test]

@@ -230,7 +230,9 @@ impl Texts {
             (Texts::Chinese, "host unreachable") => "主机不可达",
             (Texts::Chinese, "network unreachable") => "网络不可达",
             (Texts::Chinese, "the host has no address") => "主机名没有对应的地址",
-            (Texts::Chinese, "the address must not be checked") => "不允许检查该地址",
+            (Texts::Chinese, "egress.allowed or naming.probe_networks forbids checks of this address") => {
+                "egress.allowed 或 naming.probe_networks 不允许检查该地址"
+            }
             (Texts::Chinese, "no valid HTTP answer") => "没有有效的 HTTP 响应",
             (Texts::Chinese, "the path or a header of the check is not valid") => "检查的路径或请求头无效",
             _ => error,

@@ -148,6 +148,11 @@ impl Transport for GrpcTransport {
         let mut next = HashMap::with_capacity(peers.len());
         for (id, address) in peers.into_iter().filter(|(id, _)| *id != self.local) {
             let kept = known.remove(&id).filter(|peer| peer.address() == address);
+            if kept.is_none()
+                && let Err(error) = muster_egress::check_authority(&address)
+            {
+                tracing::warn!(member = %id, address, %error, "this node cannot call a member");
+            }
             next.insert(id, kept.unwrap_or_else(|| Arc::new(self.peer(id, address))));
         }
         *known = next;

@@ -26,7 +26,7 @@ pub enum ProbeError {
     Connection(ErrorKind),
     #[error("the host has no address")]
     NoAddress,
-    #[error("the address must not be checked")]
+    #[error("egress.allowed or naming.probe_networks forbids checks of this address")]
     Forbidden,
     #[error("HTTP {0}")]
     Status(u16),
