@@ -136,6 +136,13 @@ part_infra() {
   step sites tests/compat/sites/run.py "$muster"
 }
 
+part_ldap() {
+  build
+  step languages install_java_and_go
+  step browser need chromium:chromium
+  step ldap tests/ldap/run.sh "$muster"
+}
+
 part_migration() {
   build
   step languages install_java_and_go

@@ -11,11 +11,12 @@ impl From<LoginError> for Failure {
     fn from(error: LoginError) -> Self {
         let (status, code) = match error {
             LoginError::Refused
+            | LoginError::NoRole(_)
             | LoginError::TokenInvalid
             | LoginError::TokenExpired
             | LoginError::ExternalToken { .. } => (StatusCode::FORBIDDEN, Code::AccessDenied),
             LoginError::TooManyAttempts { retry_after } => return Failure::limited(retry_after, error.to_string()),
-            LoginError::Busy => (StatusCode::SERVICE_UNAVAILABLE, Code::Server),
+            LoginError::Busy | LoginError::DirectoryUnavailable => (StatusCode::SERVICE_UNAVAILABLE, Code::Server),
             LoginError::NoKey(error) => return error.into(),
         };
         Failure::detailed(status, code, error.to_string())

@@ -109,6 +109,7 @@ async fn caller(
     let identified = Box::pin(auth.caller(credentials, sender.peer.ip(), deadline)).await;
     identified.map_err(|error| match error {
         LoginError::Refused
+        | LoginError::NoRole(_)
         | LoginError::TokenInvalid
         | LoginError::TokenExpired
         | LoginError::ExternalToken { .. } => Failure::Denied(error.to_string()),

@@ -91,7 +91,9 @@ pub(crate) async fn decide(
         Err(OAuthError::Login(error)) => {
             let status = match error {
                 LoginError::TooManyAttempts { .. } => StatusCode::TOO_MANY_REQUESTS,
-                LoginError::Busy | LoginError::NoKey(_) => StatusCode::SERVICE_UNAVAILABLE,
+                LoginError::Busy | LoginError::DirectoryUnavailable | LoginError::NoKey(_) => {
+                    StatusCode::SERVICE_UNAVAILABLE
+                }
                 _ => StatusCode::FORBIDDEN,
             };
             let scope = auth.asked_scope(request).map_err(failed)?;

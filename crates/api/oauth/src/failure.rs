@@ -109,7 +109,7 @@ pub(crate) fn code(error: &OAuthError) -> Option<&'static str> {
         OAuthError::InvalidClient | OAuthError::InvalidAssertion => "invalid_client",
         OAuthError::InvalidScope => "invalid_scope",
         OAuthError::InvalidTarget => "invalid_target",
-        OAuthError::InvalidGrant | OAuthError::Login(LoginError::Refused) => "invalid_grant",
+        OAuthError::InvalidGrant | OAuthError::Login(LoginError::Refused | LoginError::NoRole(_)) => "invalid_grant",
         OAuthError::ForeignToken | OAuthError::UnauthorizedClient => "unauthorized_client",
         OAuthError::BadChallenge => "invalid_request",
         OAuthError::Login(_) | OAuthError::TooManyAttempts { .. } | OAuthError::NoKey | OAuthError::Account(_) => {

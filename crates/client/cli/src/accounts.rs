@@ -72,8 +72,23 @@ pub(crate) async fn user(command: UserCommand, client: &Client, output: &mut Out
             output.done(&format!("deleted user {name}"))
         }
         UserCommand::List => {
-            let row = |user: &muster_sdk::answers::User| vec![user.username.clone(), user.roles.join(",")];
-            list(&["USER", "ROLES"], &client.users().await?, row, output)
+            let users = client.user_details().await?;
+            let has_people = users.iter().any(|user| user.ldap_roles.is_some());
+            let header = &["USER", "ROLES", "LOGIN", "ROLES FROM GROUPS"][..if has_people { 4 } else { 2 }];
+            let row = |it: &muster_sdk::answers::UserDetails| {
+                let (login, of_groups) = match &it.ldap_roles {
+                    Some(roles) => ("ldap", roles.join(",")),
+                    None => ("local", String::new()),
+                };
+                [
+                    it.user.username.clone(),
+                    it.user.roles.join(","),
+                    login.to_owned(),
+                    of_groups,
+                ][..header.len()]
+                    .to_vec()
+            };
+            list(header, &users, row, output)
         }
     }
 }

@@ -1,11 +1,11 @@
 //! Logins, users, roles, permissions and events of access control.
 
-use crate::answers::{AccessEvent, FirstAdmin, Imported, Login, Permission, RoleOfUser, User};
+use crate::answers::{AccessEvent, FirstAdmin, Imported, LdapServer, Login, Permission, RoleOfUser, User, UserDetails};
 use crate::client::Client;
 use crate::error::Error;
 use crate::servers::{Answer, Call, Repeat};
 use hyper::Method;
-use muster_admin_model::envelopes::AccessEvents;
+use muster_admin_model::envelopes::{AccessEvents, LdapServers};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::time::Duration;
@@ -98,6 +98,24 @@ impl Client {
     /// [`Error`].
     pub async fn users(&self) -> Result<Vec<User>, Error> {
         self.all("/v3/auth/user/list").await
+    }
+
+    /// Returns all users, and says which ones are people of the LDAP directory.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn user_details(&self) -> Result<Vec<UserDetails>, Error> {
+        self.all("/v3/auth/user/list").await
+    }
+
+    /// Lets the server that answers try each server of its LDAP directory. The list is empty if it has no directory.
+    ///
+    /// # Errors
+    /// [`Error`]. A server before version 0.4.0 answers with status 404.
+    pub async fn ldap_servers(&self) -> Result<Vec<LdapServer>, Error> {
+        let path = format!("{ACCESS}/ldap");
+        let answer = self.call_with_timeout(Method::GET, &path, &[], Repeat::Harmless, PASSWORD_TIMEOUT);
+        Ok(answer.await?.json::<LdapServers>()?.servers)
     }
 
     /// Gives a role to a user.

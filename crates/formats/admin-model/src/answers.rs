@@ -471,6 +471,36 @@ pub struct User {
     pub roles: Vec<String>,
 }
 
+/// A user, with what servers know from version 0.4.0.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[non_exhaustive]
+pub struct UserDetails {
+    /// What all versions know.
+    #[serde(flatten)]
+    pub user: User,
+    /// Only for a person of the LDAP directory: the further roles from groups.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ldap_roles: Option<Vec<String>>,
+}
+
+/// A server of the LDAP directory.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct LdapServer {
+    /// Its URL.
+    pub url: String,
+    /// Why it cannot serve logins as the settings say.
+    pub problem: Option<String>,
+}
+
+impl LdapServer {
+    /// Creates it from its fields.
+    pub fn new(url: String, problem: Option<String>) -> Self {
+        Self { url, problem }
+    }
+}
+
 /// A role that a user has.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct RoleOfUser {

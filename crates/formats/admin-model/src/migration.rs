@@ -124,7 +124,7 @@ pub struct MigrationReport {
     /// Whether a server of Nacos answers, or is silent instead of refusing connections.
     #[serde(default)]
     pub may_run: bool,
-    /// The number of people who log in to Nacos through LDAP, and cannot log in to muster. The plan names them.
+    /// The number of people who log in to Nacos through LDAP, and cannot log in to muster because `ldap.url` is not set. The plan names them.
     #[serde(default)]
     pub ldap_users: usize,
 }

@@ -3,7 +3,7 @@
 //! A user has roles, and a role has permissions. A role exists as long as a user has it or it has a permission.
 
 use crate::AccountError;
-use crate::password::is_own_hash;
+use crate::people::{is_own_hash, person_of};
 use crate::records::{
     ADMIN_ROLE, NAME_BYTES_MAX, PasswordRecord, ROLES, RoleRecord, USERS, UserRecord, password_key, role_key, user_key,
 };
@@ -11,6 +11,7 @@ use crate::table::{self, Draft};
 use muster_model::{Permission, Permissions};
 use muster_persistent::Persistent;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 pub(crate) const ROLES_PER_USER_MAX: usize = 100;
 
@@ -18,7 +19,10 @@ pub(crate) const ROLES_PER_USER_MAX: usize = 100;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct User {
     pub name: String,
+    /// The roles that administrators have given.
     pub roles: Vec<String>,
+    /// For a person of the LDAP directory: the further roles from groups.
+    pub ldap_roles: Option<Vec<String>>,
 }
 
 /// A permission of a role, as it was entered.
@@ -41,13 +45,35 @@ pub struct ImportedUser {
 #[derive(Clone)]
 pub(crate) struct Accounts {
     pub(crate) persistent: Persistent,
-    /// The roles that the settings give to tokens of external issuers and to the DNS server.
+    /// The roles that the settings give to tokens of external issuers, to groups of the directory and to the DNS server.
     pub(crate) external_roles: Arc<[String]>,
+    /// Whether this member has an LDAP directory, and has checked its people recently enough.
+    pub(crate) trusts_directory: Arc<AtomicBool>,
 }
 
 impl Accounts {
     pub(crate) fn user(&self, name: &str) -> Option<UserRecord> {
         table::read(&self.persistent, &user_key(name))
+    }
+
+    /// Returns a user who may act now, with all roles. Every check of a token goes through this. A person of the directory needs a role, and a
+    /// member that trusts the directory.
+    pub(crate) fn active_user(&self, name: &str) -> Option<UserRecord> {
+        let mut record = self.user(name)?;
+        let Some(mut directory) = record.directory.take() else {
+            return Some(record);
+        };
+        directory.roles.retain(|role| !record.roles.contains(role));
+        record.roles.append(&mut directory.roles);
+        (self.trusts_directory() && !directory.has_ended && !record.roles.is_empty()).then_some(record)
+    }
+
+    pub(crate) fn trusts_directory(&self) -> bool {
+        self.trusts_directory.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn is_person(&self, user: &str) -> bool {
+        person_of(user).is_some() && self.password_hash(user).is_none()
     }
 
     /// `None` also for a user who has no password.
@@ -59,9 +85,14 @@ impl Accounts {
     /// Returns all users, sorted by name.
     pub(crate) fn users(&self) -> Vec<User> {
         let records = table::list::<UserRecord>(&self.persistent, USERS).into_iter();
-        records
-            .map(|(name, UserRecord { roles, .. })| User { name, roles })
-            .collect()
+        let users = records.map(|(name, record)| User {
+            ldap_roles: self
+                .is_person(&name)
+                .then(|| record.directory.unwrap_or_default().roles),
+            roles: record.roles,
+            name,
+        });
+        users.collect()
     }
 
     /// Returns the permissions of all roles, sorted by role.

@@ -7,6 +7,7 @@ use crate::audit::{Audit, List};
 use crate::hashing::HashPool;
 use crate::issuers::{Issuer, IssuerConfig, may_have_new_key};
 use crate::keyring::Keyring;
+use crate::ldap::{Ldap, LdapConfig};
 use crate::password::random;
 use crate::provider::Provider;
 use crate::records::{UserRecord, concerns_rights};
@@ -63,6 +64,8 @@ pub struct Config {
     pub jwt_type: JwtType,
     /// Other servers whose tokens are accepted.
     pub issuers: Vec<IssuerConfig>,
+    /// The directory at which people without a local user log in.
+    pub ldap: Option<LdapConfig>,
     /// The role of the DNS server. It can get permissions although no user has it.
     pub dns_role: Option<String>,
     /// The addresses that many clients share. A client there is not locked out because others have failed to log in.
@@ -84,6 +87,7 @@ impl Default for Config {
             password_grant: false,
             jwt_type: JwtType::default(),
             issuers: Vec::new(),
+            ldap: None,
             dns_role: None,
             gateways: Networks::default(),
             audit_file: None,
@@ -139,6 +143,7 @@ pub(crate) struct Inner {
     issuers: Vec<Arc<Issuer>>,
     /// The issuers at which people sign in to the console.
     pub(crate) providers: Vec<Provider>,
+    pub(crate) ldap: Option<Ldap>,
     pub(crate) hashing: HashPool,
     pub(crate) attempts: Attempts,
     pub(crate) assertions: UsedAssertions,
@@ -146,7 +151,7 @@ pub(crate) struct Inner {
     anonymous: Arc<Caller>,
     unrestricted: Arc<Caller>,
     /// Counts the changes of users, roles and permissions.
-    changes: watch::Sender<u64>,
+    pub(crate) changes: watch::Sender<u64>,
     /// By the hash of the token.
     tokens: papaya::HashMap<[u8; 32], Arc<VerifiedToken>>,
     /// The first part is the value of `changes` that they are valid for.
@@ -166,6 +171,7 @@ impl Auth {
     pub fn start(config: Config, persistent: Persistent, clock: Clock, tasks: &Tasks) -> io::Result<Self> {
         metrics::init();
         let rules = config.issuers.iter().flat_map(|issuer| &issuer.roles);
+        let group_rules = config.ldap.iter().flat_map(|ldap| &ldap.roles);
         let issuers: Vec<_> = config.issuers.iter().cloned().map(Issuer::new).collect();
         let inner = Inner {
             audit: Audit::open(config.audit_file.as_deref(), tasks)?,
@@ -173,8 +179,10 @@ impl Auth {
                 persistent: persistent.clone(),
                 external_roles: rules
                     .map(|rule| rule.role.clone())
+                    .chain(group_rules.map(|rule| rule.role.clone()))
                     .chain(config.dns_role.clone())
                     .collect(),
+                trusts_directory: Arc::new(config.ldap.is_some().into()),
             },
             keyring: Keyring::new(persistent.clone(), config.token_secrets.clone(), config.token_ttl),
             oauth_keys: access_token::keys(persistent.clone()),
@@ -184,6 +192,7 @@ impl Auth {
                 .filter_map(|issuer| Provider::new(issuer, &config.gateways))
                 .collect(),
             issuers,
+            ldap: config.ldap.clone().map(Ldap::new),
             attempts: Attempts::new(config.gateways.clone()),
             assertions: UsedAssertions::default(),
             hashing: HashPool::new(clock.clone()),
@@ -202,6 +211,7 @@ impl Auth {
         let auth = Self { inner: Arc::new(inner) };
         auth.follow_changes(&persistent, tasks);
         auth.follow_issuers(tasks);
+        auth.follow_directory();
         auth.revoke_shared_logins();
         Ok(auth)
     }
@@ -313,8 +323,8 @@ impl Auth {
                 }
             }
             Credentials::Password { user, password } => {
-                let record = self.check_password(user, password, source, deadline).await?;
-                Ok(self.caller_of(user, &record, ""))
+                let (user, record) = self.check_password(user, password, source, deadline).await?;
+                Ok(self.caller_of(&user, &record, ""))
             }
         }
     }
@@ -371,12 +381,12 @@ impl Auth {
     pub fn permissions(&self, principal: &Principal) -> Option<Arc<Permissions>> {
         match principal {
             Principal::User(name) => {
-                let record = self.inner.accounts.user(name)?;
+                let record = self.inner.accounts.active_user(name)?;
                 Some(self.permissions_of(&record.roles))
             }
             Principal::Login(login) => {
                 let accounts = &self.inner.accounts;
-                let record = accounts.user(&login.user)?;
+                let record = accounts.active_user(&login.user)?;
                 let has_ended =
                     record.password_set_ms != login.password_set_ms || accounts.is_logged_out(&login.token_id);
                 (!has_ended).then(|| self.permissions_of(&record.roles))
@@ -512,7 +522,7 @@ impl Auth {
 
     /// Returns the user that a login token was issued for, if the token was not revoked.
     fn user_of(&self, claims: &Claims) -> Result<UserRecord, Unknown> {
-        let record = self.inner.accounts.user(&claims.sub).ok_or(Unknown::Newer)?;
+        let record = self.inner.accounts.active_user(&claims.sub).ok_or(Unknown::Newer)?;
         match claims.password_set_ms {
             Some(set_ms) if set_ms > record.password_set_ms => Err(Unknown::Newer),
             Some(set_ms) if set_ms < record.password_set_ms => Err(Unknown::Refused),

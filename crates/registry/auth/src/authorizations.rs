@@ -284,7 +284,9 @@ impl Accounts {
                     false => Err(OAuthError::InvalidGrant),
                 });
             }
-            if sent.number != held.number {
+            // The token stays: the user may get a role again, or the directory may answer again.
+            let is_suspended = !record.user.is_empty() && self.active_user(&record.user).is_none();
+            if sent.number != held.number || is_suspended {
                 return Ok(Err(OAuthError::InvalidGrant));
             }
             let narrowed = scope.unwrap_or(&record.scope).to_owned();

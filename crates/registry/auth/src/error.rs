@@ -23,7 +23,12 @@ pub enum LoginError {
     TooManyAttempts { retry_after: Duration },
     #[error("too many logins are waiting")]
     Busy,
-    /// There is no key to sign a token with, and none can be created now.
+    /// The password of a person of the LDAP directory is right. With the user of that person.
+    #[error("the user {0} has no role; an administrator gives it one with: muster role add ROLE '{0}'")]
+    NoRole(String),
+    #[error("the LDAP directory cannot check passwords now; muster doctor says why")]
+    DirectoryUnavailable,
+    /// A token needs a write that fails: that of the first key, or that of the user of a person.
     #[error("no token can be signed: {0}")]
     NoKey(AccountError),
 }

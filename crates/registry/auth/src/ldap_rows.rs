@@ -1,11 +1,10 @@
-//! Nacos keeps a user `LDAP_<name>` for each person of its directory, to hold their roles. All of these rows have the same known password,
-//! so none of them is a login.
+//! Keeps out the password that Nacos gives all its users `LDAP_<name>`: in imports, in new passwords, and in what earlier releases have copied.
 
 use crate::auth::Auth;
-use crate::password::{NO_PASSWORD, is_own_hash};
-use crate::records::{PASSWORDS, PasswordRecord, UserRecord, password_key, user_key};
+use crate::people::{NO_PASSWORD, is_own_hash, is_shared_login, person_of, user_of};
+use crate::records::{PasswordRecord, UserRecord, password_key, user_key};
 use crate::{AccountError, ImportedUser, password, table};
-use muster_model::{NACOS_DEFAULT_PASSWORD, NACOS_LDAP_PREFIX};
+use muster_model::NACOS_DEFAULT_PASSWORD;
 use muster_runtime::{TaskKind, background};
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -16,7 +15,7 @@ const WRITE_WITHIN: Duration = Duration::from_secs(5);
 impl ImportedUser {
     /// Whether it stands for a person of Nacos's LDAP directory.
     pub fn is_ldap_row(&self) -> bool {
-        self.name.starts_with(NACOS_LDAP_PREFIX)
+        person_of(&self.name).is_some()
     }
 
     /// Whether it logs in with Nacos's default password. Takes as long as a login.
@@ -31,11 +30,6 @@ impl ImportedUser {
             false => password::check_imported(&self.password_hash).map(|()| &*self.password_hash),
         }
     }
-}
-
-/// Whether this is the login that Nacos gives every such row. After such a login, releases before 0.4.0 have stored a hash of their own.
-pub(crate) fn is_shared_login(user: &str, password: &str) -> bool {
-    user.starts_with(NACOS_LDAP_PREFIX) && password == NACOS_DEFAULT_PASSWORD
 }
 
 impl Auth {
@@ -70,8 +64,8 @@ impl Auth {
     async fn revoke_once(&self, checked: &mut HashSet<String>) -> Result<(), AccountError> {
         let persistent = &self.inner.accounts.persistent;
         let mut others = HashSet::new();
-        for (name, held) in table::list::<PasswordRecord>(persistent, &format!("{PASSWORDS}{NACOS_LDAP_PREFIX}")) {
-            let (user, hash) = (format!("{NACOS_LDAP_PREFIX}{name}"), held.hash.clone());
+        for (name, held) in table::list::<PasswordRecord>(persistent, &password_key(&user_of(""))) {
+            let (user, hash) = (user_of(&name), held.hash.clone());
             let verify = move || password::verify(NACOS_DEFAULT_PASSWORD, Some(&hash));
             let is_copied = password::is_bcrypt(&held.hash);
             let is_unknown = is_own_hash(&user, &held.hash) && !checked.contains(&held.hash);

@@ -15,6 +15,8 @@
 //!   streams can be checked again.
 //! - Tokens of external issuers are accepted, too. [`IssuerConfig`] names a trusted issuer and the roles that its tokens get.
 //!   [`Auth::begin_provider_login`] lets people sign in to the console through such an issuer.
+//! - With [`LdapConfig`], a name without a local user logs in at an LDAP directory, and gets a token of the user `LDAP_<name>`. Each member
+//!   periodically asks the directory about these people, and ends the tokens of those who were removed or locked.
 //! - Hashing passwords is slow on purpose. It runs on a few threads of low priority. A caller that guesses passwords is refused with
 //!   [`LoginError::TooManyAttempts`].
 //! - [`Auth::record`] adds changes and refused requests to the audit log.
@@ -42,7 +44,10 @@ mod jwk;
 mod jwt;
 mod keyring;
 mod last_token;
+mod ldap;
+mod ldap_login;
 mod ldap_rows;
+mod ldap_users;
 mod login;
 mod logouts;
 mod manage;
@@ -50,6 +55,7 @@ mod manage_clients;
 mod metrics;
 mod oauth;
 mod password;
+mod people;
 mod proto;
 mod provider;
 mod provider_login;
@@ -79,6 +85,7 @@ pub use first_admin::FIRST_ADMIN;
 pub use grant_types::{AUTHORIZATION_CODE, CLIENT_CREDENTIALS, GRANT_TYPES, PASSWORD, REFRESH_TOKEN};
 pub use issuers::{ConsoleClient, IssuerConfig, RoleRule};
 pub use last_token::LastToken;
+pub use ldap::{GroupRule, LdapConfig};
 pub use login::{NO_TOKEN, Session};
 pub use manage::Request;
 pub use oauth::{AccessToken, AuthenticatedClient, TokenRequest};

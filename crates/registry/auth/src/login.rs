@@ -3,20 +3,21 @@
 use crate::accounts::is_admin;
 use crate::auth::Auth;
 use crate::hashing::Busy;
-use crate::ldap_rows::is_shared_login;
 use crate::password::{self, hex, random};
+use crate::people::{is_shared_login, user_of};
 use crate::records::UserRecord;
 use crate::token::Claims;
 use crate::{AccountError, AuditEvent, LoginError, Mode, Outcome, PASSWORD_BYTES_MAX, logouts, metrics};
 use muster_model::Principal;
 use muster_runtime::TaskKind;
 use ring::hmac;
+use std::borrow::Cow;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 /// A refused login takes at least this long, whatever the reason is. Otherwise the time would tell whether the user exists: a hash of
 /// bcrypt takes longer than one of argon2.
-const REFUSAL_TAKES: Duration = Duration::from_millis(250);
+pub(crate) const REFUSAL_TAKES: Duration = Duration::from_millis(250);
 /// How long a refused login waits for the newest state. The user may have been created on another member just now.
 const CATCH_UP: Duration = Duration::from_millis(200);
 /// The time for storing a new hash of an old password.
@@ -27,13 +28,16 @@ pub const NO_TOKEN: &str = "AUTH_DISABLED";
 /// A successful login.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Session {
+    /// The name in this cluster. For a person of the LDAP directory, it is not the name that was typed.
+    pub user: String,
     pub token: String,
     pub ttl: Duration,
     pub is_admin: bool,
 }
 
 impl Auth {
-    /// Checks a password and returns a token. Writes nothing to the replicated state, except for the very first token.
+    /// Checks a password and returns a token. Writes nothing to the replicated state, except for the very first token, and for a person of
+    /// the directory who is new or has other groups.
     ///
     /// Unless access control is enforced, a wrong login succeeds with [`NO_TOKEN`], so that clients with any password can start.
     ///
@@ -46,8 +50,8 @@ impl Auth {
         source: IpAddr,
         deadline: Instant,
     ) -> Result<Session, LoginError> {
-        if self.mode() == Mode::Open && self.inner.accounts.user(user).is_none() {
-            return Ok(self.without_token());
+        if self.mode() == Mode::Open && !self.has_directory() && self.inner.accounts.user(user).is_none() {
+            return Ok(self.without_token(user));
         }
         match self.try_login(user, password, source, deadline).await {
             Err(error) if self.mode() == Mode::Enforced => {
@@ -56,14 +60,15 @@ impl Auth {
             }
             Err(error) => {
                 self.record_login(Some(user), source, Outcome::Observed, &error);
-                Ok(self.without_token())
+                Ok(self.without_token(user))
             }
             session => session,
         }
     }
 
-    fn without_token(&self) -> Session {
+    fn without_token(&self, user: &str) -> Session {
         Session {
+            user: user.to_owned(),
             token: NO_TOKEN.to_owned(),
             ttl: self.inner.config.token_ttl,
             is_admin: false,
@@ -77,7 +82,7 @@ impl Auth {
         source: IpAddr,
         deadline: Instant,
     ) -> Result<Session, LoginError> {
-        let record = self.check_password(user, password, source, deadline).await?;
+        let (user, record) = self.check_password(user, password, source, deadline).await?;
         let inner = &self.inner;
         let now_ms = inner.clock.trusted_ms();
         inner
@@ -89,13 +94,14 @@ impl Auth {
         let ttl = inner.config.token_ttl;
         Ok(Session {
             token: key.sign(&Claims {
-                sub: user.to_owned(),
+                sub: user.to_string(),
                 exp: now_ms / 1_000 + ttl.as_secs(),
                 password_set_ms: Some(record.password_set_ms),
                 jti: hex(&random::<8>()),
             }),
             ttl,
             is_admin: is_admin(&record.roles),
+            user: user.into_owned(),
         })
     }
 
@@ -118,8 +124,26 @@ impl Auth {
         Ok(Some(user))
     }
 
-    /// Returns the user if the password is right.
-    pub(crate) async fn check_password(
+    /// Returns the user with its name if the password is right. The directory is asked only if no local user has that name.
+    pub(crate) async fn check_password<'u>(
+        &self,
+        user: &'u str,
+        password: &str,
+        source: IpAddr,
+        deadline: Instant,
+    ) -> Result<(Cow<'u, str>, UserRecord), LoginError> {
+        if let Some(ldap) = &self.inner.ldap
+            && !self.has_password(user)
+            // Boxed, because it is large.
+            && let Some((user, record)) = Box::pin(self.check_at_directory(ldap, (user, password), source, deadline)).await?
+        {
+            return Ok((user.into(), record));
+        }
+        let record = self.check_own_password(user, password, source, deadline).await?;
+        Ok((user.into(), record))
+    }
+
+    async fn check_own_password(
         &self,
         user: &str,
         password: &str,
@@ -188,7 +212,7 @@ impl Auth {
         hash.is_some_and(|hash| password::verify(password, Some(&hash)))
     }
 
-    fn must_wait(&self, user: &str, source: IpAddr) -> Option<Duration> {
+    pub(crate) fn must_wait(&self, user: &str, source: IpAddr) -> Option<Duration> {
         self.inner.attempts.wait(user, source, self.inner.clock.trusted_ms())
     }
 
@@ -301,7 +325,11 @@ impl Auth {
 
     /// Records a login that fails or would fail. The name of an unknown user is not recorded: it may be a password in the wrong field.
     pub(crate) fn record_login(&self, user: Option<&str>, source: IpAddr, outcome: Outcome, error: &LoginError) {
-        let known = user.filter(|user| self.inner.accounts.user(user).is_some());
+        let names = match error {
+            LoginError::NoRole(user) => vec![user.clone()],
+            _ => user.iter().flat_map(|&user| [user.to_owned(), user_of(user)]).collect(),
+        };
+        let known = names.into_iter().find(|user| self.inner.accounts.user(user).is_some());
         let reason = match error {
             // Without the time to wait, so that all refusals are one event.
             LoginError::TooManyAttempts { .. } => "too many failed logins".to_owned(),

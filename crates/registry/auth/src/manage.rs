@@ -6,6 +6,7 @@
 use crate::accounts::{Grant, ImportedUser, User};
 use crate::auth::Auth;
 use crate::authorizations::Authorization;
+use crate::people::NO_PASSWORD;
 use crate::{AccountError, AuditEvent, Outcome, table};
 use muster_model::Caller;
 use std::net::IpAddr;
@@ -211,14 +212,23 @@ impl Auth {
         self.recorded(request, "delete user", name.to_owned(), deleted.await)
     }
 
-    /// Gives a role to a user.
+    /// Gives a role to a user. A person of the directory can get one before the first login.
     ///
     /// # Errors
     /// [`AccountError`].
     pub async fn add_role(&self, request: &Request, role: &str, user: &str) -> Result<(), AccountError> {
         let added = async {
             request.by_admin()?;
-            self.inner.accounts.add_role(role, user, request.deadline).await
+            let (accounts, deadline) = (&self.inner.accounts, request.deadline);
+            match accounts.add_role(role, user, deadline).await {
+                Err(AccountError::UserNotFound(_)) if self.has_directory() && self.is_person(user) => {
+                    let (hash, now_ms) = (NO_PASSWORD.to_owned(), self.inner.clock.trusted_ms());
+                    accounts
+                        .create_user(user, hash, &[role.to_owned()], now_ms, deadline)
+                        .await
+                }
+                added => added,
+            }
         };
         self.recorded(request, "add role", format!("{role} to {user}"), added.await)
     }

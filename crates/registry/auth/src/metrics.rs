@@ -10,7 +10,7 @@ metric!(pub(crate) EVENTS: IntCounterVec = register_int_counter_vec!(
 ));
 metric!(pub(crate) LOGINS: IntCounterVec = register_int_counter_vec!(
     "muster_auth_passwords_total",
-    "Received passwords of users, and secrets and signatures of OAuth2 clients, by result: known (a password that was right before), right, wrong, limited (refused after too many wrong ones), busy (too many passwords wait).",
+    "Received passwords of users, and secrets and signatures of OAuth2 clients, by result: known (a password that was right before), right, wrong, limited (refused after too many wrong ones), busy (too many passwords wait, or the LDAP directory does not answer).",
     &["result"]
 ));
 

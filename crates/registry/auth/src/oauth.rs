@@ -281,7 +281,7 @@ impl Auth {
             [names, client.authorities].concat()
         };
         let names = match claims.user() {
-            Some(user) => accounts.user(user).map(|record| record.roles),
+            Some(user) => accounts.active_user(user).map(|record| record.roles),
             None => accounts.client(&claims.client_id).map(of_client),
         };
         names.unwrap_or_default()
@@ -379,7 +379,7 @@ impl Auth {
         }
         let roles = match &bearer.subject {
             Principal::User(name) => {
-                let user = self.inner.accounts.user(name).ok_or(Unknown::Newer)?;
+                let user = self.inner.accounts.active_user(name).ok_or(Unknown::Newer)?;
                 match user.password_set_ms.cmp(&bearer.password_set_ms) {
                     Ordering::Less => return Err(Unknown::Newer),
                     Ordering::Greater => return Err(Unknown::Refused),

@@ -10,7 +10,6 @@ use crate::records::{BCRYPT_COST_MAX, PASSWORD_BYTES_MAX};
 use argon2::password_hash::PasswordHasher;
 use argon2::{Argon2, Params, PasswordVerifier};
 use bcrypt::HashParts;
-use muster_model::NACOS_LDAP_PREFIX;
 use ring::digest;
 use ring::rand::{SecureRandom, SystemRandom};
 use std::collections::HashSet;
@@ -35,15 +34,6 @@ static OF_NOBODY: LazyLock<String> = LazyLock::new(|| hash(&hex(&random::<16>())
 
 fn argon2() -> Argon2<'static> {
     Argon2::from(Params::new(MEMORY_KIB, PASSES, 1, None).expect("the parameters are in range"))
-}
-
-/// In place of the hash of a user who has no password. Every release refuses all passwords for it.
-pub(crate) const NO_PASSWORD: &str = "!";
-
-/// Whether a stored hash belongs to a password of the user's own. Releases before 0.4.0 have copied the bcrypt hashes of Nacos's
-/// LDAP rows.
-pub(crate) fn is_own_hash(user: &str, hash: &str) -> bool {
-    hash != NO_PASSWORD && !(user.starts_with(NACOS_LDAP_PREFIX) && is_bcrypt(hash))
 }
 
 /// Returns random bytes of the system.

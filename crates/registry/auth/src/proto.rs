@@ -1,4 +1,4 @@
-// Generated from proto/disk/auth.proto by `cargo xtask proto`. Hash: 14bd3efa97e1f963
+// Generated from proto/disk/auth.proto by `cargo xtask proto`. Hash: 6212d433adec2163
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -10,6 +10,18 @@ pub(crate) struct UserRecord {
     pub password_set_ms: u64,
     #[prost(string, repeated, tag = "2")]
     pub roles: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Set since a person of the LDAP directory has logged in as this user. From feature level 5.
+    #[prost(message, optional, tag = "3")]
+    pub directory: ::core::option::Option<DirectoryRecord>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct DirectoryRecord {
+    /// The roles from groups, sorted.
+    #[prost(string, repeated, tag = "1")]
+    pub roles: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The person was removed or locked, and has not logged in since.
+    #[prost(bool, tag = "2")]
+    pub has_ended: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct PasswordRecord {

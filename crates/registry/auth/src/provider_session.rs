@@ -130,7 +130,12 @@ impl Auth {
         }
         let is_admin = is_admin(&external.roles);
         self.record_person(external, source, "log in");
-        Ok(Session { token, ttl, is_admin })
+        Ok(Session {
+            user: claims.name,
+            token,
+            ttl,
+            is_admin,
+        })
     }
 
     /// Returns the person with the roles that the settings give now. `None` if they give none.

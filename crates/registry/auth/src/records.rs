@@ -1,8 +1,8 @@
 //! The records of access control, as stored in the replicated key-value table.
 
 pub(crate) use crate::proto::{
-    AuthorizationRecord, ClientRecord, PasswordRecord, PermissionRecord, RevokedTokenRecord, RoleRecord,
-    SigningKeyRecord, StoredTokenRecord, UsedCodeRecord, UserRecord,
+    AuthorizationRecord, ClientRecord, DirectoryRecord, PasswordRecord, PermissionRecord, RevokedTokenRecord,
+    RoleRecord, SigningKeyRecord, StoredTokenRecord, UsedCodeRecord, UserRecord,
 };
 use muster_runtime::CLOCK_ERROR_MS_MAX;
 
@@ -69,6 +69,16 @@ pub(crate) fn concerns_rights(key: &str) -> bool {
     ]
     .iter()
     .any(|start| key.starts_with(start))
+}
+
+impl UserRecord {
+    pub(crate) fn new(password_set_ms: u64, roles: Vec<String>) -> Self {
+        Self {
+            password_set_ms,
+            roles,
+            directory: None,
+        }
+    }
 }
 
 impl RevokedTokenRecord {

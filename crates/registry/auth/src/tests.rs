@@ -1,6 +1,7 @@
 //! Access control over the real replicated state, without Raft.
 
 mod issuers;
+mod ldap;
 mod oauth;
 mod providers;
 

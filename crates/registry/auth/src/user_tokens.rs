@@ -14,6 +14,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use muster_model::Principal;
 use ring::digest;
 use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
 use std::net::IpAddr;
 use std::time::Instant;
 
@@ -101,13 +102,13 @@ impl Auth {
     }
 
     /// Returns the user if the password is right. Records a refusal, whatever the mode of access control is.
-    async fn check_user(
+    async fn check_user<'u>(
         &self,
-        user: &str,
+        user: &'u str,
         password: &str,
         source: IpAddr,
         deadline: Instant,
-    ) -> Result<UserRecord, LoginError> {
+    ) -> Result<(Cow<'u, str>, UserRecord), LoginError> {
         let checked = self.check_password(user, password, source, deadline).await;
         checked.inspect_err(|error| self.record_login(Some(user), source, Outcome::Refused, error))
     }
@@ -125,14 +126,14 @@ impl Auth {
         deadline: Instant,
     ) -> Result<String, OAuthError> {
         let (client, scope, audiences) = self.check(request)?;
-        let held = self.check_user(user, password, source, deadline).await?;
+        let (user, held) = self.check_user(user, password, source, deadline).await?;
         let now_ms = self.inner.clock.trusted_ms();
         self.inner.seal_keys.ensure(now_ms, deadline).await?;
         let code = Code {
-            id: new_code_id(user),
+            id: new_code_id(&user),
             client: request.client.to_owned(),
             epoch: client.epoch,
-            user: user.to_owned(),
+            user: user.to_string(),
             password_set_ms: held.password_set_ms,
             scope,
             audiences,
@@ -211,12 +212,12 @@ impl Auth {
         client.check_grant(PASSWORD)?;
         let record = &client.record;
         let (scope, audiences) = (record.scope(request.scope)?, record.audiences(request.audiences)?);
-        let held = self.check_user(user, password, source, deadline).await?;
+        let (user, held) = self.check_user(user, password, source, deadline).await?;
         let began_ms = self.inner.clock.trusted_ms();
         self.inner.seal_keys.ensure(began_ms, deadline).await?;
         let wanted = AuthorizationRecord {
             client: client.id.clone(),
-            user: user.to_owned(),
+            user: user.into_owned(),
             issuer: request.issuer.to_owned(),
             audiences,
             scope,

@@ -8,7 +8,7 @@ use crate::records::{ADMIN_ROLE, PasswordRecord, USERS, UserRecord, password_key
 use crate::table::{self, Draft};
 use std::time::Instant;
 
-const USERS_MAX: usize = 100_000;
+pub(crate) const USERS_MAX: usize = 100_000;
 
 impl Accounts {
     pub(crate) async fn create_user(
@@ -54,8 +54,8 @@ impl Accounts {
                     put_user(draft, name, hash, set_ms, roles.to_vec());
                 }
                 None => {
-                    let (password_set_ms, roles) = (held.password_set_ms, roles.to_vec());
-                    draft.put(user_key(name), &UserRecord { password_set_ms, roles });
+                    let roles = roles.to_vec();
+                    draft.put(user_key(name), &UserRecord { roles, ..held.clone() });
                 }
             }
             Ok(held.roles)
@@ -181,6 +181,6 @@ fn check_roles(roles: &[String]) -> Result<(), AccountError> {
 }
 
 fn put_user(draft: &mut Draft<'_>, name: &str, hash: &str, password_set_ms: u64, roles: Vec<String>) {
-    draft.put(user_key(name), &UserRecord { password_set_ms, roles });
+    draft.put(user_key(name), &UserRecord::new(password_set_ms, roles));
     draft.put(password_key(name), &PasswordRecord { hash: hash.to_owned() });
 }

@@ -145,8 +145,8 @@ pub(crate) fn undecided(node: &Node, accounts: &Accounts) -> Vec<Undecided> {
 
 /// Returns the people who log in to Nacos through LDAP, and cannot log in to muster.
 pub(crate) fn ldap_users(node: &Node, accounts: &Accounts) -> Vec<String> {
-    let rows = accounts.users.iter().filter(|user| user.is_ldap_row());
-    let locked_out = rows.filter(|user| !node.parts.auth.has_password(&user.name));
+    let (auth, users) = (&node.parts.auth, accounts.users.iter());
+    let locked_out = users.filter(|user| !auth.has_directory() && auth.is_person(&user.name));
     locked_out.map(|user| user.name.clone()).collect()
 }
 

@@ -70,7 +70,7 @@ pub(crate) async fn survey(
         let ldap_users = accounts::ldap_users(node, &accounts);
         plan.notes.extend((!ldap_users.is_empty()).then(|| {
             format!(
-                "these people log in through LDAP; muster keeps their roles, but they cannot log in: {}",
+                "these people log in through LDAP; muster keeps their roles, but they cannot log in without the setting ldap.url: {}",
                 ldap_users.join(", ")
             )
         }));

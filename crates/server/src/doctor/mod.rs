@@ -5,6 +5,7 @@
 mod backups;
 mod disabled;
 mod folder;
+mod ldap;
 mod nodes;
 mod restores;
 mod switches;

@@ -1,6 +1,6 @@
 //! Examines a running cluster. Every member is asked, because each one knows best about itself.
 
-use super::{backups, disabled, restores, switches};
+use super::{backups, disabled, ldap, restores, switches};
 use futures_util::future::join_all;
 use muster_cli::Connection;
 use muster_runtime::Clock;
@@ -76,6 +76,12 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let switches = switches::examine(&client).await;
     found.extend(switches.unwrap_or_else(|error| vec![format!("the switches cannot be examined: {error:#}")]));
     found.extend(restores::examine(&client, now_ms).await);
+    let answering = nodes
+        .iter()
+        .filter(|node| node.report().is_some_and(|told| told.status.ready));
+    let clients = answering.filter_map(|node| Some((node.id, connection.client_of_member(&node.address).ok()?)));
+    let (ldap_problems, ldap_note) = ldap::examine(clients.collect()).await;
+    found.extend(ldap_problems);
     match client.sites().await {
         Ok(sites) => found.extend(sites.iter().flat_map(muster_sdk::sites::SiteStatus::problems)),
         // An earlier release has no sites.
@@ -93,6 +99,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
         .filter_map(|node| Some((node.id, &node.told.as_ref().ok()?.metrics)));
     let mut notes = backups::notes(metrics, now_ms / 1_000);
     notes.extend(has_two_voters.then(|| "with two members, writes stop if either fails: add a third".to_owned()));
+    notes.extend(ldap_note);
     notes.extend(keys);
     notes.extend(highest.map(muster_cli::explain_level));
     Ok((found, Some(notes.join("\n"))))

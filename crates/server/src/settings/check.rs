@@ -79,6 +79,7 @@ impl Settings {
         wrong.extend(issuers::check(&self.access.issuers, self.access.issuer.as_deref()));
         wrong.extend(self.backup.check(&self.data_dir));
         wrong.extend(self.dns.check());
+        wrong.extend(self.ldap.check());
         wrong.extend(self.tls.check());
         wrong.extend(self.check_peer());
         wrong
@@ -365,6 +366,7 @@ impl Settings {
             warnings.push("force_open is set: lists may be incomplete until clients have sent their beats".to_owned());
         }
         warnings.extend(issuers::warnings(&self.access.issuers));
+        warnings.extend(self.ldap.warning());
         warnings.extend(self.tls.warnings());
         if self.peer.plaintext_too {
             warnings.push("peer.plaintext_too is set: connections at the port for members need no proof".to_owned());

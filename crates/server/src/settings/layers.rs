@@ -27,11 +27,12 @@ const ENVIRONMENT_NOT_SETTINGS: [&str; 10] = [
     "TOKEN",
 ];
 /// The settings with URLs. People may write a login into them, such as `http://ann:secret@host`.
-const URLS: [&str; 6] = [
+const URLS: [&str; 7] = [
     "access.issuer",
     "access.issuers",
     "eureka.peers",
     "http.allowed_origins",
+    "ldap.url",
     "tracing.otlp",
     "tracing.zipkin",
 ];

@@ -3,8 +3,8 @@
 use tracing_subscriber::filter::{LevelFilter, Targets};
 
 /// Targets that look like a word. Other crates have `_` in their names, and modules `::`.
-const ONE_WORD_TARGETS: [&str; 10] = [
-    "muster", "openraft", "tokio", "tonic", "tower", "hyper", "h2", "axum", "rustls", "sled",
+const ONE_WORD_TARGETS: [&str; 11] = [
+    "muster", "openraft", "tokio", "tonic", "tower", "hyper", "h2", "axum", "rustls", "sled", "ldap3",
 ];
 
 /// Parses a level in any letter case. Also takes the names that Java, Python and syslog use.
@@ -21,7 +21,10 @@ pub(crate) fn level(text: &str) -> Result<LevelFilter, String> {
 /// Parses a filter. Targets that it does not name log warnings and errors, unless it has a level for all.
 pub(crate) fn parse(filter: &str) -> Result<Targets, String> {
     // openraft logs nothing unless the filter names it: with one member down, it writes 240 MB a day.
-    let mut parts = vec!["warn".to_owned(), "openraft=off".to_owned()];
+    // Any client could make rustls and ldap3 write lines, and muster reports their errors itself.
+    let mut parts = ["warn", "openraft=off", "rustls=off", "ldap3=off"]
+        .map(str::to_owned)
+        .to_vec();
     for part in filter.split(',').map(str::trim).filter(|part| !part.is_empty()) {
         parts.push(match part.split_once('=') {
             Some((target, wanted)) => format!("{}={}", target.trim().replace('-', "_"), level(wanted)?),

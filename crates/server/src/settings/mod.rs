@@ -10,6 +10,7 @@ mod dns;
 mod egress;
 mod issuers;
 mod layers;
+mod ldap;
 pub(crate) mod log_filter;
 mod member_list;
 mod parts;

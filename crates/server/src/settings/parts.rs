@@ -190,6 +190,7 @@ impl Settings {
                 .iter()
                 .map(IssuerSettings::config)
                 .collect::<Result<_, _>>()?,
+            ldap: self.ldap.config()?,
             dns_role: Some(self.dns.role.clone()).filter(|_| self.dns.listen.is_some()),
             gateways: self.source_share().exempt,
             audit_file: given.audit_file.clone(),

@@ -5,6 +5,7 @@ use super::dns::DnsSettings;
 use super::egress::EgressSettings;
 use super::issuers::IssuerSettings;
 use super::layers::Layers;
+use super::ldap::LdapSettings;
 use super::peer::PeerSettings;
 use super::section::Field;
 use super::sites::SitesSettings;
@@ -28,6 +29,7 @@ fn sections() -> Vec<(&'static str, &'static [&'static str], &'static [Field])> 
         "dns": DnsSettings,
         "tls": TlsSettings,
         "access": AccessSettings,
+        "ldap": LdapSettings,
         "peer": PeerSettings,
         "udp": UdpSettings,
         "storage": StorageSettings,

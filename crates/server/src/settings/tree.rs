@@ -4,6 +4,7 @@ use super::backup::BackupSettings;
 use super::dns::DnsSettings;
 use super::egress::EgressSettings;
 use super::issuers::IssuerSettings;
+use super::ldap::LdapSettings;
 use super::member_list::MemberList;
 use super::peer::PeerSettings;
 use super::section::section;
@@ -86,6 +87,7 @@ section! {
         dns: DnsSettings = DnsSettings::default(),
         tls: TlsSettings = TlsSettings::default(),
         access: AccessSettings = AccessSettings::default(),
+        ldap: LdapSettings = LdapSettings::default(),
         peer: PeerSettings = PeerSettings::default(),
         udp: UdpSettings = UdpSettings::default(),
         storage: StorageSettings = StorageSettings::default(),

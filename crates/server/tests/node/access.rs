@@ -333,7 +333,7 @@ fn an_import_names_each_row_and_enables_no_disabled_user() {
     let users = format!("username,password\nLDAP_alice,{HASH}\ncarol,{HASH}");
     let (code, said) = admin.runs_with("access import -", &users);
     assert!(
-        code == Some(0) && said.contains("cannot log in: LDAP_alice") && said.contains("change it: carol"),
+        code == Some(0) && said.contains("ldap.url: LDAP_alice") && said.contains("change it: carol"),
         "{said}"
     );
     assert_eq!(admin.runs_with("login LDAP_alice", "nacos").0, Some(1));

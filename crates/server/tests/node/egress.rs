@@ -92,6 +92,23 @@ fn a_node_calls_no_forbidden_site_or_nacos_and_names_the_setting() {
 }
 
 #[test]
+fn a_node_calls_no_forbidden_ldap_server_and_doctor_names_the_setting() {
+    let (forbidden, port) = listen(FORBIDDEN);
+    let node = Process::start(&[
+        format!("--set=egress.allowed={ALLOWED}"),
+        format!("--set=ldap.url=ldaps://{FORBIDDEN}:{port}"),
+        "--set=ldap.base_dn=dc=example".to_owned(),
+    ]);
+    let ended = said(&["doctor", "--server", &node.http]);
+    let problems = String::from_utf8_lossy(&ended.stdout);
+    assert!(
+        problems.contains(&format!("{FORBIDDEN}:{port}: {REFUSAL}")),
+        "{problems}"
+    );
+    assert_never_called(&forbidden);
+}
+
+#[test]
 fn an_allowed_proxy_gets_no_request_for_a_forbidden_host() {
     let (proxy, port) = listen(ALLOWED);
     let variables = [

@@ -45,9 +45,10 @@ pub(super) async fn check(stage: &Stage, headers: &HeaderMap, source: IpAddr, la
 
 fn refused(error: LoginError) -> Status {
     match error {
-        LoginError::TooManyAttempts { .. } | LoginError::Busy | LoginError::NoKey(_) => {
-            Status::unavailable(error.to_string())
-        }
+        LoginError::TooManyAttempts { .. }
+        | LoginError::Busy
+        | LoginError::DirectoryUnavailable
+        | LoginError::NoKey(_) => Status::unavailable(error.to_string()),
         _ => Status::unauthenticated(error.to_string()),
     }
 }

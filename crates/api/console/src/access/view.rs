@@ -62,7 +62,9 @@ impl AccessPage {
                         AccessRows::Users(rows) => {
                             (add(AccountKind::User, texts.new_user()))
                             (self.accounts(texts, "", [texts.user(), texts.roles()], rows, |row| {
-                                (Some((AccountKind::User, &row.name)), [text(&row.name), text(&row.roles.join(", "))])
+                                let of_groups = row.ldap_roles.iter().flatten().map(|role| format!("{role} (LDAP)"));
+                                let roles: Vec<_> = row.roles.iter().cloned().chain(of_groups).collect();
+                                (Some((AccountKind::User, &row.name)), [text(&row.name), text(&roles.join(", "))])
                             }))
                         }
                         AccessRows::Roles(rows) => {

@@ -48,6 +48,11 @@ const REASONS: &[(&str, &str)] = &[
     // Logins and permissions
     ("unknown user or wrong password", "用户名或密码错误"),
     ("too many failed logins", "登录失败次数过多，请稍后再试"),
+    (
+        "has no role; an administrator gives it one",
+        "该用户还没有角色，请联系管理员",
+    ),
+    ("the LDAP directory cannot check passwords", "LDAP 目录暂时无法验证密码"),
     ("there is no such identity provider", "没有该身份提供方"),
     (
         "this browser has not begun this login",

@@ -38,6 +38,6 @@ sentences! {
     linked_with(version: &str, servers: &str, member: u64) "Nacos {version} at {servers}, read by node {member}" "Nacos {version}（{servers}），由节点 {member} 读取"
     lost_version(version: u64) "Both sides have changed it. Version {version} of muster is in the history." "两侧同时修改了该配置，muster 的版本 {version} 已保留在历史版本中。"
     undecided(count: usize) "Differences that wait for a decision: {count}. muster migrate status lists them, and muster migrate resolve ends them." "等待人工决定的差异：{count} 项。可用 muster migrate status 查看，用 muster migrate resolve 处理。"
-    ldap_users(count: usize) "People who log in to Nacos through LDAP cannot log in to muster: {count}. muster migrate plan names them." "有 {count} 人通过 LDAP 登录 Nacos，他们无法登录 muster。可用 muster migrate plan 查看名单。"
+    ldap_users(count: usize) "People who log in to Nacos through LDAP cannot log in to muster without the setting ldap.url: {count}. muster migrate plan names them." "有 {count} 人通过 LDAP 登录 Nacos，未设置 ldap.url 时他们无法登录 muster。可用 muster migrate plan 查看名单。"
     further_rows(count: usize) "{count} more; muster migrate status --output json lists all." "另有 {count} 项，可用 muster migrate status --output json 查看全部。"
 }

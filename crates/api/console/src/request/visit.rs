@@ -123,6 +123,7 @@ pub(crate) fn visitor(call: &Visit) -> Visitor {
         return Visitor::External(session.name.to_string());
     }
     match caller.as_ref().and_then(|caller| caller.principal.user()) {
+        Some(name) if call.auth.is_person(name) => Visitor::External(name.to_owned()),
         Some(name) => Visitor::User(name.to_owned()),
         None if call.server.config.access == Mode::Open => Visitor::Anybody,
         None => Visitor::SignedOut,

@@ -59,8 +59,8 @@ pub(super) async fn sign_in(call: Visit) -> Result<Reply, Failure> {
         .login(user, password, call.context.source, call.context.deadline)
         .await;
     match login {
-        Ok(Session { token, ttl, .. }) if token != NO_TOKEN => {
-            auth.record_session(user, call.context.source, "log in", CONSOLE);
+        Ok(Session { user, token, ttl, .. }) if token != NO_TOKEN => {
+            auth.record_session(&user, call.context.source, "log in", CONSOLE);
             let to = call.form.optional("to").unwrap_or_default();
             let origin = call.header(header::ORIGIN.as_str()).unwrap_or_default();
             Ok(with_session(see_other(to), &token, ttl, origin))

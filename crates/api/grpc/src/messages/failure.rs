@@ -49,10 +49,14 @@ impl From<LoginError> for Failure {
     fn from(error: LoginError) -> Self {
         let code = match error {
             LoginError::Refused
+            | LoginError::NoRole(_)
             | LoginError::TokenInvalid
             | LoginError::TokenExpired
             | LoginError::ExternalToken { .. } => DENIED,
-            LoginError::TooManyAttempts { .. } | LoginError::Busy | LoginError::NoKey(_) => OVER_THRESHOLD,
+            LoginError::TooManyAttempts { .. }
+            | LoginError::Busy
+            | LoginError::DirectoryUnavailable
+            | LoginError::NoKey(_) => OVER_THRESHOLD,
         };
         Failure::Typed(code, error.to_string())
     }

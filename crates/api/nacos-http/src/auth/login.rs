@@ -29,16 +29,21 @@ pub(super) async fn login(call: &Call<'_>) -> Result<Reply, Failure> {
         // A node that is behind may not know a new user or password.
         call.server.check_current()?;
     }
-    let Session { token, ttl, is_admin } = login?;
+    let Session {
+        user,
+        token,
+        ttl,
+        is_admin,
+    } = login?;
     if is_person && token != NO_TOKEN {
-        auth.record_session(user, source, "log in", "command line");
+        auth.record_session(&user, source, "log in", "command line");
     }
     let bearer = HeaderValue::try_from(format!("Bearer {token}")).expect("a token has only letters, digits and dots");
     let body = Token {
         access_token: &token,
         global_admin: is_admin,
         token_ttl: ttl.as_secs(),
-        username: user,
+        username: &user,
     };
     Ok(Reply::json(&body)
         .not_cached()

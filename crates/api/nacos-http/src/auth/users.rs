@@ -64,6 +64,9 @@ pub(super) async fn create_first_admin(call: &Call<'_>) -> Result<Value, Failure
 
 #[derive(Serialize, JsonSchema)]
 pub(super) struct User {
+    /// Only for a person of the LDAP directory: the further roles from groups.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ldap_roles: Option<Vec<String>>,
     /// Always empty.
     password: &'static str,
     roles: Vec<String>,
@@ -80,6 +83,7 @@ pub(super) async fn list(call: &Call<'_>) -> Result<Page<User>, Failure> {
     crate::pages::check(call, total)?;
     let rows = page.of(found.into_iter());
     let rows = rows.map(|user| User {
+        ldap_roles: user.ldap_roles,
         password: "",
         roles: user.roles,
         username: user.name,

@@ -162,7 +162,7 @@ async fn create_users<'a>(
     Ok(fates)
 }
 
-/// Names the rows that are no logins, and the logins that anybody can use.
+/// Names the people of an LDAP directory, and the logins that anybody can use.
 fn warnings(accounts: &BTreeMap<&str, (Place<'_>, Account<'_>)>) -> Vec<String> {
     let enabled = accounts
         .iter()
@@ -183,7 +183,7 @@ fn warnings(accounts: &BTreeMap<&str, (Place<'_>, Account<'_>)>) -> Vec<String> 
     let of_ldap: Vec<_> = of_ldap.into_iter().map(|(user, _)| user).collect();
     let lists = [
         (
-            "these people log in through LDAP; muster keeps their roles, but they cannot log in",
+            "these people keep their roles, and log in through LDAP if the nodes have the setting ldap.url",
             of_ldap,
         ),
         (

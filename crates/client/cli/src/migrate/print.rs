@@ -180,7 +180,7 @@ pub(super) fn status(report: &MigrationReport, all: bool, output: &mut Output) -
     }
     let locked_out = (report.ldap_users > 0).then(|| {
         format!(
-            "people who log in through LDAP cannot log in to muster: {}; `muster migrate plan` names them",
+            "people who log in through LDAP cannot log in to muster without the setting ldap.url: {}; `muster migrate plan` names them",
             report.ldap_users
         )
     });

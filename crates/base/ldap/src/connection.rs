@@ -1,0 +1,211 @@
+//! A connection to one server, and the operations on it.
+
+use crate::config::{Config, Server};
+use crate::entry::{Entry, LOCKS, fold};
+use crate::error::Error;
+use crate::filters;
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, Fuse, try_join_all};
+use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, Scope, SearchEntry, SearchOptions, SearchResult, StdStream};
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use tokio::net::TcpStream;
+use tokio_rustls::rustls::ClientConfig;
+
+const SUCCESS: u32 = 0;
+const SIZE_LIMIT_EXCEEDED: u32 = 4;
+/// The results of a bind that concern the account: constraintViolation, inappropriateAuthentication, invalidCredentials,
+/// insufficientAccessRights and unwillingToPerform. Servers differ in which one means "locked".
+const BIND_REFUSALS: [u32; 5] = [19, 48, 49, 50, 53];
+/// The results of a search for an entry that this server does not have: referral, noSuchObject and invalidDNSyntax.
+const NO_SUCH_ENTRY: [u32; 3] = [10, 32, 34];
+/// Asks for no attributes (RFC 4511, 4.5.1.8).
+const NO_ATTRIBUTES: [&str; 1] = ["1.1"];
+
+/// A connection that is bound as the account for searches. Dropping it closes it. Do not use it after an error.
+pub struct Connection<'d> {
+    config: &'d Config,
+    /// Set when an operation fails, so that the next connection prefers another server.
+    has_failed: &'d AtomicBool,
+    ldap: Ldap,
+    /// Reads and writes the socket. It runs only during an operation, so a connection needs no task.
+    driver: Fuse<BoxFuture<'static, ()>>,
+}
+
+impl<'d> Connection<'d> {
+    pub(crate) async fn open(
+        config: &'d Config,
+        tls: &Arc<ClientConfig>,
+        server: &Server,
+        has_failed: &'d AtomicBool,
+    ) -> Result<Self, Error> {
+        let opening = async {
+            muster_egress::check(&server.host)?;
+            let stream = TcpStream::connect((server.host.as_str(), server.port)).await?;
+            stream.set_nodelay(true)?;
+            let settings = LdapConnSettings::new()
+                .set_std_stream(StdStream::Tcp(stream.into_std()?))
+                .set_config(Arc::clone(tls))
+                .set_starttls(!config.plaintext);
+            let (driver, ldap) = LdapConnAsync::with_settings(settings, &server.to_string()).await?;
+            let mut connection = Self {
+                config,
+                has_failed,
+                ldap,
+                // If it ends, the waiting operation fails.
+                driver: driver.drive().map(drop).boxed().fuse(),
+            };
+            connection.bind_for_searches().await?;
+            Ok(connection)
+        };
+        let opened = bounded(config, opening).await;
+        has_failed.store(opened.is_err(), Ordering::Relaxed);
+        opened
+    }
+
+    /// Returns the person with this name. `None` if no entry matches, or if several do.
+    ///
+    /// # Errors
+    /// The server has not answered, or has refused the search.
+    pub async fn find(&mut self, name: &str) -> Result<Option<Entry>, Error> {
+        let (config, mut ldap) = (self.config, self.ldap.clone());
+        let filter = filters::person(&config.user_attribute, name, config.filter.as_deref());
+        let attributes = [&[config.user_attribute.as_str()][..], &LOCKS].concat();
+        self.run(async {
+            ldap.with_search_options(SearchOptions::new().sizelimit(2));
+            let SearchResult(mut found, result) = ldap
+                .search(&config.base_dn, Scope::Subtree, &filter, attributes)
+                .await?;
+            match result.rc {
+                SUCCESS if found.len() == 1 => {
+                    let entry = SearchEntry::construct(found.remove(0));
+                    Ok(Some(Entry::new(entry, &config.user_attribute)))
+                }
+                SUCCESS | SIZE_LIMIT_EXCEEDED => Ok(None),
+                _ => Err(Error::refused("the search below ldap.base_dn", &result)),
+            }
+        })
+        .await
+    }
+
+    /// Whether the directory accepts this password for the person. After `false`, the connection is anonymous.
+    ///
+    /// # Errors
+    /// The server has not answered, or cannot check passwords now.
+    pub async fn verify(&mut self, person: &Entry, password: &str) -> Result<bool, Error> {
+        // A server that is written in C may take a null character for the end of the password.
+        if person.dn.is_empty() || password.is_empty() || password.contains('\0') {
+            return Ok(false);
+        }
+        let mut ldap = self.ldap.clone();
+        let binding = async {
+            let result = ldap.simple_bind(&person.dn, password).await?;
+            match result.rc {
+                SUCCESS => Ok(true),
+                code if BIND_REFUSALS.contains(&code) => Ok(false),
+                _ => Err(Error::refused("the bind as a person", &result)),
+            }
+        };
+        let is_right = self.run(binding).await?;
+        if is_right {
+            self.bind_for_searches().await?;
+        }
+        Ok(is_right)
+    }
+
+    /// Returns those of [`Config::groups`] that have the person as a member. `name` is the one that the person is found by.
+    ///
+    /// # Errors
+    /// The server has not answered, or has refused a search. A group that does not exist has no members.
+    pub async fn groups_of(&mut self, person: &Entry, name: &str) -> Result<Vec<&'d str>, Error> {
+        // `memberUid` is case sensitive.
+        let spelled = person.names.iter().find(|own| fold(own) == fold(name));
+        let filter = filters::group_with(&person.dn, spelled.map_or(name, String::as_str));
+        let (groups, ldap) = (&self.config.groups, self.ldap.clone());
+        let mut searches = Vec::new();
+        for group in groups {
+            searches.push(matches(ldap.clone(), group, &filter));
+        }
+        let found = self.run(try_join_all(searches)).await?;
+        let with_person = groups.iter().zip(found).filter(|(_, has_person)| *has_person);
+        Ok(with_person.map(|(group, _)| group.as_str()).collect())
+    }
+
+    /// Checks that the account for searches can see people and all groups.
+    pub(crate) async fn check(&mut self) -> Result<(), Error> {
+        let (config, mut ldap) = (self.config, self.ldap.clone());
+        let anybody = format!(
+            "(&({}=*){})",
+            config.user_attribute,
+            config.filter.as_deref().unwrap_or_default()
+        );
+        let checking = async {
+            ldap.with_search_options(SearchOptions::new().sizelimit(1));
+            let SearchResult(found, result) = ldap
+                .search(&config.base_dn, Scope::Subtree, &anybody, NO_ATTRIBUTES)
+                .await?;
+            if ![SUCCESS, SIZE_LIMIT_EXCEEDED].contains(&result.rc) {
+                return Err(Error::refused("the search below ldap.base_dn", &result));
+            }
+            if found.is_empty() {
+                return Ok(Some(format!("no visible entry below ldap.base_dn matches {anybody}")));
+            }
+            for group in &config.groups {
+                if !matches(ldap.clone(), group, filters::ANY).await? {
+                    return Ok(Some(format!("the group {group} of ldap.roles is not visible")));
+                }
+            }
+            Ok(None)
+        };
+        self.run(checking).await?.map_or(Ok(()), |problem| Err(Error(problem)))
+    }
+
+    async fn bind_for_searches(&mut self) -> Result<(), Error> {
+        let (account, mut ldap) = (self.config.account.as_ref(), self.ldap.clone());
+        let (what, dn, password) = match account {
+            Some(account) => ("the bind as ldap.bind_dn", &*account.dn, &*account.password),
+            None => ("the anonymous bind", "", ""),
+        };
+        self.run(async {
+            let result = ldap.simple_bind(dn, password).await?;
+            match result.rc {
+                SUCCESS => Ok(()),
+                _ => Err(Error::refused(what, &result)),
+            }
+        })
+        .await
+    }
+
+    async fn run<T>(&mut self, operation: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+        let driver = &mut self.driver;
+        let driven = async {
+            tokio::pin!(operation);
+            tokio::select! {
+                done = &mut operation => done,
+                () = driver => operation.await,
+            }
+        };
+        let done = bounded(self.config, driven).await;
+        done.inspect_err(|_| self.has_failed.store(true, Ordering::Relaxed))
+    }
+}
+
+/// Whether the entry `dn` exists and matches `filter`.
+async fn matches(mut ldap: Ldap, dn: &str, filter: &str) -> Result<bool, Error> {
+    let SearchResult(found, result) = ldap.search(dn, Scope::Base, filter, NO_ATTRIBUTES).await?;
+    match result.rc {
+        SUCCESS => Ok(!found.is_empty()),
+        code if NO_SUCH_ENTRY.contains(&code) => Ok(false),
+        _ => Err(Error::refused(&format!("the search for the group {dn}"), &result)),
+    }
+}
+
+/// Limits the time of `work`. Also catches the panics with which `ldap3` answers a malformed message.
+async fn bounded<T>(config: &Config, work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+    match tokio::time::timeout(config.timeout, AssertUnwindSafe(work).catch_unwind()).await {
+        Ok(Ok(done)) => done,
+        Ok(Err(_)) => Err(Error("the answer is not valid LDAP".to_owned())),
+        Err(_) => Err(Error(format!("no answer within {} ms", config.timeout.as_millis()))),
+    }
+}

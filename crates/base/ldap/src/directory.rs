@@ -1,0 +1,63 @@
+//! The servers of a directory, and the choice among them.
+
+use crate::config::{Config, Server};
+use crate::connection::Connection;
+use crate::error::Error;
+use futures_util::future::join_all;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use tokio_rustls::rustls::ClientConfig;
+
+#[derive(Debug)]
+pub struct Directory {
+    config: Config,
+    tls: Arc<ClientConfig>,
+    /// For each server, whether its last use has failed.
+    has_failed: Vec<AtomicBool>,
+}
+
+impl Directory {
+    /// Does not connect yet.
+    ///
+    /// # Errors
+    /// The file of the certificate authority cannot be read.
+    pub fn new(config: Config) -> Result<Self, Error> {
+        let tls = muster_certificates::client_config(config.authority.as_deref(), None);
+        Ok(Self {
+            tls: Arc::new(tls.map_err(|error| Error(format!("ldap.authority: {error}")))?),
+            has_failed: config.servers.iter().map(|_| AtomicBool::new(false)).collect(),
+            config,
+        })
+    }
+
+    /// Connects to the first server that answers. Servers whose last use has failed are tried last.
+    ///
+    /// # Errors
+    /// No server answers. The error has the reason for each one.
+    pub async fn connect(&self) -> Result<Connection<'_>, Error> {
+        let mut order: Vec<_> = (0..self.config.servers.len()).collect();
+        order.sort_by_cached_key(|index| self.has_failed[*index].load(Ordering::Relaxed));
+        let mut reasons = Vec::new();
+        for index in order {
+            match self.open(index).await {
+                Ok(connection) => return Ok(connection),
+                Err(error) => reasons.push(format!("{}: {error}", self.config.servers[index])),
+            }
+        }
+        Err(Error(reasons.join("; ")))
+    }
+
+    /// Tries all servers now. Returns each one with the reason why it cannot serve logins, if there is one.
+    pub async fn check(&self) -> Vec<(&Server, Option<Error>)> {
+        let checks = (0..self.config.servers.len()).map(|index| async move {
+            let checked = async { self.open(index).await?.check().await };
+            (&self.config.servers[index], checked.await.err())
+        });
+        join_all(checks).await
+    }
+
+    async fn open(&self, index: usize) -> Result<Connection<'_>, Error> {
+        let (server, has_failed) = (&self.config.servers[index], &self.has_failed[index]);
+        Connection::open(&self.config, &self.tls, server, has_failed).await
+    }
+}

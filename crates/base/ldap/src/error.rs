@@ -1,0 +1,54 @@
+//! Why the directory gives no answer.
+
+use ldap3::{LdapError, LdapResult};
+use std::io;
+
+/// The most characters of a server's message that are repeated.
+const MESSAGE_CHARS_MAX: usize = 200;
+
+/// A sentence for the operator. It contains no password.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct Error(pub(crate) String);
+
+impl Error {
+    /// The server has answered an operation with a failure (RFC 4511, appendix A).
+    pub(crate) fn refused(what: &str, result: &LdapResult) -> Self {
+        let meaning = match result.rc {
+            8 | 13 => ", the server requires TLS",
+            10 => ", a referral, which is not followed",
+            32 => ", no such entry, or no right to read it",
+            34 => ", not a DN",
+            49 => ", wrong DN or password",
+            1 | 48 | 50 => ", not allowed",
+            51 | 52 => ", the server is busy or stops",
+            _ => "",
+        };
+        let message = result.text.replace(char::is_control, "");
+        let separator = if message.is_empty() { "" } else { ": " };
+        Self(format!(
+            "{what} has failed with result {}{meaning}{separator}{message:.MESSAGE_CHARS_MAX$}",
+            result.rc
+        ))
+    }
+}
+
+impl From<io::Error> for Error {
+    fn from(error: io::Error) -> Self {
+        Self(muster_certificates::explain(&error))
+    }
+}
+
+impl From<LdapError> for Error {
+    fn from(error: LdapError) -> Self {
+        match error {
+            LdapError::Io { source } => source.into(),
+            // The results of all other operations are values.
+            LdapError::LdapResult { result } => Self::refused("StartTLS", &result),
+            LdapError::OpSend { .. } | LdapError::ResultRecv { .. } | LdapError::EndOfStream => {
+                Self("the server has closed the connection; ldaps:// and ldap:// need different ports".to_owned())
+            }
+            other => Self(muster_certificates::explain(&other)),
+        }
+    }
+}
