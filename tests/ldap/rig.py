@@ -45,12 +45,13 @@ class Rig(Case):
         lines = "".join(f"{key} = {json.dumps(value, ensure_ascii=False)}\n" for key, value in ldap.items() if value is not None)
         (self.folder / "muster.toml").write_text(f'[access]\nmode = "enforced"\n[log]\nfilter = "info,muster_auth=trace"\n[ldap]\n{lines}')
         members = [f"127.0.0.1:{self.port + 10 * number}" for number in range(count)]
+        is_new = not (self.folder / "data-0").exists()
         nodes = [
             self.start(f"node-{number}", MUSTER, *node_arguments(member, f"data-{number}", members=members), "--config=muster.toml")
             for number, member in enumerate(members)
         ]
         self.ready(*members)
-        if self.login("nacos", "local").status != 200:
+        if is_new:
             self.muster("user", "first-admin", typed="local\n")
             self.muster("login", "nacos", typed="local\n")
             self.muster("role", "add", "dev", "nacos")

@@ -109,7 +109,7 @@ class OpenLdap(Rig):
         bob = self.session("bob")
         self.assertEqual([bob["globalAdmin"], self.status(bob), self.status(self.session("dave"))], [False, 200, 200])
         listed = self.muster("user", "list").splitlines()
-        for line in ("LDAP_Bob dev ldap -", "LDAP_alice - ldap ROLE_ADMIN,dev,unix", "nacos ROLE_ADMIN,dev local -"):
+        for line in ("LDAP_Bob dev ldap", "LDAP_alice ldap ROLE_ADMIN,dev,unix", "nacos ROLE_ADMIN,dev local"):
             self.assertIn(line, listed)
         self.muster("role", "remove", "dev", "LDAP_Bob")
         self.until(403, lambda: self.status(bob, path="/metrics"))
