@@ -234,7 +234,7 @@ class OpenLdap(Rig):
         refuses("not signed by a trusted authority", authority="other-ca.pem")
         refuses("not signed by a trusted authority", authority="other-ca.pem", url=self.ldap)
         refuses("is not for localhost", url=self.ldaps.replace("127.0.0.1", "localhost"))
-        refuses("different ports", url=self.ldap.replace("ldap:", "ldaps:"))
+        refuses("tls handshake eof", url=self.ldap.replace("ldap:", "ldaps:"))
         kill(self.slapd)
         self.configure(has_tls=False)
         self.start_slapd(self.ldap)
