@@ -254,7 +254,9 @@ class OpenLdap(Rig):
         classes = f"{HERE}/.cache/classes:{HERE}/../compat/.cache/java2/3/lib/*"
         # Properties of Java have escapes for other characters than ASCII.
         login = (f"serverAddr={self.address}", r"username=\u5f20\u4e09", "password=of-java")
-        self.start("java", "java", "-XX:TieredStopAtLevel=1", f"-Duser.home={self.folder}", "-cp", classes, "Client", *login)
+        # On a busy machine, the first connection takes longer than the client's default of 3 s, and the program would end.
+        options = ("-XX:TieredStopAtLevel=1", "-Dnacos.remote.client.grpc.server.check.timeout=60000", f"-Duser.home={self.folder}")
+        self.start("java", "java", *options, "-cp", classes, "Client", *login)
         self.until(True, lambda: "ports [1]" in (self.folder / "java.log").read_text())
         self.assertIn("LDAP_张三", self.muster("user", "list"))
 
