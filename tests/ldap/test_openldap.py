@@ -243,7 +243,7 @@ class OpenLdap(Rig):
 
         plaintext = {"url": self.ldap, "plaintext": True}
         refuses("wrong DN or password", bind_password_file="wrong-password", **plaintext)
-        refuses("no such entry", bind_dn=None, bind_password_file=None, **plaintext)
+        refuses("not allowed", bind_dn=None, bind_password_file=None, **plaintext)
         self.cluster(roles=[f"cn=开发,{BASE} -> dev", f"cn=gone,{BASE} -> dev"], **plaintext)
         self.session("alice")
         self.assertIn(f"the group cn=gone,{BASE} of ldap.roles is not visible", self.doctor())
