@@ -553,10 +553,12 @@ impl Connection {
 
     /// Probes the client because another connection publishes the same instances: another replica, or the same client, which has
     /// connected again after this connection broke.
-    pub(crate) fn suspect(&self) {
+    pub(crate) fn suspect(&self, naming: &Naming) {
         let action = self.state.lock().lifecycle.suspect(self.clock.now());
-        if action == Action::Probe {
-            self.probe();
+        match action {
+            Some(Action::Probe) => self.probe(),
+            Some(_) => {}
+            None => naming.connection_lives(self.id),
         }
     }
 

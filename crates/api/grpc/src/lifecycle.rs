@@ -337,14 +337,15 @@ impl Lifecycle {
         self.streams.iter().find(is_overdue).map(|stream| stream.id)
     }
 
-    /// Suspects the client of being dead. Returns what to do.
-    pub(crate) fn suspect(&mut self, now: Instant) -> Action {
-        self.is_suspected = true;
+    /// Suspects the client of being dead. Returns what to do, or `None` if the client counts as alive: it cannot be asked, and its
+    /// machine answers.
+    pub(crate) fn suspect(&mut self, now: Instant) -> Option<Action> {
+        self.is_suspected = self.answers_probes() || self.is_marked || !self.is_registered();
         if !self.answers_probes() || self.probed.is_some() {
-            return Action::Nothing;
+            return self.is_suspected.then_some(Action::Nothing);
         }
         self.probed = Some(now);
-        Action::Probe
+        Some(Action::Probe)
     }
 
     /// Notes that the client must use another node. Returns what to do. It is asked only once, because it moves once for each request.

@@ -269,8 +269,9 @@ impl ConnectionRegistry {
 
     /// Probes the clients of `connections`.
     pub(crate) async fn suspect(&self, connections: &[Arc<Connection>]) {
+        let Some(backend) = self.backend.get() else { return };
         for some in connections.chunks(CHECKS_PER_TURN) {
-            some.iter().for_each(|connection| connection.suspect());
+            some.iter().for_each(|connection| connection.suspect(&backend.naming));
             tokio::task::yield_now().await;
         }
     }

@@ -45,7 +45,7 @@ fn a_client_that_is_not_known_to_answer_is_left_alone_for_twenty_seconds() {
     let mut lifecycle = Lifecycle::new(start);
     let stream = lifecycle.open_stream(start).unwrap();
     lifecycle.set_up(stream, setup(&NAMING.replace("Java", "Hyperf")), start);
-    assert_eq!(lifecycle.suspect(start), Action::Nothing);
+    assert_eq!(lifecycle.suspect(start), None);
     assert_eq!(lifecycle.look(true), Action::Nothing);
     for second in 1..20 {
         assert_eq!(lifecycle.check(start + seconds(second)), Action::Nothing);
@@ -376,11 +376,11 @@ fn a_client_is_dismissed_once_and_only_when_it_can_hear_it() {
 fn a_suspected_client_is_probed_once_and_has_the_same_time_as_a_silent_one() {
     let start = start();
     let (mut lifecycle, _) = naming(start);
-    assert_eq!(lifecycle.suspect(start), Action::Probe);
-    assert_eq!(lifecycle.suspect(start + seconds(1)), Action::Nothing);
+    assert_eq!(lifecycle.suspect(start), Some(Action::Probe));
+    assert_eq!(lifecycle.suspect(start + seconds(1)), Some(Action::Nothing));
     assert_eq!(lifecycle.check(start + seconds(4)), Action::Nothing);
     assert_eq!(lifecycle.check(start + seconds(5)), Action::End(EndReason::Silent));
     lifecycle.active(start + seconds(5));
     assert_eq!(lifecycle.check(start + seconds(6)), Action::Nothing);
-    assert_eq!(Lifecycle::new(start).suspect(start), Action::Nothing);
+    assert_eq!(Lifecycle::new(start).suspect(start), Some(Action::Nothing));
 }

@@ -64,6 +64,20 @@ async fn an_address_is_listed_while_a_replica_that_answers_publishes_it() {
     rig.until("it is listed again", |rig| rig.listed("s") == 1).await;
 }
 
+#[tokio::test]
+async fn an_address_is_listed_while_a_replica_that_cannot_be_asked_publishes_it() {
+    let rig = Rig::open().await;
+    let mut older = rig.connect().await;
+    let mut stream = older.set_up(&JAVA_SETUP.replace("Java", "Hyperf")).await;
+    stream.next().await.unwrap();
+    let (mut newer, _newer_stream, _) = rig.java().await;
+    for replica in [&mut older, &mut newer] {
+        ok(replica, "InstanceRequest", &instance("registerInstance", 80)).await;
+    }
+    ok(&mut newer, "InstanceRequest", &instance("deregisterInstance", 80)).await;
+    rig.until("it is listed", |rig| rig.listed("s") == 1).await;
+}
+
 /// Hyperf gives the members of the list to a constructor, which knows only those of Nacos 2.
 #[tokio::test]
 async fn hyperf_gets_a_list_with_exactly_the_members_of_nacos_2() {
