@@ -69,6 +69,28 @@ async fn null_and_public_in_any_case_mean_the_default_namespace_unless_one_of_th
 }
 
 #[tokio::test]
+async fn a_configuration_in_a_namespace_called_null_hides_no_other_one_and_only_until_it_is_deleted() {
+    let rig = Rig::open().await;
+    let aliased = format!("{CONFIG}&tenant=null");
+    rig.call("POST", &format!("{CONFIG}&content=default"))
+        .await
+        .is(200, "true");
+    let literal = |method: &'static str, id: &str| {
+        let (rig, path) = (
+            &rig,
+            format!("/v3/admin/cs/config?dataId={id}&groupName=G&namespaceId=null&content=own"),
+        );
+        async move { assert_eq!(rig.call(method, &path).await.status, 200) }
+    };
+    literal("POST", "other.yaml").await;
+    rig.call("GET", &aliased).await.is(200, "default");
+    literal("POST", "a.yaml").await;
+    rig.call("GET", &aliased).await.is(200, "own");
+    literal("DELETE", "a.yaml").await;
+    rig.call("GET", &aliased).await.is(200, "default");
+}
+
+#[tokio::test]
 async fn a_beta_release_reaches_an_ipv6_address_however_it_is_spelled() {
     let rig = Rig::open().await;
     publish(&rig, "main").await;

@@ -64,7 +64,7 @@ pub use options::{NOTE_CHARS_MAX, WriteOptions};
 pub use promotion::Promotion;
 pub use rollback::{Rollback, RollbackChange};
 pub use rules::check_key;
-pub use search::{Page, Search};
+pub use search::{Page, Search, Stored};
 pub use store::Store;
 pub use usage::Limits;
 pub use writes::{Expect, Publication};

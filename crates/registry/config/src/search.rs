@@ -10,6 +10,14 @@ use std::collections::{BTreeMap, HashSet};
 /// The longest filter. Enough for five tags, the most that a configuration can have.
 const FILTER_BYTES_MAX: usize = 1_024;
 
+/// Whether a deleted configuration counts as stored.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Stored {
+    Now,
+    /// Also while it has only a history.
+    Ever,
+}
+
 /// What a search asks for. An empty text matches everything.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Search {
@@ -142,11 +150,15 @@ impl Store {
         Ok(keys.filter(|key| visible.shows(resource(key))).collect())
     }
 
-    /// Whether a namespace has configurations, or their history. This needs no permission.
+    /// Whether a namespace has configurations. This needs no permission.
     pub fn is_used(&self, namespace: &NamespaceId) -> bool {
-        self.persistent()
-            .table()
-            .has_configs_or_history(&format!("{namespace}/"))
+        self.persistent().table().has_configs(&format!("{namespace}/"))
+    }
+
+    /// Whether a configuration has a main content or a gray version. This needs no permission.
+    pub fn is_stored(&self, key: &ConfigKey, when: Stored) -> bool {
+        let (table, name) = (self.persistent().table(), key.to_string());
+        table.has_config(&name) || when == Stored::Ever && table.has_history(&name)
     }
 
     /// Returns the namespaces with configurations that the caller may read, and the number of these.

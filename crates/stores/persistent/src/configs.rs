@@ -157,12 +157,22 @@ impl KeyValues {
         names
     }
 
-    /// Whether a configuration that starts with `start` has a main content or a history. Reads two keys at most.
-    pub fn has_configs_or_history(&self, start: &str) -> bool {
-        let prefixes = [format!("{CONFIGS}{start}"), format!("{HISTORY}{start}")];
-        prefixes
-            .iter()
-            .any(|prefix| self.starting_with(prefix).next().is_some())
+    /// Whether a configuration that starts with `start` has a main content.
+    pub fn has_configs(&self, start: &str) -> bool {
+        self.has_prefix(&format!("{CONFIGS}{start}"))
+    }
+
+    /// Whether a configuration has a main content or a gray version.
+    pub fn has_config(&self, name: &str) -> bool {
+        self.get(&format!("{CONFIGS}{name}")).is_some() || self.has_prefix(&format!("{GRAYS}{name}/"))
+    }
+
+    pub fn has_history(&self, name: &str) -> bool {
+        self.has_prefix(&format!("{HISTORY}{name}/"))
+    }
+
+    fn has_prefix(&self, prefix: &str) -> bool {
+        self.starting_with(prefix).next().is_some()
     }
 
     /// Returns key and value of all main contents and gray versions.

@@ -189,7 +189,7 @@ pub(super) async fn describe(call: &Call<'_>) -> Result<Reply, Failure> {
 }
 
 pub(super) async fn remove(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
-    call.api.configs.remove(&call.context, &version.key(call)?).await?;
+    call.api.configs.remove(&call.context, &version.past_key(call)?).await?;
     Ok(version.answer(&true))
 }
 

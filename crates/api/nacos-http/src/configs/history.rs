@@ -25,7 +25,7 @@ struct Row {
 
 /// Returns the rows of the configuration that a request names, newest first.
 fn rows(call: &Call<'_>, version: Version) -> Result<Vec<Row>, Failure> {
-    let key = version.key(call)?;
+    let key = version.past_key(call)?;
     let row = |write: muster_config::Version| {
         Some(Row {
             key: key.clone(),

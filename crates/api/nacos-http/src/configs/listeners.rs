@@ -35,7 +35,7 @@ pub(super) const ADDRESS: Parameter = Parameter::text("ip", "address of the clie
 pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
     let mut configs = listening_configs(LISTENING.value(&call.form)?)?;
     for config in &mut configs {
-        resolve(call, &mut config.key.namespace);
+        resolve(call, &mut config.key, muster_config::Stored::Now);
     }
     let (store, client) = (&call.api.configs, Arc::new(client(call)));
     let listener = store.listener();

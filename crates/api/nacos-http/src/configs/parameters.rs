@@ -1,8 +1,8 @@
 //! The parameters that describe a configuration. Their names differ between the versions of the API.
 
 use crate::state::Call;
-use muster_config::{Client, Expect, Search};
-use muster_model::{ConfigDraft, NamespaceId};
+use muster_config::{Client, Expect, Search, Stored};
+use muster_model::{ConfigDraft, ConfigKey, NamespaceId};
 use muster_wire::{Form, Parameter, Refusal, config_draft};
 
 const DATA_ID: Parameter = Parameter::text("dataId", "id of the configuration in its group").required();
@@ -28,19 +28,28 @@ pub(super) fn given<'f>(form: &'f Form<'_>, name: &str) -> Option<&'f str> {
 /// Reads a namespace from the first of these parameters that is sent.
 pub(super) fn named_namespace(call: &Call<'_>, names: &[&str]) -> Result<Option<NamespaceId>, Refusal> {
     let id = names.iter().find_map(|name| call.form.optional(name));
-    let mut id = id.map(NamespaceId::parse).transpose()?;
-    id.iter_mut().for_each(|id| resolve(call, id));
-    Ok(id)
+    let id = id.map(NamespaceId::parse).transpose()?;
+    Ok(
+        id.map(|id| match is_alias(call, &id) && !call.api.configs.is_used(&id) {
+            true => NamespaceId::public(),
+            false => id,
+        }),
+    )
 }
 
 /// Up to Nacos 2, `null` and `public` in any case mean the default namespace. In Nacos 3 they are ordinary names, and so they are in v3,
-/// for muster's SDK, and if such a namespace exists.
-pub(super) fn resolve(call: &Call<'_>, id: &mut NamespaceId) {
+/// for muster's SDK, and if such a namespace was created.
+fn is_alias(call: &Call<'_>, id: &NamespaceId) -> bool {
     let text = id.as_str();
     let is_alias = text != "public" && ["null", "public"].iter().any(|alias| text.eq_ignore_ascii_case(alias));
     let is_literal = || call.uri.path().contains("/v3/") || call.agent_text().starts_with("muster-sdk");
-    if is_alias && !is_literal() && !call.naming.is_created(id) && !call.api.configs.is_used(id) {
-        *id = NamespaceId::public();
+    is_alias && !is_literal() && !call.naming.is_created(id)
+}
+
+/// Replaces an [alias](is_alias) of the default namespace, unless this configuration is stored under the alias itself.
+pub(super) fn resolve(call: &Call<'_>, key: &mut ConfigKey, when: Stored) {
+    if is_alias(call, &key.namespace) && !call.api.configs.is_stored(key, when) {
+        key.namespace = NamespaceId::public();
     }
 }
 

@@ -6,6 +6,7 @@ use crate::state::Call;
 use crate::v1::cluster::rest_result;
 use hyper::StatusCode;
 use muster_config::Entry;
+use muster_config::Stored;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -25,6 +26,15 @@ pub(super) enum Version {
 impl Version {
     /// Reads namespace, group and id.
     pub(super) fn key(self, call: &Call<'_>) -> Result<ConfigKey, Refusal> {
+        self.key_if(call, Stored::Now)
+    }
+
+    /// The same for a configuration that may have been deleted. So a repeated deletion means the same configuration as the first.
+    pub(super) fn past_key(self, call: &Call<'_>) -> Result<ConfigKey, Refusal> {
+        self.key_if(call, Stored::Ever)
+    }
+
+    fn key_if(self, call: &Call<'_>, when: Stored) -> Result<ConfigKey, Refusal> {
         let names = match self {
             Self::V1 => parameters::V1,
             Self::V2 => parameters::V2,
@@ -32,7 +42,7 @@ impl Version {
         };
         let value = |index: usize| names[index].value(&call.form);
         let mut key = config_key(value(0)?, value(1)?, value(2)?)?;
-        parameters::resolve(call, &mut key.namespace);
+        parameters::resolve(call, &mut key, when);
         Ok(key)
     }
 
