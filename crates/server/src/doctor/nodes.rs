@@ -354,11 +354,14 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
              of a node is damaged\" in the runbook"
         ),
     );
+    let skew_ms = metric("muster_clock_skew_max_milliseconds");
+    // Members whose clocks differ that much count each other as dead, although the network works.
+    let blames_network = skew_ms <= muster_runtime::CLOCK_ERROR_MS_MAX as f64;
     let own = status.members.iter().find(|member| member.id == id);
     let address = own.map_or("its port for members", |member| &member.peer_address);
     let effect = if status.ready { ", and may serve old data" } else { "" };
     add(
-        !status.quorum && !status.faults.iter().any(|fault| fault.cause == "refused"),
+        blames_network && !status.quorum && !status.faults.iter().any(|fault| fault.cause == "refused"),
         format!(
             "member {id} does not reach a majority of the members{effect}: check its calls to them, and theirs to {address}"
         ),
@@ -376,7 +379,6 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
         lag > LAG_MAX,
         format!("member {id} has not applied {lag} writes yet, so its lists are old: check the load of its machine"),
     );
-    let skew_ms = metric("muster_clock_skew_max_milliseconds");
     add(
         skew_ms > SKEW_MS_MAX,
         format!(
@@ -385,7 +387,7 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
     );
     let divergence_ms = metric("muster_ephemeral_divergence_max_milliseconds");
     add(
-        divergence_ms > DIVERGENCE_MS_MAX,
+        blames_network && divergence_ms > DIVERGENCE_MS_MAX,
         format!(
             "member {id} has had other ephemeral instances than another member for {} s: check the network between the members",
             (divergence_ms / 1_000.0).round()
@@ -531,6 +533,17 @@ mod tests {
             found.len() == 1 && found[0].contains("member 1 may have lost"),
             "{found:?}"
         );
+    }
+
+    #[test]
+    fn a_member_that_has_no_majority_because_of_the_clocks_does_not_blame_the_network() {
+        let alone = node(1, |told| {
+            told.status.quorum = false;
+            told.metrics =
+                parse("muster_clock_skew_max_milliseconds 600000\nmuster_ephemeral_divergence_max_milliseconds 60000");
+        });
+        let found = problems(&[alone], 0);
+        assert!(found.len() == 1 && found[0].contains("the clocks of"), "{found:?}");
     }
 
     #[test]
