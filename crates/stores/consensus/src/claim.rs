@@ -37,8 +37,13 @@ impl Node {
 
     /// Withdraws if the first of `members` that answers knows another process as this member.
     pub(crate) async fn claim(&self, cluster_id: Option<u64>, members: impl IntoIterator<Item = MemberId>) {
-        let (process, deadline) = (self.process, self.clock.now() + ANSWER_WITHIN);
-        let ask = |other| self.ask_member(other, Operation::Claim(Claim { process, cluster_id }), deadline);
+        let claim = Operation::Claim(Claim {
+            process: self.process,
+            cluster_id,
+            peer_address: self.config.local.peer_address.clone(),
+        });
+        let deadline = self.clock.now() + ANSWER_WITHIN;
+        let ask = |other| self.ask_member(other, claim.clone(), deadline);
         let mut answers: FuturesUnordered<_> = members.into_iter().filter(|id| *id != self.local()).map(ask).collect();
         let mut is_unclaimed = true;
         while is_unclaimed && let Some(answer) = answers.next().await {
@@ -65,40 +70,61 @@ impl Node {
         if claim.cluster_id != self.transport.gate().affiliation().id() {
             return Outcome::NotDone(());
         }
-        let other = self.other_process(from, claim.process).await;
-        other.map_or(Outcome::Member(from.0), Outcome::Taken)
+        let checked = self.check_place(from, claim.process, &claim.peer_address).await;
+        checked.err().unwrap_or(Outcome::Member(from.0))
     }
 
-    /// Returns the address of `member` if it answers, and is not `process`.
-    pub(crate) async fn other_process(&self, member: MemberId, process: u64) -> Option<String> {
-        let (address, _) = self.living(member).await.filter(|(_, it)| it.process != process)?;
-        tracing::warn!(%member, address, "refused a second process with the id of a member that runs");
-        Some(address)
+    /// Refuses `process`, which runs at `second`, if another process answers as `member`.
+    pub(crate) async fn check_place(&self, member: MemberId, process: u64, second: &str) -> Result<(), Outcome> {
+        let Some((address, _)) = self.living(member).await?.filter(|(_, it)| it.process != process) else {
+            return Ok(());
+        };
+        let now = self.clock.now();
+        self.monitor.lock().foreign.refused_duplicate(member, second, now);
+        Err(Outcome::Taken(address))
     }
 
     /// Refuses a new address for a member that still answers, unless the member itself has that address in its settings.
     pub(crate) async fn check_move(&self, node: &NodeMessage) -> Result<(), Outcome> {
-        // Members before version 0.4.0 tell no address.
-        let runs_elsewhere = |it: &HelloResponse| !it.peer_address.is_empty() && it.peer_address != node.peer_address;
-        match self.living(MemberId(node.id)).await {
-            Some((address, answer)) if address != node.peer_address && runs_elsewhere(&answer) => {
+        let member = MemberId(node.id);
+        if self
+            .recorded_address(member)
+            .is_none_or(|address| address == node.peer_address)
+        {
+            return Ok(());
+        }
+        match self.living(member).await? {
+            // Members before version 0.4.0 tell no address.
+            Some((address, it)) if !it.peer_address.is_empty() && it.peer_address != node.peer_address => {
                 Err(Outcome::Refused(format!(
-                    "nothing was changed, because member {} still runs at {address}: stop it first",
-                    node.id
+                    "nothing was changed, because member {member} still runs at {address}: stop it first"
                 )))
             }
             _ => Ok(()),
         }
     }
 
-    /// Returns the recorded address and the answer of `member`, if it runs with a log of this cluster.
-    async fn living(&self, member: MemberId) -> Option<(String, HelloResponse)> {
+    fn recorded_address(&self, member: MemberId) -> Option<String> {
         let recorded = current(&self.raft).membership_config;
-        let address = recorded.membership().get_node(&member.0)?.peer_address.clone();
-        let answer = match member == self.local() {
-            true => self.hello(),
-            false => say_hello(self, &[member], 0).await.pop()?.1,
+        Some(recorded.membership().get_node(&member.0)?.peer_address.clone())
+    }
+
+    /// Returns the recorded address and the answer of `member`, if it runs with a log of this cluster.
+    ///
+    /// # Errors
+    /// [`Outcome::NotDone`] if it has not answered, but the probes do not show yet that it is gone. The caller asks again.
+    async fn living(&self, member: MemberId) -> Result<Option<(String, HelloResponse)>, Outcome> {
+        let Some(address) = self.recorded_address(member) else {
+            return Ok(None);
         };
-        (answer.has_history && !answer.is_empty).then_some((address, answer))
+        let answer = match member == self.local() {
+            true => Some(self.hello()),
+            false => say_hello(self, &[member], 0).await.pop().map(|(_, answer)| answer),
+        };
+        match answer {
+            Some(answer) => Ok((answer.has_history && !answer.is_empty).then_some((address, answer))),
+            None if self.monitor.lock().cannot_call(member) => Ok(None),
+            None => Err(Outcome::NotDone(())),
+        }
     }
 }

@@ -29,6 +29,11 @@ pub enum Fault {
     Duplicate {
         address: String,
     },
+    /// Some minutes ago, this member has refused a second process with the id of `member`, which ran at `address`.
+    RefusedDuplicate {
+        member: MemberId,
+        address: String,
+    },
     /// Calls to `member` fail for a reason that is known, and is no fault of the network.
     Refused {
         member: MemberId,
@@ -68,6 +73,7 @@ impl Fault {
             Fault::Starved => "cpu_starved",
             Fault::SecondCluster { .. } => "second_cluster",
             Fault::Duplicate { .. } => "duplicate",
+            Fault::RefusedDuplicate { .. } => "refused_duplicate",
             Fault::Refused { .. } => "refused",
             Fault::Link { fault, .. } => match fault {
                 LinkFault::NoAnswer => "no_answer",
@@ -112,6 +118,13 @@ impl fmt::Display for Fault {
                     f,
                     "a member with the id of this node already runs at {address}, so this node takes part in no cluster: stop it, and \
                      check its data folder and the settings id and members"
+                );
+            }
+            Fault::RefusedDuplicate { member, address } => {
+                return write!(
+                    f,
+                    "in the last ten minutes, a second node with the id of member {member} has started at {address}, and was refused: \
+                     stop it, and check its data folder and its settings id and members"
                 );
             }
             Fault::Refused {

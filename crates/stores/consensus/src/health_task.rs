@@ -48,6 +48,7 @@ pub(crate) async fn run(node: Arc<Node>) {
             monitor.foreign.look(node.transport.gate(), &group.status, group.now);
             let probes = monitor.begin_round(&group, due.elapsed());
             node.is_behind.store(monitor.is_behind(), Ordering::Release);
+            *node.ignored.lock() = monitor.ignored(&group);
             (probes, monitor.hand_over(&group), monitor.health(group.now))
         };
         for (to, size) in probes {

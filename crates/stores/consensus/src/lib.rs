@@ -55,7 +55,8 @@
 //! # Partial failures
 //!
 //! Members probe each other (`health`). A leader that the others cannot use hands over, and a member that a majority has left
-//! behind says so in [`Status::health`]. A candidate that reaches too few voters asks them through others (`vote_relay.rs`).
+//! behind says so in [`Status::health`]. A candidate that reaches too few voters asks them through others (`vote_relay.rs`). A link
+//! that works in one direction only counts as cut if it would keep a majority from electing a leader.
 //!
 //! # When states differ
 //!

@@ -68,6 +68,8 @@ pub(crate) struct Node {
     pub(crate) founding_level: OnceLock<Level>,
     /// The last term whose leader is known to refuse commands that were sent for another term. The first two releases do not.
     pub(crate) fenced_term: Arc<AtomicU64>,
+    /// See [`Monitor::ignored`].
+    pub(crate) ignored: Arc<Mutex<Vec<MemberId>>>,
     /// Whether this member gets its data from the others, and does not have all of it yet. Until then its membership can be an old one,
     /// in which it is the only voter. Then it does not stand for election, because it would elect itself at once.
     pub(crate) catches_up: Arc<AtomicBool>,

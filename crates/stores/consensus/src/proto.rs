@@ -243,13 +243,16 @@ pub mod request {
         Claim(super::Claim),
     }
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct Claim {
     /// See `HelloResponse`.
     #[prost(fixed64, tag = "1")]
     pub process: u64,
     #[prost(fixed64, optional, tag = "2")]
     pub cluster_id: ::core::option::Option<u64>,
+    /// Where the caller runs.
+    #[prost(string, tag = "3")]
+    pub peer_address: ::prost::alloc::string::String,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct StateHash {

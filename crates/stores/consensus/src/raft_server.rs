@@ -45,6 +45,8 @@ pub(crate) struct RaftServer {
     levels: Arc<LevelGuard>,
     /// See [`Node::fenced_term`].
     fenced_term: Arc<AtomicU64>,
+    /// See [`Node::ignored`].
+    ignored: Arc<Mutex<Vec<MemberId>>>,
     /// The snapshot that is being received, with the number of its transfer. `None` while a chunk is written.
     receiving: Mutex<Option<(u64, SnapshotReceiver)>>,
 }
@@ -64,6 +66,7 @@ impl RaftServer {
             catches_up: node.catches_up.clone(),
             levels: node.levels.clone(),
             fenced_term: node.fenced_term.clone(),
+            ignored: node.ignored.clone(),
             receiving: Mutex::default(),
         }
     }
@@ -92,7 +95,10 @@ impl RaftServer {
     {
         let server = self.clone();
         let handler = move |from, body| {
-            let message = wire::decode::<M>(body).map_err(failed);
+            let message = match server.ignored.lock().contains(&from) {
+                true => Err(HandlerError::NotReady),
+                false => wire::decode::<M>(body).map_err(failed),
+            };
             let request = message.and_then(|message| Q::try_from(message).map_err(failed));
             let response = request.map(|request| call(server.clone(), from, request));
             async move { Ok(wire::encode(&response?.await?)) }

@@ -104,9 +104,9 @@ impl Node {
             process,
             ..
         }) = &operation
-            && let Some(address) = self.other_process(MemberId(node.id), *process).await
+            && let Err(refused) = self.check_place(MemberId(node.id), *process, &node.peer_address).await
         {
-            return Response::new([Outcome::Taken(address)]);
+            return Response::new([refused]);
         }
         let leads = self.leads() && (matches!(operation, Operation::Readmit(_)) || !self.is_foreign(from));
         // The new member could be one of the other group, which would then set its data aside.

@@ -158,6 +158,7 @@ impl Consensus {
             founder_levels: Mutex::default(),
             founding_level: OnceLock::new(),
             fenced_term: Arc::default(),
+            ignored: Arc::default(),
             is_removed: AtomicBool::new(false),
             catches_up: Arc::new(AtomicBool::new(catches_up)),
             lost_log: identity.lost_log,

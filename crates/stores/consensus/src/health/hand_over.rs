@@ -28,8 +28,8 @@ pub(super) struct Leader {
     pub(super) term: u64,
     pub(super) voters: usize,
     pub(super) talks_with_majority: bool,
-    /// Whether a majority has ever answered it in this term. If not, it need not wait for a complaint.
-    pub(super) is_confirmed: bool,
+    /// Whether a majority has answered it lately. If not, it need not wait for a complaint.
+    pub(super) has_lease: bool,
     pub(super) is_starved: bool,
     pub(super) handed_over_at: Option<Instant>,
 }
@@ -44,7 +44,7 @@ impl Leader {
             counted.map(|(id, _)| *id).collect()
         };
         let is_unserved = |report: &Probe| report.complaint() == Complaint::Unserved;
-        let successors = followers(&|report| report.talks_with_majority && (is_unserved(report) || !self.is_confirmed));
+        let successors = followers(&|report| report.talks_with_majority && (is_unserved(report) || !self.has_lease));
         if !self.talks_with_majority && !successors.is_empty() {
             let reason = Complaint::Unserved;
             return Some(HandOver { successors, reason });
@@ -71,7 +71,7 @@ mod tests {
     const LEADER: Leader = Leader {
         term: 7,
         voters: 3,
-        is_confirmed: true,
+        has_lease: true,
         talks_with_majority: true,
         is_starved: false,
         handed_over_at: None,
@@ -127,11 +127,11 @@ mod tests {
         assert_eq!(reason(&cut_off, &unserved, &served), Some(Complaint::Unserved));
         assert_eq!(reason(&cut_off, &old, &served), None);
         assert_eq!(reason(&LEADER, &unserved, &unserved), None);
-        let unconfirmed = Leader {
-            is_confirmed: false,
+        let without_lease = Leader {
+            has_lease: false,
             ..cut_off
         };
-        assert_eq!(reason(&unconfirmed, &old, &served), Some(Complaint::Unserved));
+        assert_eq!(reason(&without_lease, &old, &served), Some(Complaint::Unserved));
     }
 
     #[test]

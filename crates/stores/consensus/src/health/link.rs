@@ -71,6 +71,11 @@ impl Link {
         self.failures > 0
     }
 
+    /// Whether so many probes in a row have failed that it is no chance.
+    pub(super) fn is_broken(&self) -> bool {
+        self.failures >= FAILURES_MIN
+    }
+
     /// Whether the link needs a probe in each round, because something may be wrong with it.
     pub(super) fn is_suspect(&self, now: Instant) -> bool {
         self.is_silent(now) || self.late_runs() > 0
@@ -82,6 +87,11 @@ impl Link {
 
     pub(super) fn works_both_ways(&self, now: Instant) -> bool {
         self.works() && !self.is_silent(now)
+    }
+
+    /// Whether the calls of the other member arrive, and those to it fail.
+    pub(super) fn only_receives(&self, now: Instant) -> bool {
+        self.is_broken() && !self.is_silent(now)
     }
 
     fn is_lossy(&self) -> bool {
@@ -99,7 +109,7 @@ impl Link {
     }
 
     pub(super) fn fault(&self) -> Option<LinkFault> {
-        if self.failures >= FAILURES_MIN {
+        if self.is_broken() {
             return match self.small_answers {
                 0 => Some(LinkFault::NoAnswer),
                 SMALL_ANSWERS_MIN.. => Some(LinkFault::SmallPacketsOnly),

@@ -142,12 +142,14 @@ impl Monitor {
             Role::Leader => self.lag.majority_worked_at().filter(|_| leads_well),
             _ => self.lag.in_step_at().filter(|_| !self.lag.is_behind()),
         };
+        // A follower in step has a leader that serves, also while the follower itself still waits to come back.
+        let followed_at = self.lag.in_step_at().filter(|_| group.status.role == Role::Follower);
         let ms_ago = |at: Instant| group.now.saturating_duration_since(at).as_millis() as u64;
         Probe {
             term: group.status.term,
             committed: leads_well.then_some(group.status.committed_index),
             in_step_ms_ago: worked_at.map(ms_ago),
-            majority_worked_ms_ago: self.lag.majority_worked_at().map(ms_ago),
+            majority_worked_ms_ago: self.lag.majority_worked_at().max(followed_at).map(ms_ago),
             talks_with_majority: self.talks_with_majority(group),
             complaint: self.complaint(group).into(),
             can_take_over: !group.is_disk_slow && !group.is_disk_full && self.has_majority(group, Link::works),
@@ -223,7 +225,7 @@ impl Monitor {
             term,
             voters: group.voters().count(),
             talks_with_majority,
-            is_confirmed: group.status.quorum_silent.is_some(),
+            has_lease: group.has_lease,
             is_starved: self.timers.is_starved(),
             handed_over_at: self.handed_over.map(|(_, at)| at),
         };
@@ -306,6 +308,26 @@ impl Monitor {
         self.peers.get(&id).is_some_and(|peer| peer.link.works_both_ways(now))
     }
 
+    /// Whether the calls to another member keep failing.
+    pub(crate) fn cannot_call(&self, id: MemberId) -> bool {
+        self.peers.get(&id).is_some_and(|peer| peer.link.is_broken())
+    }
+
+    /// Returns the members whose Raft calls this one ignores, as if their links were cut in both directions.
+    ///
+    /// These are the members that talk with no majority and that this one cannot call, while it belongs to a connected majority. As
+    /// leaders they could not serve it, and their heartbeats would keep it from voting for a member that can.
+    pub(crate) fn ignored(&self, group: &Group) -> Vec<MemberId> {
+        let has_majority = |peer: &Peer| peer.report.as_ref().map(|(report, _)| report.talks_with_majority);
+        let is_hub = |peer: &Peer| peer.link.works_both_ways(group.now) && has_majority(peer) == Some(true);
+        if !self.talks_with_majority(group) && !self.peers.values().any(is_hub) {
+            return Vec::new();
+        }
+        let ignored = (self.peers.iter())
+            .filter(|(_, peer)| peer.link.only_receives(group.now) && has_majority(peer) == Some(false));
+        ignored.map(|(id, _)| *id).collect()
+    }
+
     /// Whether this member and those with which calls work in both directions are a majority of the voters.
     fn talks_with_majority(&self, group: &Group) -> bool {
         // A member with an empty folder answers probes, but is in no term and stores nothing.
@@ -325,6 +347,7 @@ impl Monitor {
             group.is_disk_slow.then_some(Fault::SlowDisk),
             is_starved.then_some(Fault::Starved),
             self.foreign.fault(),
+            self.foreign.duplicate(),
         ];
         let local = group.status.members.iter().find(|known| known.member.id == group.local);
         let of_link = |(member, address): (MemberId, &str)| {

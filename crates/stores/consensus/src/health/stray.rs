@@ -12,6 +12,10 @@ use std::time::{Duration, Instant};
 
 /// Members probe each other at least every 2 s. This also outlasts a quick restart of the caller.
 const PROBE_KEPT: Duration = Duration::from_secs(10);
+/// How long a refused second process is reported. It makes no further calls, so nothing shows whether it still runs.
+const DUPLICATE_KEPT: Duration = Duration::from_secs(600);
+/// Limit on the address that such a process tells: a host name and a port.
+const ADDRESS_CHARS_MAX: usize = 260;
 
 #[derive(Default)]
 pub(crate) struct Strays {
@@ -25,6 +29,8 @@ pub(crate) struct Strays {
     pub(crate) is_unclaimed: bool,
     /// Why the last probe of each member was refused.
     refusals: BTreeMap<MemberId, String>,
+    /// The last second process that this member has refused, and when.
+    duplicate: Option<(Fault, Instant)>,
 }
 
 impl Strays {
@@ -36,6 +42,17 @@ impl Strays {
         self.foreign_probe = probe
             .or(self.foreign_probe)
             .filter(|(_, at)| is_alone && now < *at + PROBE_KEPT);
+        self.duplicate.take_if(|(_, at)| now >= *at + DUPLICATE_KEPT);
+    }
+
+    /// Records that a process at `address` has asked for the place of `member`, which runs elsewhere.
+    pub(crate) fn refused_duplicate(&mut self, member: MemberId, address: &str, now: Instant) {
+        let address = address.chars().take(ADDRESS_CHARS_MAX).collect();
+        self.duplicate = Some((Fault::RefusedDuplicate { member, address }, now));
+    }
+
+    pub(crate) fn duplicate(&self) -> Option<Fault> {
+        self.duplicate.clone().map(|(fault, _)| fault)
     }
 
     /// Records the outcome of a probe.

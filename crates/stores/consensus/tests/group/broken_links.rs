@@ -51,7 +51,7 @@ impl Pattern {
     /// Returns all patterns in which each pair of members has one of the `states`, without those that only renumber the followers.
     fn all(voters: usize, states: &[[Link; 2]]) -> BTreeSet<Self> {
         let mut patterns = vec![Self::whole(voters)];
-        for (one, other) in (0..voters).flat_map(|other| (0..other).map(move |one| (one, other))) {
+        for (one, other) in Self::pairs(voters) {
             let states = states.iter().filter(|state| one == 0 || state[0] != Link::CutEarly);
             let vary = |state: &[Link; 2]| -> Vec<_> {
                 let patterns = patterns.iter().cloned();
@@ -66,9 +66,16 @@ impl Pattern {
         }
         let smallest = |pattern: &Self| orders.iter().map(|order| pattern.reordered(order)).min();
         // The lengths of the logs matter only if a majority needs a new leader.
-        let needs_election = |pattern: &Self| !pattern.keeps_leader() && pattern.majority().is_some();
-        patterns.retain(|pattern| pattern.links(Link::CutEarly).next().is_none() || needs_election(pattern));
+        patterns.retain(|pattern| pattern.links(Link::CutEarly).next().is_none() || pattern.needs_election());
         patterns.iter().filter_map(smallest).collect()
+    }
+
+    fn pairs(voters: usize) -> impl Iterator<Item = (usize, usize)> {
+        (0..voters).flat_map(|other| (0..other).map(move |one| (one, other)))
+    }
+
+    fn needs_election(&self) -> bool {
+        !self.keeps_leader() && self.majority().is_some()
     }
 
     fn reordered(&self, order: &[usize]) -> Self {
@@ -221,6 +228,36 @@ async fn five_voters_write_with_any_cut_links_that_leave_a_majority_connected() 
 #[ignore = "slow: dozens of clusters"]
 async fn three_voters_write_with_any_closed_ports_that_leave_a_majority_connected() {
     check_all(Pattern::all(3, &CLOSED_PORTS), 36).await;
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "slow: hundreds of clusters"]
+async fn four_voters_elect_a_leader_with_any_closed_ports_that_leave_a_majority_connected() {
+    let mut patterns = Pattern::all(4, &CLOSED_PORTS);
+    patterns.retain(Pattern::needs_election);
+    check_all(patterns, 184).await;
+}
+
+/// Five voters have a million patterns of closed ports, so this tries a fixed sample.
+#[tokio::test(start_paused = true)]
+#[ignore = "slow: dozens of clusters"]
+async fn five_voters_elect_a_leader_with_closed_ports_that_leave_a_majority_connected() {
+    let pattern = |number: u64| {
+        // Two bits of a multiplicative hash for each link.
+        let bits = number.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 44;
+        let links = Pattern::pairs(5).enumerate();
+        links.fold(Pattern::whole(5), |pattern, (link, (one, other))| {
+            pattern.with(one, other, CLOSED_PORTS[(bits >> (2 * link)) as usize % 4])
+        })
+    };
+    check_all((0..).map(pattern).filter(Pattern::needs_election).take(80), 80).await;
+}
+
+/// The follower cannot write through the leader, and is the only way to a majority for the member in the middle.
+#[tokio::test(start_paused = true)]
+async fn a_leader_that_a_follower_hears_but_cannot_call_does_not_block_the_majority() {
+    let one_way = Pattern::only(4, &[(1, 2), (2, 3)], &[]).with(0, 1, [Link::Works, Link::Closed]);
+    check_all([one_way], 1).await;
 }
 
 /// The follower hears the leader, and so refuses the candidates of the majority that it belongs to.

@@ -236,6 +236,26 @@ async fn an_operator_cannot_give_a_running_member_another_address() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_running_member_keeps_its_address_although_some_calls_to_it_are_lost() {
+    let cluster = Cluster::started(3).await;
+    let leader = cluster.leader().await;
+    let follower = cluster.follower_of(leader);
+    let elsewhere = Member {
+        peer_address: "10.9.9.9:9849".into(),
+        ..member(follower)
+    };
+    cluster.network.cut(MemberId(leader), MemberId(follower));
+    let healing = async {
+        tokio::time::sleep(std::time::Duration::from_millis(700)).await;
+        cluster.network.heal();
+    };
+    let (moved, ()) = tokio::join!(cluster.node(leader).add_member(elsewhere, cluster.soon()), healing);
+    let refused = moved.unwrap_err();
+    assert!(refused.to_string().contains("still runs at 10.0.0."), "{refused}");
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_member_that_asks_to_join_is_recorded_only_when_the_leader_can_call_it() {
     let mut cluster = Cluster::started(1).await;
     cluster.configure = |config| config.joins = true;

@@ -128,3 +128,20 @@ async fn the_first_member_does_not_serve_on_an_image_from_the_time_when_it_was_a
     cluster.holds(1, &[]).await;
     cluster.stop().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_last_member_of_a_cluster_that_has_shrunk_serves_while_a_removed_one_still_calls_it() {
+    let mut cluster = Cluster::started(2).await;
+    let (leader, image) = (cluster.leader().await, cluster.follower().await);
+    let before = cluster.disks[&image].copy();
+    let removing = cluster.node(leader).remove_member(member(image).id, cluster.soon());
+    removing.await.unwrap();
+    cluster.crash(image).await;
+    cluster.disks.insert(image, before);
+    cluster.start(image).await;
+    for _ in 0..10 {
+        tokio::time::sleep(SILENCE / 4).await;
+        assert!(!cluster.node(leader).is_behind());
+    }
+    cluster.stop().await;
+}
