@@ -88,6 +88,11 @@ async fn a_configuration_in_a_namespace_called_null_hides_no_other_one_and_only_
     rig.call("GET", &aliased).await.is(200, "own");
     literal("DELETE", "a.yaml").await;
     rig.call("GET", &aliased).await.is(200, "default");
+    rig.call("POST", &format!("{aliased}&content=again"))
+        .await
+        .is(200, "true");
+    rig.call("GET", &aliased).await.is(200, "again");
+    rig.call("GET", CONFIG).await.is(200, "default");
 }
 
 #[tokio::test]

@@ -150,9 +150,11 @@ impl Store {
         Ok(keys.filter(|key| visible.shows(resource(key))).collect())
     }
 
-    /// Whether a namespace has configurations. This needs no permission.
+    /// Whether a namespace has configurations, or their history. This needs no permission.
     pub fn is_used(&self, namespace: &NamespaceId) -> bool {
-        self.persistent().table().has_configs(&format!("{namespace}/"))
+        self.persistent()
+            .table()
+            .has_configs_or_history(&format!("{namespace}/"))
     }
 
     /// Whether a configuration has a main content or a gray version. This needs no permission.

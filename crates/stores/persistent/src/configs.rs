@@ -157,9 +157,9 @@ impl KeyValues {
         names
     }
 
-    /// Whether a configuration that starts with `start` has a main content.
-    pub fn has_configs(&self, start: &str) -> bool {
-        self.has_prefix(&format!("{CONFIGS}{start}"))
+    /// Whether a configuration that starts with `start` has a main content or a history.
+    pub fn has_configs_or_history(&self, start: &str) -> bool {
+        self.has_prefix(&format!("{CONFIGS}{start}")) || self.has_prefix(&format!("{HISTORY}{start}"))
     }
 
     /// Whether a configuration has a main content or a gray version.

@@ -164,7 +164,7 @@ pub(super) fn v1_catalog(call: &Call<'_>) -> Result<Reply, Failure> {
 }
 
 pub(super) async fn publish(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
-    let (key, draft) = (version.key(call)?, draft(&call.form, false)?);
+    let (key, draft) = (version.past_key(call)?, draft(&call.form, false)?);
     call.api
         .configs
         .publish(&call.context, &key, &draft, expect(call))

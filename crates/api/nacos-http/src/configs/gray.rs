@@ -80,7 +80,7 @@ fn has_several_terms(expression: &str) -> bool {
 }
 
 pub(super) async fn publish(call: &Call<'_>, version: Version, gray: Gray) -> Result<Reply, Failure> {
-    let (key, draft) = (version.key(call)?, draft(&call.form, true)?);
+    let (key, draft) = (version.past_key(call)?, draft(&call.form, true)?);
     call.api
         .configs
         .publish_gray(&call.context, &key, &gray, &draft, expect(call))
@@ -92,7 +92,7 @@ pub(super) async fn publish(call: &Call<'_>, version: Version, gray: Gray) -> Re
 pub(super) async fn end(call: &Call<'_>, version: Version, name: &str) -> Result<Reply, Failure> {
     call.api
         .configs
-        .end_gray(&call.context, &version.key(call)?, name.trim())
+        .end_gray(&call.context, &version.past_key(call)?, name.trim())
         .await?;
     Ok(match name {
         BETA => version.wrapped(&true),

@@ -29,7 +29,7 @@ impl Version {
         self.key_if(call, Stored::Now)
     }
 
-    /// The same for a configuration that may have been deleted. So a repeated deletion means the same configuration as the first.
+    /// The same for a write or the history. A deleted configuration still counts, so that no write slips into the default namespace.
     pub(super) fn past_key(self, call: &Call<'_>) -> Result<ConfigKey, Refusal> {
         self.key_if(call, Stored::Ever)
     }
