@@ -360,11 +360,13 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
     let own = status.members.iter().find(|member| member.id == id);
     let address = own.map_or("its port for members", |member| &member.peer_address);
     let effect = if status.ready { ", and may serve old data" } else { "" };
+    let advice = match blames_network {
+        true => format!("check its calls to them, and theirs to {address}"),
+        false => "correct the clocks first".to_owned(),
+    };
     add(
-        blames_network && !status.quorum && !status.faults.iter().any(|fault| fault.cause == "refused"),
-        format!(
-            "member {id} does not reach a majority of the members{effect}: check its calls to them, and theirs to {address}"
-        ),
+        !status.quorum && !status.faults.iter().any(|fault| fault.cause == "refused"),
+        format!("member {id} does not reach a majority of the members{effect}: {advice}"),
     );
     for outdated in status.feature_level.iter().flat_map(|level| &level.outdated_members) {
         add(
@@ -543,7 +545,10 @@ mod tests {
                 parse("muster_clock_skew_max_milliseconds 600000\nmuster_ephemeral_divergence_max_milliseconds 60000");
         });
         let found = problems(&[alone], 0);
-        assert!(found.len() == 1 && found[0].contains("the clocks of"), "{found:?}");
+        assert!(
+            found.len() == 2 && found.iter().all(|it| it.contains("the clocks")),
+            "{found:?}"
+        );
     }
 
     #[test]

@@ -13,7 +13,7 @@ use futures_util::stream::FuturesUnordered;
 use muster_model::MemberId;
 use muster_transport::Affiliation;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Timeout for a claim. It takes a new connection, and a call of the asked member.
 const ANSWER_WITHIN: Duration = Duration::from_millis(1_500);
@@ -70,8 +70,13 @@ impl Node {
         if claim.cluster_id != self.transport.gate().affiliation().id() {
             return Outcome::NotDone(());
         }
-        let checked = self.check_place(from, claim.process, &claim.peer_address).await;
-        checked.err().unwrap_or(Outcome::Member(from.0))
+        match self.check_place(from, claim.process, &claim.peer_address).await {
+            // A member that restarts at its address answers no hello yet.
+            Err(Outcome::NotDone(())) if self.recorded_address(from) == Some(claim.peer_address) => {
+                Outcome::Member(from.0)
+            }
+            checked => checked.err().unwrap_or(Outcome::Member(from.0)),
+        }
     }
 
     /// Refuses `process`, which runs at `second`, if another process answers as `member`.
@@ -85,22 +90,20 @@ impl Node {
     }
 
     /// Refuses a new address for a member that still answers, unless the member itself has that address in its settings.
-    pub(crate) async fn check_move(&self, node: &NodeMessage) -> Result<(), Outcome> {
+    pub(crate) async fn check_move(&self, node: &NodeMessage, deadline: Instant) -> Result<(), Outcome> {
         let member = MemberId(node.id);
-        if self
-            .recorded_address(member)
-            .is_none_or(|address| address == node.peer_address)
-        {
+        let Some(address) = self.recorded_address(member).filter(|old| *old != node.peer_address) else {
             return Ok(());
-        }
-        match self.living(member).await? {
-            // Members before version 0.4.0 tell no address.
-            Some((address, it)) if !it.peer_address.is_empty() && it.peer_address != node.peer_address => {
-                Err(Outcome::Refused(format!(
-                    "nothing was changed, because member {member} still runs at {address}: stop it first"
-                )))
-            }
-            _ => Ok(()),
+        };
+        // Members before version 0.4.0 tell no address.
+        let runs_elsewhere = |it: &HelloResponse| !it.peer_address.is_empty() && it.peer_address != node.peer_address;
+        match self.living(member).await {
+            Ok(living) if living.as_ref().is_none_or(|(_, it)| !runs_elsewhere(it)) => Ok(()),
+            // The caller asks again, and gets the reason before its time is up.
+            Err(unknown) if self.clock.now() + ANSWER_WITHIN < deadline => Err(unknown),
+            _ => Err(Outcome::Refused(format!(
+                "nothing was changed, because member {member} still runs at {address}: stop it first"
+            ))),
         }
     }
 

@@ -59,7 +59,7 @@ impl Node {
     /// Adds `node`, or changes its addresses. Makes it a voter when it has caught up. Changes nothing if the node does
     /// not run at its address, or if the group does not know it and `may_be_new` is `false`.
     pub(crate) async fn add(&self, node: NodeMessage, may_be_new: bool, deadline: Instant) -> Outcome {
-        if let Err(refused) = self.check_move(&node).await {
+        if let Err(refused) = self.check_move(&node, deadline).await {
             return refused;
         }
         if let Err(refused) = self.probe(&node, deadline).await {

@@ -95,7 +95,7 @@ impl RaftServer {
     {
         let server = self.clone();
         let handler = move |from, body| {
-            let message = match server.ignored.lock().contains(&from) {
+            let message = match route != Route::RaftTransferLeader && server.ignored.lock().contains(&from) {
                 true => Err(HandlerError::NotReady),
                 false => wire::decode::<M>(body).map_err(failed),
             };

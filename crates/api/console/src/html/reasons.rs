@@ -117,6 +117,10 @@ const REASONS: &[(&str, &str)] = &[
         "该节点自建了集群，但其他节点仍视其为成员。如需加入，请停止该节点，移走数据目录，并设置 members",
     ),
     (
+        "a second node with the id of member",
+        "最近十分钟内有一个 ID 重复的节点启动并被拒绝，请停止该节点，并检查其数据目录以及 id 和 members 设置",
+    ),
+    (
         "the id of this node already runs",
         "已有相同 ID 的成员在运行，请停止该节点，并检查数据目录以及 id 和 members 设置",
     ),

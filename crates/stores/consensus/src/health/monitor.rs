@@ -371,3 +371,28 @@ impl Monitor {
         self.faults = faults.collect();
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use muster_runtime::Clock;
+
+    #[test]
+    fn a_follower_complains_when_its_leader_has_not_served_it_for_three_seconds() {
+        let start = Clock::system().now();
+        let follower = |after| Group {
+            local: MemberId(1),
+            status: Status {
+                role: Role::Follower,
+                ..Status::new(&crate::types::Metrics::new_initial(1), None, None)
+            },
+            has_lease: false,
+            is_disk_full: false,
+            is_disk_slow: false,
+            now: start + after,
+        };
+        let mut monitor = Monitor::new(start);
+        assert_eq!(monitor.complaint(&follower(UNSERVED_AFTER / 2)), Complaint::None);
+        assert_eq!(monitor.complaint(&follower(UNSERVED_AFTER)), Complaint::Unserved);
+    }
+}
