@@ -1,17 +1,44 @@
 //! `muster audit` and `muster access`: list the events of access control, import accounts of Nacos, and replace keys.
 
-use crate::command::AccessCommand;
+use crate::config::DumpArgs;
 use crate::connection::Connection;
 use crate::output::{Output, Table, or_dash};
 use crate::{Format, clock_face::past_time, import};
+use clap::Subcommand;
 use muster_runtime::Clock;
 use muster_sdk::Client;
 use muster_sdk::answers::AccessEvent;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 /// The most events that a member remembers.
 const EVENTS_MAX: usize = 10_000;
+
+#[derive(Clone, Debug, Subcommand)]
+pub enum AccessCommand {
+    /// List the requests that `access.mode = "observe"` allows and `"enforced"` will refuse
+    Report,
+    /// Import users, roles and permissions of Nacos, and the OAuth2 clients of Spring's table `oauth_client_details`: SQL dumps, or CSV
+    /// files with a header. Lists each row as taken, skipped or failed. Users that exist already keep their passwords
+    Import {
+        /// The dumps or CSV files, or - for standard input
+        #[arg(required = true)]
+        files: Vec<PathBuf>,
+        #[command(flatten)]
+        dump: DumpArgs,
+        /// Check the files, and only show the effect
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// Sign tokens with new keys. Without --end-others, old tokens stay valid until they expire, but refresh tokens only for a week
+    RotateKey {
+        /// End all other keys and all tokens at once, because somebody else may have the keys. Clients that do not log in again by
+        /// themselves must be restarted
+        #[arg(long)]
+        end_others: bool,
+    },
+}
 
 pub(crate) async fn audit(
     count: usize,

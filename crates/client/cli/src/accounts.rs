@@ -3,19 +3,117 @@
 //! Servers report success if the thing to delete does not exist. These commands fail then. Otherwise an operator with a wrong
 //! name would believe that a right has ended.
 
-use crate::command::{PermissionArgs, PermissionCommand, RoleCommand, UserCommand};
 use crate::connection::Connection;
 use crate::output::{Output, Table};
 use crate::{password, recovery, tokens};
 use anyhow::{Context, ensure};
+use clap::{Args, Subcommand};
 use muster_runtime::Clock;
 use muster_sdk::Client;
 use muster_sdk::answers::Permission;
 use serde::Serialize;
 use serde_json::json;
+use std::path::PathBuf;
 
 /// What a server answers if it does not know the user and lets everybody in.
 const NO_TOKEN: &str = "AUTH_DISABLED";
+
+/// Passwords are read from the terminal, or from standard input if that is a file or a pipe.
+#[derive(Clone, Debug, Subcommand)]
+pub enum UserCommand {
+    /// Create the first administrator, who is called nacos
+    FirstAdmin {
+        /// The file `bootstrap-token` in the data folder of the server. Needed unless the server is 127.0.0.1
+        #[arg(long, value_name = "FILE")]
+        bootstrap_token: Option<PathBuf>,
+    },
+    /// Set a new password for the administrator nacos, when nobody can log in as an administrator any more. Run it on the machine of
+    /// a server, as a user who may write to its data folder
+    RecoverAdmin {
+        /// The data folder of the server
+        #[arg(long, value_name = "DIR")]
+        data_dir: PathBuf,
+    },
+    /// Create a user
+    Create {
+        /// The name of the user
+        name: String,
+        /// Generate the password and print it. For services: servers check generated passwords much faster
+        #[arg(long)]
+        generate: bool,
+    },
+    /// Set the password of a user. All its logins end
+    Password {
+        /// The name of the user
+        name: String,
+        /// Generate the password and print it
+        #[arg(long)]
+        generate: bool,
+    },
+    /// List the users with their roles
+    List,
+    /// Delete a user
+    Delete {
+        /// The name of the user
+        name: String,
+    },
+}
+
+#[derive(Clone, Debug, Subcommand)]
+pub enum RoleCommand {
+    /// Give a role to a user. ROLE_ADMIN may do everything
+    Add {
+        /// The name of the role
+        role: String,
+        /// The name of the user
+        user: String,
+    },
+    /// Take a role from a user
+    Remove {
+        /// The name of the role
+        role: String,
+        /// The name of the user
+        user: String,
+    },
+    /// Delete a role: take it from all users, and delete its permissions
+    Delete {
+        /// The name of the role
+        role: String,
+    },
+    /// List the roles of users
+    List,
+}
+
+#[derive(Clone, Debug, Subcommand)]
+pub enum PermissionCommand {
+    /// Give a permission to a role
+    Add(PermissionArgs),
+    /// Take a permission from a role
+    Remove(PermissionArgs),
+    /// List the permissions of roles
+    List,
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct PermissionArgs {
+    /// The name of the role
+    pub role: String,
+    /// namespace:group:naming/service, where * stands for any text, or cluster
+    pub resource: String,
+    /// r, w or rw
+    #[arg(value_parser = action)]
+    pub action: String,
+}
+
+/// Also takes the words of refusals and of the audit, such as `naming:read`.
+fn action(text: &str) -> Result<String, String> {
+    match text.to_ascii_lowercase().rsplit(':').next() {
+        Some("r" | "read") => Ok("r".to_owned()),
+        Some("w" | "write") => Ok("w".to_owned()),
+        Some("rw") => Ok("rw".to_owned()),
+        _ => Err("must be r, w or rw".to_owned()),
+    }
+}
 
 pub(crate) async fn login(
     user: &str,

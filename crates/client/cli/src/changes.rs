@@ -3,9 +3,10 @@
 use crate::Format;
 use crate::clock_face::past_time;
 use crate::connection::Connection;
-use crate::instance::stop_requested;
 use crate::output::{Output, Table, note, or_dash};
 use crate::rows::{cause_of, name_of, who};
+use crate::signals::stop_requested;
+use clap::Args;
 use muster_model::{GroupName, NamespaceId, ServiceKey};
 use muster_runtime::Clock;
 use muster_sdk::answers::{Change, Changes, Told};
@@ -17,8 +18,39 @@ use std::time::Duration;
 const LATE_MS: u64 = 10_000;
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
+#[derive(Clone, Debug, Args)]
+pub struct ChangesArgs {
+    /// The service: name or group@@name [default: all services of the namespace, or of --group]
+    service: Option<String>,
+    /// The most changes
+    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    count: u32,
+    /// Also print each new change, until you press Ctrl-C
+    #[arg(long)]
+    follow: bool,
+}
+
+pub(crate) async fn run(
+    arguments: ChangesArgs,
+    connection: &Connection,
+    client: &Client,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let query = ChangesQuery {
+        client,
+        namespace: &connection.namespace,
+        group: connection.group.as_ref(),
+        service: arguments.service.map(|name| connection.service(&name)).transpose()?,
+        count: arguments.count,
+    };
+    match arguments.follow {
+        true => follow(&query, output).await,
+        false => list(&query, output).await,
+    }
+}
+
 /// What the command asks for.
-pub(crate) struct ChangesQuery<'a> {
+struct ChangesQuery<'a> {
     client: &'a Client,
     namespace: &'a NamespaceId,
     group: Option<&'a GroupName>,
@@ -26,22 +58,7 @@ pub(crate) struct ChangesQuery<'a> {
     count: u32,
 }
 
-impl<'a> ChangesQuery<'a> {
-    pub(crate) fn new(
-        service: Option<&str>,
-        count: u32,
-        connection: &'a Connection,
-        client: &'a Client,
-    ) -> anyhow::Result<Self> {
-        Ok(Self {
-            client,
-            namespace: &connection.namespace,
-            group: connection.group.as_ref(),
-            service: service.map(|name| connection.service(name)).transpose()?,
-            count,
-        })
-    }
-
+impl ChangesQuery<'_> {
     async fn latest(&self) -> Result<Changes, Error> {
         match &self.service {
             Some(service) => self.client.changes_of(service, self.count).await,
@@ -50,13 +67,13 @@ impl<'a> ChangesQuery<'a> {
     }
 }
 
-pub(crate) async fn list(query: &ChangesQuery<'_>, output: &mut Output) -> anyhow::Result<()> {
+async fn list(query: &ChangesQuery<'_>, output: &mut Output) -> anyhow::Result<()> {
     let found = query.latest().await?;
     output.show(&found, |found, output| print(found, query.count, output))
 }
 
 /// Prints the latest changes, and then each new one.
-pub(crate) async fn follow(query: &ChangesQuery<'_>, output: &mut Output) -> anyhow::Result<()> {
+async fn follow(query: &ChangesQuery<'_>, output: &mut Output) -> anyhow::Result<()> {
     output.ends_with_reader = true;
     tokio::select! {
         ended = follow_forever(query, output) => ended,

@@ -1,11 +1,44 @@
 //! `muster cluster`: shows the members, changes them, and sets switches.
 
-use crate::command::ClusterCommand;
 use crate::output::{Output, Table, or_dash, yes_or_no};
 use anyhow::{bail, ensure};
-use muster_model::MemberId;
+use clap::Subcommand;
+use muster_model::{Member, MemberId};
 use muster_sdk::answers::{ClusterStatus, FeatureLevel, MemberStatus};
 use muster_sdk::{Client, MemberChange};
+
+#[derive(Clone, Debug, Subcommand)]
+pub enum ClusterCommand {
+    /// Show the members, the leader, and the progress of each member
+    Status,
+    /// Ask gRPC clients to move now, and wait until all members have about the same number
+    Balance,
+    /// Add a member. Start it first, with itself and members of this cluster in its --members
+    Add {
+        /// The member: id@host:port, or id@host:port/peer-port
+        member: Member,
+    },
+    /// Remove a member
+    Remove {
+        /// The id of the member
+        id: u64,
+    },
+    /// Set a switch on all members, for example removalHoldPercent
+    Switch {
+        /// The name of the switch
+        entry: String,
+        /// Its new value [default: the value of a new cluster]
+        value: Option<String>,
+    },
+    /// Use all features of this version. Afterwards no node can go back to an older one
+    FinishUpgrade,
+    /// Transfer leadership to another member
+    TransferLeader {
+        /// The id of the new leader [default: the most up-to-date member]
+        #[arg(long)]
+        to: Option<u64>,
+    },
+}
 
 pub(crate) async fn run(command: ClusterCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     match command {

@@ -1,12 +1,11 @@
 //! `muster instance drain`: hides instances from clients, and waits until every subscriber knows.
 
 use crate::Format;
-use crate::command::Targets;
 use crate::connection::Connection;
 use crate::edit::{set_enabled, unfinished};
 use crate::output::{Output, note};
 use crate::rows::key_of;
-use crate::targets::{ServiceSelection, select};
+use crate::targets::{ServiceSelection, Targets, select};
 use anyhow::{Context, bail, ensure};
 use muster_model::{InstanceKey, ServiceKey};
 use muster_sdk::answers::MemberSubscribers;

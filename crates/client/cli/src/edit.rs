@@ -1,15 +1,48 @@
 //! `muster instance set`, `enable`, `disable` and `reset`: changes of instances by operators.
 
 use crate::Format;
-use crate::command::{EditCommand, Targets, metadata};
 use crate::connection::Connection;
 use crate::output::Output;
 use crate::rows::print_rows;
-use crate::targets::{ServiceSelection, select};
+use crate::targets::{ServiceSelection, Targets, select};
+use crate::values::{metadata, pair, weight};
 use anyhow::Context;
-use muster_model::ServiceKey;
+use clap::Subcommand;
+use muster_model::{ServiceKey, Weight};
 use muster_sdk::{Client, InstanceChange};
 use serde_json::json;
+
+/// Changes of instances. They last until the instance leaves, or its client registers something else. They survive
+/// reconnects and restarts of servers.
+#[derive(Clone, Debug, Subcommand)]
+pub enum EditCommand {
+    /// Set the weight or metadata of instances, until they leave or register something else
+    Set {
+        #[command(flatten)]
+        targets: Targets,
+        /// The share of requests, relative to the other instances: 0 to 10000
+        #[arg(long, value_parser = weight, required_unless_present = "metadata")]
+        weight: Option<Weight>,
+        /// A key=value pair to add to the metadata. Can be repeated
+        #[arg(long = "metadata", value_parser = pair)]
+        metadata: Vec<(String, String)>,
+    },
+    /// Let clients see instances again that were disabled
+    Enable {
+        #[command(flatten)]
+        targets: Targets,
+    },
+    /// Hide instances from clients, until they leave or register something else
+    Disable {
+        #[command(flatten)]
+        targets: Targets,
+    },
+    /// Take back what operators have changed: show instances as their clients have registered them
+    Reset {
+        #[command(flatten)]
+        targets: Targets,
+    },
+}
 
 pub(crate) async fn run(
     command: EditCommand,

@@ -1,19 +1,109 @@
 //! `muster instance`: registers, lists, watches and changes instances.
 
 use crate::clock_face::time_of_day;
-use crate::command::{EditCommand, InstanceCommand, metadata};
 use crate::connection::Connection;
+use crate::edit::EditCommand;
 use crate::output::{Output, Table, note, pairs, yes_or_no};
 use crate::rows::{address_of, name_of, print_rows, silent};
+use crate::signals::stop_requested;
+use crate::targets::Targets;
+use crate::values::{address, cluster, metadata, pair, weight};
 use crate::{Format, drain, edit, why};
 use anyhow::bail;
-use muster_model::{Instance, InstanceKey, Kind, ServiceKey};
+use clap::Subcommand;
+use muster_model::{ClusterName, Instance, InstanceKey, Kind, ServiceKey, Weight};
 use muster_runtime::Clock;
 use muster_sdk::answers::{Found, InstanceDetail, Protection, ServiceDetail};
 use muster_sdk::{BeatEvent, Client, Listed};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::time::Duration;
+
+#[derive(Clone, Debug, Subcommand)]
+pub enum InstanceCommand {
+    /// Register an instance. An ephemeral one stays registered until you press Ctrl-C
+    ///
+    /// If the server fails, the command continues with the other members of the cluster. If your login may not read the state of
+    /// the cluster, name all servers with --server.
+    Register {
+        /// The service: name or group@@name
+        service: String,
+        /// The address: host:port
+        #[arg(value_parser = address)]
+        address: InstanceKey,
+        /// Keep the instance registered while this command runs (the default)
+        #[arg(long, conflicts_with = "persistent")]
+        ephemeral: bool,
+        /// Keep the instance registered until it is deregistered
+        #[arg(long)]
+        persistent: bool,
+        /// The share of requests, relative to the other instances: 0 to 10000
+        #[arg(long, default_value = "1", value_parser = weight)]
+        weight: Weight,
+        /// The cluster of the instance inside the service
+        #[arg(long, default_value = "DEFAULT", value_parser = cluster)]
+        cluster: ClusterName,
+        /// A key=value pair. Can be repeated
+        #[arg(long = "metadata", value_parser = pair)]
+        metadata: Vec<(String, String)>,
+        /// Register it as disabled, so that clients do not see it
+        #[arg(long)]
+        disabled: bool,
+    },
+    /// Deregister an instance
+    Deregister {
+        /// The service: name or group@@name
+        service: String,
+        /// The address: host:port
+        #[arg(value_parser = address)]
+        address: InstanceKey,
+        /// Deregister only a persistent instance, and succeed if there is none
+        #[arg(long)]
+        persistent: bool,
+    },
+    /// List the instances of a service, including disabled and unhealthy ones
+    List {
+        /// The service: name or group@@name
+        service: String,
+        /// List only healthy instances
+        #[arg(long)]
+        healthy_only: bool,
+    },
+    /// Print each change of the instances that clients see, until you press Ctrl-C
+    Watch {
+        /// The service: name or group@@name
+        service: String,
+        /// Only these clusters of the service, separated by commas
+        #[arg(long, value_delimiter = ',', value_parser = cluster)]
+        clusters: Vec<ClusterName>,
+    },
+    /// Say whether clients use an instance and why, and who has registered it
+    Why {
+        /// The service: name or group@@name
+        service: String,
+        /// The address: host:port
+        #[arg(value_parser = address)]
+        address: InstanceKey,
+    },
+    /// Find all instances of a host, in all namespaces
+    Find {
+        /// The host, or host:port
+        host: String,
+    },
+    /// Disable instances, and wait until every subscriber knows, so that they can be stopped
+    Drain {
+        #[command(flatten)]
+        targets: Targets,
+        /// How long to wait, in seconds. Servers forget a polling client 90 s after its last request
+        #[arg(long, default_value_t = 120)]
+        timeout: u64,
+        /// Succeed although another site cannot confirm, for example because it is lost. It first gets up to 45 s
+        #[arg(long)]
+        ignore_sites: bool,
+    },
+    #[command(flatten)]
+    Edit(EditCommand),
+}
 
 pub(crate) async fn run(
     command: InstanceCommand,
@@ -140,13 +230,6 @@ async fn register(
     };
     client.keep_registered(service, instance, say, stop_requested()).await?;
     output.done(&format!("deregistered {address} from {service}"))
-}
-
-pub(crate) async fn stop_requested() {
-    match muster_runtime::system::StopSignals::listen() {
-        Ok(mut signals) => signals.next().await,
-        Err(_) => std::future::pending().await,
-    }
 }
 
 async fn watch_forever(mut watch: muster_sdk::Watch, output: &mut Output) -> anyhow::Result<()> {

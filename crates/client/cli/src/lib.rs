@@ -25,25 +25,22 @@ mod password;
 mod recovery;
 mod rows;
 mod service;
+mod signals;
 mod site;
 mod targets;
 mod tokens;
 mod transfer;
+mod values;
 mod why;
 
 pub use balance::uneven_connections;
 pub use clock_face::{past_time, time_of_day};
 pub use cluster::{explain_keys, explain_level, key_problems};
-pub use command::{
-    AccessCommand, ClientCommand, ClientSettingsArgs, ClusterCommand, Command, EditCommand, InstanceCommand,
-    PermissionArgs, PermissionCommand, RoleCommand, ServiceCommand, Targets, UserCommand,
-};
-pub use config::{ConfigCommand, DumpArgs, MaskArgs, ReadBackup, WriteArgs};
+pub use command::Command;
+pub use config::ReadBackup;
 pub use connection::{Connection, move_options};
-pub use migrate::{ClientArgs, KeptSide, MigrateCommand, SourceArgs};
 pub use old_server::refuse_old_server;
 pub use output::Format;
-pub use site::{FollowArgs, SiteCommand};
 
 use output::Output;
 use std::process::ExitCode;
@@ -76,31 +73,11 @@ async fn execute(
     match command {
         Command::Service { command, .. } => service::run(command, connection, &client, output).await,
         Command::Instance { command, .. } => instance::run(command, connection, &client, output).await,
-        Command::Changes {
-            service, count, follow, ..
-        } => {
-            let query = changes::ChangesQuery::new(service.as_deref(), count, connection, &client)?;
-            if follow {
-                changes::follow(&query, output).await
-            } else {
-                changes::list(&query, output).await
-            }
-        }
+        Command::Changes { arguments, .. } => changes::run(arguments, connection, &client, output).await,
         Command::Config { command, .. } => config::run(*command, read_backup, connection, &client, output).await,
         Command::Cluster { command, .. } => cluster::run(command, &client, output).await,
         Command::Export { .. } => transfer::export(&client, output).await,
-        Command::Import {
-            file,
-            from_line,
-            exceed_history,
-            dry_run,
-            writing,
-            ..
-        } => {
-            let mut options = writing.options();
-            options.exceed_history = exceed_history;
-            transfer::import(file.as_deref(), from_line, dry_run, &options, &client, output).await
-        }
+        Command::Import { arguments, .. } => transfer::import(arguments, &client, output).await,
         Command::Migrate { command, .. } => migrate::run(command, &client, output).await,
         Command::Site { command, .. } => site::run(command, &client, output).await,
         Command::Login { user, .. } => accounts::login(&user, connection, &client, output).await,

@@ -1,12 +1,35 @@
 //! `muster service`: lists services and their subscribers, and shows a single service.
 
-use crate::command::ServiceCommand;
 use crate::connection::Connection;
 use crate::instance::{find_service, print_instances};
 use crate::output::{Output, Table, or_dash, pairs, yes_or_no};
 use crate::rows::name_of;
+use clap::Subcommand;
 use muster_sdk::Client;
 use muster_sdk::answers::{MemberSubscribers, ServiceDetail, ServicePage, Subscriber};
+
+#[derive(Clone, Debug, Subcommand)]
+pub enum ServiceCommand {
+    /// List the services of a namespace, in all groups or in --group
+    List {
+        /// The number of the page
+        #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
+        page: u64,
+        /// The number of services on a page
+        #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u64).range(1..=1000))]
+        page_size: u64,
+    },
+    /// Show a service with its settings and instances
+    Show {
+        /// The service: name or group@@name
+        service: String,
+    },
+    /// List the subscribers of a service on all members, and whether they have the newest list
+    Subscribers {
+        /// The service: name or group@@name
+        service: String,
+    },
+}
 
 pub(crate) async fn run(
     command: ServiceCommand,

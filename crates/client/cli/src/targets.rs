@@ -1,13 +1,34 @@
 //! Finds the instances that a command changes.
 
-use crate::command::Targets;
 use crate::connection::Connection;
 use crate::output::note;
 use crate::rows::{key_of, silent};
+use crate::values::address;
 use anyhow::{Context, ensure};
+use clap::Args;
 use muster_model::{InstanceKey, ServiceKey};
 use muster_sdk::Client;
 use std::collections::BTreeMap;
+
+/// The instances that a command changes.
+#[derive(Clone, Debug, Args)]
+pub struct Targets {
+    /// The service: name or group@@name
+    #[arg(required_unless_present = "host")]
+    pub service: Option<String>,
+    /// The addresses: host:port
+    #[arg(value_parser = address, required_unless_present_any = ["all", "host"])]
+    pub addresses: Vec<InstanceKey>,
+    /// All instances of the service
+    #[arg(long, conflicts_with = "addresses")]
+    pub all: bool,
+    /// All instances of this host, in all services and namespaces
+    #[arg(long, conflicts_with_all = ["service", "addresses", "all"])]
+    pub host: Option<String>,
+    /// Only show the effect
+    #[arg(long)]
+    pub dry_run: bool,
+}
 
 /// Instances of one service: those at `addresses`, or all if there are none.
 pub(crate) struct ServiceSelection {

@@ -1,10 +1,11 @@
 //! `muster export` and `muster import`: services, persistent instances, configurations and namespaces as text that other programs can read and
 //! write. Unlike a snapshot, it contains no users, switches, history or gray versions.
 
-use crate::config::{BATCH_BYTES, all_of, check_history, check_options, item_of, note_imported_grays};
+use crate::config::{BATCH_BYTES, WriteArgs, all_of, check_history, check_options, item_of, note_imported_grays};
 use crate::lines::{FORMAT, Line, Lines, lines_of};
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
+use clap::Args;
 use futures_util::stream::{self, StreamExt};
 use muster_config_files::Skipped;
 use muster_model::{NamespaceId, ServiceKey};
@@ -14,7 +15,7 @@ use muster_sdk::{Client, ConfigFilter, ConfigWriteOptions, Error, ServiceRecord}
 use muster_text::Source;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::PathBuf;
 use std::slice;
 use tokio::sync::Mutex;
 
@@ -25,6 +26,23 @@ const PAGE_SIZE: u64 = 1_000;
 const INCOMPLETE: &str = "the last line is missing: the export was interrupted, and there may be more";
 
 type NumberedLine = (u64, anyhow::Result<Line>);
+
+#[derive(Clone, Debug, Args)]
+pub struct ImportArgs {
+    /// The file [default: standard input]
+    file: Option<PathBuf>,
+    /// Continue an import that has failed at this line
+    #[arg(long, default_value_t = 1, value_name = "NUMBER")]
+    from_line: u64,
+    /// Also replace more configurations than their history can keep
+    #[arg(long)]
+    exceed_history: bool,
+    /// Check the file, and only show the effect
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    writing: WriteArgs,
+}
 
 pub(crate) async fn export(client: &Client, output: &mut Output) -> anyhow::Result<()> {
     output.ends_with_reader = true;
@@ -212,16 +230,16 @@ async fn find(client: &Client, service: &ServiceKey) -> anyhow::Result<Option<Se
     }
 }
 
-/// Writes the lines of a file, or of standard input, from line `from` on. Each line can be written again without harm.
-pub(crate) async fn import(
-    file: Option<&Path>,
-    from: u64,
-    dry_run: bool,
-    options: &ConfigWriteOptions,
-    client: &Client,
-    output: &mut Output,
-) -> anyhow::Result<()> {
-    let input = muster_text::open(file.map_or(Source::StandardInput, Source::argument))?;
+/// Writes the lines of a file, or of standard input, from `--from-line` on. Each line can be written again without harm.
+pub(crate) async fn import(arguments: ImportArgs, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    let (from, dry_run, options) = (arguments.from_line, arguments.dry_run, &mut arguments.writing.options());
+    options.exceed_history = arguments.exceed_history;
+    let input = muster_text::open(
+        arguments
+            .file
+            .as_deref()
+            .map_or(Source::StandardInput, Source::argument),
+    )?;
     check_options(client, options).await?;
     let lines = Lines::new(input).filter(|(number, line)| *number >= from || line.is_err());
     let lines = lines.filter(|(number, line)| {
@@ -231,7 +249,7 @@ pub(crate) async fn import(
         skipped.map(report).is_none()
     });
     if dry_run {
-        return preview(lines, &mut options.clone(), client, output).await;
+        return preview(lines, options, client, output).await;
     }
     let options = Mutex::new(options.clone());
     let mut written = stream::iter(batches(lines))

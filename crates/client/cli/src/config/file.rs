@@ -5,8 +5,8 @@
 use super::command::FileArgs;
 use super::output_file::{FileStamp, OutputFile};
 use crate::connection::Connection;
-use crate::instance::stop_requested;
 use crate::output::{note, sentence};
+use crate::signals::stop_requested;
 use crate::{password, time_of_day};
 use anyhow::Context;
 use muster_model::ConfigKey;

@@ -13,7 +13,7 @@ mod source;
 mod target;
 mod versions;
 
-pub use command::{ConfigCommand, DumpArgs, MaskArgs, WriteArgs};
+pub(crate) use command::{ConfigCommand, DumpArgs, MaskArgs, WriteArgs};
 pub(crate) use import::{BATCH_BYTES, check_history, note_imported_grays};
 pub(crate) use lists::{all_of, item_of};
 pub use source::ReadBackup;

@@ -6,7 +6,7 @@ mod print;
 mod resolve;
 mod start;
 
-pub use command::{ClientArgs, KeptSide, MigrateCommand, SourceArgs};
+pub(crate) use command::MigrateCommand;
 
 use crate::output::Output;
 use muster_sdk::Client;

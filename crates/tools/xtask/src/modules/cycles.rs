@@ -5,6 +5,33 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The items that a file uses from another one, for each pair of files.
 pub(super) type Uses = BTreeMap<(String, String), BTreeSet<String>>;
 
+/// Returns the uses between the modules that have the same parent, each with all the files below it.
+///
+/// Two folders can use each other although no file is part of a cycle: `a/x.rs` uses `b.rs`, which uses `a/y.rs`.
+pub(super) fn between_siblings(uses: &Uses) -> Uses {
+    let mut lifted = Uses::new();
+    for ((user, used), items) in uses {
+        let (user, used) = (module_of(user), module_of(used));
+        // A module and its parent are no siblings.
+        if let Some(depth) = user.iter().zip(&used).position(|(one, other)| one != other) {
+            let pair = (user[..=depth].join("::"), used[..=depth].join("::"));
+            lifted.entry(pair).or_default().extend(items.iter().cloned());
+        }
+    }
+    lifted
+}
+
+fn module_of(file: &str) -> Vec<&str> {
+    match file {
+        "lib.rs" | "main.rs" => Vec::new(),
+        _ => file
+            .trim_end_matches(".rs")
+            .trim_end_matches("/mod")
+            .split('/')
+            .collect(),
+    }
+}
+
 /// Returns the groups of files that use each other, directly or through others.
 pub(super) fn cycles(uses: &Uses) -> Vec<BTreeSet<String>> {
     let users: BTreeSet<&str> = uses.keys().map(|(user, _)| user.as_str()).collect();
@@ -48,5 +75,24 @@ mod tests {
         let found = cycles(&uses.collect());
         let found: Vec<String> = found.iter().map(|cycle| cycle.iter().cloned().collect()).collect();
         assert_eq!(found, ["abc", "de"]);
+    }
+
+    #[test]
+    fn a_folder_and_a_file_that_use_each_other_are_a_cycle() {
+        let uses = [
+            "a/x.rs b.rs",
+            "b.rs a/y.rs",
+            "a/mod.rs a/x.rs",
+            "lib.rs b.rs",
+            "c.rs c/z.rs",
+            "c/z.rs b.rs",
+        ];
+        let uses = uses.iter().map(|pair| {
+            let (user, used) = pair.split_once(' ').unwrap();
+            ((user.to_owned(), used.to_owned()), BTreeSet::new())
+        });
+        let uses = uses.collect();
+        assert!(cycles(&uses).is_empty());
+        assert_eq!(cycles(&between_siblings(&uses)), [["a", "b"].map(str::to_owned).into()]);
     }
 }

@@ -1,7 +1,8 @@
 //! `cargo xtask layers --modules`: finds cycles between the files of a crate.
 //!
 //! A file uses another when it names an item that the other defines. A re-export is followed to the definition, so a
-//! `lib.rs` that re-exports its modules does not use them. Code under `#[cfg(test)]` does not count.
+//! `lib.rs` that re-exports its modules does not use them. Code under `#[cfg(test)]` does not count. Toward the files
+//! outside of it, a folder counts as one file.
 
 mod cycles;
 mod names;
@@ -9,12 +10,21 @@ mod source;
 
 use crate::product_crates;
 use anyhow::{Context, ensure};
-use cycles::{Uses, cycles};
+use cycles::{Uses, between_siblings, cycles};
 use std::collections::BTreeMap;
 use std::path::Path;
 
 /// The files of one crate, by their path below `src`.
 type Files = BTreeMap<String, String>;
+
+/// The cycles between folders that are older than their check, each as its crate and one of its modules. Resolve them, and add none.
+const KNOWN_CYCLES: [(&str, &str); 5] = [
+    ("console", "service"),
+    ("consensus", "log_store"),
+    ("nacos-http", "v1"),
+    ("naming", "probes"),
+    ("server", "logging"),
+];
 
 /// Prints the cycles of one crate, or of every crate under `crates/`.
 ///
@@ -28,19 +38,33 @@ pub(crate) fn run(only: Option<&str>) -> anyhow::Result<()> {
     for (name, folder) in crates {
         let files = files_below(&folder.join("src"))?;
         let uses = uses(&files).with_context(|| format!("crate {name}"))?;
-        for cycle in cycles(&uses) {
-            count += 1;
-            println!("{name}: cycle of {} files", cycle.len());
-            for ((user, used), items) in &uses {
-                if cycle.contains(user) && cycle.contains(used) {
-                    let items: Vec<&str> = items.iter().map(String::as_str).collect();
-                    println!("  {user} -> {used}: {}", items.join(", "));
-                }
-            }
-        }
+        count += match print_cycles(&name, &uses) {
+            0 => print_cycles(&name, &between_siblings(&uses)),
+            of_files => of_files,
+        };
     }
     ensure!(count == 0, "{count} cycles between files");
     Ok(())
+}
+
+/// Returns the number of new cycles.
+fn print_cycles(name: &str, uses: &Uses) -> usize {
+    let mut cycles = cycles(uses);
+    cycles.retain(|cycle| {
+        !KNOWN_CYCLES
+            .iter()
+            .any(|(known, module)| *known == name && cycle.contains(*module))
+    });
+    for cycle in &cycles {
+        println!("{name}: cycle of {} modules", cycle.len());
+        for ((user, used), items) in uses {
+            if cycle.contains(user) && cycle.contains(used) {
+                let items: Vec<&str> = items.iter().map(String::as_str).collect();
+                println!("  {user} -> {used}: {}", items.join(", "));
+            }
+        }
+    }
+    cycles.len()
 }
 
 /// Which file uses which, over the library and the binary of a crate.
