@@ -2,13 +2,12 @@
 
 use crate::answers::{
     Changes, ClusterDetail, ClusterStatus, EditedInstances, Explanation, Found, InstanceDetail, MemberSubscribers,
-    NamespaceRow, Restored, ServiceDetail, ServicePage, ServiceSummary, UnfinishedRestore,
+    NamespaceRow, ServiceDetail, ServicePage, ServiceSummary,
 };
 use crate::client::Client;
 use crate::error::Error;
 use crate::naming::{content_parameters, grouped_name, key_parameters, metadata_json};
-use crate::servers::{Call, Repeat, SNAPSHOT};
-use bytes::Bytes;
+use crate::servers::Repeat;
 use hyper::Method;
 use muster_admin_model::envelopes::{Instances, NewLeader, NewLevel, Subscribers};
 use muster_model::{
@@ -18,7 +17,6 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-const UNFINISHED_RESTORES: &str = "/v3/admin/muster/snapshot/unfinished";
 const CLUSTER: &str = "/v3/admin/muster/cluster";
 const MEMBERS: &str = "/v3/admin/muster/cluster/members";
 const TRANSFER: &str = "/v3/admin/muster/cluster/transfer-leader";
@@ -41,9 +39,6 @@ const CHANGES: &str = "/v3/admin/muster/changes";
 
 /// A new member first copies the log. Servers wait up to 60 s for that.
 const MEMBER_CHANGE_TIMEOUT: Duration = Duration::from_secs(65);
-
-/// Servers wait up to 300 s until everything is written.
-const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(305);
 
 /// A change of the members of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -162,96 +157,6 @@ impl Client {
         let parameters = [("entry", entry.to_owned()), ("value", value.to_owned())];
         let set = self.call(Method::PUT, SWITCHES, &parameters, Repeat::Harmless);
         set.await.map(drop)
-    }
-
-    /// Returns a snapshot of the replicated state, with users and passwords. If `newest` is true, the snapshot contains every acknowledged
-    /// write, and the call needs a leader.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn snapshot(&self, newest: bool) -> Result<Bytes, Error> {
-        self.snapshot_with(newest, true).await
-    }
-
-    /// As [`snapshot`](Self::snapshot), for a caller that stores no plain copy of it. The audit of an encrypted cluster records that.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn snapshot_not_stored_plain(&self, newest: bool) -> Result<Bytes, Error> {
-        self.snapshot_with(newest, false).await
-    }
-
-    async fn snapshot_with(&self, newest: bool, is_stored_plain: bool) -> Result<Bytes, Error> {
-        let consistency = if newest { "strong" } else { "local" };
-        let parameters = [
-            ("consistency", consistency.to_owned()),
-            ("storedPlain", is_stored_plain.to_string()),
-        ];
-        let saved = self.call_with_timeout(Method::GET, SNAPSHOT, &parameters, Repeat::Harmless, SNAPSHOT_TIMEOUT);
-        Ok(saved.await?.body)
-    }
-
-    /// Writes a snapshot into the cluster, which must be empty unless `overwrite` is set.
-    ///
-    /// # Errors
-    /// [`Error::Refused`] with status 409 if the cluster is not empty.
-    pub async fn restore(&self, snapshot: Bytes, overwrite: bool) -> Result<Restored, Error> {
-        self.restore_with(snapshot, &[("overwrite", overwrite.to_string())])
-            .await
-    }
-
-    /// Restores the entries of a snapshot that the cluster does not have, except accounts and switches.
-    ///
-    /// A node before version 0.3.0 treats this call as [`restore`](Self::restore) with `overwrite`. So pass a snapshot that contains only
-    /// the missing entries.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn restore_missing(&self, snapshot: Bytes) -> Result<Restored, Error> {
-        let parameters = ["onlyMissing", "overwrite"].map(|name| (name, true.to_string()));
-        self.restore_with(snapshot, &parameters).await
-    }
-
-    /// As [`restore`](Self::restore) with `overwrite`. Unless `exceed_history` is true, a server from version 0.4.0 on refuses to
-    /// replace more configurations than their history can keep.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn restore_overwriting(&self, snapshot: Bytes, exceed_history: bool) -> Result<Restored, Error> {
-        let parameters =
-            [("overwrite", true), ("exceedHistory", exceed_history)].map(|(name, it)| (name, it.to_string()));
-        self.restore_with(snapshot, &parameters).await
-    }
-
-    /// Lists the restores that run or were interrupted. Servers before version 0.4.0 refuse it with status 404.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn unfinished_restores(&self) -> Result<Vec<UnfinishedRestore>, Error> {
-        self.get(UNFINISHED_RESTORES, &[]).await?.json()
-    }
-
-    /// Forgets the unfinished restores, and returns them. What they have written stays.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn dismiss_restores(&self) -> Result<Vec<UnfinishedRestore>, Error> {
-        self.call(Method::DELETE, UNFINISHED_RESTORES, &[], Repeat::Harmless)
-            .await?
-            .json()
-    }
-
-    async fn restore_with(&self, snapshot: Bytes, parameters: &[(&'static str, String)]) -> Result<Restored, Error> {
-        let call = Call {
-            method: Method::POST,
-            path: SNAPSHOT,
-            parameters,
-            secrets: &[],
-            content: snapshot,
-            repeat: Repeat::IfNotDone,
-            timeout: SNAPSHOT_TIMEOUT,
-        };
-        self.servers.call(call).await?.json()
     }
 
     /// Transfers leadership to `to`, or to the most up-to-date other member. Returns the new leader.

@@ -64,6 +64,7 @@ mod admin;
 mod admin_configs;
 mod admin_migration;
 mod admin_sites;
+mod admin_snapshots;
 mod beat;
 mod changes;
 mod client;
