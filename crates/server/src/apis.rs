@@ -75,6 +75,16 @@ impl States {
                 transport: parts.transport,
             })
         });
+        let admin = Arc::new(Admin::new(
+            server.clone(),
+            naming.clone(),
+            configs.clone(),
+            auth.clone(),
+            operations.clone(),
+            link.clone(),
+            parts.sites.clone(),
+        ));
+        muster_admin::serve_members(&admin);
         let share = &server.config.source_share;
         Self {
             nacos: Arc::new(Nacos::new(
@@ -84,15 +94,7 @@ impl States {
                 share,
             )),
             eureka: parts.eureka,
-            admin: Arc::new(Admin::new(
-                server.clone(),
-                naming.clone(),
-                configs.clone(),
-                auth.clone(),
-                operations.clone(),
-                link.clone(),
-                parts.sites.clone(),
-            )),
+            admin,
             oauth: Arc::new(OAuth {
                 server: server.clone(),
                 auth: auth.clone(),

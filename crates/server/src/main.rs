@@ -3,11 +3,12 @@
 use anyhow::Context;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
+use muster_cli::{Usage, run_with};
 use muster_runtime::system;
 use muster_server::dev::{self, DevFlags};
-use muster_server::doctor;
 use muster_server::server_command::{self, ServerFlags};
 use muster_server::snapshot_command::{self, SnapshotCommand};
+use muster_server::{doctor, help};
 use std::future::Future;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -24,12 +25,12 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 /// The longest time to wait for blocking tasks when everything else has ended.
 const RUNTIME_SHUTDOWN: Duration = Duration::from_secs(1);
 
-/// A service registry for clients of Nacos and Eureka.
+/// A service registry and configuration centre for clients of Nacos and Eureka.
 #[derive(Parser)]
 #[command(
     name = "muster",
     version,
-    after_help = "To try muster, run `muster dev`. The commands for operators use the server in MUSTER_SERVER, or 127.0.0.1:8848."
+    after_help = "To try muster, run `muster dev`. Commands use the cluster in --server or MUSTER_SERVER, else the current context, else 127.0.0.1:8848."
 )]
 struct Line {
     #[command(subcommand)]
@@ -50,7 +51,7 @@ enum Top {
     /// Save the data of a running cluster to a file, and restore it into a new one
     Snapshot {
         #[command(flatten)]
-        connection: muster_cli::Connection,
+        options: muster_cli::Options,
         #[command(subcommand)]
         command: SnapshotCommand,
     },
@@ -63,7 +64,7 @@ enum Top {
         #[arg(long, value_name = "FILE", requires = "data_dir")]
         key: Option<PathBuf>,
         #[command(flatten)]
-        connection: muster_cli::Connection,
+        options: muster_cli::Options,
     },
     /// Print a script that completes muster commands in a shell
     Completion {
@@ -109,20 +110,19 @@ fn run() -> ExitCode {
         Top::Dev(flags) => in_runtime(async { code_of(dev::run(flags).await) }),
         Top::Key(KeyCommand::New) => code_of(print_new_key()),
         Top::Operator(command) => in_runtime(muster_cli::run(command, muster_server::saved_configs::read)),
-        Top::Snapshot { connection, command } => in_runtime(async {
-            connection.extend_login().await;
-            code_of(snapshot_command::run(command, &connection).await)
-        }),
-        Top::Doctor {
-            connection,
-            data_dir,
-            key,
-        } => in_runtime(async {
-            if data_dir.is_none() {
-                connection.extend_login().await;
-            }
-            code_of(doctor::run(data_dir.as_deref(), key.as_deref(), &connection).await)
-        }),
+        Top::Snapshot { options, command } => in_runtime(run_with(options, command.usage(), async |connection| {
+            snapshot_command::run(command, connection).await
+        })),
+        Top::Doctor { options, data_dir, key } => {
+            let usage = if data_dir.is_some() {
+                Usage::Offline
+            } else {
+                Usage::Reads
+            };
+            in_runtime(run_with(options, usage, async |connection| {
+                doctor::run(data_dir.as_deref(), key.as_deref(), connection).await
+            }))
+        }
         Top::Completion { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut Line::command(), "muster", &mut script);
@@ -135,7 +135,7 @@ fn run() -> ExitCode {
 
 fn parse_line() -> Result<Line, clap::Error> {
     let arguments = muster_cli::move_options(std::env::args_os());
-    Line::from_arg_matches(&ignoring_case(Line::command()).try_get_matches_from(arguments)?)
+    Line::from_arg_matches(&help::grouped(ignoring_case(Line::command())).try_get_matches_from(arguments)?)
 }
 
 /// Lets every option with a fixed set of values take them in any letter case.

@@ -6,7 +6,7 @@ use crate::backup_file::{read, read_file};
 use crate::sealed::SealKey;
 use anyhow::{Context, anyhow, bail};
 use clap::Subcommand;
-use muster_cli::{Connection, Format, past_time, refuse_old_server};
+use muster_cli::{Connection, Format, Usage, counted, past_time, refuse_old_server};
 use muster_persistent::{ConfigChange, Difference, SavedState, Summary};
 use muster_runtime::Clock;
 use muster_runtime::files::{self, Existing, Readers};
@@ -68,6 +68,16 @@ pub enum SnapshotCommand {
     },
     /// Forget an interrupted restore, so that `muster doctor`, the console and the alert no longer name it. What it has written stays
     Dismiss,
+}
+
+impl SnapshotCommand {
+    pub fn usage(&self) -> Usage {
+        match self {
+            Self::Inspect { .. } => Usage::Offline,
+            Self::Save { .. } | Self::Diff { .. } => Usage::Reads,
+            Self::Restore { .. } | Self::Dismiss => Usage::Writes,
+        }
+    }
 }
 
 /// Runs a command.
@@ -193,17 +203,26 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
             if only_missing {
                 let current = restored.records.iter().filter(|(kind, _)| *kind != "config-history");
                 let (instances, records) = (restored.instances, current.map(|(_, count)| count).sum::<u64>());
-                let added =
-                    format!("added {instances} persistent instances and {records} configurations or namespaces");
+                let kinds = if records == 1 {
+                    "configuration or namespace"
+                } else {
+                    "configurations or namespaces"
+                };
+                let added = format!(
+                    "added {} and {records} {kinds}",
+                    counted(instances, "persistent instance")
+                );
                 return Ok(writeln!(io::stdout(), "{added}")?);
             }
+            let users = restored.records.get("auth/user").copied().unwrap_or(0);
+            let passwords = if users == 1 { "the password" } else { "their passwords" };
             writeln!(
                 io::stdout(),
-                "restored {} services with {} persistent instances, and {} users with their passwords, as well as {} configurations",
-                restored.services,
-                restored.instances,
-                restored.records.get("auth/user").copied().unwrap_or(0),
-                restored.records.get("config").copied().unwrap_or(0)
+                "restored {} with {}, and {} with {passwords}, as well as {}",
+                counted(restored.services, "service"),
+                counted(restored.instances, "persistent instance"),
+                counted(users, "user"),
+                counted(restored.records.get("config").copied().unwrap_or(0), "configuration")
             )?;
             Ok(())
         }

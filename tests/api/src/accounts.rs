@@ -143,6 +143,7 @@ async fn nobody_manages_accounts_without_being_an_administrator() {
             ("POST", format!("/v3/auth/permission?{grant}")),
             ("GET", "/v3/auth/permission/list".to_owned()),
             ("GET", "/v3/admin/muster/access/events".to_owned()),
+            ("GET", "/v3/admin/muster/member/events".to_owned()),
             ("POST", "/v3/admin/muster/access/users?users=%5B%5D".to_owned()),
             ("POST", "/v3/admin/muster/access/rotate-key".to_owned()),
             ("GET", "/v3/admin/muster/access/clients?client_id=eve".to_owned()),
@@ -265,6 +266,25 @@ async fn events_say_who_did_what() {
     for wrong in ["outcome=denied", "count=-1"] {
         let path = format!("/v3/admin/muster/access/events?{wrong}");
         assert_eq!(rig.call_by(&token, "GET", &path, "").await.status, 400, "{wrong}");
+    }
+}
+
+#[tokio::test]
+async fn only_members_are_asked_and_only_administrators_get_their_events() {
+    let (rig, admin) = with_admin().await;
+    let eve = rig.token_of("eve", &[("cluster", "r")]).await;
+    for (token, method, target, status) in [
+        (&eve, "POST", "report", 200),
+        (&eve, "POST", "report?member=99", 400),
+        (&eve, "POST", "report?member=127.0.0.1:1", 400),
+        (&eve, "GET", "events", 403),
+        (&admin, "GET", "events", 200),
+        (&admin, "GET", "events?member=99", 400),
+    ] {
+        let answer = rig
+            .call_by(token, method, &format!("/v3/admin/muster/member/{target}"), "")
+            .await;
+        assert_eq!(answer.status, status, "{target}: {}", answer.body);
     }
 }
 

@@ -128,7 +128,7 @@ async fn send(rig: &Rig, endpoint: &Endpoint, path: &str, parameters: &str) -> G
 async fn ask(rig: &Rig, method: &str, target: &str, body: &str) -> Got {
     let length = body.len();
     // Only an administrator can manage accounts.
-    let is_about_accounts = ["/auth/", "/v1/auth", "/muster/access/"]
+    let is_about_accounts = ["/auth/", "/v1/auth", "/muster/access/", "/muster/member/events"]
         .iter()
         .any(|part| target.contains(part));
     let login = match is_about_accounts {
@@ -163,6 +163,7 @@ pub(crate) fn filled(endpoint: &Endpoint, with: impl Fn(&Parameter) -> bool) -> 
             let example = example(endpoint, parameter).or_else(|| match parameter.name {
                 "customNamespaceId" | "service" | "user" if parameter.required => Some("orders".into()),
                 "name" | "from" | "pattern" if endpoint.name.starts_with("admin_site") => Some("east".into()),
+                "token" if endpoint.name == "admin_logout" => Some("a.b.c".into()),
                 "side" | "keep" => Some("muster".into()),
                 "differences" => Some("differs orders".into()),
                 _ => None,

@@ -478,7 +478,7 @@ async fn has_no_problem(cluster: &Cluster) {
     let (done, said) = muster(cluster, &["doctor"]).await;
     assert!(done && said.contains("no problem found"), "{said}");
     assert!(
-        said.contains("the nodes cannot go back"),
+        !said.contains("feature level"),
         "a new cluster has the newest level: {said}"
     );
 }

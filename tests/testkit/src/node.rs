@@ -83,13 +83,14 @@ pub struct Node {
     running: Option<Child>,
 }
 
-/// Replaces the settings of muster in the environment that a command inherits by one: a node may reach only loopback.
+/// Replaces the settings of muster in the environment that a command inherits by one: a node may reach only loopback. The command
+/// also loses the user's home folder, with the contexts and logins in it. A test that stores some sets `HOME` afterwards.
 pub fn confine(command: &mut Command) -> &mut Command {
     let is_setting = |name: &str| name.starts_with("MUSTER_") || name == "RUST_LOG";
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_setting)) {
         command.env_remove(name);
     }
-    command.env(EGRESS_VARIABLE, LOOPBACK)
+    command.env(EGRESS_VARIABLE, LOOPBACK).env("HOME", "/dev/null")
 }
 
 impl Node {

@@ -69,6 +69,10 @@ pub(crate) fn routes() -> Routes<Admin> {
 }
 
 async fn status(State(admin): State<Arc<Admin>>) -> Json<ClusterStatus> {
+    Json(status_of(&admin))
+}
+
+pub(crate) fn status_of(admin: &Admin) -> ClusterStatus {
     let (naming, config) = (&admin.naming, &admin.server.config);
     let (readiness, counts, status) = (admin.server.readiness_of(naming), naming.counts(), naming.raft_status());
     let view = naming.membership().view();
@@ -78,7 +82,7 @@ async fn status(State(admin): State<Arc<Admin>>) -> Json<ClusterStatus> {
         text: fault.to_string(),
     };
     let members = of_cluster(&admin.operations, naming, readiness.reasons.clone(), &status, &view);
-    Json(ClusterStatus {
+    ClusterStatus {
         members: members.into_iter().map(Into::into).collect(),
         local: view.local.0,
         version: config.version.to_string(),
@@ -110,7 +114,7 @@ async fn status(State(admin): State<Arc<Admin>>) -> Json<ClusterStatus> {
         responsible_instances: counts.responsible_instances as u64,
         held_instances: counts.held_instances as u64,
         subscriptions: counts.subscriptions as u64,
-    })
+    }
 }
 
 async fn balance(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<Done>, Failure> {

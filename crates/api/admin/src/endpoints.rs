@@ -3,7 +3,8 @@
 use crate::failure::{DIALECT, ErrorBody};
 use crate::state::Admin;
 use crate::{
-    access, changes, cluster, configs, edits, events, instance, migration, node, services, sites, snapshot, subscribers,
+    access, changes, cluster, configs, edits, events, instance, migration, node, relay, services, sites, snapshot,
+    subscribers,
 };
 use muster_admin_model::answers::Readiness;
 use muster_http::api::{Api, Login};
@@ -22,6 +23,7 @@ use std::sync::Arc;
 pub fn apis(state: Option<&Arc<Admin>>) -> Vec<Api> {
     let routes = Routes::new()
         .merge(cluster::routes())
+        .merge(relay::routes())
         .merge(services::routes())
         .merge(edits::routes())
         .merge(instance::routes())

@@ -14,6 +14,7 @@ mod failure;
 mod instance;
 mod migration;
 mod node;
+mod relay;
 mod services;
 mod sites;
 mod snapshot;
@@ -21,4 +22,5 @@ mod state;
 mod subscribers;
 
 pub use endpoints::apis;
+pub use relay::serve_members;
 pub use state::Admin;

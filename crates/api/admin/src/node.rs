@@ -56,8 +56,12 @@ pub(crate) fn replaced_paths(head: &Parts, state: &Stage) -> Option<Reply> {
     }
 }
 
+pub(crate) fn metrics_text() -> prometheus::Result<String> {
+    TextEncoder::new().encode_to_string(&prometheus::gather())
+}
+
 pub(crate) fn metrics(_: &Stage, _: &HeaderMap) -> Reply {
-    match TextEncoder::new().encode_to_string(&prometheus::gather()) {
+    match metrics_text() {
         Ok(text) => Reply::prometheus(text),
         Err(error) => {
             tracing::error!(%error, "cannot encode the metrics");

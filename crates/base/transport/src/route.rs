@@ -42,6 +42,8 @@ pub enum Route {
     Webhook = 50,
     /// What the called node has of the traces that services have sent.
     Traces = 70,
+    /// The state, the metrics or the audit of the called node, for an operator who has reached another node.
+    Relay = 49,
     /// The copies, the state and the clients of the link with Nacos.
     Link = 60,
     /// The copies of other sites on the called node, and what it knows of the sites that read it.
@@ -66,7 +68,7 @@ pub enum Lane {
 }
 
 impl Route {
-    pub const ALL: [Route; 25] = [
+    pub const ALL: [Route; 26] = [
         Route::RaftAppend,
         Route::RaftVote,
         Route::RaftPreVote,
@@ -90,6 +92,7 @@ impl Route {
         Route::Balance,
         Route::Webhook,
         Route::Traces,
+        Route::Relay,
         Route::Link,
         Route::Sites,
     ];
@@ -120,7 +123,12 @@ impl Route {
             | Route::ConfigListeners
             | Route::Balance
             | Route::Webhook => Lane::Data,
-            Route::RaftSnapshot | Route::EphemeralSnapshot | Route::Link | Route::Sites | Route::Traces => Lane::Bulk,
+            Route::RaftSnapshot
+            | Route::EphemeralSnapshot
+            | Route::Link
+            | Route::Sites
+            | Route::Traces
+            | Route::Relay => Lane::Bulk,
         }
     }
 }

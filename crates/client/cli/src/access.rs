@@ -2,6 +2,7 @@
 
 use crate::config::DumpArgs;
 use crate::connection::Connection;
+use crate::members::ask_members;
 use crate::output::{Output, Table, or_dash};
 use crate::{Format, clock_face::past_time, import};
 use clap::Subcommand;
@@ -101,10 +102,15 @@ async fn of_all_members(
     count: usize,
     outcome: Option<&str>,
 ) -> anyhow::Result<(Vec<AccessEvent>, anyhow::Result<()>)> {
+    let members = client.cluster_status().await?.members;
+    let direct = async |member: &Client| member.access_events(count, outcome).await;
+    let relayed = async |cluster: &Client, id| cluster.member_events(id, count, outcome).await;
     let (mut events, mut missing) = (Vec::new(), Vec::new());
-    for member in client.cluster_status().await?.members {
-        let client = connection.client_of_member(&member.client_address)?;
-        match client.access_events(count, outcome).await {
+    for (member, asked) in members
+        .iter()
+        .zip(ask_members(connection, &members, direct, relayed).await?)
+    {
+        match asked.answer {
             Ok(found) => events.extend(found),
             Err(error) => missing.push((member.id, error)),
         }
@@ -112,13 +118,16 @@ async fn of_all_members(
     Ok((events, completeness(missing)))
 }
 
-fn completeness(missing: Vec<(u64, muster_sdk::Error)>) -> anyhow::Result<()> {
-    let members: Vec<_> = missing.iter().map(|(id, _)| id.to_string()).collect();
+fn completeness(missing: Vec<(u64, anyhow::Error)>) -> anyhow::Result<()> {
+    let ids: Vec<_> = missing.iter().map(|(id, _)| id.to_string()).collect();
+    let members = if ids.len() == 1 { "member" } else { "members" };
     match missing.into_iter().next() {
         None => Ok(()),
-        Some((_, error)) => {
-            Err(anyhow::Error::new(error).context(format!("the events of member {} are missing", members.join(", "))))
+        // Advice about the address of the command would not fit that of a member.
+        Some((_, error)) if !error.downcast_ref().is_some_and(muster_sdk::Error::is_denied) => {
+            anyhow::bail!("the events of {members} {} are missing: {error:#}", ids.join(", "))
         }
+        Some((_, error)) => Err(error.context(format!("the events of {members} {} are missing", ids.join(", ")))),
     }
 }
 

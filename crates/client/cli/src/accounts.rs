@@ -1,22 +1,19 @@
-//! `muster login`, `muster user`, `muster role` and `muster permission`.
+//! `muster user`, `muster role` and `muster permission`.
 //!
 //! Servers report success if the thing to delete does not exist. These commands fail then. Otherwise an operator with a wrong
 //! name would believe that a right has ended.
 
 use crate::connection::Connection;
+use crate::namespace_ids::{self, Intent};
 use crate::output::{Output, Table};
-use crate::{password, recovery, tokens};
+use crate::{password, recovery};
 use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
-use muster_runtime::Clock;
 use muster_sdk::Client;
 use muster_sdk::answers::Permission;
 use serde::Serialize;
 use serde_json::json;
 use std::path::PathBuf;
-
-/// What a server answers if it does not know the user and lets everybody in.
-const NO_TOKEN: &str = "AUTH_DISABLED";
 
 /// Passwords are read from the terminal, or from standard input if that is a file or a pipe.
 #[derive(Clone, Debug, Subcommand)]
@@ -98,14 +95,14 @@ pub enum PermissionCommand {
 pub struct PermissionArgs {
     /// The name of the role
     pub role: String,
-    /// namespace:group:naming/service, where * stands for any text, or cluster
+    /// namespace:group:naming/service or namespace:group:config/id, where * stands for any text, or cluster
     pub resource: String,
     /// r, w or rw
     #[arg(value_parser = action)]
     pub action: String,
 }
 
-/// Also takes the words of refusals and of the audit, such as `naming:read`.
+/// Also takes the words of the audit, such as `naming:read`.
 fn action(text: &str) -> Result<String, String> {
     match text.to_ascii_lowercase().rsplit(':').next() {
         Some("r" | "read") => Ok("r".to_owned()),
@@ -113,30 +110,6 @@ fn action(text: &str) -> Result<String, String> {
         Some("rw") => Ok("rw".to_owned()),
         _ => Err("must be r, w or rw".to_owned()),
     }
-}
-
-pub(crate) async fn login(
-    user: &str,
-    connection: &Connection,
-    client: &Client,
-    output: &mut Output,
-) -> anyhow::Result<()> {
-    let login = client.login(user, &password::read("Password")?).await?;
-    ensure!(login.token != NO_TOKEN, "unknown user or wrong password");
-    let mut stored = tokens::Login {
-        servers: connection.server.clone(),
-        token: login.token,
-        ends_ms: Clock::system()
-            .wall_ms()
-            .saturating_add(login.ttl_seconds.saturating_mul(1_000)),
-    };
-    connection.add_members(&mut stored).await;
-    let path = tokens::store(&stored).context("cannot store the login")?;
-    output.done(&format!(
-        "logged in for {} minutes; the token is in {}",
-        login.ttl_seconds / 60,
-        path.display()
-    ))
 }
 
 pub(crate) async fn user(command: UserCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
@@ -222,10 +195,20 @@ pub(crate) async fn role(command: RoleCommand, client: &Client, output: &mut Out
     }
 }
 
-pub(crate) async fn permission(command: PermissionCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+pub(crate) async fn permission(
+    command: PermissionCommand,
+    connection: &Connection,
+    client: &Client,
+    output: &mut Output,
+) -> anyhow::Result<()> {
     let of = |PermissionArgs { role, resource, action }| Permission { role, resource, action };
     match command {
         PermissionCommand::Add(permission) => {
+            if let Some((namespace, _)) = permission.resource.split_once(':')
+                && let Ok(namespace) = muster_model::NamespaceId::parse(namespace)
+            {
+                namespace_ids::check(&namespace, Intent::Change, connection, client).await?;
+            }
             client.add_permission(&of(permission)).await?;
             output.done("added the permission")
         }

@@ -3,6 +3,9 @@
 use crate::Format;
 use crate::clock_face::past_time;
 use crate::connection::Connection;
+use crate::missing::note_if_elsewhere;
+use crate::names;
+use crate::namespace_ids::{self, Intent};
 use crate::output::{Output, Table, note, or_dash};
 use crate::rows::{cause_of, name_of, who};
 use crate::signals::stop_requested;
@@ -20,7 +23,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, Args)]
 pub struct ChangesArgs {
-    /// The service: name or group@@name [default: all services of the namespace, or of --group]
+    /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME [default: all services of the namespace, or of --group]
     service: Option<String>,
     /// The most changes
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=1_000))]
@@ -36,11 +39,19 @@ pub(crate) async fn run(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
+    let service = match &arguments.service {
+        Some(text) => Some(names::service(text, Intent::Read, connection, client).await?),
+        None => None,
+    };
+    match &service {
+        Some(service) => note_if_elsewhere(service, connection, client).await,
+        None => namespace_ids::check(&connection.namespace, Intent::Read, connection, client).await?,
+    }
     let query = ChangesQuery {
         client,
         namespace: &connection.namespace,
         group: connection.group.as_ref(),
-        service: arguments.service.map(|name| connection.service(&name)).transpose()?,
+        service,
         count: arguments.count,
     };
     match arguments.follow {

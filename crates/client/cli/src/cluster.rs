@@ -23,10 +23,10 @@ pub enum ClusterCommand {
         /// The id of the member
         id: u64,
     },
-    /// Set a switch on all members, for example removalHoldPercent
+    /// List the switches, or set one on all members
     Switch {
-        /// The name of the switch
-        entry: String,
+        /// The switch to set [default: list all]
+        entry: Option<String>,
         /// Its new value [default: the value of a new cluster]
         value: Option<String>,
     },
@@ -64,7 +64,11 @@ pub(crate) async fn run(command: ClusterCommand, client: &Client, output: &mut O
             client.change_members(&MemberChange::Remove(MemberId(id))).await?;
             output.done(&format!("removed member {id}"))
         }
-        ClusterCommand::Switch { entry, value } => {
+        ClusterCommand::Switch { entry: None, .. } => crate::switches::list(client, output).await,
+        ClusterCommand::Switch {
+            entry: Some(entry),
+            value,
+        } => {
             client.set_switch(&entry, value.as_deref().unwrap_or("null")).await?;
             let value = value.as_deref().unwrap_or("its default");
             output.done(&format!("set {entry} to {value}"))
@@ -101,7 +105,7 @@ fn show(status: &ClusterStatus, output: &mut Output) -> anyhow::Result<()> {
         None => format!("no leader, term {}: persistent writes are refused", status.term),
     })?;
     if let Some(level) = &status.feature_level {
-        output.line(&explain_level(level))?;
+        explain_level(level).map_or(Ok(()), |line| output.line(&line))?;
         for id in &level.outdated_members {
             output.line(&format!(
                 "member {id} does not know this level and gets no changes: upgrade it"
@@ -201,8 +205,8 @@ pub fn key_problems(members: &[MemberStatus]) -> Vec<String> {
     problems
 }
 
-/// Says whether the nodes can still go back to an older binary.
-pub fn explain_level(FeatureLevel { cluster, known, .. }: &FeatureLevel) -> String {
+/// Says that the nodes can still go back to an older binary, until an upgrade is finished.
+pub fn explain_level(FeatureLevel { cluster, known, .. }: &FeatureLevel) -> Option<String> {
     let oldest = match cluster {
         1 => "0.1.0 (46b4f80)",
         2 => "0.1.0 (ddcb051d)",
@@ -211,13 +215,12 @@ pub fn explain_level(FeatureLevel { cluster, known, .. }: &FeatureLevel) -> Stri
         5 => "0.4.0",
         _ => "the first release with this level",
     };
-    match cluster < known {
-        true => format!(
+    (cluster < known).then(|| {
+        format!(
             "feature level {cluster} of {known}: the nodes can still go back, as far as {oldest}; `muster cluster \
              finish-upgrade` or the first use of a newer feature ends that"
-        ),
-        false => format!("feature level {cluster}: the nodes cannot go back to a program older than {oldest}"),
-    }
+        )
+    })
 }
 
 fn state_of(member: &MemberStatus) -> &'static str {
@@ -241,6 +244,17 @@ fn explain(member: &MemberStatus) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_feature_level_is_named_only_during_an_upgrade() {
+        let level = |cluster| FeatureLevel {
+            cluster,
+            known: 5,
+            outdated_members: Vec::new(),
+        };
+        assert!(explain_level(&level(4)).unwrap().contains("as far as 0.3.0"));
+        assert_eq!(explain_level(&level(5)), None);
+    }
 
     #[test]
     fn members_that_do_not_answer_or_are_not_ready_are_explained() {

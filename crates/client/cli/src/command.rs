@@ -5,10 +5,14 @@ use crate::accounts::{PermissionCommand, RoleCommand, UserCommand};
 use crate::changes::ChangesArgs;
 use crate::cluster::ClusterCommand;
 use crate::config::ConfigCommand;
-use crate::connection::Connection;
+use crate::context::ContextCommand;
+use crate::frame::Usage;
 use crate::instance::InstanceCommand;
 use crate::migrate::MigrateCommand;
+use crate::namespace::NamespaceCommand;
 use crate::oauth_clients::ClientCommand;
+use crate::options::Options;
+use crate::output::Format;
 use crate::service::ServiceCommand;
 use crate::site::SiteCommand;
 use crate::transfer::ImportArgs;
@@ -20,14 +24,14 @@ pub enum Command {
     /// List and show services
     Service {
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
         #[command(subcommand)]
         command: ServiceCommand,
     },
     /// Register, deregister, list, watch and change instances
     Instance {
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
         #[command(subcommand)]
         command: InstanceCommand,
     },
@@ -36,80 +40,113 @@ pub enum Command {
         #[command(flatten)]
         arguments: ChangesArgs,
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
     },
     /// Read, change, roll back, import and export configurations
     Config {
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
         #[command(subcommand)]
         command: Box<ConfigCommand>,
+    },
+    /// List, create and delete namespaces
+    Namespace {
+        #[command(flatten)]
+        options: Options,
+        #[command(subcommand)]
+        command: NamespaceCommand,
     },
     /// Show the cluster, and change its members, leader and switches
     Cluster {
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
         #[command(subcommand)]
         command: ClusterCommand,
     },
     /// Print namespaces, settings of services, persistent instances and configurations as JSON, one on each line
     Export {
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
     },
     /// Write the output of `muster export` into a cluster. What exists already is changed
     Import {
         #[command(flatten)]
         arguments: ImportArgs,
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
     },
     /// Replace a running Nacos: link with it, move its clients, and go back
     Migrate {
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
         #[command(subcommand)]
         command: MigrateCommand,
     },
     /// Use the instances and configurations of other sites
     Site {
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
         #[command(subcommand)]
         command: SiteCommand,
     },
-    /// Log in. Later commands for the same cluster use the login
+    /// Log in. Later commands use the login, and the cluster in --server
     Login {
         /// The name of the user
         user: String,
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
+    },
+    /// End the login, and remove its stored token
+    Logout {
+        #[command(flatten)]
+        options: Options,
+    },
+    /// Show your user, context, servers and namespace
+    Whoami {
+        #[command(flatten)]
+        options: Options,
+    },
+    /// Name clusters, and select the one that commands use
+    Context {
+        /// The output format
+        #[arg(long, short, env = "MUSTER_OUTPUT", value_enum, default_value_t, global = true)]
+        output: Format,
+        #[command(subcommand)]
+        command: ContextCommand,
+    },
+    /// Print the versions of this program and of the server
+    Version {
+        /// Do not ask a server
+        #[arg(long)]
+        client: bool,
+        #[command(flatten)]
+        options: Options,
     },
     /// Create, list and delete users, and set passwords
     User {
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
         #[command(subcommand)]
         command: UserCommand,
     },
     /// Give roles to users, and take them away
     Role {
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
         #[command(subcommand)]
         command: RoleCommand,
     },
     /// Give permissions to roles, and take them away
     Permission {
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
         #[command(subcommand)]
         command: PermissionCommand,
     },
     /// Register, change, list and delete OAuth2 clients: services and applications that get tokens. Needs an administrator in every mode
     Client {
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
         #[command(subcommand)]
         command: ClientCommand,
     },
@@ -119,46 +156,93 @@ pub enum Command {
         #[arg(long, default_value_t = 100)]
         count: usize,
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
     },
     /// List what access control would refuse, import accounts of Nacos, and replace the keys that sign tokens
     Access {
         #[command(flatten)]
-        connection: Connection,
+        options: Options,
         #[command(subcommand)]
         command: AccessCommand,
     },
 }
 
 impl Command {
-    pub(crate) fn connection(&self) -> &Connection {
+    pub(crate) fn options(&self) -> Options {
         match self {
-            Command::Service { connection, .. }
-            | Command::Instance { connection, .. }
-            | Command::Changes { connection, .. }
-            | Command::Config { connection, .. }
-            | Command::Cluster { connection, .. }
-            | Command::Export { connection }
-            | Command::Import { connection, .. }
-            | Command::Migrate { connection, .. }
-            | Command::Site { connection, .. }
-            | Command::Login { connection, .. }
-            | Command::User { connection, .. }
-            | Command::Role { connection, .. }
-            | Command::Permission { connection, .. }
-            | Command::Client { connection, .. }
-            | Command::Audit { connection, .. }
-            | Command::Access { connection, .. } => connection,
+            Command::Context { output, .. } => Options::only(*output),
+            Command::Service { options, .. }
+            | Command::Instance { options, .. }
+            | Command::Changes { options, .. }
+            | Command::Config { options, .. }
+            | Command::Namespace { options, .. }
+            | Command::Cluster { options, .. }
+            | Command::Export { options }
+            | Command::Import { options, .. }
+            | Command::Migrate { options, .. }
+            | Command::Site { options, .. }
+            | Command::Login { options, .. }
+            | Command::Logout { options }
+            | Command::Whoami { options }
+            | Command::Version { options, .. }
+            | Command::User { options, .. }
+            | Command::Role { options, .. }
+            | Command::Permission { options, .. }
+            | Command::Client { options, .. }
+            | Command::Audit { options, .. }
+            | Command::Access { options, .. } => options.clone(),
         }
+    }
+
+    /// A verb that is not named here counts as a write.
+    pub(crate) fn usage(&self) -> Usage {
+        let only_reads = match self {
+            Command::Context { .. } | Command::Version { client: true, .. } => return Usage::Offline,
+            Command::Login { .. } => return Usage::LogsIn,
+            Command::Service { command, .. } => matches!(
+                command,
+                ServiceCommand::List { .. } | ServiceCommand::Show { .. } | ServiceCommand::Subscribers { .. }
+            ),
+            Command::Instance { command, .. } => matches!(
+                command,
+                InstanceCommand::List { .. }
+                    | InstanceCommand::Watch { .. }
+                    | InstanceCommand::Why { .. }
+                    | InstanceCommand::Find { .. }
+            ),
+            Command::Config { command, .. } => command.only_reads(),
+            Command::Namespace { command, .. } => matches!(command, NamespaceCommand::List),
+            Command::Cluster { command, .. } => {
+                matches!(
+                    command,
+                    ClusterCommand::Status | ClusterCommand::Switch { entry: None, .. }
+                )
+            }
+            Command::Migrate { command, .. } => {
+                matches!(command, MigrateCommand::Plan(_) | MigrateCommand::Status { .. })
+            }
+            Command::Site { command, .. } => matches!(command, SiteCommand::List | SiteCommand::Status { .. }),
+            Command::User { command, .. } => matches!(command, UserCommand::List),
+            Command::Role { command, .. } => matches!(command, RoleCommand::List),
+            Command::Permission { command, .. } => matches!(command, PermissionCommand::List),
+            Command::Client { command, .. } => matches!(command, ClientCommand::List),
+            Command::Access { command, .. } => matches!(command, AccessCommand::Report),
+            Command::Import { .. } | Command::Logout { .. } => false,
+            Command::Changes { .. }
+            | Command::Export { .. }
+            | Command::Whoami { .. }
+            | Command::Version { .. }
+            | Command::Audit { .. } => true,
+        };
+        if only_reads { Usage::Reads } else { Usage::Writes }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::connection::move_options;
     use crate::edit::EditCommand;
-    use crate::output::Format;
+    use crate::options::move_options;
     use clap::{CommandFactory, Parser};
     use std::ffi::OsString;
 
@@ -185,11 +269,13 @@ mod tests {
         for line in [
             "muster --server a:1 --output=json cluster status",
             "muster cluster status --server a:1 --output=json",
+            "muster -o json -n dev --server=a:1 cluster status",
+            "muster -ojson --context c cluster --server a:1 status",
         ] {
             let command = Line::try_parse_from(move_options(line.split(' ').map(OsString::from)));
             let command = command.map(|line| line.command).unwrap();
-            assert_eq!(command.connection().server, ["a:1"], "{line}");
-            assert_eq!(command.connection().output, Format::Json, "{line}");
+            assert_eq!(command.options().server, ["a:1"], "{line}");
+            assert_eq!(command.options().output, Format::Json, "{line}");
         }
         for line in ["muster", "muster --server", "muster --help", "muster server --id 1"] {
             let arguments: Vec<_> = line.split(' ').map(OsString::from).collect();
@@ -204,8 +290,8 @@ mod tests {
             "muster instance list svc --server a:1,b:2 --output json",
         ] {
             let command = read(line).unwrap();
-            assert_eq!(command.connection().server, ["a:1", "b:2"], "{line}");
-            assert_eq!(command.connection().output, Format::Json);
+            assert_eq!(command.options().server, ["a:1", "b:2"], "{line}");
+            assert_eq!(command.options().output, Format::Json);
         }
     }
 
@@ -250,7 +336,9 @@ mod tests {
             "muster instance drain --host 10.0.0.1 --all",
             "muster instance set svc 10.0.0.1:80",
             "muster service list --page 0",
-            "muster service list --namespace a/b",
+            "muster service list -A --page 2",
+            "muster namespace create a/b",
+            "muster context add prod",
             "muster cluster add 10.0.0.4:8848",
             "muster cluster remove two",
             "muster changes orders --count 0",
@@ -275,14 +363,5 @@ mod tests {
             };
             assert_eq!((targets.host.as_deref(), targets.service), (Some("10.0.0.1"), None));
         }
-    }
-
-    #[test]
-    fn a_group_in_the_name_overrides_the_group_option() {
-        let command = read("muster service --group g show h@@s").unwrap();
-        let connection = command.connection();
-        assert_eq!(connection.service("h@@s").unwrap().to_string(), "public/h/s");
-        assert_eq!(connection.service("s").unwrap().to_string(), "public/g/s");
-        assert!(connection.service("a b").is_err());
     }
 }

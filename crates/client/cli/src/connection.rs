@@ -1,75 +1,43 @@
-//! The options that all commands share, such as the servers and the output format.
+//! The cluster that a command uses, and the login for it.
 
+use crate::context_file::Context;
 use crate::output::{self, Format};
 use crate::tokens::{self, Login};
-use clap::Args;
 use futures_util::future::select_ok;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use muster_model::{GroupName, NamespaceId, ServiceKey, ServiceName};
+use muster_model::{GroupName, NamespaceId};
 use muster_runtime::Clock;
 use muster_sdk::Client;
-use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
+pub(crate) const DEFAULT_PREFIX: &str = "/nacos";
 /// The longest time that a command waits for the members of a cluster with a stored login.
 const MEMBERS_WAIT: Duration = Duration::from_secs(3);
 
-/// The options of all commands.
-#[derive(Clone, Debug, Args)]
-#[command(next_help_heading = "Common options")]
+/// Where the addresses of the servers come from.
+#[derive(Clone, PartialEq)]
+pub(crate) enum Origin {
+    Default,
+    /// `--server` or `MUSTER_SERVER`.
+    Named,
+    Context(String),
+}
+
+/// What the options, the environment and the context say together.
+#[derive(Clone)]
 pub struct Connection {
-    /// The servers of the cluster, separated by commas: host:port or https://host:port
-    #[arg(
-        long,
-        env = "MUSTER_SERVER",
-        default_value = "127.0.0.1:8848",
-        value_delimiter = ',',
-        global = true
-    )]
-    pub server: Vec<String>,
-    /// A PEM file with the certificate authority of https servers [default: those of this machine]
-    #[arg(long, env = "MUSTER_CA", value_name = "FILE", global = true)]
-    pub ca: Option<PathBuf>,
-    /// A PEM file with a certificate, for servers that require one
-    #[arg(
-        long,
-        env = "MUSTER_CLIENT_CERTIFICATE",
-        value_name = "FILE",
-        requires = "ca",
-        requires = "client_key",
-        global = true
-    )]
-    pub client_certificate: Option<PathBuf>,
-    /// A PEM file with the private key of that certificate
-    #[arg(
-        long,
-        env = "MUSTER_CLIENT_KEY",
-        value_name = "FILE",
-        requires = "client_certificate",
-        global = true
-    )]
-    pub client_key: Option<PathBuf>,
-    /// The token of a login. Default: the one that `muster login` has stored for the server
-    #[arg(
-        long,
-        env = "MUSTER_TOKEN",
-        value_name = "TOKEN",
-        hide_env_values = true,
-        global = true
-    )]
-    pub token: Option<String>,
-    /// The prefix of all paths on the servers
-    #[arg(long = "server-prefix", default_value = "/nacos", global = true)]
-    pub prefix: String,
-    /// The namespace of the services or configurations
-    #[arg(long, env = "MUSTER_NAMESPACE", default_value = "public", value_parser = namespace, global = true)]
-    pub namespace: NamespaceId,
-    /// The group of services and configurations whose name does not contain one
-    #[arg(long, env = "MUSTER_GROUP", value_parser = group, global = true)]
-    pub group: Option<GroupName>,
-    /// The output format
-    #[arg(long, env = "MUSTER_OUTPUT", value_enum, default_value_t, global = true)]
+    /// At least one. Each is `host:port` or `https://host:port`.
+    pub(crate) server: Vec<String>,
+    pub(crate) origin: Origin,
+    pub(crate) ca: Option<PathBuf>,
+    /// The files with a certificate and its key.
+    pub(crate) identity: Option<(PathBuf, PathBuf)>,
+    /// That of an option, or of the context.
+    pub(crate) token: Option<String>,
+    pub(crate) prefix: String,
+    pub(crate) namespace: NamespaceId,
+    pub(crate) group: Option<GroupName>,
     pub output: Format,
 }
 
@@ -83,17 +51,58 @@ impl Connection {
     }
 
     /// Returns a client of a single member of the same cluster. `address` is `host:port`.
-    ///
-    /// # Errors
-    /// An option is wrong.
-    pub fn client_of_member(&self, address: &str) -> anyhow::Result<Client> {
+    pub(crate) fn client_of_member(&self, address: &str) -> anyhow::Result<Client> {
         self.client_of(vec![url_of_member(&self.server, address)])
+    }
+
+    /// Whether `host:port` is one of the servers.
+    pub(crate) fn names(&self, address: &str) -> bool {
+        self.server.iter().any(|server| tokens::address(server) == address)
+    }
+
+    pub(crate) fn context(&self) -> Option<&str> {
+        match &self.origin {
+            Origin::Context(name) => Some(name),
+            Origin::Default | Origin::Named => None,
+        }
+    }
+
+    /// The token that is sent. A context uses only its own login: the last one at its servers can be that of another user.
+    pub(crate) fn token(&self) -> Option<String> {
+        let stored = || self.context().is_none().then(|| tokens::find(&self.server))?;
+        self.token.clone().or_else(stored)
+    }
+
+    pub(crate) fn login_command(&self) -> String {
+        match self.context() {
+            Some(name) => format!("muster login USER --context {name}"),
+            None if self.prefix == DEFAULT_PREFIX => format!("muster login USER --server {}", self.server.join(",")),
+            None => format!(
+                "muster login USER --server {} --server-prefix '{}'",
+                self.server.join(","),
+                self.prefix
+            ),
+        }
+    }
+
+    /// Returns a context with these settings, and without a login.
+    pub(crate) fn as_context(&self) -> Context {
+        let absolute = |file: &PathBuf| std::path::absolute(file).unwrap_or_else(|_| file.clone());
+        Context {
+            servers: self.server.clone(),
+            prefix: Some(self.prefix.clone()).filter(|prefix| prefix != DEFAULT_PREFIX),
+            ca: self.ca.as_ref().map(absolute),
+            client_certificate: self.identity.as_ref().map(|(certificate, _)| absolute(certificate)),
+            client_key: self.identity.as_ref().map(|(_, key)| absolute(key)),
+            namespace: (self.namespace != NamespaceId::public()).then(|| self.namespace.to_string()),
+            token: None,
+        }
     }
 
     /// Extends a stored login to servers that have joined its cluster since. Asks the servers that have the token already, so that no
     /// other server gets it.
-    pub async fn extend_login(&self) {
-        if !self.has_no_login() {
+    pub(crate) async fn extend_login(&self) {
+        if self.context().is_some() || self.token().is_some() {
             return;
         }
         let logins = tokens::logins(Clock::system().wall_ms()).into_iter();
@@ -130,84 +139,18 @@ impl Connection {
         }
     }
 
-    /// Returns the end of a message about `error`: what helps, if no node answers or a login is missing.
-    pub(crate) fn advice(&self, error: &anyhow::Error) -> String {
-        if let Some(muster_sdk::Error::Unreachable { .. }) = error.downcast_ref() {
-            return "; --server names other nodes".to_owned();
-        }
-        let denial = error
-            .downcast_ref::<muster_sdk::Error>()
-            .filter(|error| error.is_denied());
-        let denial = denial.map(ToString::to_string).unwrap_or_default();
-        if !denial.contains("log in") || !self.has_no_login() {
-            return String::new();
-        }
-        let first = match denial.contains("administrators") {
-            true => ", after `muster user first-admin` if there is no administrator yet",
-            false => "",
-        };
-        format!("; run `muster login USER --server {}`{first}", self.server.join(","))
-    }
-
-    fn has_no_login(&self) -> bool {
-        self.token.is_none() && tokens::find(&self.server).is_none()
-    }
-
     fn client_of(&self, servers: Vec<String>) -> anyhow::Result<Client> {
-        let stored = || tokens::find(&self.server);
         Ok(Client::new(&muster_sdk::Config {
             servers,
-            token: self.token.clone().or_else(stored),
+            token: self.token(),
             tls: self.ca.clone().map(|authority| muster_sdk::Tls {
                 authority,
-                identity: self.client_certificate.clone().zip(self.client_key.clone()),
+                identity: self.identity.clone(),
             }),
             prefix: self.prefix.clone(),
             ..muster_sdk::Config::default()
         })?)
     }
-
-    /// Parses the name of a service: `name`, or `group@@name`, which overrides `--group`.
-    ///
-    /// # Errors
-    /// The name breaks a rule.
-    pub(crate) fn service(&self, text: &str) -> anyhow::Result<ServiceKey> {
-        let (group, name) = match text.split_once("@@") {
-            Some((group, name)) => (GroupName::parse(group)?, name),
-            None => (self.group.clone().unwrap_or_else(GroupName::default_group), text),
-        };
-        Ok(ServiceKey::new(
-            self.namespace.clone(),
-            group,
-            ServiceName::parse(name)?,
-        ))
-    }
-}
-
-/// Moves the options of [`Connection`] behind the command, so that both `muster --server A cluster status` and `muster
-/// cluster status --server A` work. They are not options of `muster` itself, because `muster server` has other ones.
-pub fn move_options(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
-    let options = Connection::augment_args(clap::Command::new("muster"));
-    let is_option = |name: &str| options.get_arguments().any(|option| option.get_long() == Some(name));
-    let mut arguments = arguments.into_iter();
-    let mut ordered: Vec<_> = arguments.next().into_iter().collect();
-    let mut moved = Vec::new();
-    while let Some(argument) = arguments.next() {
-        let option = argument.to_str().and_then(|text| text.strip_prefix("--"));
-        let (name, has_value) = match option.and_then(|option| option.split_once('=')) {
-            Some((name, _)) => (Some(name), true),
-            None => (option, false),
-        };
-        let is_moved = name.is_some_and(is_option);
-        if is_moved {
-            moved.push(argument);
-            moved.extend(if has_value { None } else { arguments.next() });
-        } else {
-            ordered.push(argument);
-            break;
-        }
-    }
-    ordered.into_iter().chain(moved).chain(arguments).collect()
 }
 
 /// Returns the URL of a member at `host:port`, with the scheme of the other servers.
@@ -215,12 +158,4 @@ fn url_of_member(servers: &[String], address: &str) -> String {
     let is_tls = servers.iter().any(|server| server.starts_with("https://"));
     let scheme = if is_tls { "https" } else { "http" };
     format!("{scheme}://{address}")
-}
-
-fn namespace(text: &str) -> Result<NamespaceId, String> {
-    NamespaceId::parse(text).map_err(|error| error.to_string())
-}
-
-fn group(text: &str) -> Result<GroupName, String> {
-    GroupName::parse(text).map_err(|error| error.to_string())
 }

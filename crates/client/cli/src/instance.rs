@@ -3,12 +3,14 @@
 use crate::clock_face::time_of_day;
 use crate::connection::Connection;
 use crate::edit::EditCommand;
-use crate::output::{Output, Table, note, pairs, yes_or_no};
+use crate::missing::{find_service, note_if_elsewhere};
+use crate::namespace_ids::Intent;
+use crate::output::{Output, Table, counted, note, pairs, yes_or_no};
 use crate::rows::{address_of, name_of, print_rows, silent};
 use crate::signals::stop_requested;
 use crate::targets::Targets;
 use crate::values::{address, cluster, metadata, pair, weight};
-use crate::{Format, drain, edit, why};
+use crate::{Format, drain, edit, names, why};
 use anyhow::bail;
 use clap::Subcommand;
 use muster_model::{ClusterName, Instance, InstanceKey, Kind, ServiceKey, Weight};
@@ -26,7 +28,7 @@ pub enum InstanceCommand {
     /// If the server fails, the command continues with the other members of the cluster. If your login may not read the state of
     /// the cluster, name all servers with --server.
     Register {
-        /// The service: name or group@@name
+        /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
         service: String,
         /// The address: host:port
         #[arg(value_parser = address)]
@@ -52,7 +54,7 @@ pub enum InstanceCommand {
     },
     /// Deregister an instance
     Deregister {
-        /// The service: name or group@@name
+        /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
         service: String,
         /// The address: host:port
         #[arg(value_parser = address)]
@@ -63,7 +65,7 @@ pub enum InstanceCommand {
     },
     /// List the instances of a service, including disabled and unhealthy ones
     List {
-        /// The service: name or group@@name
+        /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
         service: String,
         /// List only healthy instances
         #[arg(long)]
@@ -71,7 +73,7 @@ pub enum InstanceCommand {
     },
     /// Print each change of the instances that clients see, until you press Ctrl-C
     Watch {
-        /// The service: name or group@@name
+        /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
         service: String,
         /// Only these clusters of the service, separated by commas
         #[arg(long, value_delimiter = ',', value_parser = cluster)]
@@ -79,7 +81,7 @@ pub enum InstanceCommand {
     },
     /// Say whether clients use an instance and why, and who has registered it
     Why {
-        /// The service: name or group@@name
+        /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
         service: String,
         /// The address: host:port
         #[arg(value_parser = address)]
@@ -111,6 +113,7 @@ pub(crate) async fn run(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
+    let named = async |text: &str, intent| names::service(text, intent, connection, client).await;
     match command {
         InstanceCommand::Register {
             service,
@@ -122,7 +125,7 @@ pub(crate) async fn run(
             disabled,
             ..
         } => {
-            let service = connection.service(&service)?;
+            let service = named(&service, Intent::Create).await?;
             let kind = if persistent { Kind::Persistent } else { Kind::Ephemeral };
             let mut instance = Instance::new(address, kind);
             instance.weight = weight;
@@ -136,7 +139,7 @@ pub(crate) async fn run(
             address,
             persistent,
         } => {
-            let service = connection.service(&service)?;
+            let service = named(&service, Intent::Change).await?;
             let kind = if persistent {
                 Kind::Persistent
             } else {
@@ -147,25 +150,39 @@ pub(crate) async fn run(
         }
         // For a script, a service that does not exist has no instances. A person has probably mistyped its name.
         InstanceCommand::List { service, healthy_only } if output.format == Format::Json => {
-            let mut instances = client.instances(&connection.service(&service)?).await?;
+            let mut instances = client.instances(&named(&service, Intent::Read).await?).await?;
             instances.retain(|instance| instance.healthy || !healthy_only);
             output.json(&instances)
         }
         InstanceCommand::List { service, healthy_only } => {
-            let mut found = find_service(client, &connection.service(&service)?).await?;
+            let mut found = find_service(client, &named(&service, Intent::Read).await?).await?;
+            let count = found.instances.len();
             found.instances.retain(|instance| instance.healthy || !healthy_only);
-            print_instances(&found, output)
+            print_instances(&found, output)?;
+            match (found.instances.len(), count) {
+                (0, 0) => {
+                    note("the service exists, but no instance is registered; `muster changes` shows which have left")
+                }
+                (0, _) => note(format!(
+                    "the service has {}, and none is healthy",
+                    counted(count, "instance")
+                )),
+                _ => {}
+            }
+            Ok(())
         }
         InstanceCommand::Watch { service, clusters } => {
             output.ends_with_reader = true;
-            let watch = client.watch(connection.service(&service)?, &clusters);
+            let service = named(&service, Intent::Read).await?;
+            note_if_elsewhere(&service, connection, client).await;
+            let watch = client.watch(service, &clusters);
             tokio::select! {
                 ended = watch_forever(watch, output) => ended,
                 () = stop_requested() => Ok(()),
             }
         }
         InstanceCommand::Why { service, address } => {
-            why::run(&connection.service(&service)?, &address, client, output).await
+            why::run(&named(&service, Intent::Read).await?, &address, client, output).await
         }
         InstanceCommand::Find { host } => {
             let found = client.find(&host).await?;
@@ -255,7 +272,7 @@ async fn watch_forever(mut watch: muster_sdk::Watch, output: &mut Output) -> any
         };
         match output.format {
             Format::Json => output.json_line(&as_json(&time, &listed))?,
-            Format::Table if first => output.line(&format!("{time}  {} instances", now.len()))?,
+            Format::Table if first => output.line(&format!("{time}  {}", counted(now.len(), "instance")))?,
             Format::Table => {}
         }
         for line in lines {
@@ -330,14 +347,6 @@ fn detail_of(instance: &Instance) -> InstanceDetail {
             .map(|(k, v)| (k.to_owned(), v.to_owned()))
             .collect(),
         edited: None,
-    }
-}
-
-/// Returns the service, or an error that says that it does not exist.
-pub(crate) async fn find_service(client: &Client, service: &ServiceKey) -> anyhow::Result<ServiceDetail> {
-    match client.service(service).await {
-        Err(error) if error.is_not_found() => bail!("service {service} does not exist"),
-        found => Ok(found?),
     }
 }
 

@@ -117,6 +117,13 @@ impl Table {
         self.rows.push(cells.into_iter().map(|cell| printable(&cell)).collect());
     }
 
+    pub(crate) fn with_first_column(mut self, is_kept: bool) -> Self {
+        if !is_kept {
+            self.rows.iter_mut().for_each(|row| drop(row.remove(0)));
+        }
+        self
+    }
+
     pub(crate) fn render(&self) -> String {
         let width_of = |column: usize| {
             let lengths = self.rows.iter().map(|row| row[column].width());
@@ -137,6 +144,14 @@ pub(crate) fn agrees(question: &str) -> bool {
     note(format!("{question} [y/N]"));
     let mut answer = String::new();
     io::stdin().read_line(&mut answer).is_ok() && answer.trim_start().starts_with(['y', 'Y'])
+}
+
+/// Returns a number with its noun, such as "1 instance" or "2 instances".
+pub fn counted(number: impl Display, noun: &str) -> String {
+    match number.to_string() {
+        one if one == "1" => format!("1 {noun}"),
+        number => format!("{number} {noun}s"),
+    }
 }
 
 pub(crate) fn yes_or_no(yes: bool) -> String {

@@ -1,12 +1,19 @@
 //! `muster service`: lists services and their subscribers, and shows a single service.
 
 use crate::connection::Connection;
-use crate::instance::{find_service, print_instances};
-use crate::output::{Output, Table, or_dash, pairs, yes_or_no};
+use crate::instance::print_instances;
+use crate::missing::{Kind, find_service, note_empty, note_if_elsewhere};
+use crate::names;
+use crate::namespace_ids::{self, Intent};
+use crate::output::{Output, Table, counted, or_dash, pairs, yes_or_no};
 use crate::rows::name_of;
 use clap::Subcommand;
+use muster_model::{NamespaceId, ServiceKey};
 use muster_sdk::Client;
 use muster_sdk::answers::{MemberSubscribers, ServiceDetail, ServicePage, Subscriber};
+
+/// The largest page that a server returns.
+const PAGE_SIZE_MAX: u64 = 1_000;
 
 #[derive(Clone, Debug, Subcommand)]
 pub enum ServiceCommand {
@@ -16,17 +23,20 @@ pub enum ServiceCommand {
         #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
         page: u64,
         /// The number of services on a page
-        #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u64).range(1..=1000))]
+        #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u64).range(1..=PAGE_SIZE_MAX))]
         page_size: u64,
+        /// List all services of all namespaces
+        #[arg(long, short = 'A', conflicts_with_all = ["page", "page_size"])]
+        all_namespaces: bool,
     },
     /// Show a service with its settings and instances
     Show {
-        /// The service: name or group@@name
+        /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
         service: String,
     },
     /// List the subscribers of a service on all members, and whether they have the newest list
     Subscribers {
-        /// The service: name or group@@name
+        /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
         service: String,
     },
 }
@@ -37,25 +47,73 @@ pub(crate) async fn run(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
+    let named = async |text: &str| names::service(text, Intent::Read, connection, client).await;
     match command {
-        ServiceCommand::List { page, page_size } => {
-            let group = connection.group.as_ref();
-            let listed = client.services(&connection.namespace, group, page, page_size).await?;
-            output.show(&listed, list)
+        ServiceCommand::List {
+            page,
+            page_size,
+            all_namespaces,
+        } => {
+            let namespace = Some(&connection.namespace).filter(|_| !all_namespaces);
+            let listed = match namespace {
+                Some(namespace) => {
+                    namespace_ids::check(namespace, Intent::Read, connection, client).await?;
+                    client
+                        .services(namespace, connection.group.as_ref(), page, page_size)
+                        .await?
+                }
+                None => of_all_namespaces(connection, client).await?,
+            };
+            output.show(&listed, |listed, output| list(listed, all_namespaces, output))?;
+            if listed.services.is_empty() {
+                note_empty(Kind::Service, namespace, connection, client).await;
+            }
+            Ok(())
         }
         ServiceCommand::Subscribers { service } => {
-            let members = client.subscribers(&connection.service(&service)?, &[]).await?;
-            output.show(members.as_slice(), subscribers)
+            let service = named(&service).await?;
+            let members = client.subscribers(&service, &[]).await?;
+            output.show(members.as_slice(), subscribers)?;
+            if members.iter().all(|member| member.subscribers.is_empty()) {
+                note_if_elsewhere(&service, connection, client).await;
+            }
+            Ok(())
         }
-        ServiceCommand::Show { service } => {
-            let detail = find_service(client, &connection.service(&service)?).await?;
-            output.show(&detail, show)
-        }
+        ServiceCommand::Show { service } => output.show(&find_service(client, &named(&service).await?).await?, show),
     }
 }
 
-fn list(page: &ServicePage, output: &mut Output) -> anyhow::Result<()> {
+/// Returns one page with everything.
+async fn of_all_namespaces(connection: &Connection, client: &Client) -> anyhow::Result<ServicePage> {
+    let mut services = Vec::new();
+    for namespace in client.namespaces().await? {
+        let (namespace, mut last) = (NamespaceId::parse(&namespace.id)?, None);
+        loop {
+            let page = client.services_after(&namespace, last.as_ref(), PAGE_SIZE_MAX).await?;
+            let end = page.last().filter(|_| page.len() as u64 == PAGE_SIZE_MAX);
+            last = end
+                .map(|row| ServiceKey::parse(&row.namespace, &row.group, &row.name))
+                .transpose()?;
+            services.extend(page);
+            if last.is_none() {
+                break;
+            }
+        }
+    }
+    services.retain(|it| connection.group.as_ref().is_none_or(|group| group.as_str() == it.group));
+    let total = services.len() as u64;
+    Ok(ServicePage {
+        namespace: "*".to_owned(),
+        total,
+        page: 1,
+        page_size: total,
+        services,
+    })
+}
+
+fn list(page: &ServicePage, with_namespaces: bool, output: &mut Output) -> anyhow::Result<()> {
     let mut table = Table::new(&[
+        "NAMESPACE",
         "SERVICE",
         "INSTANCES",
         "HEALTHY",
@@ -66,6 +124,7 @@ fn list(page: &ServicePage, output: &mut Output) -> anyhow::Result<()> {
     ]);
     for service in &page.services {
         table.row(vec![
+            service.namespace.clone(),
             name_of(&service.group, &service.name),
             service.instances.to_string(),
             service.healthy.to_string(),
@@ -75,13 +134,11 @@ fn list(page: &ServicePage, output: &mut Output) -> anyhow::Result<()> {
             yes_or_no(service.protected),
         ]);
     }
-    output.table(&table)?;
+    output.table(&table.with_first_column(with_namespaces))?;
     let shown = page.services.len() as u64;
     if shown < page.total {
-        output.line(&format!(
-            "{shown} of {} services. Use --page and --page-size for others",
-            page.total
-        ))?;
+        let total = counted(page.total, "service");
+        output.line(&format!("{shown} of {total}. Use --page and --page-size for others"))?;
     }
     Ok(())
 }

@@ -1,7 +1,8 @@
 //! `muster site`: reads the instances and configurations of other sites.
 
 use crate::config::{MaskArgs, show_diff};
-use crate::output::{Format, Output, Table, agrees, note, or_dash};
+use crate::names::Parts;
+use crate::output::{Format, Output, Table, agrees, counted, note, or_dash};
 use crate::password;
 use anyhow::{bail, ensure};
 use clap::{Args, Subcommand};
@@ -15,13 +16,13 @@ pub enum SiteCommand {
     Add {
         /// What this cluster calls it
         name: String,
-        /// Its nodes, separated by commas: host:port or https://host:port
+        /// Its nodes, separated by commas: host, host:port or a URL
         #[arg(long, value_name = "ADDRESSES")]
         from: String,
         /// A user there, if it has access control. The command asks for the password, or reads it from standard input
         #[arg(long)]
         user: Option<String>,
-        /// Its context path [default: /nacos]
+        /// Its context path [default: the path in --from, or /nacos]
         #[arg(long, value_name = "PATH")]
         from_prefix: Option<String>,
         /// Accept another cluster than before under this name, such as a rebuilt site
@@ -58,7 +59,7 @@ pub enum SiteCommand {
 pub struct FollowArgs {
     /// The site
     name: String,
-    /// NAMESPACE:GROUP:config/ID, where * stands for any text
+    /// NAMESPACE/GROUP/ID or NAMESPACE:GROUP:config/ID, where * stands for any text
     pattern: String,
     /// Also remove the matching configurations that the site lacks
     #[arg(long)]
@@ -82,6 +83,7 @@ pub(crate) async fn run(command: SiteCommand, client: &Client, output: &mut Outp
             from_prefix: prefix,
             force,
         } => {
+            let (from, prefix) = crate::address::source(&from, prefix)?;
             let password = user
                 .as_ref()
                 .map(|user| password::read(&format!("Password of {user} at {name}")))
@@ -98,8 +100,10 @@ pub(crate) async fn run(command: SiteCommand, client: &Client, output: &mut Outp
                 .await?;
             site.problems().iter().for_each(note);
             output.done(&format!(
-                "reading the site {}: {} instances of {} services",
-                site.name, site.instances, site.services
+                "reading the site {}: {} of {}",
+                site.name,
+                counted(site.instances, "instance"),
+                counted(site.services, "service")
             ))
         }
         SiteCommand::List => output.show(&client.sites().await?[..], list),
@@ -129,7 +133,10 @@ pub(crate) async fn run(command: SiteCommand, client: &Client, output: &mut Outp
                     .for_each(note),
                 Err(error) => note(format!("changes of {name} may be missing: {error}")),
             }
-            let patterns = client.unfollow_site(&name, pattern.as_deref()).await?.join(", ");
+            let patterns = client
+                .unfollow_site(&name, pattern.as_deref().map(as_resource).as_deref())
+                .await?
+                .join(", ");
             output.done(&format!("writable here, and no longer copied from {name}: {patterns}"))
         }
     }
@@ -178,7 +185,10 @@ fn status(sites: &[SiteStatus], output: &mut Output) -> anyhow::Result<()> {
             output.line(&format!("{} {how} {name}", service.name))?;
         }
         if *used > used_by.len() {
-            output.line(&format!("{} more services use {name}", used - used_by.len()))?;
+            output.line(&format!(
+                "{name} is used by {}",
+                counted(used - used_by.len(), "more service")
+            ))?;
         }
         for pattern in &configs.patterns {
             output.line(&format!("{pattern} is followed from {name}"))?;
@@ -190,10 +200,21 @@ fn status(sites: &[SiteStatus], output: &mut Output) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Also takes a pattern in the form in which commands print configurations.
+fn as_resource(pattern: &str) -> String {
+    match Parts::of(pattern) {
+        Parts {
+            namespace: Some(namespace),
+            group: Some(group),
+            name,
+        } => format!("{namespace}:{group}:config/{name}"),
+        _ => pattern.to_owned(),
+    }
+}
+
 async fn follow(wanted: &FollowArgs, client: &Client, output: &mut Output) -> anyhow::Result<()> {
-    let FollowArgs {
-        name, pattern, prune, ..
-    } = wanted;
+    let FollowArgs { name, prune, .. } = wanted;
+    let pattern = &as_resource(&wanted.pattern);
     let mut plan = client.follow_site(name, pattern, *prune, None).await?;
     if !plan.is_done {
         preview(&mut plan, wanted, output)?;

@@ -1,6 +1,9 @@
 //! Finds the instances that a command changes.
 
 use crate::connection::Connection;
+use crate::missing::{Missing, find_service};
+use crate::names;
+use crate::namespace_ids::Intent;
 use crate::output::note;
 use crate::rows::{key_of, silent};
 use crate::values::address;
@@ -13,7 +16,7 @@ use std::collections::BTreeMap;
 /// The instances that a command changes.
 #[derive(Clone, Debug, Args)]
 pub struct Targets {
-    /// The service: name or group@@name
+    /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
     #[arg(required_unless_present = "host")]
     pub service: Option<String>,
     /// The addresses: host:port
@@ -44,8 +47,15 @@ pub(crate) async fn select(
 ) -> anyhow::Result<Vec<ServiceSelection>> {
     let Some(host) = &targets.host else {
         let service = targets.service.as_deref().context("name a service or a --host")?;
+        let service = names::service(service, Intent::Change, connection, client).await?;
+        // Other errors are left to the change: its user may have only the permission to write.
+        if let Err(error) = find_service(client, &service).await
+            && error.is::<Missing>()
+        {
+            return Err(error);
+        }
         return Ok(vec![ServiceSelection {
-            service: connection.service(service)?,
+            service,
             addresses: targets.addresses.clone(),
         }]);
     };

@@ -1,6 +1,9 @@
 //! The tokens that `muster login` stores for later commands.
 
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use muster_runtime::files::{self, Existing, Readers};
+use serde::Deserialize;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -43,6 +46,24 @@ impl Login {
     }
 }
 
+/// What a token says about itself. Only a server can verify it.
+#[derive(Deserialize)]
+pub(crate) struct Claims {
+    /// The user.
+    pub(crate) sub: String,
+    exp: u64,
+}
+
+impl Claims {
+    pub(crate) fn of(token: &str) -> Option<Self> {
+        serde_json::from_slice(&URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?).ok()
+    }
+
+    pub(crate) fn ends_ms(&self) -> u64 {
+        self.exp.saturating_mul(1_000)
+    }
+}
+
 fn file() -> Option<PathBuf> {
     std::env::home_dir().map(|home| home.join(FILE))
 }
@@ -66,8 +87,16 @@ pub(crate) fn store(login: &Login) -> io::Result<PathBuf> {
     Ok(path)
 }
 
+/// Removes a token, for all servers.
+pub(crate) fn remove(token: &str) -> io::Result<()> {
+    match file().filter(|path| path.exists()) {
+        Some(path) => replace_lines(&path, |line| line.split_whitespace().last() == Some(token), []),
+        None => Ok(()),
+    }
+}
+
 /// Returns `host:port`, so that a server is found with and without its scheme.
-fn address(server: &str) -> &str {
+pub(crate) fn address(server: &str) -> &str {
     let server = server.trim().trim_end_matches('/');
     server.split_once("://").map_or(server, |(_, address)| address)
 }
@@ -84,6 +113,18 @@ fn token_in(text: &str, servers: &[String]) -> Option<String> {
 }
 
 fn write(path: &Path, login: &Login) -> io::Result<()> {
+    let is_replaced = |line: &str| match Login::parse(line) {
+        Some(held) => held.servers.iter().any(|server| login.is_for(server)),
+        None => line.split_whitespace().next().is_none_or(|server| login.is_for(server)),
+    };
+    replace_lines(path, is_replaced, login.lines())
+}
+
+fn replace_lines(
+    path: &Path,
+    is_replaced: impl Fn(&str) -> bool,
+    new: impl IntoIterator<Item = String>,
+) -> io::Result<()> {
     if let Some(folder) = path.parent() {
         fs::create_dir_all(folder)?;
     }
@@ -91,12 +132,8 @@ fn write(path: &Path, login: &Login) -> io::Result<()> {
         Err(error) if error.is_not_found() => String::new(),
         read => read.map_err(io::Error::other)?,
     };
-    let is_replaced = |line: &str| match Login::parse(line) {
-        Some(held) => held.servers.iter().any(|server| login.is_for(server)),
-        None => line.split_whitespace().next().is_none_or(|server| login.is_for(server)),
-    };
     let kept = held.lines().filter(|line| !is_replaced(line)).map(str::to_owned);
-    let lines: Vec<_> = kept.chain(login.lines()).collect();
+    let lines: Vec<_> = kept.chain(new).collect();
     // A new file, so that nobody can read a token through one that has other rights.
     files::write(
         path,

@@ -3,7 +3,7 @@
 
 use crate::config::{BATCH_BYTES, WriteArgs, all_of, check_history, check_options, item_of, note_imported_grays};
 use crate::lines::{FORMAT, Line, Lines, lines_of};
-use crate::output::{Output, note};
+use crate::output::{Output, counted, note};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use futures_util::stream::{self, StreamExt};
@@ -269,11 +269,14 @@ pub(crate) async fn import(arguments: ImportArgs, client: &Client, output: &mut 
         }
     }
     let imported = format!(
-        "imported {namespaces} namespaces, the settings of {services} services, and {instances} persistent instances"
+        "imported {}, the settings of {}, and {}",
+        counted(namespaces, "namespace"),
+        counted(services, "service"),
+        counted(instances, "persistent instance")
     );
     let imported = match configs {
         0 => imported,
-        _ => format!("{imported}, as well as {configs} configurations"),
+        _ => format!("{imported}, as well as {}", counted(configs, "configuration")),
     };
     ensure!(is_complete, "{imported}, but {INCOMPLETE}");
     output.done(&imported)

@@ -2,6 +2,7 @@
 
 use crate::Format;
 use crate::clock_face::past_time;
+use crate::missing::find_service;
 use crate::output::{Output, pairs, yes_or_no};
 use crate::rows::{cause_of, print_rows, silent, who};
 use anyhow::bail;
@@ -24,7 +25,7 @@ pub(crate) async fn run(
             let changes = client.changes_of(service, CHANGES_MAX).await?;
             match newest(&changes, address, "left") {
                 Some(left) => bail!("{error}; it {}", describe(left)),
-                None => return Err(error.into()),
+                None => return find_service(client, service).await.and(Err(error.into())),
             }
         }
         why => why?,

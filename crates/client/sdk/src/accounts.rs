@@ -1,6 +1,6 @@
 //! Logins, users, roles, permissions and events of access control.
 
-use crate::answers::{AccessEvent, FirstAdmin, Imported, Login, Permission, RoleOfUser, User};
+use crate::answers::{AccessEvent, FirstAdmin, Identity, Imported, Login, Permission, RoleOfUser, User};
 use crate::client::Client;
 use crate::error::Error;
 use crate::servers::{Answer, Call, Repeat};
@@ -16,6 +16,7 @@ const ROLE: &str = "/v3/auth/role";
 const PERMISSION: &str = "/v3/auth/permission";
 const ACCESS: &str = "/v3/admin/muster/access";
 const EVENTS: &str = "/v3/admin/muster/access/events";
+const MEMBER_EVENTS: &str = "/v3/admin/muster/member/events";
 
 /// Servers hash passwords slowly, and one after the other.
 const PASSWORD_TIMEOUT: Duration = Duration::from_secs(35);
@@ -43,6 +44,23 @@ impl Client {
     pub async fn login(&self, user: &str, password: &str) -> Result<Login, Error> {
         let secrets = [("username", user), ("password", password), ("person", "true")];
         self.post_secrets(LOGIN, &secrets).await?.json()
+    }
+
+    /// Says who the server takes this client for.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with status 403 if the token is not valid, and with 404 from a server before version 0.4.0.
+    pub async fn identity(&self) -> Result<Identity, Error> {
+        self.get(&format!("{ACCESS}/identity"), &[]).await?.json()
+    }
+
+    /// Ends the login with this token on all members.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with status 404 from a server before version 0.4.0.
+    pub async fn logout(&self, token: &str) -> Result<(), Error> {
+        let path = format!("{ACCESS}/logout");
+        self.post_secrets(&path, &[("token", token)]).await.map(drop)
     }
 
     /// Creates the first administrator. If the server is on another machine, pass the content of the file `bootstrap-token` in its data
@@ -179,6 +197,25 @@ impl Client {
         let mut parameters = vec![("count", count.to_string())];
         parameters.extend(outcome.map(|outcome| ("outcome", outcome.to_owned())));
         Ok(self.get(EVENTS, &parameters).await?.json::<AccessEvents>()?.events)
+    }
+
+    /// As [`Client::access_events`], for any member. The server that answers asks that member.
+    ///
+    /// # Errors
+    /// As [`Client::member_report`].
+    pub async fn member_events(
+        &self,
+        member: u64,
+        count: usize,
+        outcome: Option<&str>,
+    ) -> Result<Vec<AccessEvent>, Error> {
+        let mut parameters = vec![("member", member.to_string()), ("count", count.to_string())];
+        parameters.extend(outcome.map(|outcome| ("outcome", outcome.to_owned())));
+        Ok(self
+            .get(MEMBER_EVENTS, &parameters)
+            .await?
+            .json::<AccessEvents>()?
+            .events)
     }
 
     async fn change(&self, method: Method, path: &str, parameters: &[(&str, &str)]) -> Result<(), Error> {

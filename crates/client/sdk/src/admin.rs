@@ -1,8 +1,8 @@
 //! Requests of operators: muster's own HTTP API.
 
 use crate::answers::{
-    Changes, ClusterDetail, ClusterStatus, EditedInstances, Explanation, Found, InstanceDetail, MemberSubscribers,
-    NamespaceRow, ServiceDetail, ServicePage, ServiceSummary,
+    Changes, ClusterDetail, ClusterStatus, EditedInstances, Explanation, Found, InstanceDetail, MemberReport,
+    MemberSubscribers, ServiceDetail, ServicePage, ServiceSummary,
 };
 use crate::client::Client;
 use crate::error::Error;
@@ -13,7 +13,6 @@ use muster_admin_model::envelopes::{Instances, NewLeader, NewLevel, Subscribers}
 use muster_model::{
     GroupName, Instance, InstanceKey, Kind, Member, MemberId, Metadata, NamespaceId, ServiceKey, Weight,
 };
-use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -22,6 +21,7 @@ const MEMBERS: &str = "/v3/admin/muster/cluster/members";
 const TRANSFER: &str = "/v3/admin/muster/cluster/transfer-leader";
 const BALANCE: &str = "/v3/admin/muster/cluster/balance";
 const TRY_WRITE: &str = "/v3/admin/muster/cluster/try-write";
+const MEMBER_REPORT: &str = "/v3/admin/muster/member/report";
 const FINISH_UPGRADE: &str = "/v3/admin/muster/cluster/finish-upgrade";
 const SERVICES: &str = "/v3/admin/muster/services";
 const SERVICE: &str = "/v3/admin/muster/service";
@@ -32,8 +32,8 @@ const REGISTRATION: &str = "/v3/admin/ns/instance";
 const ADDRESS: &str = "/v3/admin/muster/address";
 const SUBSCRIBERS: &str = "/v3/admin/muster/subscribers";
 const SWITCHES: &str = "/v1/ns/operator/switches";
-const NAMESPACES: &str = "/v1/console/namespaces";
 const SERVICE_CLUSTER: &str = "/v1/ns/cluster";
+const SERVER_STATE: &str = "/v1/console/server/state";
 const METRICS: &str = "/actuator/prometheus";
 const CHANGES: &str = "/v3/admin/muster/changes";
 
@@ -62,19 +62,6 @@ pub struct InstanceChange {
     pub metadata: Option<Metadata>,
 }
 
-#[derive(Deserialize)]
-struct Namespaces {
-    data: Vec<NamespaceJson>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct NamespaceJson {
-    namespace: String,
-    namespace_show_name: String,
-    namespace_desc: Option<String>,
-}
-
 fn of_service(service: &ServiceKey) -> Vec<(&'static str, String)> {
     vec![
         ("namespaceId", service.namespace().to_string()),
@@ -95,6 +82,18 @@ impl Client {
     /// [`Error`].
     pub async fn cluster_status(&self) -> Result<ClusterStatus, Error> {
         self.get(CLUSTER, &[]).await?.json()
+    }
+
+    /// Returns the version of the server that answers. Any user may ask.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn server_version(&self) -> Result<String, Error> {
+        #[derive(serde::Deserialize)]
+        struct State {
+            version: String,
+        }
+        Ok(self.get(SERVER_STATE, &[]).await?.json::<State>()?.version)
     }
 
     /// Returns the metrics of a server in Prometheus's text format.
@@ -181,6 +180,17 @@ impl Client {
             .map(drop)
     }
 
+    /// Lets any member [try a write](Client::try_write), and returns its state and its metrics. The server that answers asks that member.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with status 409 if the member does not answer that server, and with 404 from a server before version 0.4.0.
+    pub async fn member_report(&self, member: u64) -> Result<MemberReport, Error> {
+        let parameters = [("member", member.to_string())];
+        self.call(Method::POST, MEMBER_REPORT, &parameters, Repeat::Harmless)
+            .await?
+            .json()
+    }
+
     /// Rebalances the gRPC connections: the members ask clients to reconnect until all members have about the same number of connections.
     /// Returns without waiting for the clients.
     ///
@@ -237,51 +247,6 @@ impl Client {
         parameters.extend(after.map(|service| ("after", grouped_name(service))));
         let answer = self.get(SERVICES, &parameters).await?;
         Ok(answer.json::<ServicePage>()?.services)
-    }
-
-    /// Returns all namespaces.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn namespaces(&self) -> Result<Vec<NamespaceRow>, Error> {
-        let all: Namespaces = self.get(NAMESPACES, &[]).await?.json()?;
-        let row = |json: NamespaceJson| NamespaceRow {
-            // The id of `public` is empty in this API.
-            id: match json.namespace.is_empty() {
-                true => NamespaceId::public().to_string(),
-                false => json.namespace,
-            },
-            name: json.namespace_show_name,
-            description: json.namespace_desc,
-        };
-        Ok(all.data.into_iter().map(row).collect())
-    }
-
-    /// Creates a namespace, or replaces its name and description.
-    ///
-    /// # Errors
-    /// [`Error::BadAnswer`] if the server does not accept the id or the name.
-    pub async fn save_namespace(&self, id: &str, name: &str, description: &str) -> Result<(), Error> {
-        let description = ("namespaceDesc", description.to_owned());
-        let new = [
-            ("customNamespaceId", id.to_owned()),
-            ("namespaceName", name.to_owned()),
-            description.clone(),
-        ];
-        let created = self.call(Method::POST, NAMESPACES, &new, Repeat::Harmless).await?;
-        if created.json()? {
-            return Ok(());
-        }
-        let known = [
-            ("namespace", id.to_owned()),
-            ("namespaceShowName", name.to_owned()),
-            description,
-        ];
-        let changed = self.call(Method::PUT, NAMESPACES, &known, Repeat::Harmless).await?;
-        match changed.json()? {
-            true => Ok(()),
-            false => Err(changed.bad(format!("namespace {id:?} with the name {name:?} is not accepted"))),
-        }
     }
 
     /// Sets the health check and the metadata of a cluster of a service.

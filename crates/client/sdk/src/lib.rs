@@ -63,6 +63,7 @@ mod accounts;
 mod admin;
 mod admin_configs;
 mod admin_migration;
+mod admin_namespaces;
 mod admin_sites;
 mod admin_snapshots;
 mod beat;
@@ -137,6 +138,7 @@ pub use muster_calls::{Endpoint, Endpoints, ServiceClient};
 
 pub use admin::{InstanceChange, MemberChange};
 pub use admin_configs::{ConfigFilter, ConfigWriteOptions, ConfigWriter};
+pub use admin_namespaces::NamespaceSummary;
 pub use beat::BeatEvent;
 pub use changes::ChangeEvents;
 pub use client::Client;

@@ -559,6 +559,40 @@ pub struct OAuthSecret {
     pub client_secret: Option<String>,
 }
 
+/// What a member knows about itself.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct MemberReport {
+    pub status: ClusterStatus,
+    /// In Prometheus's text format.
+    pub metrics: String,
+    /// Why a persistent write that changes nothing has failed at this member.
+    pub write_error: Option<String>,
+}
+
+impl MemberReport {
+    pub fn new(status: ClusterStatus, metrics: String, write_error: Option<String>) -> Self {
+        Self {
+            status,
+            metrics,
+            write_error,
+        }
+    }
+}
+
+/// The sender of a request, as a node knows it.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct Identity {
+    /// As in the audit, such as `user:ann` or `anonymous`.
+    pub principal: String,
+    pub is_admin: bool,
+    /// The setting `access.mode` of the node.
+    pub access_mode: String,
+}
+
 /// A change of accounts, or a refused request.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

@@ -14,7 +14,7 @@ use muster_cli::{Connection, Format};
 use std::io::{self, Write};
 use std::path::Path;
 
-/// Prints a sentence for each problem, and for a cluster whether its nodes can go back to an older program.
+/// Prints a sentence for each problem, and for a cluster notes about its backups and an unfinished upgrade.
 ///
 /// # Errors
 /// There are problems, or nothing could be examined.

@@ -1,10 +1,10 @@
 //! Examines a running cluster. Every member is asked, because each one knows best about itself.
 
 use super::{backups, disabled, restores, switches};
-use futures_util::future::join_all;
-use muster_cli::Connection;
+use muster_cli::{Connection, ask_members};
 use muster_runtime::Clock;
-use muster_sdk::answers::{ClusterStatus, Fault};
+use muster_sdk::Client;
+use muster_sdk::answers::{ClusterStatus, Fault, MemberReport};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -27,6 +27,8 @@ struct Node {
     /// Whether the other members reach it.
     is_alive: bool,
     told: Result<NodeReport, String>,
+    /// A client of only this member, if the command reaches it directly.
+    client: Option<Client>,
 }
 
 impl Node {
@@ -63,7 +65,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let ready = nodes
         .iter()
         .find(|node| node.told.as_ref().is_ok_and(|told| told.status.ready));
-    let client = ready.map_or(Ok(client), |node| connection.client_of_member(&node.address))?;
+    let client = ready.and_then(|node| node.client.clone()).unwrap_or(client);
     let now_ms = Clock::system().wall_ms();
     let mut found = problems(&nodes, now_ms / 1_000);
     found.extend(key_problems);
@@ -94,24 +96,23 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let mut notes = backups::notes(metrics, now_ms / 1_000);
     notes.extend(has_two_voters.then(|| "with two members, writes stop if either fails: add a third".to_owned()));
     notes.extend(keys);
-    notes.extend(highest.map(muster_cli::explain_level));
-    Ok((found, Some(notes.join("\n"))))
+    notes.extend(highest.and_then(muster_cli::explain_level));
+    Ok((found, Some(notes.join("\n")).filter(|notes| !notes.is_empty())))
 }
 
 /// Returns the status of the node that the command names, and the answers of all members.
 async fn ask_all(connection: &Connection) -> anyhow::Result<(ClusterStatus, Vec<Node>)> {
     let status = connection.client()?.cluster_status().await?;
-    let nodes = join_all(status.members.iter().map(async |member| {
-        Node {
-            id: member.id,
-            is_alive: member.alive,
-            told: ask(connection, &member.client_address)
-                .await
-                .map_err(|error| format!("{error:#}")),
-            address: member.client_address.clone(),
-        }
-    }))
-    .await;
+    let relayed = async |cluster: &Client, id| cluster.member_report(id).await;
+    let answers = ask_members(connection, &status.members, ask, relayed).await?;
+    let nodes = status.members.iter().zip(answers).map(|(member, asked)| Node {
+        id: member.id,
+        address: member.client_address.clone(),
+        is_alive: member.alive,
+        client: asked.client,
+        told: asked.answer.map(NodeReport::from).map_err(|error| format!("{error:#}")),
+    });
+    let nodes = nodes.collect();
     Ok((status, nodes))
 }
 
@@ -126,19 +127,28 @@ fn is_unsettled(nodes: &[Node]) -> bool {
     nodes.iter().any(has_symptom) && answers().any(|told| told.status.leader.is_some())
 }
 
-async fn ask(connection: &Connection, address: &str) -> anyhow::Result<NodeReport> {
-    let client = connection.client_of_member(address)?;
+async fn ask(client: &Client) -> Result<MemberReport, muster_sdk::Error> {
     // First, because the node also finds out whether its disk is slow.
     let write_error = match client.try_write().await {
         // A node before version 0.3.0 cannot try it.
         Ok(()) | Err(muster_sdk::Error::Refused { status: 404, .. }) => None,
         Err(error) => Some(error.to_string()),
     };
-    Ok(NodeReport {
+    Ok(MemberReport::new(
+        client.cluster_status().await?,
+        client.metrics().await?,
         write_error,
-        status: client.cluster_status().await?,
-        metrics: parse(&client.metrics().await?),
-    })
+    ))
+}
+
+impl From<MemberReport> for NodeReport {
+    fn from(report: MemberReport) -> Self {
+        Self {
+            status: report.status,
+            metrics: parse(&report.metrics),
+            write_error: report.write_error,
+        }
+    }
 }
 
 fn parse(text: &str) -> BTreeMap<String, f64> {
@@ -219,6 +229,7 @@ fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
             address,
             is_alive,
             told,
+            ..
         } = node;
         let is_refused = nodes.iter().any(|caller| is_refused_by(Some(caller.id), *id, nodes));
         match told {
@@ -426,7 +437,12 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
     let plain = metric("muster_backup_plain_files");
     add(
         plain > 0.0,
-        format!("the oldest {plain} backups of member {id} are not encrypted: delete them, and wait five minutes"),
+        match plain > 1.0 {
+            true => format!(
+                "the oldest {plain} backups of member {id} are not encrypted: delete them, and wait five minutes"
+            ),
+            false => format!("the oldest backup of member {id} is not encrypted: delete it, and wait five minutes"),
+        },
     );
     let undelivered =
         ["refused", "lost"].map(|outcome| metric(&format!("muster_webhook_events_total{{outcome=\"{outcome}\"}}")));
@@ -434,8 +450,9 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
     add(
         undelivered > 0.0,
         format!(
-            "the webhook has missed up to {undelivered} changes of instances since member {id} started: read its log, and check \
-             the server of the webhook"
+            "the webhook has missed up to {} of instances since member {id} started: read its log, and check \
+             the server of the webhook",
+            muster_cli::counted(undelivered, "change")
         ),
     );
     add(
@@ -446,7 +463,10 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
     let days = end_seconds.saturating_sub(now_seconds) / DAY_SECONDS;
     add(
         end_seconds > 0 && days < CERTIFICATE_DAYS,
-        format!("a certificate of member {id} ends in {days} days: replace its file"),
+        format!(
+            "a certificate of member {id} ends in {}: replace its file",
+            muster_cli::counted(days, "day")
+        ),
     );
     problems
 }
@@ -475,6 +495,7 @@ mod tests {
             address: format!("10.0.0.{id}:8848"),
             is_alive: true,
             told: Ok(told),
+            client: None,
         }
     }
 

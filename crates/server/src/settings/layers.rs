@@ -14,9 +14,10 @@ use std::path::{Path, PathBuf};
 const ENVIRONMENT_PREFIX: &str = "MUSTER_";
 /// Variables with that prefix that are not settings. `MUSTER_CONFIG` is the path of the file, and `MUSTER_BIN` the
 /// program that tests run. The others belong to the commands of operators.
-const ENVIRONMENT_NOT_SETTINGS: [&str; 10] = [
+const ENVIRONMENT_NOT_SETTINGS: [&str; 11] = [
     "BIN",
     "CONFIG",
+    "CONTEXT",
     "SERVER",
     "NAMESPACE",
     "GROUP",

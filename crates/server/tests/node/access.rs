@@ -263,7 +263,7 @@ fn an_import_of_accounts_fails_if_a_permission_is_refused() {
     }
     let (code, said) = admin.runs(&command);
     assert_eq!(code, Some(1), "{said}");
-    for text in ["created 1 users and added 1 permissions", "refused 1 permissions"] {
+    for text in ["created 1 user and added 1 permission ", "refused 1 permission\n"] {
         assert!(said.contains(text), "{said}");
     }
 }
@@ -317,7 +317,7 @@ fn an_import_names_each_row_and_enables_no_disabled_user() {
         "3     user plain: the password is no hash",
         "3     user unclear: users.enabled is neither true nor false",
         "3     a row of users has 2 values for 3 columns",
-        "created 1 users and added 1 permissions and 1 roles of users; skipped 5 rows",
+        "created 1 user and added 1 permission and 1 role of users; skipped 5 rows",
     ] {
         assert!(said.contains(part) && !said.contains("hunter2"), "{part}: {said}");
     }
@@ -466,9 +466,9 @@ fn clients_keep_their_secrets_and_those_in_a_query_reach_neither_log_nor_audit()
         (
             &format!("{import} --dry-run"),
             "",
-            "would have registered 1 OAuth2 clients",
+            "would have registered 1 OAuth2 client,",
         ),
-        (&import, "", "registered 1 OAuth2 clients"),
+        (&import, "", "registered 1 OAuth2 client,"),
         (&import, "", "exists already"),
         (
             "client create orders --secret-file -",
@@ -671,7 +671,7 @@ fn a_backup_replaces_the_first_administrator_of_a_new_cluster_but_no_changed_pas
         (&first, &restore, "", 1, "1 password (nacos)"),
         (&second, "user first-admin", "temporary", 0, ""),
         (&second, "login nacos", "temporary", 0, ""),
-        (&second, &restore, "", 0, "1 users with their passwords"),
+        (&second, &restore, "", 0, "1 user with"),
         (&second, "login nacos", "secret", 0, ""),
     ] {
         let (ended, said) = admin.runs_with(command, password);

@@ -77,7 +77,7 @@ fn a_new_cluster_with_the_same_settings_keeps_the_backup_of_the_lost_one_and_res
             ("config import old DEF*/a --key key --namespace dev", true, "1 created"),
             ("config get a --namespace dev", true, "three"),
             ("config get a", false, ""),
-            ("snapshot restore old --key key", true, "1 persistent instances"),
+            ("snapshot restore old --key key", true, "1 persistent instance,"),
             ("snapshot diff old --key key", true, "the cluster has everything"),
             ("doctor", true, "the newest backup of member 1 is"),
         ],
@@ -199,7 +199,7 @@ fn doctor_names_plain_backups_beside_encrypted_ones() {
             fs::copy(node.data_dir().join("plain"), &first).unwrap();
         }
     }
-    assert!(run(&node, "doctor", false).contains("the oldest 1 backups of member 1 are not encrypted"));
+    assert!(run(&node, "doctor", false).contains("the oldest backup of member 1 is not encrypted"));
 }
 
 #[test]

@@ -235,7 +235,7 @@ fn an_id_that_is_no_longer_accepted_is_left_out_of_an_import() {
     fs::write(node.data_dir().join("export"), export).unwrap();
     for (command, result) in [
         ("import export --dry-run", "configurations: 1 would be added"),
-        ("import export", "1 configurations"),
+        ("import export", "1 configuration\n"),
     ] {
         let printed = run(&node, command, true);
         assert!(printed.contains("left out") && printed.contains(result), "{printed}");
@@ -249,8 +249,8 @@ fn an_export_in_format_2_is_imported_and_written_again_with_selectors_and_config
     expect(
         &node,
         &[
-            ("import export", true, "1 configurations"),
-            ("import export", true, "1 configurations"),
+            ("import export", true, "1 configuration\n"),
+            ("import export", true, "1 configuration\n"),
             (
                 "import export --dry-run",
                 true,

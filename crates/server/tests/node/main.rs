@@ -5,6 +5,7 @@ mod backups;
 mod commands;
 mod config_files;
 mod configs;
+mod daily;
 mod egress;
 mod eureka;
 mod log_levels;

@@ -18,7 +18,7 @@ pub fn of_program(program: &Program) -> anyhow::Result<Interfaces> {
             format!("command muster {}", words.join(" ")).trim().to_owned(),
             parts(&help)?,
         );
-        let names = section(&help, "Commands:").filter_map(|line| line.split_whitespace().next());
+        let names = commands(&help).filter_map(|line| line.split_whitespace().next());
         let names = names.filter(|name| *name != "help");
         open.extend(names.map(|name| [words.clone(), vec![name.to_owned()]].concat()));
     }
@@ -32,6 +32,14 @@ pub fn of_program(program: &Program) -> anyhow::Result<Interfaces> {
         }
     }
     Ok(all)
+}
+
+/// From version 0.4.0 on, `muster -h` has several lists of commands.
+fn commands(help: &str) -> impl Iterator<Item = &str> {
+    let titles = help
+        .lines()
+        .filter(|line| !line.starts_with(' ') && line.to_lowercase().ends_with("commands:"));
+    titles.flat_map(|title| section(help, title))
 }
 
 fn section<'h>(help: &'h str, title: &'h str) -> impl Iterator<Item = &'h str> {

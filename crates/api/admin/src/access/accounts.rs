@@ -10,12 +10,12 @@ use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_wire::Refusal;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-#[derive(Deserialize, JsonSchema)]
+#[derive(Deserialize, Serialize, JsonSchema)]
 #[serde(default)]
-pub(super) struct Filter {
+pub(crate) struct Filter {
     /// the most events
     count: usize,
     /// only events with this end
@@ -39,10 +39,14 @@ pub(super) async fn events(
     Params(filter): Params<Filter>,
 ) -> Result<Json<AccessEvents>, Failure> {
     caller.admin_only(&admin.auth, "list events").await?;
+    Ok(Json(own_events(&admin, &filter)))
+}
+
+pub(crate) fn own_events(admin: &Admin, filter: &Filter) -> AccessEvents {
     let outcome = filter.outcome.as_deref();
     let wanted = |entry: &AuditEntry| outcome.is_none_or(|outcome| entry.event.outcome.as_str() == outcome);
     let events = admin.auth.audit(filter.count, wanted).iter().map(row).collect();
-    Ok(Json(AccessEvents { events }))
+    AccessEvents { events }
 }
 
 fn row(entry: &AuditEntry) -> AccessEvent {

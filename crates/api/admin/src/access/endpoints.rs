@@ -1,13 +1,23 @@
 //! The table of the endpoints of access control.
 
-use super::{accounts, clients};
+use super::{accounts, clients, session};
 use crate::state::Admin;
 use muster_http::accounts::HASHING;
-use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Endpoint};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Endpoint};
 use muster_http::routes::Routes;
 
 pub(crate) fn routes() -> Routes<Admin> {
     Routes::new()
+        .route(
+            Endpoint::get("/v3/admin/muster/access/identity", AUTHENTICATED, session::identity)
+                .named("admin_identity", "Says who the caller is")
+                .fails_with(&[403]),
+        )
+        .route(
+            Endpoint::post("/v3/admin/muster/access/logout", AUTHENTICATED, session::log_out)
+                .named("admin_logout", "Ends a login on all members")
+                .fails_with(&[403, 504]),
+        )
         .route(
             Endpoint::get("/v3/admin/muster/access/events", ADMIN_READ, accounts::events)
                 .named(

@@ -3,5 +3,7 @@
 mod accounts;
 mod clients;
 mod endpoints;
+mod session;
 
+pub(crate) use accounts::{Filter, own_events};
 pub(crate) use endpoints::routes;

@@ -11,6 +11,9 @@ pub enum ConfigCommand {
     List {
         #[command(flatten)]
         selection: Selection,
+        /// List those of all namespaces
+        #[arg(long, short = 'A')]
+        all_namespaces: bool,
     },
     /// Print the content of a configuration
     Get {
@@ -133,7 +136,7 @@ pub enum ConfigCommand {
         #[command(flatten)]
         selection: Selection,
         /// Export all namespaces into the folder
-        #[arg(long)]
+        #[arg(long, short = 'A')]
         all_namespaces: bool,
         /// Also replace or remove files whose content the cluster does not have in its history
         #[arg(long)]
@@ -154,15 +157,31 @@ pub enum ConfigCommand {
     },
 }
 
+impl ConfigCommand {
+    pub(crate) fn only_reads(&self) -> bool {
+        use ConfigCommand as C;
+        matches!(
+            self,
+            C::List { .. }
+                | C::Get { .. }
+                | C::Diff { .. }
+                | C::History { .. }
+                | C::Watch { .. }
+                | C::Status { .. }
+                | C::Export { .. }
+        )
+    }
+}
+
 #[derive(Clone, Debug, Args)]
 pub struct Name {
-    /// The configuration: ID or GROUP/ID
+    /// The configuration: ID, GROUP/ID, GROUP@@ID or NAMESPACE/GROUP/ID
     pub(super) id: String,
 }
 
 #[derive(Clone, Debug, Args)]
 pub struct Selection {
-    /// Only these: ID or GROUP/ID, in which * is any text
+    /// Only these: ID, GROUP/ID or NAMESPACE/GROUP/ID, in which * is any text
     pub(super) pattern: Option<String>,
     /// Only those whose content contains this text
     #[arg(long, value_name = "TEXT")]
@@ -365,13 +384,13 @@ pub struct GrayVersion {
 pub struct SourceOptions {
     /// The file or folder, or - for standard input
     pub(super) source: PathBuf,
-    /// Take only these out of a backup: ID or GROUP/ID, in which * is any text
+    /// Take only these out of a backup: ID, GROUP/ID or NAMESPACE/GROUP/ID, in which * is any text
     pub(super) pattern: Option<String>,
     /// The key, if the backup is encrypted
     #[arg(long, value_name = "FILE")]
     pub(super) key: Option<PathBuf>,
     /// With --namespace, also overwrite configurations in the other namespaces of a dump or folder. Read all namespaces of a backup
-    #[arg(long)]
+    #[arg(long, short = 'A')]
     pub(super) all_namespaces: bool,
     #[command(flatten)]
     pub(super) dump: DumpArgs,

@@ -126,6 +126,7 @@ pub(super) async fn run(
         (0, conflicts) => {
             bail!("configurations that exist and differ: {conflicts}; choose --policy overwrite or --policy skip")
         }
+        (1, _) => bail!("1 configuration is invalid"),
         (invalid, _) => bail!("{invalid} configurations are invalid"),
     }
 }

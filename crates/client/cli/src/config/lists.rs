@@ -4,7 +4,10 @@ use super::command::Selection;
 use super::target::described;
 use crate::clock_face::past_time;
 use crate::connection::Connection;
-use crate::output::{Output, Table, note, or_dash};
+use crate::missing::{Kind, note_empty};
+use crate::names::Parts;
+use crate::namespace_ids::{self, Intent};
+use crate::output::{Output, Table, counted, note, or_dash};
 use anyhow::{Context, bail, ensure};
 use md5::{Digest, Md5};
 use muster_config_files::{
@@ -16,6 +19,7 @@ use muster_runtime::Clock;
 use muster_runtime::files::{self, Existing, Readers};
 use muster_sdk::configs::{ConfigItem, ConfigValue, ConfigVersion, ListedConfig};
 use muster_sdk::{Client, ConfigFilter};
+use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::Path;
@@ -65,32 +69,81 @@ pub(crate) fn item_of(namespace: &NamespaceId, version: ConfigVersion) -> Config
     }
 }
 
-fn filter_of(selection: Selection, connection: &Connection, with_contents: bool) -> ConfigFilter {
-    let group = connection.group.as_ref().map_or("", |group| group.as_str());
-    let pattern = selection.pattern.unwrap_or_default();
-    let (group, id) = pattern.split_once('/').unwrap_or((group, &pattern));
-    ConfigFilter {
+/// Returns the namespace of a selection, or `None` for all, and the filter for each one.
+async fn scope_of(
+    selection: Selection,
+    all_namespaces: bool,
+    connection: &Connection,
+    client: &Client,
+) -> anyhow::Result<(Option<NamespaceId>, ConfigFilter)> {
+    let parts = Parts::of(selection.pattern.as_deref().unwrap_or_default());
+    let [namespace, group, id] = parts.or_options(connection, "");
+    let namespace = match namespace == "*" || all_namespaces && parts.namespace.is_none() {
+        true => None,
+        false => Some(namespace_ids::resolve(namespace, Intent::Read, connection, client).await?),
+    };
+    let filter = ConfigFilter {
         group: group.to_owned(),
         id: id.to_owned(),
         content: selection.contains.map(|text| format!("*{text}*")).unwrap_or_default(),
         app: selection.app.unwrap_or_default(),
         tags: selection.tags.unwrap_or_default(),
-        with_contents,
-    }
+        with_contents: true,
+    };
+    Ok((namespace, filter))
+}
+
+/// A configuration in a list.
+#[derive(Serialize)]
+struct Row {
+    /// Only in a list of all namespaces.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    namespace: Option<String>,
+    #[serde(flatten)]
+    listed: ListedConfig,
 }
 
 pub(super) async fn list(
     selection: Selection,
+    all_namespaces: bool,
     connection: &Connection,
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    let found = listed(&connection.namespace, &filter_of(selection, connection, false), client).await?;
+    let (scope, mut filter) = scope_of(selection, all_namespaces, connection, client).await?;
+    filter.with_contents = false;
+    let ids = match &scope {
+        Some(id) => vec![id.clone()],
+        None => namespaces(client).await?.into_iter().map(|it| it.id).collect(),
+    };
+    let mut found = Vec::new();
+    for id in ids {
+        let namespace = scope.is_none().then(|| id.to_string());
+        let rows = listed(&id, &filter, client).await?.into_iter();
+        found.extend(rows.map(|listed| Row {
+            namespace: namespace.clone(),
+            listed,
+        }));
+    }
     output.show(&found, |found, output| {
-        let mut table = Table::new(&["GROUP", "ID", "TYPE", "VERSION", "BYTES", "CHANGED", "APP", "GRAY"]);
-        for ListedConfig { main: it, grays, .. } in found {
-            let grays = grays.iter().map(described).collect::<Vec<_>>().join(", ");
+        let mut table = Table::new(&[
+            "NAMESPACE",
+            "GROUP",
+            "ID",
+            "TYPE",
+            "VERSION",
+            "BYTES",
+            "CHANGED",
+            "APP",
+            "GRAY",
+        ]);
+        for Row { namespace, listed } in found {
+            let (it, grays) = (
+                &listed.main,
+                listed.grays.iter().map(described).collect::<Vec<_>>().join(", "),
+            );
             table.row(vec![
+                or_dash(namespace.as_ref()),
                 it.group.clone(),
                 it.id.clone(),
                 or_dash(it.value.format.as_ref()),
@@ -101,8 +154,12 @@ pub(super) async fn list(
                 or_dash(Some(grays).filter(|grays| !grays.is_empty())),
             ]);
         }
-        output.table(&table)
-    })
+        output.table(&table.with_first_column(scope.is_none()))
+    })?;
+    if found.is_empty() {
+        note_empty(Kind::Config, scope.as_ref(), connection, client).await;
+    }
+    Ok(())
 }
 
 pub(super) async fn export(
@@ -115,14 +172,15 @@ pub(super) async fn export(
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let is_zip = target.extension().is_some_and(|it| it.eq_ignore_ascii_case("zip"));
-    let (filter, mut bundle) = (filter_of(selection, connection, true), Bundle::default());
-    match (all_namespaces, is_zip) {
+    let (scope, filter) = scope_of(selection, all_namespaces, connection, client).await?;
+    let (own, mut bundle) = (scope.as_ref().unwrap_or(&connection.namespace), Bundle::default());
+    match (scope.is_none(), is_zip) {
         (true, true) => bail!("a zip has one namespace; export all of them to a folder"),
         (true, false) => bundle.namespaces = namespaces(client).await?,
         (false, _) => {}
     }
     let mut ids: Vec<_> = bundle.namespaces.iter().map(|it| &it.id).collect();
-    ids.extend((!all_namespaces).then_some(&connection.namespace));
+    ids.extend(&scope);
     for namespace in ids {
         for it in all_of(namespace, &filter, client).await? {
             let key = ConfigKey::parse(namespace.as_str(), &it.group, &it.id)?;
@@ -137,7 +195,7 @@ pub(super) async fn export(
     ensure!(!bundle.items.is_empty(), "there is no configuration to export");
     if is_zip {
         let zip = write_zip(&bundle.items, ZipFormat::New)?;
-        let is_safe = overwrite || has_all_of_zip(target, &connection.namespace, client).await?;
+        let is_safe = overwrite || has_all_of_zip(target, own, client).await?;
         let existing = if is_safe { Existing::Replace } else { Existing::Refuse };
         match files::write(target, &zip, existing, Readers::Owner) {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => bail!(
@@ -150,11 +208,11 @@ pub(super) async fn export(
     } else {
         let (replaced, mut lost) = (replaced_files(target, &bundle)?, Vec::new());
         for file in replaced.iter().filter(|_| !overwrite) {
-            if !is_file_in_history(file, &connection.namespace, client).await? {
+            if !is_file_in_history(file, own, client).await? {
                 lost.push(&*file.name);
             }
         }
-        if !overwrite && has_edited_details(target, &bundle, &connection.namespace, client).await? {
+        if !overwrite && has_edited_details(target, &bundle, own, client).await? {
             lost.push(METADATA_FILE);
         }
         ensure!(
@@ -172,8 +230,8 @@ pub(super) async fn export(
         }
     }
     output.done(&format!(
-        "exported {} configurations to {}",
-        bundle.items.len(),
+        "exported {} to {}",
+        counted(bundle.items.len(), "configuration"),
         target.display()
     ))
 }
@@ -262,15 +320,17 @@ async fn namespaces(client: &Client) -> anyhow::Result<Vec<Namespace>> {
 /// Returns the selected configurations with the keys of their copies.
 pub(super) async fn copies(
     selection: Selection,
-    namespace: Option<String>,
+    namespace: Option<NamespaceId>,
     group: Option<String>,
     connection: &Connection,
     client: &Client,
 ) -> anyhow::Result<Bundle> {
-    let namespace = namespace.unwrap_or_else(|| connection.namespace.to_string());
+    let (source, filter) = scope_of(selection, false, connection, client).await?;
+    let source = source.context("name one namespace to copy from")?;
+    let namespace = namespace.unwrap_or_else(|| source.clone());
     let (mut bundle, mut keys) = (Bundle::default(), BTreeSet::new());
-    for it in all_of(&connection.namespace, &filter_of(selection, connection, true), client).await? {
-        let key = ConfigKey::parse(&namespace, group.as_ref().unwrap_or(&it.group), &it.id)?;
+    for it in all_of(&source, &filter, client).await? {
+        let key = ConfigKey::parse(namespace.as_str(), group.as_ref().unwrap_or(&it.group), &it.id)?;
         ensure!(
             keys.insert(key.clone()),
             "several groups have {}; choose one with --group",

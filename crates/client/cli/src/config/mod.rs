@@ -20,8 +20,10 @@ pub use source::ReadBackup;
 pub(crate) use target::{check_options, show_diff};
 
 use crate::connection::Connection;
+use crate::namespace_ids::{self, Intent};
 use crate::output::Output;
 use command::Name;
+use muster_config_files::Item;
 use muster_model::NamespaceId;
 use muster_sdk::Client;
 use target::Target;
@@ -34,10 +36,18 @@ pub(crate) async fn run(
     output: &mut Output,
 ) -> anyhow::Result<()> {
     use ConfigCommand as C;
-    let target = |name: Name| Target::new(&name.id, connection, client);
+    let intent = match &command {
+        C::Set { options, .. } | C::Edit { options, .. } if !options.dry_run => Intent::Create,
+        C::Import { options, .. } | C::Clone { options, .. } if !options.dry_run => Intent::Create,
+        _ => Intent::Read,
+    };
+    let target = async |name: Name| Target::new(&name.id, intent, connection, client).await;
     match command {
-        C::List { selection } => lists::list(selection, connection, client, output).await,
-        C::Get { name, version } => versions::get(&target(name)?, version, output).await,
+        C::List {
+            selection,
+            all_namespaces,
+        } => lists::list(selection, all_namespaces, connection, client, output).await,
+        C::Get { name, version } => versions::get(&target(name).await?, version, output).await,
         C::Set {
             name,
             file,
@@ -45,27 +55,33 @@ pub(crate) async fn run(
             options,
         } => {
             let content = file.map_or(Ok(content.unwrap_or_default()), |file| target::read_content(&file))?;
-            publish::set(&target(name)?, content, &options, output).await
+            publish::set(&target(name).await?, content, &options, output).await
         }
-        C::Edit { name, yes, options } => publish::edit(&target(name)?, yes, &options, output).await,
-        C::Diff { name, sides, masking } => versions::diff(&target(name)?, sides, masking, output).await,
-        C::History { name } => versions::history(&target(name)?, output).await,
-        C::Rollback { name, arguments } => rollback::run(&target(name)?, arguments, output).await,
+        C::Edit { name, yes, options } => publish::edit(&target(name).await?, yes, &options, output).await,
+        C::Diff { name, sides, masking } => {
+            versions::diff(&target(name).await?, sides, masking, connection, output).await
+        }
+        C::History { name } => versions::history(&target(name).await?, output).await,
+        C::Rollback { name, arguments } => rollback::run(&target(name).await?, arguments, output).await,
         C::Watch {
             name,
             mut file,
             masking,
         } => match file.out.take() {
-            Some(path) => file::watch(&target(name)?.key, &path, file, connection).await,
-            None => versions::watch(&target(name)?, masking, output).await,
+            // It has not logged in yet, so it cannot list the namespaces.
+            Some(path) if file.user.is_some() => {
+                file::watch(&target::key_of(&name.id, connection)?, &path, file, connection).await
+            }
+            Some(path) => file::watch(&target(name).await?.key, &path, file, connection).await,
+            None => versions::watch(&target(name).await?, masking, output).await,
         },
-        C::Status { name } => delivery::status(&target(name)?, output).await,
+        C::Status { name } => delivery::status(&target(name).await?, output).await,
         C::Rollout {
             name,
             percent,
             note,
             waiting,
-        } => gray::rollout(&target(name)?, percent, &note, waiting, output).await,
+        } => gray::rollout(&target(name).await?, percent, &note, waiting, output).await,
         C::Promote {
             version: it,
             force,
@@ -74,10 +90,10 @@ pub(crate) async fn run(
         } => {
             let mut options = writing.options();
             options.force = force;
-            gray::promote(&target(it.name)?, it.gray, &options, masking, it.waiting, output).await
+            gray::promote(&target(it.name).await?, it.gray, &options, masking, it.waiting, output).await
         }
-        C::End { version: it, note } => gray::end(&target(it.name)?, it.gray, &note, it.waiting, output).await,
-        C::Delete { name, note } => publish::delete(&target(name)?, &note, output).await,
+        C::End { version: it, note } => gray::end(&target(it.name).await?, it.gray, &note, it.waiting, output).await,
+        C::Delete { name, note } => publish::delete(&target(name).await?, &note, output).await,
         C::Import {
             source,
             no_check,
@@ -85,6 +101,10 @@ pub(crate) async fn run(
         } => {
             let bundle = source::read(&source, connection, read_backup)?;
             import::check(&bundle, &source.source, no_check)?;
+            let fills = |it: &Item| it.key(&connection.namespace).namespace == connection.namespace;
+            if bundle.items.iter().any(fills) && bundle.namespaces.iter().all(|it| it.id != connection.namespace) {
+                namespace_ids::check(&connection.namespace, intent, connection, client).await?;
+            }
             let named =
                 Some(&connection.namespace).filter(|it| !source.all_namespaces && **it != NamespaceId::public());
             import::run(bundle, named, options, client, output).await
@@ -112,6 +132,10 @@ pub(crate) async fn run(
             to_group,
             options,
         } => {
+            let to_namespace = match to_namespace {
+                Some(text) => Some(namespace_ids::resolve(&text, intent, connection, client).await?),
+                None => None,
+            };
             let bundle = lists::copies(selection, to_namespace, to_group, connection, client).await?;
             import::run(bundle, None, options, client, output).await
         }

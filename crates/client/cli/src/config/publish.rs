@@ -8,8 +8,26 @@ use anyhow::{Context, bail, ensure};
 use muster_config_files::{check_syntax, format_of};
 use muster_runtime::system;
 use muster_sdk::configs::{ConfigItem, ConfigValue, ConfigVersion, GrayRelease, ImportPolicy};
+use std::ffi::{OsStr, OsString};
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
+
+const TERMINAL_EDITORS: [&str; 14] = [
+    "vi",
+    "vim",
+    "nvim",
+    "view",
+    "nano",
+    "pico",
+    "micro",
+    "hx",
+    "kak",
+    "joe",
+    "mg",
+    "mcedit",
+    "editor",
+    "sensible-editor",
+];
 
 /// A write that is being prepared. It fails if somebody else writes first.
 struct Change<'a> {
@@ -206,6 +224,12 @@ pub(super) async fn edit(
     options: &PublishArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
+    let editor = editor();
+    ensure!(
+        io::stdin().is_terminal() && io::stdout().is_terminal() || !needs_terminal(&editor),
+        "the editor {} needs a terminal; in a script, use `muster config get` and `muster config set`",
+        editor.display()
+    );
     let change = Change::begin(target, options).await?;
     // Editors choose the highlighting by the extension. Only the owner can read the file.
     let suffix = format!(".{}", change.format);
@@ -214,7 +238,7 @@ pub(super) async fn edit(
     file.write_all(before.as_bytes())?;
     let asks = !yes && io::stdin().is_terminal();
     let content = loop {
-        run_editor(file.path())?;
+        run_editor(&editor, file.path())?;
         let content = read_content(file.path())?;
         match change.check(&content) {
             Err(error) if asks && agrees(&format!("{error:#}. Edit again?")) => {}
@@ -232,13 +256,26 @@ pub(super) async fn edit(
     }
 }
 
-fn run_editor(file: &Path) -> anyhow::Result<()> {
-    let named = ["VISUAL", "EDITOR"].into_iter().filter_map(std::env::var_os);
-    let editor = named
-        .into_iter()
+fn editor() -> OsString {
+    let mut named = ["VISUAL", "EDITOR"].into_iter().filter_map(std::env::var_os);
+    named
         .find(|it| !it.is_empty())
-        .unwrap_or_else(|| system::DEFAULT_EDITOR.into());
-    let status = system::editor_command(&editor, file).status()?;
+        .unwrap_or_else(|| system::DEFAULT_EDITOR.into())
+}
+
+/// Whether the editor would wait for keys. Editors with windows, scripts, and a `vim` that is given commands need no terminal.
+fn needs_terminal(editor: &OsStr) -> bool {
+    let editor = editor.to_string_lossy();
+    let mut words = editor.split_whitespace();
+    let program = Path::new(words.next().unwrap_or_default())
+        .file_stem()
+        .unwrap_or_default();
+    let is_command = |word: &str| word.starts_with('+') || matches!(word, "-c" | "-s" | "-S" | "-es" | "-Es" | "-g");
+    TERMINAL_EDITORS.iter().any(|known| program == *known) && !words.any(is_command)
+}
+
+fn run_editor(editor: &OsStr, file: &Path) -> anyhow::Result<()> {
+    let status = system::editor_command(editor, file).status()?;
     ensure!(
         status.success(),
         "the editor {} has failed, so nothing is published",

@@ -2,6 +2,7 @@
 
 use super::command::SourceOptions;
 use crate::connection::Connection;
+use crate::names::Parts;
 use anyhow::{Context, ensure};
 use muster_config_files::{Bundle, Limits, read_folder};
 use muster_model::matches_wildcards;
@@ -37,17 +38,14 @@ pub(super) fn read(
         bundle.place(namespace);
         return Ok(bundle);
     }
-    let pattern = options.pattern.as_deref().unwrap_or("*");
-    let group = connection.group.as_ref().map_or("*", |group| group.as_str());
-    let (group, id) = pattern.split_once('/').unwrap_or((group, pattern));
-    let wanted = format!(
-        "{}/{group}/{id}",
-        if options.all_namespaces {
-            "*"
-        } else {
-            namespace.as_str()
-        }
-    );
+    let parts = Parts::of(options.pattern.as_deref().unwrap_or("*"));
+    let [own, group, id] = parts.or_options(connection, "*");
+    let scope = if options.all_namespaces && parts.namespace.is_none() {
+        "*"
+    } else {
+        own
+    };
+    let wanted = format!("{scope}/{group}/{id}");
     bundle
         .items
         .retain(|item| matches_wildcards(&wanted, &item.key(namespace).to_string()));

@@ -3,6 +3,9 @@
 use super::command::MaskArgs;
 use crate::Format;
 use crate::connection::Connection;
+use crate::missing::Missing;
+use crate::names::Parts;
+use crate::namespace_ids::{self, Intent};
 use crate::old_server::refuse_old_server;
 use crate::output::Output;
 use anyhow::{Context, anyhow};
@@ -23,11 +26,15 @@ pub(super) struct Target<'a> {
 }
 
 impl<'a> Target<'a> {
-    /// Parses `ID`, or `GROUP/ID`, which overrides `--group`.
-    pub(super) fn new(text: &str, connection: &Connection, client: &'a Client) -> anyhow::Result<Self> {
-        let group = connection.group.clone().unwrap_or_else(GroupName::default_group);
-        let (group, id) = text.split_once('/').unwrap_or((group.as_str(), text));
-        let key = ConfigKey::parse(connection.namespace.as_str(), group, id)?;
+    /// Parses a name, and warns if its namespace does not exist.
+    pub(super) async fn new(
+        text: &str,
+        intent: Intent,
+        connection: &Connection,
+        client: &'a Client,
+    ) -> anyhow::Result<Self> {
+        let key = key_of(text, connection)?;
+        namespace_ids::check(&key.namespace, intent, connection, client).await?;
         Ok(Self { key, client })
     }
 
@@ -53,8 +60,8 @@ impl<'a> Target<'a> {
         check_options(self.client, options).await
     }
 
-    pub(super) fn missing(&self) -> String {
-        format!("there is no configuration {}", self.key)
+    pub(super) fn missing(&self) -> Missing {
+        Missing::Config(self.key.clone())
     }
 
     /// Explains why a write with a condition has failed.
@@ -65,12 +72,18 @@ impl<'a> Target<'a> {
                 ref message,
                 ..
             } if message.contains("has changed") => anyhow!(error).context(format!(
-                "nothing is published; `muster config diff {}/{}` shows what somebody else has changed",
-                self.key.group, self.key.id
+                "nothing is published; `muster config diff {}` shows what somebody else has changed",
+                self.key
             )),
             other => other.into(),
         }
     }
+}
+
+pub(super) fn key_of(text: &str, connection: &Connection) -> anyhow::Result<ConfigKey> {
+    let default_group = GroupName::default_group();
+    let [namespace, group, id] = Parts::of(text).or_options(connection, default_group.as_str());
+    Ok(ConfigKey::parse(namespace, group, id)?)
 }
 
 /// Refuses options that the server would ignore.

@@ -5,10 +5,11 @@ use super::rollback::Plan;
 use super::target::{NO_HISTORY, Target, content_of, read_content, show_diff};
 use crate::Format;
 use crate::clock_face::{past_time, time_of_day};
+use crate::connection::Connection;
+use crate::namespace_ids::{self, Intent};
 use crate::output::{Output, Table, note, or_dash};
 use anyhow::ensure;
 use muster_config_files::RollbackTarget;
-use muster_model::NamespaceId;
 use muster_runtime::Clock;
 use muster_sdk::Error;
 use muster_sdk::configs::{AnnotatedWrite, ConfigHistory, ConfigOperation};
@@ -70,6 +71,7 @@ pub(super) async fn diff(
     target: &Target<'_>,
     sides: Sides,
     masking: MaskArgs,
+    connection: &Connection,
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let content = async |target: &Target<'_>, number| anyhow::Ok(target.version(number).await?.value.content);
@@ -77,7 +79,7 @@ pub(super) async fn diff(
         (Some(file), _, from) => (content(target, from).await?, read_content(&file)?),
         (_, Some(namespace), from) => {
             let (mut key, client) = (target.key.clone(), target.client);
-            key.namespace = NamespaceId::parse(&namespace)?;
+            key.namespace = namespace_ids::resolve(&namespace, Intent::Read, connection, client).await?;
             (
                 content(target, from).await?,
                 content(&Target { key, client }, None).await?,

@@ -1,6 +1,6 @@
 //! What an import has done with each row.
 
-use crate::output::{Output, Table};
+use crate::output::{Output, Table, counted};
 use anyhow::bail;
 use serde::Serialize;
 
@@ -104,14 +104,14 @@ impl<'a> Report<'a> {
         };
         let clients = match self.clients_created {
             0 => String::new(),
-            count => format!("registered {count} OAuth2 clients, "),
+            count => format!("registered {}, ", counted(count, "OAuth2 client")),
         };
         format!(
-            "{start}{clients}created {} users and added {} permissions and {} roles of users; skipped {} rows",
-            self.users_created,
-            self.permissions_added,
-            self.roles_added,
-            self.count(Outcome::Skipped)
+            "{start}{clients}created {} and added {} and {} of users; skipped {}",
+            counted(self.users_created, "user"),
+            counted(self.permissions_added, "permission"),
+            counted(self.roles_added, "role"),
+            counted(self.count(Outcome::Skipped), "row")
         )
     }
 
@@ -121,7 +121,10 @@ impl<'a> Report<'a> {
             (0, _) => Ok(()),
             (failed, 0) => bail!("{failed} rows or statements failed"),
             (failed, refused) => {
-                bail!("{failed} rows or statements failed; the import has refused {refused} permissions")
+                bail!(
+                    "{failed} rows or statements failed; the import has refused {}",
+                    counted(refused, "permission")
+                )
             }
         }
     }

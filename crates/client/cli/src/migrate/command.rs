@@ -64,13 +64,13 @@ pub enum KeptSide {
 /// The Nacos cluster.
 #[derive(Clone, Debug, Args)]
 pub struct SourceArgs {
-    /// All servers of Nacos, separated by commas: host:port or https://host:port. These addresses must not lead to muster later
+    /// All servers of Nacos, separated by commas: host, host:port or a URL. These addresses must not lead to muster later
     #[arg(long, value_name = "ADDRESS")]
     pub from: String,
     /// An administrator of Nacos, if it has logins. The command asks for the password, or reads it from standard input
     #[arg(long)]
     pub user: Option<String>,
-    /// The context path of Nacos [default: /nacos]
+    /// The context path of Nacos [default: the path in --from, or /nacos]
     #[arg(long, value_name = "PATH")]
     pub from_prefix: Option<String>,
 }

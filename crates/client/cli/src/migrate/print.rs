@@ -1,6 +1,6 @@
 //! Prints plans and the state of a migration.
 
-use crate::output::{Output, Table, or_dash};
+use crate::output::{Output, Table, counted, or_dash};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use muster_sdk::migration::{
     Agreement, EurekaPeer, MigrationClient, MigrationPlan, MigrationReport, NacosLink, Side, Undecided,
@@ -69,8 +69,9 @@ pub(super) fn plan(plan: &MigrationPlan, output: &mut Output) -> anyhow::Result<
                 "tokens do not work on both sides"
             };
             format!(
-                "accounts: {} users, {} permissions; {tokens}",
-                plan.users, plan.permissions
+                "accounts: {}, {}; {tokens}",
+                counted(plan.users, "user"),
+                counted(plan.permissions, "permission")
             )
         }
     })?;

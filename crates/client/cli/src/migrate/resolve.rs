@@ -2,7 +2,7 @@
 
 use super::command::KeptSide;
 use super::print;
-use crate::output::{Output, agrees, note};
+use crate::output::{Output, agrees, counted, note};
 use anyhow::{Context, bail, ensure};
 use muster_sdk::Client;
 use muster_sdk::migration::{RESOLVED_MAX, Side, Undecided};
@@ -59,7 +59,7 @@ pub(super) async fn run(
         bar.inc(group.len() as u64);
     }
     drop(bar);
-    output.done(&format!("resolved {} differences", chosen.len()))
+    output.done(&format!("resolved {}", counted(chosen.len(), "difference")))
 }
 
 #[cfg(test)]

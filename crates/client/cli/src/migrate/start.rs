@@ -2,7 +2,7 @@
 
 use super::command::SourceArgs;
 use super::print;
-use crate::output::{self, Output};
+use crate::output::{self, Output, counted};
 use crate::password;
 use anyhow::{bail, ensure};
 use muster_sdk::Client;
@@ -19,11 +19,12 @@ pub(super) fn password_of(user: &str) -> anyhow::Result<String> {
 }
 
 fn source(given: SourceArgs, keep_minutes: Option<u32>) -> anyhow::Result<NacosSource> {
+    let (from, prefix) = crate::address::source(&given.from, given.from_prefix)?;
     Ok(NacosSource {
         password: given.user.as_deref().map(password_of).transpose()?,
-        from: given.from,
+        from,
         user: given.user,
-        prefix: given.from_prefix,
+        prefix,
         keep_minutes,
     })
 }
@@ -64,7 +65,9 @@ pub(super) async fn start(
         print::differences(link, false, output)?;
         let (version, services, configs) = (&link.version, link.services.len(), link.configs.len());
         Ok(output.line(&format!(
-            "linked with Nacos {version}: {services} services, {configs} configurations"
+            "linked with Nacos {version}: {}, {}",
+            counted(services, "service"),
+            counted(configs, "configuration")
         ))?)
     })
 }

@@ -1,0 +1,156 @@
+//! `/v3/admin/muster/member`: what only one member knows, for operators who reach the cluster through a proxy.
+//!
+//! The node that gets the request checks the permission, and asks the member over the connection between members. The caller names an
+//! id and no address, so only members are reached, and its token stays on this node.
+
+use crate::access::{Filter, own_events};
+use crate::cluster::status_of;
+use crate::node::metrics_text;
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
+use bytes::Bytes;
+use hyper::StatusCode;
+use muster_admin_model::answers::MemberReport;
+use muster_admin_model::envelopes::AccessEvents;
+use muster_http::code::Code;
+use muster_http::endpoint::{ADMIN_READ, Endpoint};
+use muster_http::extract::{Caller, Params};
+use muster_http::failure::Failure;
+use muster_http::routes::Routes;
+use muster_model::MemberId;
+use muster_naming::Context;
+use muster_operations::ask_members::answering;
+use muster_transport::grpc::BODY_BYTES_MAX;
+use muster_transport::{Error, HandlerError, Route};
+use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The most time for the write of a report.
+const WRITE_WAIT: Duration = Duration::from_secs(5);
+/// Longer than that, and shorter than the 8 s that the command line waits.
+const MEMBER_WAIT: Duration = Duration::from_secs(7);
+
+pub(crate) fn routes() -> Routes<Admin> {
+    Routes::new()
+        .route(
+            Endpoint::post("/v3/admin/muster/member/report", ADMIN_READ, report)
+                .named(
+                    "admin_member_report",
+                    "Lets any member try a write that changes nothing, and returns its state and its metrics",
+                )
+                .fails_with(&[409])
+                .within(MEMBER_WAIT),
+        )
+        .route(
+            Endpoint::get("/v3/admin/muster/member/events", ADMIN_READ, events)
+                .named(
+                    "admin_member_events",
+                    "Lists changes of accounts and refused requests on any member",
+                )
+                .fails_with(&[403, 409])
+                .within(MEMBER_WAIT),
+        )
+}
+
+/// What one member asks another. Both directions are JSON, and the answers are those of the admin API.
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Query {
+    Report,
+    Events(Filter),
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Asked {
+    /// id of the member; the node that gets the request if absent
+    member: Option<u64>,
+}
+
+async fn report(State(admin): State<Arc<Admin>>, Params(asked): Params<Asked>) -> Result<Json<MemberReport>, Failure> {
+    ask(&admin, asked, Query::Report).await
+}
+
+async fn events(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(asked): Params<Asked>,
+    Params(filter): Params<Filter>,
+) -> Result<Json<AccessEvents>, Failure> {
+    caller.admin_only(&admin.auth, "list events").await?;
+    ask(&admin, asked, Query::Events(filter)).await
+}
+
+async fn ask<T: DeserializeOwned>(admin: &Admin, asked: Asked, query: Query) -> Result<Json<T>, Failure> {
+    let local = admin.naming.membership().view().local;
+    let id = asked.member.map_or(local, MemberId);
+    let answer = match answering(&admin.naming).remove(&id) {
+        _ if id == local => respond(admin, query).await,
+        None => return Err(Refusal::Text(format!("the cluster has no member {id}")).into()),
+        Some(Ok(())) => call(admin, id, &query).await,
+        Some(Err(reason)) => Err(reason),
+    };
+    let answer = answer.and_then(|body| serde_json::from_slice(&body).map_err(|error| error.to_string()));
+    // No status from 500 on: a proxy would take that for a fault of this node.
+    answer.map(Json).map_err(|reason| {
+        let text = format!("node {local} gets no answer from member {id}: {reason}");
+        Failure::detailed(StatusCode::CONFLICT, Code::ResourceConflict, text)
+    })
+}
+
+async fn call(admin: &Admin, id: MemberId, query: &Query) -> Result<Bytes, String> {
+    let (transport, query) = (&admin.operations.parts.transport, to_json(query)?);
+    let answer = transport.call(id, Route::Relay, query, MEMBER_WAIT).await;
+    answer.map_err(|error| match error {
+        // All releases refuse an unknown route with these words.
+        Error::Failed { text, .. } if text == format!("route {} is not known", Route::Relay as u32) => {
+            "a member before version 0.4.0 answers only direct calls".to_owned()
+        }
+        other => other.to_string(),
+    })
+}
+
+/// The permission has been checked, by this node or by the member that asks.
+async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
+    match query {
+        Query::Events(filter) => to_json(&own_events(admin, &filter)),
+        Query::Report => {
+            let now = admin.server.clock.now();
+            let context = Context::unrestricted(now, now + admin.server.config.write_timeout.min(WRITE_WAIT));
+            // First, because the node also finds out whether its disk is slow.
+            let written = admin.naming.try_write(&context).await;
+            let write_error = written.err().map(|error| error.to_string());
+            let metrics = metrics_text().map_err(|error| error.to_string())?;
+            to_json(&MemberReport::new(status_of(admin), metrics, write_error))
+        }
+    }
+}
+
+fn to_json(message: &impl Serialize) -> Result<Bytes, String> {
+    Ok(serde_json::to_vec(message).map_err(|error| error.to_string())?.into())
+}
+
+/// Answers the other members from now on.
+pub fn serve_members(admin: &Arc<Admin>) {
+    // Weak, because `admin` owns the transport, which owns the handler.
+    let weak = Arc::downgrade(admin);
+    let handler = move |_: MemberId, body: Bytes| {
+        let admin = weak.upgrade();
+        async move {
+            let admin = admin.ok_or(HandlerError::NotReady)?;
+            let query = serde_json::from_slice(&body).map_err(|error| HandlerError::Failed(error.to_string()))?;
+            let answer = respond(&admin, query).await.map_err(HandlerError::Failed)?;
+            match answer.len() < BODY_BYTES_MAX {
+                true => Ok(answer),
+                false => Err(HandlerError::Failed(
+                    "the answer is too long: ask for fewer events".to_owned(),
+                )),
+            }
+        }
+    };
+    admin.operations.parts.transport.serve(Route::Relay, Arc::new(handler));
+}

@@ -1,0 +1,155 @@
+//! The file with the contexts: the clusters that a user has named.
+
+use anyhow::{Context as _, bail, ensure};
+use muster_runtime::files::{self, Existing, Readers};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The file in the home folder.
+const FILE: &str = ".muster/contexts.json";
+const FORMAT: u32 = 1;
+
+/// A cluster, with the user's way into it.
+#[derive(Clone, Default, PartialEq, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct Context {
+    /// Each is `host:port` or `https://host:port`.
+    pub(crate) servers: Vec<String>,
+    pub(crate) prefix: Option<String>,
+    pub(crate) ca: Option<PathBuf>,
+    pub(crate) client_certificate: Option<PathBuf>,
+    pub(crate) client_key: Option<PathBuf>,
+    pub(crate) namespace: Option<String>,
+    /// Each context has its own login, so that two contexts can use one cluster as different users.
+    pub(crate) token: Option<String>,
+}
+
+impl Context {
+    /// Whether all of these servers belong to the context, and so may get its token.
+    pub(crate) fn has(&self, servers: &[String]) -> bool {
+        servers.iter().all(|server| self.servers.contains(server))
+    }
+}
+
+/// The content of the file.
+#[derive(Default, PartialEq, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct Contexts {
+    format: u32,
+    /// The context of commands that name neither a context nor a server.
+    pub(crate) current: Option<String>,
+    #[serde(rename = "contexts")]
+    pub(crate) all: BTreeMap<String, Context>,
+}
+
+impl Contexts {
+    pub(crate) fn load() -> anyhow::Result<Self> {
+        std::env::home_dir().map_or_else(|| Ok(Self::default()), |home| Self::read(&home.join(FILE)))
+    }
+
+    /// Changes the file, unless `change` fails or changes nothing.
+    pub(crate) fn update<T>(change: impl FnOnce(&mut Self) -> anyhow::Result<T>) -> anyhow::Result<T> {
+        let path = std::env::home_dir().context("there is no home folder")?.join(FILE);
+        let mut contexts = Self::read(&path)?;
+        let before = serde_json::to_vec(&contexts)?;
+        let result = change(&mut contexts)?;
+        if serde_json::to_vec(&contexts)? != before {
+            contexts
+                .write(&path)
+                .with_context(|| format!("cannot write {}", path.display()))?;
+        }
+        Ok(result)
+    }
+
+    pub(crate) fn get(&mut self, name: &str) -> anyhow::Result<&mut Context> {
+        if !self.all.contains_key(name) {
+            match self.all.keys().map(String::as_str).collect::<Vec<_>>().join(", ") {
+                names if names.is_empty() => bail!("there is no context {name:?}; `muster context add` makes one"),
+                names => bail!("there is no context {name:?}, only {names}"),
+            }
+        }
+        Ok(self.all.entry(name.to_owned()).or_default())
+    }
+
+    fn read(path: &Path) -> anyhow::Result<Self> {
+        // Also if the home folder cannot be entered, as for the users of services.
+        if !path.exists() {
+            return Ok(Self::default());
+        }
+        let contexts = serde_json::from_str::<Self>(&muster_text::read_lines(path)?);
+        // The error of the parser can quote a token.
+        let contexts = contexts.map_err(|error| {
+            anyhow::anyhow!(
+                "line {} of {} is not valid: correct or delete the file",
+                error.line(),
+                path.display()
+            )
+        })?;
+        ensure!(
+            contexts.format <= FORMAT,
+            "a newer version of muster has written {}",
+            path.display()
+        );
+        Ok(contexts)
+    }
+
+    fn write(&mut self, path: &Path) -> anyhow::Result<()> {
+        self.format = FORMAT;
+        path.parent().map_or(Ok(()), fs::create_dir_all)?;
+        let text = serde_json::to_string_pretty(self)? + "\n";
+        // A new file, so that nobody can read a token through one that has other rights.
+        Ok(files::write(path, text.as_bytes(), Existing::Discard, Readers::Owner)?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::fs::PermissionsExt;
+
+    /// As version 0.4.0 writes it.
+    const FORMAT_1: &str = r#"{
+  "format": 1,
+  "current": "prod",
+  "contexts": {
+    "prod": {
+      "servers": [
+        "https://a:443"
+      ],
+      "prefix": "/registry/nacos",
+      "ca": "/etc/ca.crt",
+      "client_certificate": "/etc/ann.crt",
+      "client_key": "/etc/ann.key",
+      "namespace": "shop",
+      "token": "a.b.c"
+    }
+  }
+}
+"#;
+
+    #[test]
+    fn the_first_format_is_read_and_written_into_a_private_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let (old, new) = (folder.path().join("old"), folder.path().join("new/contexts.json"));
+        fs::write(&old, FORMAT_1).unwrap();
+        Contexts::read(&old).unwrap().write(&new).unwrap();
+        assert_eq!(fs::read_to_string(&new).unwrap(), FORMAT_1);
+        assert_eq!(fs::metadata(&new).unwrap().permissions().mode() & 0o777, 0o600);
+    }
+
+    #[test]
+    fn a_damaged_or_newer_file_is_refused_without_its_tokens() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("contexts.json");
+        for (text, reason) in [
+            (r#"{"contexts": "secret"}"#, "line 1 of"),
+            (r#"{"format": 2}"#, "newer version"),
+        ] {
+            fs::write(&path, text).unwrap();
+            let said = format!("{:#}", Contexts::read(&path).err().unwrap());
+            assert!(said.contains(reason) && !said.contains("secret"), "{said}");
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! Parses the names of services and configurations.
+//!
+//! Both take `NAME`, `GROUP/NAME`, `GROUP@@NAME` and `NAMESPACE/GROUP/NAME`, which is what commands print. The parts of a name override
+//! `--group` and `--namespace`.
+
+use crate::connection::Connection;
+use crate::namespace_ids::{self, Intent};
+use crate::output::note;
+use muster_model::{GroupName, ServiceKey};
+use muster_sdk::{Client, Error};
+
+/// The parts that a text names. In a pattern, they can contain `*`.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Parts<'t> {
+    pub(crate) namespace: Option<&'t str>,
+    pub(crate) group: Option<&'t str>,
+    pub(crate) name: &'t str,
+}
+
+impl<'t> Parts<'t> {
+    /// Splits the name of a configuration, or a pattern. No part of it contains `/` or `@@`.
+    pub(crate) fn of(text: &'t str) -> Self {
+        Self::readings(text)[0]
+    }
+
+    /// Returns each way to split a text, that with the most parts first. The name of a service can contain `/`.
+    fn readings(text: &'t str) -> Vec<Self> {
+        let parts = |namespace, group, name| Self { namespace, group, name };
+        if let Some((scope, name)) = text.split_once("@@") {
+            return vec![match scope.split_once('/') {
+                Some((namespace, group)) => parts(Some(namespace), Some(group), name),
+                None => parts(None, Some(scope), name),
+            }];
+        }
+        let mut readings = vec![parts(None, None, text)];
+        if let Some((first, rest)) = text.split_once('/') {
+            readings.push(parts(None, Some(first), rest));
+            readings.extend(
+                rest.split_once('/')
+                    .map(|(group, name)| parts(Some(first), Some(group), name)),
+            );
+        }
+        readings.reverse();
+        readings
+    }
+
+    /// Fills in the options of the command.
+    pub(crate) fn or_options(self, connection: &'t Connection, default_group: &'t str) -> [&'t str; 3] {
+        let group = self.group.or(connection.group.as_ref().map(GroupName::as_str));
+        let namespace = self.namespace.unwrap_or(connection.namespace.as_str());
+        [namespace, group.unwrap_or(default_group), self.name]
+    }
+}
+
+/// Returns the service that a text names, and warns if its namespace does not exist.
+pub(crate) async fn service(
+    text: &str,
+    intent: Intent,
+    connection: &Connection,
+    client: &Client,
+) -> anyhow::Result<ServiceKey> {
+    let default_group = GroupName::default_group();
+    let key = |parts: Parts<'_>| {
+        let [namespace, group, name] = parts.or_options(connection, default_group.as_str());
+        ServiceKey::parse(namespace, group, name)
+    };
+    let mut readings = Parts::readings(text);
+    let whole = key(readings.pop().unwrap_or(Parts::of(text)))?;
+    let split: Vec<_> = readings
+        .into_iter()
+        .filter_map(|parts| Some((parts, key(parts).ok()?)))
+        .collect();
+    let service = match split.is_empty() {
+        true => whole,
+        false => choose(whole, &split, intent, client).await?,
+    };
+    namespace_ids::check(service.namespace(), intent, connection, client).await?;
+    Ok(service)
+}
+
+/// Decides whether the slashes belong to the name of the service, by what the cluster has. In doubt they do, as in all releases.
+async fn choose(
+    whole: ServiceKey,
+    split: &[(Parts<'_>, ServiceKey)],
+    intent: Intent,
+    client: &Client,
+) -> anyhow::Result<ServiceKey> {
+    let or_absent = |found: Result<bool, Error>| match found {
+        Err(Error::Refused { status: 400..=499, .. }) => Ok(false),
+        // A watch begins also while no server answers.
+        Err(_) if intent == Intent::Read => Ok(false),
+        found => found,
+    };
+    let exists = async |key: &ServiceKey| or_absent(client.service(key).await.map(|_| true));
+    let mut found = None;
+    for (_, key) in split {
+        if found.is_none() && exists(key).await? {
+            found = Some(key);
+        }
+    }
+    let unambiguous = |key: &ServiceKey| format!("{}/{}@@{}", key.namespace(), key.group(), key.name());
+    match (exists(&whole).await?, found) {
+        (true, None) => return Ok(whole),
+        (true, Some(other)) => {
+            note(format!(
+                "this is {}; for the other service, write {}",
+                unambiguous(&whole),
+                unambiguous(other)
+            ));
+            return Ok(whole);
+        }
+        (false, Some(key)) => return Ok(key.clone()),
+        (false, None) => {}
+    }
+    for (parts, key) in split {
+        let is_evident = parts.namespace == Some("public") || *key.group() == GroupName::default_group();
+        let in_group = client.services(key.namespace(), Some(key.group()), 1, 1);
+        if is_evident || or_absent(in_group.await.map(|page| page.total > 0))? {
+            return Ok(key.clone());
+        }
+    }
+    note(format!(
+        "the slash counts as a part of the service's name, because no such group exists; to name a group, write {}",
+        unambiguous(&split[0].1)
+    ));
+    Ok(whole)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_name_with_a_slash_and_without_at_signs_has_several_readings() {
+        for (text, expected) in [
+            ("a", "- - a"),
+            ("g@@a/b", "- g a/b"),
+            ("n/g@@a", "n g a"),
+            ("g/a", "- g a | - - g/a"),
+            ("n/g/a/b", "n g a/b | - n g/a/b | - - n/g/a/b"),
+        ] {
+            let shown = |it: &Parts<'_>| [it.namespace.unwrap_or("-"), it.group.unwrap_or("-"), it.name].join(" ");
+            let readings: Vec<_> = Parts::readings(text).iter().map(shown).collect();
+            assert_eq!(readings.join(" | "), expected);
+        }
+    }
+}

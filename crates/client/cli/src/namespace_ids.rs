@@ -1,0 +1,150 @@
+//! Checks the namespaces that commands name.
+//!
+//! Servers take every valid id, so a display name or a typo leads into a new, empty namespace. Scripts rely on that to fill new
+//! namespaces. So a command warns and continues, and only asks a person who is about to write under a display name.
+
+use crate::connection::Connection;
+use crate::output::{agrees, note};
+use crate::spelling::nearest;
+use anyhow::{bail, ensure};
+use muster_model::NamespaceId;
+use muster_sdk::{Client, NamespaceSummary};
+use std::io::{self, IsTerminal};
+
+/// What a command does in a namespace.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Intent {
+    Read,
+    /// It changes or deletes what exists.
+    Change,
+    /// It can put the first service or configuration into the namespace.
+    Create,
+}
+
+/// Parses an id. If the text is none, the error names the id of a namespace with this display name.
+pub(crate) async fn parse(text: &str, client: &Client) -> anyhow::Result<NamespaceId> {
+    let error = match NamespaceId::parse(text) {
+        Ok(id) => return Ok(id),
+        Err(error) => error,
+    };
+    let all = client.namespace_summaries().await.unwrap_or_default();
+    match with_name(text, &all) {
+        Some(meant) => bail!("{}", is_name(text, meant)),
+        None => bail!("{text:?} is no namespace: {error}"),
+    }
+}
+
+/// Warns if the namespace is probably not the one that is meant. Says nothing if the servers do not list their namespaces.
+pub(crate) async fn check(
+    id: &NamespaceId,
+    intent: Intent,
+    connection: &Connection,
+    client: &Client,
+) -> anyhow::Result<()> {
+    if *id == NamespaceId::public() {
+        return Ok(());
+    }
+    let Ok(all) = client.namespace_summaries().await else {
+        return Ok(());
+    };
+    let id = id.as_str();
+    let Some(doubt) = doubt(id, &all, connection.token().is_some()) else {
+        return Ok(());
+    };
+    note(doubt);
+    if intent == Intent::Create && all.iter().all(|it| it.id != id) {
+        if with_name(id, &all).is_some() && io::stdin().is_terminal() && io::stderr().is_terminal() {
+            ensure!(
+                agrees(&format!("Write into a new namespace with the id {id}?")),
+                "nothing is changed"
+            );
+        } else {
+            note(format!("a write starts a new namespace with the id {id}"));
+        }
+    }
+    Ok(())
+}
+
+/// Parses and checks.
+pub(crate) async fn resolve(
+    text: &str,
+    intent: Intent,
+    connection: &Connection,
+    client: &Client,
+) -> anyhow::Result<NamespaceId> {
+    let id = parse(text, client).await?;
+    check(&id, intent, connection, client).await?;
+    Ok(id)
+}
+
+/// Says why `id` is probably not what is meant. With a login, `all` can lack namespaces that the user may not read.
+pub(crate) fn doubt(id: &str, all: &[NamespaceSummary], has_login: bool) -> Option<String> {
+    let known = all.iter().find(|it| it.id == id);
+    match (known, with_name(id, all)) {
+        (Some(known), Some(other)) if known.description.is_none() => Some(format!(
+            "nobody has created the namespace with the id {id}, and {}",
+            is_name(id, other)
+        )),
+        (Some(_), _) => None,
+        (None, Some(meant)) => Some(is_name(id, meant)),
+        (None, None) => {
+            let spellings = all.iter().flat_map(|it| [(&*it.id, it), (&*it.name, it)]);
+            let help = match nearest(id, spellings) {
+                Some(near) if near.name == near.id => format!("did you mean {}?", near.id),
+                Some(near) => format!("did you mean {}, which has the name {:?}?", near.id, near.name),
+                None => "`muster namespace list` shows the others".to_owned(),
+            };
+            let limit = if has_login { " that you may read" } else { "" };
+            Some(format!("there is no namespace {id}{limit}; {help}"))
+        }
+    }
+}
+
+/// Finds another namespace that has this text as its display name.
+fn with_name<'a>(text: &str, all: &'a [NamespaceSummary]) -> Option<&'a NamespaceSummary> {
+    all.iter()
+        .find(|it| it.id != text && it.name != it.id && it.name.eq_ignore_ascii_case(text))
+}
+
+fn is_name(text: &str, meant: &NamespaceSummary) -> String {
+    format!(
+        "{text:?} is the name of the namespace with the id {}; commands and clients need the id",
+        meant.id
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_display_name_and_a_typo_lead_to_the_id() {
+        let all = [
+            ("prod", "prod", true),
+            ("7f3a", "dev", true),
+            ("9c1b", "trial", true),
+            ("trial", "trial", false),
+        ];
+        let all = all.map(|(id, name, is_created)| {
+            let mut namespace = NamespaceSummary::default();
+            (namespace.id, namespace.name) = (id.to_owned(), name.to_owned());
+            namespace.description = is_created.then(String::new);
+            namespace
+        });
+        for (id, said) in [
+            ("Dev", "is the name of the namespace with the id 7f3a"),
+            ("prdo", "there is no namespace prdo; did you mean prod?"),
+            ("PROD", "did you mean prod?"),
+            ("dve", "did you mean 7f3a, which has the name \"dev\"?"),
+            (
+                "trial",
+                "nobody has created the namespace with the id trial, and \"trial\" is the name",
+            ),
+            ("staging", "`muster namespace list`"),
+        ] {
+            let doubt = doubt(id, &all, false).unwrap();
+            assert!(doubt.contains(said), "{id}: {doubt}");
+        }
+        assert_eq!((doubt("prod", &all, false), doubt("7f3a", &all, true)), (None, None));
+    }
+}
