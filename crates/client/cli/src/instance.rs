@@ -1,13 +1,19 @@
 //! `muster instance`: registers, lists, watches and changes instances.
 
 use crate::clock_face::time_of_day;
-use crate::command::{EditCommand, InstanceCommand, metadata};
 use crate::connection::Connection;
-use crate::output::{Output, Table, note, pairs, yes_or_no};
+use crate::edit::EditCommand;
+use crate::missing::{find_service, note_if_elsewhere};
+use crate::namespace_ids::Intent;
+use crate::output::{Output, Table, counted, note, pairs, yes_or_no};
 use crate::rows::{address_of, name_of, print_rows, silent};
-use crate::{Format, drain, edit, why};
+use crate::signals::stop_requested;
+use crate::targets::Targets;
+use crate::values::{address, cluster, metadata, pair, weight};
+use crate::{Format, drain, edit, names, why};
 use anyhow::bail;
-use muster_model::{Instance, InstanceKey, Kind, ServiceKey};
+use clap::Subcommand;
+use muster_model::{ClusterName, Instance, InstanceKey, Kind, ServiceKey, Weight};
 use muster_runtime::Clock;
 use muster_sdk::answers::{Found, InstanceDetail, Protection, ServiceDetail};
 use muster_sdk::{BeatEvent, Client, Listed};
@@ -15,12 +21,99 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+#[derive(Clone, Debug, Subcommand)]
+pub enum InstanceCommand {
+    /// Register an instance. An ephemeral one stays registered until you press Ctrl-C
+    ///
+    /// If the server fails, the command continues with the other members of the cluster. If your login may not read the state of
+    /// the cluster, name all servers with --server.
+    Register {
+        /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
+        service: String,
+        /// The address: host:port
+        #[arg(value_parser = address)]
+        address: InstanceKey,
+        /// Keep the instance registered while this command runs (the default)
+        #[arg(long, conflicts_with = "persistent")]
+        ephemeral: bool,
+        /// Keep the instance registered until it is deregistered
+        #[arg(long)]
+        persistent: bool,
+        /// The share of requests, relative to the other instances: 0 to 10000
+        #[arg(long, default_value = "1", value_parser = weight)]
+        weight: Weight,
+        /// The cluster of the instance inside the service
+        #[arg(long, default_value = "DEFAULT", value_parser = cluster)]
+        cluster: ClusterName,
+        /// A key=value pair. Can be repeated
+        #[arg(long = "metadata", value_parser = pair)]
+        metadata: Vec<(String, String)>,
+        /// Register it as disabled, so that clients do not see it
+        #[arg(long)]
+        disabled: bool,
+    },
+    /// Deregister an instance
+    Deregister {
+        /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
+        service: String,
+        /// The address: host:port
+        #[arg(value_parser = address)]
+        address: InstanceKey,
+        /// Deregister only a persistent instance, and succeed if there is none
+        #[arg(long)]
+        persistent: bool,
+    },
+    /// List the instances of a service, including disabled and unhealthy ones
+    List {
+        /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
+        service: String,
+        /// List only healthy instances
+        #[arg(long)]
+        healthy_only: bool,
+    },
+    /// Print each change of the instances that clients see, until you press Ctrl-C
+    Watch {
+        /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
+        service: String,
+        /// Only these clusters of the service, separated by commas
+        #[arg(long, value_delimiter = ',', value_parser = cluster)]
+        clusters: Vec<ClusterName>,
+    },
+    /// Say whether clients use an instance and why, and who has registered it
+    Why {
+        /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
+        service: String,
+        /// The address: host:port
+        #[arg(value_parser = address)]
+        address: InstanceKey,
+    },
+    /// Find all instances of a host, in all namespaces
+    Find {
+        /// The host, or host:port
+        host: String,
+    },
+    /// Disable instances, and wait until every subscriber knows, so that they can be stopped
+    Drain {
+        #[command(flatten)]
+        targets: Targets,
+        /// How long to wait, in seconds. Servers forget a polling client 90 s after its last request
+        #[arg(long, default_value_t = 120)]
+        timeout: u64,
+        /// Succeed although another site cannot confirm, for example because it is lost. It first gets up to 45 s
+        #[arg(long)]
+        ignore_sites: bool,
+    },
+    #[command(flatten)]
+    Edit(EditCommand),
+}
+
 pub(crate) async fn run(
     command: InstanceCommand,
     connection: &Connection,
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
+    let named = async |text: &str, intent| names::service(text, intent, connection, client).await;
     match command {
         InstanceCommand::Register {
             service,
@@ -32,7 +125,7 @@ pub(crate) async fn run(
             disabled,
             ..
         } => {
-            let service = connection.service(&service)?;
+            let service = named(&service, Intent::Create).await?;
             let kind = if persistent { Kind::Persistent } else { Kind::Ephemeral };
             let mut instance = Instance::new(address, kind);
             instance.weight = weight;
@@ -46,7 +139,7 @@ pub(crate) async fn run(
             address,
             persistent,
         } => {
-            let service = connection.service(&service)?;
+            let service = named(&service, Intent::Change).await?;
             let kind = if persistent {
                 Kind::Persistent
             } else {
@@ -57,25 +150,39 @@ pub(crate) async fn run(
         }
         // For a script, a service that does not exist has no instances. A person has probably mistyped its name.
         InstanceCommand::List { service, healthy_only } if output.format == Format::Json => {
-            let mut instances = client.instances(&connection.service(&service)?).await?;
+            let mut instances = client.instances(&named(&service, Intent::Read).await?).await?;
             instances.retain(|instance| instance.healthy || !healthy_only);
             output.json(&instances)
         }
         InstanceCommand::List { service, healthy_only } => {
-            let mut found = find_service(client, &connection.service(&service)?).await?;
+            let mut found = find_service(client, &named(&service, Intent::Read).await?).await?;
+            let count = found.instances.len();
             found.instances.retain(|instance| instance.healthy || !healthy_only);
-            print_instances(&found, output)
+            print_instances(&found, output)?;
+            match (found.instances.len(), count) {
+                (0, 0) => {
+                    note("the service exists, but no instance is registered; `muster changes` shows which have left")
+                }
+                (0, _) => note(format!(
+                    "the service has {}, and none is healthy",
+                    counted(count, "instance")
+                )),
+                _ => {}
+            }
+            Ok(())
         }
         InstanceCommand::Watch { service, clusters } => {
             output.ends_with_reader = true;
-            let watch = client.watch(connection.service(&service)?, &clusters);
+            let service = named(&service, Intent::Read).await?;
+            note_if_elsewhere(&service, connection, client).await;
+            let watch = client.watch(service, &clusters);
             tokio::select! {
                 ended = watch_forever(watch, output) => ended,
                 () = stop_requested() => Ok(()),
             }
         }
         InstanceCommand::Why { service, address } => {
-            why::run(&connection.service(&service)?, &address, client, output).await
+            why::run(&named(&service, Intent::Read).await?, &address, client, output).await
         }
         InstanceCommand::Find { host } => {
             let found = client.find(&host).await?;
@@ -142,13 +249,6 @@ async fn register(
     output.done(&format!("deregistered {address} from {service}"))
 }
 
-pub(crate) async fn stop_requested() {
-    match muster_runtime::system::StopSignals::listen() {
-        Ok(mut signals) => signals.next().await,
-        Err(_) => std::future::pending().await,
-    }
-}
-
 async fn watch_forever(mut watch: muster_sdk::Watch, output: &mut Output) -> anyhow::Result<()> {
     let clock = Clock::system();
     let mut before: BTreeMap<String, Instance> = BTreeMap::new();
@@ -172,7 +272,7 @@ async fn watch_forever(mut watch: muster_sdk::Watch, output: &mut Output) -> any
         };
         match output.format {
             Format::Json => output.json_line(&as_json(&time, &listed))?,
-            Format::Table if first => output.line(&format!("{time}  {} instances", now.len()))?,
+            Format::Table if first => output.line(&format!("{time}  {}", counted(now.len(), "instance")))?,
             Format::Table => {}
         }
         for line in lines {
@@ -247,14 +347,6 @@ fn detail_of(instance: &Instance) -> InstanceDetail {
             .map(|(k, v)| (k.to_owned(), v.to_owned()))
             .collect(),
         edited: None,
-    }
-}
-
-/// Returns the service, or an error that says that it does not exist.
-pub(crate) async fn find_service(client: &Client, service: &ServiceKey) -> anyhow::Result<ServiceDetail> {
-    match client.service(service).await {
-        Err(error) if error.is_not_found() => bail!("service {service} does not exist"),
-        found => Ok(found?),
     }
 }
 
