@@ -1,13 +1,37 @@
 //! Finds the instances that a command changes.
 
-use crate::command::Targets;
 use crate::connection::Connection;
+use crate::missing::{Missing, find_service};
+use crate::names;
+use crate::namespace_ids::Intent;
 use crate::output::note;
 use crate::rows::{key_of, silent};
+use crate::values::address;
 use anyhow::{Context, ensure};
+use clap::Args;
 use muster_model::{InstanceKey, ServiceKey};
 use muster_sdk::Client;
 use std::collections::BTreeMap;
+
+/// The instances that a command changes.
+#[derive(Clone, Debug, Args)]
+pub struct Targets {
+    /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
+    #[arg(required_unless_present = "host")]
+    pub service: Option<String>,
+    /// The addresses: host:port
+    #[arg(value_parser = address, required_unless_present_any = ["all", "host"])]
+    pub addresses: Vec<InstanceKey>,
+    /// All instances of the service
+    #[arg(long, conflicts_with = "addresses")]
+    pub all: bool,
+    /// All instances of this host, in all services and namespaces
+    #[arg(long, conflicts_with_all = ["service", "addresses", "all"])]
+    pub host: Option<String>,
+    /// Only show the effect
+    #[arg(long)]
+    pub dry_run: bool,
+}
 
 /// Instances of one service: those at `addresses`, or all if there are none.
 pub(crate) struct ServiceSelection {
@@ -23,8 +47,15 @@ pub(crate) async fn select(
 ) -> anyhow::Result<Vec<ServiceSelection>> {
     let Some(host) = &targets.host else {
         let service = targets.service.as_deref().context("name a service or a --host")?;
+        let service = names::service(service, Intent::Change, connection, client).await?;
+        // Other errors are left to the change: its user may have only the permission to write.
+        if let Err(error) = find_service(client, &service).await
+            && error.is::<Missing>()
+        {
+            return Err(error);
+        }
         return Ok(vec![ServiceSelection {
-            service: connection.service(service)?,
+            service,
             addresses: targets.addresses.clone(),
         }]);
     };

@@ -1,29 +1,27 @@
 //! Requests of operators: muster's own HTTP API.
 
 use crate::answers::{
-    Changes, ClusterDetail, ClusterStatus, EditedInstances, Explanation, Found, InstanceDetail, MemberSubscribers,
-    NamespaceRow, Restored, ServiceDetail, ServicePage, ServiceSummary, UnfinishedRestore,
+    Changes, ClusterDetail, ClusterStatus, EditedInstances, Explanation, Found, InstanceDetail, MemberReport,
+    MemberSubscribers, ServiceDetail, ServicePage, ServiceSummary,
 };
 use crate::client::Client;
 use crate::error::Error;
 use crate::naming::{content_parameters, grouped_name, key_parameters, metadata_json};
-use crate::servers::{Call, Repeat, SNAPSHOT};
-use bytes::Bytes;
+use crate::servers::Repeat;
 use hyper::Method;
 use muster_admin_model::envelopes::{Instances, NewLeader, NewLevel, Subscribers};
 use muster_model::{
     GroupName, Instance, InstanceKey, Kind, Member, MemberId, Metadata, NamespaceId, ServiceKey, Weight,
 };
-use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-const UNFINISHED_RESTORES: &str = "/v3/admin/muster/snapshot/unfinished";
 const CLUSTER: &str = "/v3/admin/muster/cluster";
 const MEMBERS: &str = "/v3/admin/muster/cluster/members";
 const TRANSFER: &str = "/v3/admin/muster/cluster/transfer-leader";
 const BALANCE: &str = "/v3/admin/muster/cluster/balance";
 const TRY_WRITE: &str = "/v3/admin/muster/cluster/try-write";
+const MEMBER_REPORT: &str = "/v3/admin/muster/member/report";
 const FINISH_UPGRADE: &str = "/v3/admin/muster/cluster/finish-upgrade";
 const SERVICES: &str = "/v3/admin/muster/services";
 const SERVICE: &str = "/v3/admin/muster/service";
@@ -34,16 +32,13 @@ const REGISTRATION: &str = "/v3/admin/ns/instance";
 const ADDRESS: &str = "/v3/admin/muster/address";
 const SUBSCRIBERS: &str = "/v3/admin/muster/subscribers";
 const SWITCHES: &str = "/v1/ns/operator/switches";
-const NAMESPACES: &str = "/v1/console/namespaces";
 const SERVICE_CLUSTER: &str = "/v1/ns/cluster";
+const SERVER_STATE: &str = "/v1/console/server/state";
 const METRICS: &str = "/actuator/prometheus";
 const CHANGES: &str = "/v3/admin/muster/changes";
 
 /// A new member first copies the log. Servers wait up to 60 s for that.
 const MEMBER_CHANGE_TIMEOUT: Duration = Duration::from_secs(65);
-
-/// Servers wait up to 300 s until everything is written.
-const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(305);
 
 /// A change of the members of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,19 +62,6 @@ pub struct InstanceChange {
     pub metadata: Option<Metadata>,
 }
 
-#[derive(Deserialize)]
-struct Namespaces {
-    data: Vec<NamespaceJson>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct NamespaceJson {
-    namespace: String,
-    namespace_show_name: String,
-    namespace_desc: Option<String>,
-}
-
 fn of_service(service: &ServiceKey) -> Vec<(&'static str, String)> {
     vec![
         ("namespaceId", service.namespace().to_string()),
@@ -100,6 +82,18 @@ impl Client {
     /// [`Error`].
     pub async fn cluster_status(&self) -> Result<ClusterStatus, Error> {
         self.get(CLUSTER, &[]).await?.json()
+    }
+
+    /// Returns the version of the server that answers. Any user may ask.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn server_version(&self) -> Result<String, Error> {
+        #[derive(serde::Deserialize)]
+        struct State {
+            version: String,
+        }
+        Ok(self.get(SERVER_STATE, &[]).await?.json::<State>()?.version)
     }
 
     /// Returns the metrics of a server in Prometheus's text format.
@@ -164,96 +158,6 @@ impl Client {
         set.await.map(drop)
     }
 
-    /// Returns a snapshot of the replicated state, with users and passwords. If `newest` is true, the snapshot contains every acknowledged
-    /// write, and the call needs a leader.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn snapshot(&self, newest: bool) -> Result<Bytes, Error> {
-        self.snapshot_with(newest, true).await
-    }
-
-    /// As [`snapshot`](Self::snapshot), for a caller that stores no plain copy of it. The audit of an encrypted cluster records that.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn snapshot_not_stored_plain(&self, newest: bool) -> Result<Bytes, Error> {
-        self.snapshot_with(newest, false).await
-    }
-
-    async fn snapshot_with(&self, newest: bool, is_stored_plain: bool) -> Result<Bytes, Error> {
-        let consistency = if newest { "strong" } else { "local" };
-        let parameters = [
-            ("consistency", consistency.to_owned()),
-            ("storedPlain", is_stored_plain.to_string()),
-        ];
-        let saved = self.call_with_timeout(Method::GET, SNAPSHOT, &parameters, Repeat::Harmless, SNAPSHOT_TIMEOUT);
-        Ok(saved.await?.body)
-    }
-
-    /// Writes a snapshot into the cluster, which must be empty unless `overwrite` is set.
-    ///
-    /// # Errors
-    /// [`Error::Refused`] with status 409 if the cluster is not empty.
-    pub async fn restore(&self, snapshot: Bytes, overwrite: bool) -> Result<Restored, Error> {
-        self.restore_with(snapshot, &[("overwrite", overwrite.to_string())])
-            .await
-    }
-
-    /// Restores the entries of a snapshot that the cluster does not have, except accounts and switches.
-    ///
-    /// A node before version 0.3.0 treats this call as [`restore`](Self::restore) with `overwrite`. So pass a snapshot that contains only
-    /// the missing entries.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn restore_missing(&self, snapshot: Bytes) -> Result<Restored, Error> {
-        let parameters = ["onlyMissing", "overwrite"].map(|name| (name, true.to_string()));
-        self.restore_with(snapshot, &parameters).await
-    }
-
-    /// As [`restore`](Self::restore) with `overwrite`. Unless `exceed_history` is true, a server from version 0.4.0 on refuses to
-    /// replace more configurations than their history can keep.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn restore_overwriting(&self, snapshot: Bytes, exceed_history: bool) -> Result<Restored, Error> {
-        let parameters =
-            [("overwrite", true), ("exceedHistory", exceed_history)].map(|(name, it)| (name, it.to_string()));
-        self.restore_with(snapshot, &parameters).await
-    }
-
-    /// Lists the restores that run or were interrupted. Servers before version 0.4.0 refuse it with status 404.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn unfinished_restores(&self) -> Result<Vec<UnfinishedRestore>, Error> {
-        self.get(UNFINISHED_RESTORES, &[]).await?.json()
-    }
-
-    /// Forgets the unfinished restores, and returns them. What they have written stays.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn dismiss_restores(&self) -> Result<Vec<UnfinishedRestore>, Error> {
-        self.call(Method::DELETE, UNFINISHED_RESTORES, &[], Repeat::Harmless)
-            .await?
-            .json()
-    }
-
-    async fn restore_with(&self, snapshot: Bytes, parameters: &[(&'static str, String)]) -> Result<Restored, Error> {
-        let call = Call {
-            method: Method::POST,
-            path: SNAPSHOT,
-            parameters,
-            secrets: &[],
-            content: snapshot,
-            repeat: Repeat::IfNotDone,
-            timeout: SNAPSHOT_TIMEOUT,
-        };
-        self.servers.call(call).await?.json()
-    }
-
     /// Transfers leadership to `to`, or to the most up-to-date other member. Returns the new leader.
     ///
     /// # Errors
@@ -274,6 +178,17 @@ impl Client {
         self.call(Method::POST, TRY_WRITE, &[], Repeat::IfNotDone)
             .await
             .map(drop)
+    }
+
+    /// Lets any member [try a write](Client::try_write), and returns its state and its metrics. The server that answers asks that member.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with status 409 if the member does not answer that server, and with 404 from a server before version 0.4.0.
+    pub async fn member_report(&self, member: u64) -> Result<MemberReport, Error> {
+        let parameters = [("member", member.to_string())];
+        self.call(Method::POST, MEMBER_REPORT, &parameters, Repeat::Harmless)
+            .await?
+            .json()
     }
 
     /// Rebalances the gRPC connections: the members ask clients to reconnect until all members have about the same number of connections.
@@ -332,51 +247,6 @@ impl Client {
         parameters.extend(after.map(|service| ("after", grouped_name(service))));
         let answer = self.get(SERVICES, &parameters).await?;
         Ok(answer.json::<ServicePage>()?.services)
-    }
-
-    /// Returns all namespaces.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn namespaces(&self) -> Result<Vec<NamespaceRow>, Error> {
-        let all: Namespaces = self.get(NAMESPACES, &[]).await?.json()?;
-        let row = |json: NamespaceJson| NamespaceRow {
-            // The id of `public` is empty in this API.
-            id: match json.namespace.is_empty() {
-                true => NamespaceId::public().to_string(),
-                false => json.namespace,
-            },
-            name: json.namespace_show_name,
-            description: json.namespace_desc,
-        };
-        Ok(all.data.into_iter().map(row).collect())
-    }
-
-    /// Creates a namespace, or replaces its name and description.
-    ///
-    /// # Errors
-    /// [`Error::BadAnswer`] if the server does not accept the id or the name.
-    pub async fn save_namespace(&self, id: &str, name: &str, description: &str) -> Result<(), Error> {
-        let description = ("namespaceDesc", description.to_owned());
-        let new = [
-            ("customNamespaceId", id.to_owned()),
-            ("namespaceName", name.to_owned()),
-            description.clone(),
-        ];
-        let created = self.call(Method::POST, NAMESPACES, &new, Repeat::Harmless).await?;
-        if created.json()? {
-            return Ok(());
-        }
-        let known = [
-            ("namespace", id.to_owned()),
-            ("namespaceShowName", name.to_owned()),
-            description,
-        ];
-        let changed = self.call(Method::PUT, NAMESPACES, &known, Repeat::Harmless).await?;
-        match changed.json()? {
-            true => Ok(()),
-            false => Err(changed.bad(format!("namespace {id:?} with the name {name:?} is not accepted"))),
-        }
     }
 
     /// Sets the health check and the metadata of a cluster of a service.

@@ -1,10 +1,10 @@
 //! Examines a running cluster. Every member is asked, because each one knows best about itself.
 
 use super::{backups, disabled, ldap, restores, switches};
-use futures_util::future::join_all;
-use muster_cli::Connection;
+use muster_cli::{Connection, ask_members};
 use muster_runtime::Clock;
-use muster_sdk::answers::{ClusterStatus, Fault};
+use muster_sdk::Client;
+use muster_sdk::answers::{ClusterStatus, Fault, MemberReport};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -27,6 +27,8 @@ struct Node {
     /// Whether the other members reach it.
     is_alive: bool,
     told: Result<NodeReport, String>,
+    /// A client of only this member, if the command reaches it directly.
+    client: Option<Client>,
 }
 
 impl Node {
@@ -63,7 +65,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let ready = nodes
         .iter()
         .find(|node| node.told.as_ref().is_ok_and(|told| told.status.ready));
-    let client = ready.map_or(Ok(client), |node| connection.client_of_member(&node.address))?;
+    let client = ready.and_then(|node| node.client.clone()).unwrap_or(client);
     let now_ms = Clock::system().wall_ms();
     let mut found = problems(&nodes, now_ms / 1_000);
     found.extend(key_problems);
@@ -101,24 +103,23 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     notes.extend(has_two_voters.then(|| "with two members, writes stop if either fails: add a third".to_owned()));
     notes.extend(ldap_note);
     notes.extend(keys);
-    notes.extend(highest.map(muster_cli::explain_level));
-    Ok((found, Some(notes.join("\n"))))
+    notes.extend(highest.and_then(muster_cli::explain_level));
+    Ok((found, Some(notes.join("\n")).filter(|notes| !notes.is_empty())))
 }
 
 /// Returns the status of the node that the command names, and the answers of all members.
 async fn ask_all(connection: &Connection) -> anyhow::Result<(ClusterStatus, Vec<Node>)> {
     let status = connection.client()?.cluster_status().await?;
-    let nodes = join_all(status.members.iter().map(async |member| {
-        Node {
-            id: member.id,
-            is_alive: member.alive,
-            told: ask(connection, &member.client_address)
-                .await
-                .map_err(|error| format!("{error:#}")),
-            address: member.client_address.clone(),
-        }
-    }))
-    .await;
+    let relayed = async |cluster: &Client, id| cluster.member_report(id).await;
+    let answers = ask_members(connection, &status.members, ask, relayed).await?;
+    let nodes = status.members.iter().zip(answers).map(|(member, asked)| Node {
+        id: member.id,
+        address: member.client_address.clone(),
+        is_alive: member.alive,
+        client: asked.client,
+        told: asked.answer.map(NodeReport::from).map_err(|error| format!("{error:#}")),
+    });
+    let nodes = nodes.collect();
     Ok((status, nodes))
 }
 
@@ -133,19 +134,28 @@ fn is_unsettled(nodes: &[Node]) -> bool {
     nodes.iter().any(has_symptom) && answers().any(|told| told.status.leader.is_some())
 }
 
-async fn ask(connection: &Connection, address: &str) -> anyhow::Result<NodeReport> {
-    let client = connection.client_of_member(address)?;
+async fn ask(client: &Client) -> Result<MemberReport, muster_sdk::Error> {
     // First, because the node also finds out whether its disk is slow.
     let write_error = match client.try_write().await {
         // A node before version 0.3.0 cannot try it.
         Ok(()) | Err(muster_sdk::Error::Refused { status: 404, .. }) => None,
         Err(error) => Some(error.to_string()),
     };
-    Ok(NodeReport {
+    Ok(MemberReport::new(
+        client.cluster_status().await?,
+        client.metrics().await?,
         write_error,
-        status: client.cluster_status().await?,
-        metrics: parse(&client.metrics().await?),
-    })
+    ))
+}
+
+impl From<MemberReport> for NodeReport {
+    fn from(report: MemberReport) -> Self {
+        Self {
+            status: report.status,
+            metrics: parse(&report.metrics),
+            write_error: report.write_error,
+        }
+    }
 }
 
 fn parse(text: &str) -> BTreeMap<String, f64> {
@@ -226,6 +236,7 @@ fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
             address,
             is_alive,
             told,
+            ..
         } = node;
         let is_refused = nodes.iter().any(|caller| is_refused_by(Some(caller.id), *id, nodes));
         match told {
@@ -361,14 +372,19 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
              of a node is damaged\" in the runbook"
         ),
     );
+    let skew_ms = metric("muster_clock_skew_max_milliseconds");
+    // Members whose clocks differ that much count each other as dead, although the network works.
+    let blames_network = skew_ms <= muster_runtime::CLOCK_ERROR_MS_MAX as f64;
     let own = status.members.iter().find(|member| member.id == id);
     let address = own.map_or("its port for members", |member| &member.peer_address);
     let effect = if status.ready { ", and may serve old data" } else { "" };
+    let advice = match blames_network {
+        true => format!("check its calls to them, and theirs to {address}"),
+        false => "correct the clocks first".to_owned(),
+    };
     add(
         !status.quorum && !status.faults.iter().any(|fault| fault.cause == "refused"),
-        format!(
-            "member {id} does not reach a majority of the members{effect}: check its calls to them, and theirs to {address}"
-        ),
+        format!("member {id} does not reach a majority of the members{effect}: {advice}"),
     );
     for outdated in status.feature_level.iter().flat_map(|level| &level.outdated_members) {
         add(
@@ -383,7 +399,6 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
         lag > LAG_MAX,
         format!("member {id} has not applied {lag} writes yet, so its lists are old: check the load of its machine"),
     );
-    let skew_ms = metric("muster_clock_skew_max_milliseconds");
     add(
         skew_ms > SKEW_MS_MAX,
         format!(
@@ -392,7 +407,7 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
     );
     let divergence_ms = metric("muster_ephemeral_divergence_max_milliseconds");
     add(
-        divergence_ms > DIVERGENCE_MS_MAX,
+        blames_network && divergence_ms > DIVERGENCE_MS_MAX,
         format!(
             "member {id} has had other ephemeral instances than another member for {} s: check the network between the members",
             (divergence_ms / 1_000.0).round()
@@ -433,7 +448,12 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
     let plain = metric("muster_backup_plain_files");
     add(
         plain > 0.0,
-        format!("the oldest {plain} backups of member {id} are not encrypted: delete them, and wait five minutes"),
+        match plain > 1.0 {
+            true => format!(
+                "the oldest {plain} backups of member {id} are not encrypted: delete them, and wait five minutes"
+            ),
+            false => format!("the oldest backup of member {id} is not encrypted: delete it, and wait five minutes"),
+        },
     );
     let undelivered =
         ["refused", "lost"].map(|outcome| metric(&format!("muster_webhook_events_total{{outcome=\"{outcome}\"}}")));
@@ -441,8 +461,9 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
     add(
         undelivered > 0.0,
         format!(
-            "the webhook has missed up to {undelivered} changes of instances since member {id} started: read its log, and check \
-             the server of the webhook"
+            "the webhook has missed up to {} of instances since member {id} started: read its log, and check \
+             the server of the webhook",
+            muster_cli::counted(undelivered, "change")
         ),
     );
     add(
@@ -453,7 +474,10 @@ fn of_node(id: u64, NodeReport { status, metrics, .. }: &NodeReport, now_seconds
     let days = end_seconds.saturating_sub(now_seconds) / DAY_SECONDS;
     add(
         end_seconds > 0 && days < CERTIFICATE_DAYS,
-        format!("a certificate of member {id} ends in {days} days: replace its file"),
+        format!(
+            "a certificate of member {id} ends in {}: replace its file",
+            muster_cli::counted(days, "day")
+        ),
     );
     problems
 }
@@ -482,6 +506,7 @@ mod tests {
             address: format!("10.0.0.{id}:8848"),
             is_alive: true,
             told: Ok(told),
+            client: None,
         }
     }
 
@@ -536,6 +561,20 @@ mod tests {
         let found = problems(&[node(1, |told| told.status.reasons = vec![reason.into()])], 0);
         assert!(
             found.len() == 1 && found[0].contains("member 1 may have lost"),
+            "{found:?}"
+        );
+    }
+
+    #[test]
+    fn a_member_that_has_no_majority_because_of_the_clocks_does_not_blame_the_network() {
+        let alone = node(1, |told| {
+            told.status.quorum = false;
+            told.metrics =
+                parse("muster_clock_skew_max_milliseconds 600000\nmuster_ephemeral_divergence_max_milliseconds 60000");
+        });
+        let found = problems(&[alone], 0);
+        assert!(
+            found.len() == 2 && found.iter().all(|it| it.contains("the clocks")),
             "{found:?}"
         );
     }
