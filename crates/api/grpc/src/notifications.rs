@@ -8,6 +8,7 @@ use crate::connection::Connection;
 use crate::outbox::QueueError;
 use crate::requests::ConnectionClosed;
 use bytes::Bytes;
+use muster_runtime::Backoff;
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -24,8 +25,7 @@ const REPEAT_PAUSE: Duration = Duration::from_millis(100);
 /// Limit on the keys that wait for an ack: as many as a client can listen to. Further notifications are sent only once.
 const UNACKED_MAX: usize = 10_000;
 /// Pauses while the queue of the stream is full, as for pushes.
-const BUSY_PAUSE_MIN: Duration = Duration::from_millis(20);
-const BUSY_PAUSE_MAX: Duration = Duration::from_secs(1);
+const WHILE_BUSY: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_secs(1));
 
 /// The notifications of one type to one connection. Only the last one of each key is repeated.
 pub(crate) struct Notifications<K> {
@@ -110,7 +110,7 @@ impl<K: Clone + Eq + Hash> Notifications<K> {
 
     async fn attempt(&mut self, key: K, members: Bytes, checks: u8) -> Result<(), ConnectionClosed> {
         self.forget(&key);
-        let mut pause = BUSY_PAUSE_MIN;
+        let mut backoff = WHILE_BUSY;
         loop {
             let connection = self.connection.upgrade().ok_or(ConnectionClosed)?;
             match connection.notify(self.module, self.name, &members) {
@@ -127,8 +127,7 @@ impl<K: Clone + Eq + Hash> Notifications<K> {
                 Err(QueueError::Full) => drop(connection),
             }
             // Boxed, because it is rare.
-            Box::pin(sleep(pause)).await;
-            pause = (pause * 2).min(BUSY_PAUSE_MAX);
+            Box::pin(sleep(backoff.next_pause())).await;
         }
     }
 

@@ -6,6 +6,7 @@
 use crate::metrics::TLS_REFUSED;
 use crate::proxies::warn_of_unnamed_proxy;
 use crate::tls::{HANDSHAKE, HANDSHAKE_WAIT, Protocol};
+use muster_runtime::Backoff;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -37,7 +38,7 @@ pub async fn protocol_of(stream: &TcpStream, silence_max: Option<Duration>) -> i
 }
 
 async fn look(stream: &TcpStream) -> io::Result<Protocol> {
-    let mut pause = Duration::from_millis(1);
+    let mut backoff = Backoff::new(Duration::from_millis(1), Duration::MAX);
     loop {
         let mut first = [0; PREFACE.len()];
         let found = match stream.peek(&mut first).await? {
@@ -56,8 +57,7 @@ async fn look(stream: &TcpStream) -> io::Result<Protocol> {
             return Ok(protocol);
         }
         // The socket stays readable, so nothing tells when more bytes have arrived.
-        tokio::time::sleep(pause).await;
-        pause *= 2;
+        tokio::time::sleep(backoff.next_pause()).await;
     }
 }
 

@@ -5,6 +5,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use hyper::HeaderMap;
 use muster_model::Networks;
+use muster_runtime::Backoff;
 use ppp::{v1, v2};
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
@@ -84,7 +85,8 @@ async fn unwrapped(mut stream: TcpStream, proxy: SocketAddr, crowded: Arc<Notify
 /// Consumes the header, if there is one. A health check of the proxy names no client.
 async fn read_header(stream: &mut TcpStream) -> io::Result<Option<SocketAddr>> {
     let invalid = |error: &dyn ToString| io::Error::new(ErrorKind::InvalidData, error.to_string());
-    let (mut seen, mut pause) = ([0; V1_BYTES_MAX], Duration::from_millis(1));
+    let mut seen = [0; V1_BYTES_MAX];
+    let mut backoff = Backoff::new(Duration::from_millis(1), Duration::MAX);
     loop {
         let length = stream.peek(&mut seen).await?;
         let first = &seen[..length];
@@ -113,8 +115,7 @@ async fn read_header(stream: &mut TcpStream) -> io::Result<Option<SocketAddr>> {
             return Ok(None);
         }
         // The socket stays readable, so nothing tells when more bytes have arrived.
-        tokio::time::sleep(pause).await;
-        pause *= 2;
+        tokio::time::sleep(backoff.next_pause()).await;
     }
 }
 

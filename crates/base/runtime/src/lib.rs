@@ -5,12 +5,14 @@
 //! - [`Tasks`] spawns tasks, decides what a panic means, and lets the shutdown wait for them.
 //! - [`Threads`] is a separate tokio runtime, for tasks that must not wait behind others.
 //! - [`Quota`] limits the concurrent use of a resource, in total and for each source address.
+//! - [`Backoff`] gives the growing pauses between attempts.
 //! - [`files`] writes the files that users name in commands.
 //! - [`system`] has everything that differs between Linux, macOS and Windows.
 //! - [`metric!`] defines a static metric.
 //! - [`blocking`] and [`background`] run blocking work on other threads. [`long_work`] runs long work on the calling thread,
 //!   while other threads take over its tasks. In a simulation, all three run the work in place.
 
+mod backoff;
 mod blocking;
 mod clock;
 pub mod files;
@@ -22,6 +24,7 @@ mod tasks;
 mod threads;
 mod trusted_time;
 
+pub use backoff::Backoff;
 pub use blocking::{
     WorkPanicked, background, blocking, keep_to_one_thread, keeps_to_one_thread, long_work, lower_priority, panic_text,
 };

@@ -21,7 +21,7 @@ use muster_config::Store;
 use muster_model::{InstanceChange, MemberId};
 use muster_naming::{NamePattern, Naming, RequestedChange};
 use muster_outbound::{Client, FileError, Options};
-use muster_runtime::{Clock, TaskKind, Tasks};
+use muster_runtime::{Backoff, Clock, TaskKind, Tasks};
 use muster_transport::{HandlerError, Route, Rpc, Transport};
 use ring::hmac;
 use serde_json::{Value, json};
@@ -212,7 +212,7 @@ impl Webhook {
         }
         let count = events.len() as u64;
         let body = Bytes::from(json!({ "events": events }).to_string());
-        let (mut pause, mut failures) = (self.pause, 0);
+        let (mut backoff, mut failures, mut is_repeated) = (Backoff::new(self.pause, PAUSE_MAX), 0, false);
         let status = loop {
             let reason = match self.post(&body, naming, peers).await {
                 Ok(status) => {
@@ -224,11 +224,10 @@ impl Webhook {
                 }
                 Err(reason) => reason,
             };
-            if pause == self.pause {
+            if !std::mem::replace(&mut is_repeated, true) {
                 tracing::warn!(reason, "the webhook does not accept changes; they are sent again");
             }
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(PAUSE_MAX);
+            tokio::time::sleep(backoff.next_pause()).await;
             // The other node has begun with the changes of the last seconds. Older ones must not follow them.
             if !naming.membership().view().is_first_serving() {
                 WEBHOOK_EVENTS.with_label_values(&["lost"]).inc_by(count);
@@ -242,7 +241,7 @@ impl Webhook {
         let is_refused = !status.is_success();
         if is_refused && !self.is_refused {
             tracing::warn!(%status, "the webhook refuses changes; they are not sent again");
-        } else if !is_refused && (self.is_refused || pause > self.pause) {
+        } else if !is_refused && (self.is_refused || is_repeated) {
             tracing::info!("the webhook accepts changes again");
         }
         self.is_refused = is_refused;

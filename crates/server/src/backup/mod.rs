@@ -11,7 +11,7 @@ use crate::sealed::SealKey;
 use crate::settings::Settings;
 use anyhow::{Context, anyhow, bail, ensure};
 use muster_persistent::SavedState;
-use muster_runtime::{Clock, background, blocking};
+use muster_runtime::{Backoff, Clock, background, blocking};
 use muster_storage::{Identity, RealDisk};
 use series::{Policy, Series};
 use std::path::{Path, PathBuf};
@@ -24,8 +24,8 @@ const LEADER_WAIT: Duration = Duration::from_secs(15);
 /// A backup that takes longer counts as failing until it ends. It is the timeout of `muster snapshot save`.
 const HANGS_AFTER: Duration = Duration::from_secs(300);
 /// The pause after a failure doubles between these two.
-const RETRY_MS_MIN: u64 = 1_000;
-const RETRY_MS_MAX: u64 = 300_000;
+const RETRY_MIN: Duration = Duration::from_secs(1);
+const RETRY_MAX: Duration = Duration::from_secs(300);
 
 /// The task that writes the backups of a node.
 pub(crate) struct Backups {
@@ -59,20 +59,28 @@ impl Backups {
 
     /// Never returns, and can be cancelled at any time.
     pub(crate) async fn run(self, core: Core, clock: Clock) {
-        let mut retry_ms = 0;
+        let after_failure = Backoff::new(RETRY_MIN, RETRY_MAX.min(Duration::from_millis(self.interval_ms)));
+        let mut backoff = after_failure.clone();
         loop {
             let outcome = self.update(&core, &clock).await;
             BACKUP_FAILING.set(outcome.is_err().into());
-            retry_ms = match &outcome {
-                Ok(_) => 0,
+            let pause = match outcome {
+                Ok(due_ms) => {
+                    backoff = after_failure.clone();
+                    Duration::from_millis(due_ms)
+                }
                 Err(error) => {
                     tracing::error!(error = format!("{error:#}"), "backup failed");
-                    (retry_ms * 2).clamp(RETRY_MS_MIN, RETRY_MS_MAX).min(self.interval_ms)
+                    backoff.next_pause()
                 }
             };
             // The warning about plain backups must end soon after they are deleted.
-            let pause_ms_max = if BACKUP_PLAIN.get() > 0 { RETRY_MS_MAX } else { u64::MAX };
-            tokio::time::sleep(Duration::from_millis(outcome.unwrap_or(retry_ms).min(pause_ms_max))).await;
+            let pause_max = if BACKUP_PLAIN.get() > 0 {
+                RETRY_MAX
+            } else {
+                Duration::MAX
+            };
+            tokio::time::sleep(pause.min(pause_max)).await;
         }
     }
 

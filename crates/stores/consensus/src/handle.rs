@@ -7,7 +7,7 @@ use crate::level::{Level, MemberLevel};
 use crate::log_store::{blocking, flushed};
 use crate::membership_change::next_leader;
 use crate::metrics;
-use crate::node::{BACK_OFF_MIN, Node};
+use crate::node::{BACKOFF, Node};
 use crate::raft::{current, current_term};
 use crate::requests::Retry;
 use crate::status::{Role, Status};
@@ -318,7 +318,7 @@ impl Node {
     pub(crate) async fn read_barrier(&self, deadline: Instant) -> Result<u64, ProposeError> {
         let started = self.clock.now();
         let applied = self.guard.applied().map_or(0, |applied| applied.index);
-        let mut pause = BACK_OFF_MIN;
+        let mut pause = BACKOFF;
         let index = loop {
             match self.ask_leader(Operation::ReadIndex(()), deadline, Retry::Always).await {
                 Ok(Outcome::Index(index)) if index >= applied => break index,
@@ -355,7 +355,7 @@ impl Node {
             return Err(ProposeError::TooLarge { bytes: command.len() });
         }
         let _permit = self.proposal_permits.try_acquire().map_err(|_| overloaded())?;
-        let mut pause = BACK_OFF_MIN;
+        let mut pause = BACKOFF;
         loop {
             self.check_running()?;
             let (answer, answered) = oneshot::channel();

@@ -16,7 +16,7 @@ use crate::state_guard::StateGuard;
 use crate::status::{Role, Status};
 use crate::wire::{Operation, Outcome};
 use muster_model::MemberId;
-use muster_runtime::{Clock, Shutdown};
+use muster_runtime::{Backoff, Clock, Shutdown};
 use muster_storage::{Disk, RaftLog};
 use muster_transport::Transport;
 use openraft::ReadPolicy;
@@ -30,8 +30,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, mpsc, watch};
 
 /// First pause before a retry.
-pub(crate) const BACK_OFF_MIN: Duration = Duration::from_millis(5);
-const BACK_OFF_MAX: Duration = Duration::from_millis(50);
+pub(crate) const BACKOFF: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_millis(50));
 
 pub(crate) struct Node {
     pub(crate) config: Config,
@@ -167,19 +166,18 @@ impl Node {
         }
     }
 
-    /// Sleeps for `pause` and doubles it.
+    /// Sleeps until the next attempt.
     ///
     /// # Errors
     /// [`ProposeError::NoLeader`] at the deadline.
     pub(crate) async fn back_off(
         &self,
-        pause: &mut Duration,
+        pause: &mut Backoff,
         started: Instant,
         deadline: Instant,
     ) -> Result<(), ProposeError> {
         let now = self.clock.now();
-        tokio::time::sleep_until((now + *pause).min(deadline).into()).await;
-        *pause = (*pause * 2).min(BACK_OFF_MAX);
+        tokio::time::sleep_until((now + pause.next_pause()).min(deadline).into()).await;
         if self.clock.now() >= deadline {
             return Err(self.no_leader(started));
         }

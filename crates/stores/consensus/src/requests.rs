@@ -2,7 +2,7 @@
 
 use crate::batcher::write_forwarded;
 use crate::error::ProposeError;
-use crate::node::{BACK_OFF_MIN, Node};
+use crate::node::{BACKOFF, Node};
 use crate::proto::RelayVote;
 use crate::raft::{current, current_term};
 use crate::vote_relay;
@@ -42,7 +42,7 @@ impl Node {
         retry: Retry,
     ) -> Result<Outcome, ProposeError> {
         let started = self.clock.now();
-        let (mut pause, mut may_be_done) = (BACK_OFF_MIN, false);
+        let (mut pause, mut may_be_done) = (BACKOFF, false);
         let unknown = || ProposeError::OutcomeUnknown {
             waited: self.waited(started),
         };

@@ -35,7 +35,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use listed::{Listed, Unusable};
 use muster_membership::View;
 use muster_naming::{Context, Naming};
-use muster_runtime::{Clock, TaskKind, Tasks, blocking, long_work};
+use muster_runtime::{Backoff, Clock, TaskKind, Tasks, blocking, long_work};
 use muster_wire::Form;
 use overrides::{Id, Inbox, Overrides, id_of};
 use std::collections::{HashMap, HashSet};
@@ -165,7 +165,8 @@ struct Heartbeat {
 
 impl Link {
     async fn run(mut self) {
-        let mut pause = PAUSE;
+        let after_failure = Backoff::new(PAUSE * 2, PAUSE_MAX);
+        let mut backoff = after_failure.clone();
         loop {
             self.memory.overrides.receive(&self.inbox);
             let state = if is_chosen(&self.naming.membership().view()) {
@@ -174,12 +175,13 @@ impl Link {
                 self.memory = ServerState::default();
                 Ok(ReplicationState::Idle)
             };
-            pause = if state.is_ok() {
+            let pause = if state.is_ok() {
+                backoff = after_failure.clone();
                 PAUSE
             } else {
                 // A server that starts again has lost its overrides.
                 self.memory.overrides.doubt();
-                (pause * 2).min(PAUSE_MAX)
+                backoff.next_pause()
             };
             self.progress.set(match state {
                 Ok(state) => state,

@@ -11,6 +11,7 @@ use crate::metrics;
 use bytes::Bytes;
 use muster_membership::View;
 use muster_model::MemberId;
+use muster_runtime::Backoff;
 use muster_transport::{HandlerError, Route};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -22,8 +23,7 @@ use tracing::Instrument as _;
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// A dead member has usually restarted, and copies the whole store anyway.
 const KEYS_FOR_DEAD_MAX: usize = 100_000;
-const RETRY_FIRST: Duration = Duration::from_millis(50);
-const RETRY_LONGEST: Duration = Duration::from_secs(1);
+const RETRIES: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
 
 pub(crate) fn serve(node: &Arc<Node>) {
     node.serve(Route::EphemeralDelta, receive);
@@ -35,7 +35,7 @@ fn receive(node: &Arc<Node>, _from: MemberId, body: Bytes) -> Result<Bytes, Hand
 }
 
 pub(crate) async fn run(node: Arc<Node>, peer: Arc<Peer>) {
-    let mut pause = RETRY_FIRST;
+    let mut backoff = RETRIES;
     let mut views = node.membership.watch();
     loop {
         tokio::select! {
@@ -58,14 +58,13 @@ pub(crate) async fn run(node: Arc<Node>, peer: Arc<Peer>) {
             };
             match sent {
                 SendOutcome::Nothing => break,
-                SendOutcome::Batch => (pause, has_sent) = (RETRY_FIRST, true),
+                SendOutcome::Batch => (backoff, has_sent) = (RETRIES, true),
                 SendOutcome::Failed => {
                     tokio::select! {
                         () = node.tasks.shutdown().begun() => return,
-                        () = tokio::time::sleep(pause.mul_f64(rand::random_range(0.75..1.25))) => {}
+                        () = tokio::time::sleep(backoff.next_pause().mul_f64(rand::random_range(0.75..1.25))) => {}
                         () = returns(&mut views, peer.id) => {}
                     }
-                    pause = (pause * 2).min(RETRY_LONGEST);
                     if peer.pending() == 0 {
                         break;
                     }
