@@ -21,6 +21,7 @@ pub mod grpc;
 mod hosts;
 mod json;
 mod list;
+mod login;
 mod metadata;
 mod names;
 pub mod naming_errors;
@@ -44,6 +45,7 @@ pub use list::{
     ListFilter, ProtectionRule, grouped_name, host, service_hosts, service_list, service_list_by,
     service_list_for_datagram,
 };
+pub use login::AccessToken;
 pub use metadata::{Pairs, parse_batch_targets, parse_metadata};
 pub use names::{check_cluster_filter, parse_cluster, parse_grouped, parse_host, service_key};
 pub use parameter::{Parameter, ParameterKind, ParameterPlace};

@@ -8,7 +8,7 @@ use crate::error::Error;
 use crate::servers::{Address, Call, Repeat};
 use bytes::Bytes;
 use hyper::Method;
-use serde::Deserialize;
+use muster_wire::AccessToken;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
@@ -16,12 +16,6 @@ use tokio::time::Instant;
 
 /// Servers hash passwords slowly, and one after the other.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(35);
-/// The part of its lifetime after which a token is replaced.
-const RENEWED_AFTER: f64 = 0.8;
-/// A token that is refused although it is younger than this is not replaced: a permission is missing, not a login.
-const RENEWED_MIN: Duration = Duration::from_secs(10);
-/// The lifetime of a token if the server does not tell it.
-const DEFAULT_SECONDS: u64 = 300;
 /// A failed login is not repeated at the same server for this time. Otherwise, each service of a client would cause one.
 const PAUSE: Duration = Duration::from_secs(1);
 
@@ -44,33 +38,10 @@ pub(super) enum Credentials {
     },
 }
 
-#[derive(Deserialize)]
-struct Issued {
-    #[serde(alias = "accessToken")]
-    access_token: String,
-    #[serde(alias = "tokenTtl")]
-    expires_in: Option<u64>,
-}
-
-struct Token {
-    text: Arc<str>,
-    issued: Instant,
-    life: Duration,
-}
-
-impl Token {
-    /// Whether to use the token, and not to log in again.
-    fn is_good(&self, now: Instant, refused: Option<&str>) -> bool {
-        let age = now - self.issued;
-        let is_refused = refused == Some(&*self.text) && age >= RENEWED_MIN;
-        age < self.life.mul_f64(RENEWED_AFTER) && !is_refused
-    }
-}
-
 /// What the latest logins have brought.
 #[derive(Default)]
 struct State {
-    token: Option<Token>,
+    token: Option<AccessToken>,
     /// The latest login, if it has failed: where, when and why.
     failed: Option<(Address, Instant, Failure)>,
 }
@@ -109,8 +80,12 @@ impl Login {
         };
         let mut state = self.state.lock().await;
         let now = Instant::now();
-        if let Some(token) = state.token.as_ref().filter(|token| token.is_good(now, refused)) {
-            return Ok(Some(token.text.clone()));
+        if let Some(token) = state
+            .token
+            .as_ref()
+            .filter(|token| token.is_fresh(now.into_std(), refused))
+        {
+            return Ok(Some(token.text()));
         }
         let answer = match state.recent_failure(server, now) {
             Some(failure) => Err(failure),
@@ -121,25 +96,18 @@ impl Login {
                 answer
             }
         };
-        let issued = match answer {
-            Ok(issued) => issued,
+        match answer {
+            Ok(token) => Ok(Some(state.token.insert(token).text())),
             Err(failure) => {
                 // The old one is still valid for a while.
-                let valid = state.token.as_ref().filter(|token| token.issued.elapsed() < token.life);
-                let usable = valid.filter(|token| refused != Some(&*token.text));
-                return usable.map(|token| Some(token.text.clone())).ok_or(failure);
+                let now = Instant::now().into_std();
+                let usable = state.token.as_ref().filter(|token| token.is_valid(now, refused));
+                usable.map(|token| Some(token.text())).ok_or(failure)
             }
-        };
-        let text: Arc<str> = issued.access_token.into();
-        state.token = Some(Token {
-            text: text.clone(),
-            issued: Instant::now(),
-            life: Duration::from_secs(issued.expires_in.unwrap_or(DEFAULT_SECONDS)),
-        });
-        Ok(Some(text))
+        }
     }
 
-    async fn log_in(&self, credentials: &Credentials, server: &Address) -> Result<Issued, Failure> {
+    async fn log_in(&self, credentials: &Credentials, server: &Address) -> Result<AccessToken, Failure> {
         match credentials {
             Credentials::Password { user, password } => {
                 let form = [("username", user.as_str()), ("password", password.as_str())];
@@ -165,7 +133,7 @@ impl Login {
         }
     }
 
-    async fn post(&self, server: &Address, path: &str, form: &[(&str, &str)]) -> Result<Issued, Failure> {
+    async fn post(&self, server: &Address, path: &str, form: &[(&str, &str)]) -> Result<AccessToken, Failure> {
         let client = http_client(server, self.tls.as_ref(), LOGIN_TIMEOUT);
         let client = client.map_err(|error| Failure::Busy(error.to_string()))?;
         let call = Call {
@@ -179,9 +147,9 @@ impl Login {
         };
         match client.servers.call(call).await {
             Ok(answer) => {
-                let issued = serde_json::from_slice(&answer.body);
+                let issued = AccessToken::parse(&answer.body, Instant::now().into_std());
                 // The error must not quote the answer, which contains the token, nor the path, whose query can contain a secret.
-                issued.map_err(|_| Failure::Busy(format!("{} did not answer with a token", server.text)))
+                issued.ok_or_else(|| Failure::Busy(format!("{} did not answer with a token", server.text)))
             }
             // 429: too many failed logins.
             Err(Error::Refused { status, message, .. }) if matches!(status, 400..=428 | 430..=499 | 501) => {
@@ -211,20 +179,6 @@ mod tests {
     use super::*;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
-
-    #[test]
-    fn a_token_is_replaced_before_it_expires_and_after_a_refusal_unless_it_is_new() {
-        let now = Instant::now();
-        let token = Token {
-            text: "a".into(),
-            issued: now,
-            life: Duration::from_secs(100),
-        };
-        let is_good = |seconds, refused| token.is_good(now + Duration::from_secs(seconds), refused);
-        assert!(is_good(79, None) && !is_good(81, None));
-        assert!(is_good(9, Some("a")) && !is_good(11, Some("a")));
-        assert!(is_good(11, Some("b")), "another request has replaced it");
-    }
 
     #[test]
     fn a_login_that_has_just_failed_is_not_repeated_at_the_same_server() {

@@ -10,27 +10,19 @@ use hyper::{Method, Request};
 use muster_auth::Auth;
 use muster_net::link;
 use muster_runtime::{Clock, blocking};
+use muster_wire::AccessToken;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 /// Longer answers are parsed on another thread.
 const INLINE_BYTES_MAX: usize = 256 << 10;
-/// A token that is refused although it is younger than this is not replaced: a permission is missing, not a login.
-const RENEWED_MIN: Duration = Duration::from_secs(10);
 
 pub(super) type Form<'a> = [(&'a str, &'a str)];
 
 /// Pages of Nacos have no stable order, so everything is asked for at once.
 pub(super) const ONE_PAGE: [(&str, &str); 2] = [("pageNo", "1"), ("pageSize", "1000000")];
-
-struct Token {
-    text: Arc<str>,
-    issued: Instant,
-    life: Duration,
-}
 
 /// The servers of a Nacos cluster, and the login that they share.
 pub(crate) struct Source {
@@ -38,7 +30,7 @@ pub(crate) struct Source {
     pub(super) network: Arc<dyn Network>,
     auth: Auth,
     /// Locked during a login, so that requests at the same time cause one.
-    token: tokio::sync::Mutex<Option<Token>>,
+    token: tokio::sync::Mutex<Option<AccessToken>>,
     clock: Clock,
 }
 
@@ -145,12 +137,9 @@ impl Source {
             return Ok(None);
         }
         let mut token = self.token.lock().await;
-        let is_good = |token: &&Token| {
-            let age = self.clock.now() - token.issued;
-            age < token.life / 2 && (refused != Some(&*token.text) || age < RENEWED_MIN)
-        };
-        if let Some(token) = token.as_ref().filter(is_good) {
-            return Ok(Some(token.text.clone()));
+        let is_fresh = |token: &&AccessToken| token.is_fresh(self.clock.now(), refused);
+        if let Some(token) = token.as_ref().filter(is_fresh) {
+            return Ok(Some(token.text()));
         }
         let Some((user, password)) = self.record().login(&self.auth)? else {
             return Ok(None);
@@ -165,16 +154,10 @@ impl Source {
                 sent => sent?,
             };
         }
-        let issued: Value = serde_json::from_slice(&answer.1).unwrap_or_default();
-        let Some(text) = issued["accessToken"].as_str() else {
+        let Some(issued) = AccessToken::parse(&answer.1, self.clock.now()) else {
             return Err(login_error(url, [&user, &password], answer.0, &reason(&answer.1)));
         };
-        let issued = token.insert(Token {
-            text: text.into(),
-            issued: self.clock.now(),
-            life: Duration::from_secs(issued["tokenTtl"].as_u64().unwrap_or(300)),
-        });
-        Ok(Some(issued.text.clone()))
+        Ok(Some(token.insert(issued).text()))
     }
 
     async fn send(
