@@ -3,7 +3,7 @@
 //! A call sends one message to one [`Route`] of one member and returns one message. The crates above declare each
 //! call as an [`Rpc`] with the types of its messages. Raft and the ephemeral store pass bytes, and register a [`Handler`].
 //!
-//! [`Transport`] has two implementations. [`grpc`] connects processes. [`memory`] connects the members of one test, and
+//! [`Transport`] has two implementations. [`grpc`] connects processes. `memory`, with the feature `testing`, connects the members of one test, and
 //! can cut and delay the links between them.
 //!
 //! Each call names its caller, its receiver and its cluster, and a node refuses a call that is meant for another node.
@@ -12,6 +12,7 @@
 mod error;
 mod gate;
 pub mod grpc;
+#[cfg(any(test, feature = "testing"))]
 pub mod memory;
 mod route;
 mod rpc;

@@ -39,7 +39,7 @@ mod rollback;
 mod rules;
 mod search;
 mod store;
-#[doc(hidden)]
+#[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod usage;
 mod writes;

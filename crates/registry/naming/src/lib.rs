@@ -19,7 +19,7 @@
 //! - A query for an unknown service uses no memory.
 //! - Every request is checked against the permissions of its caller, see [`Context`].
 //!
-//! The crates for the protocols are tested with [`testing::Testbed`].
+//! The crates for the protocols are tested with `testing::Testbed`, which needs the feature `testing`.
 
 mod access;
 mod answers;
@@ -63,7 +63,7 @@ mod slot;
 mod summaries;
 mod switch_values;
 mod switches;
-#[doc(hidden)]
+#[cfg(any(test, feature = "testing"))]
 pub mod testing;
 #[cfg(test)]
 mod tests;

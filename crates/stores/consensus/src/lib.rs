@@ -109,6 +109,7 @@ mod status_task;
 #[cfg(test)]
 mod suite;
 mod term_limit;
+#[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod types;
 mod unnamed;

@@ -46,7 +46,7 @@ mod snapshot;
 mod state;
 mod state_hash;
 mod store;
-#[doc(hidden)]
+#[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod unfinished;
 mod upgrade;

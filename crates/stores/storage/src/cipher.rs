@@ -95,6 +95,7 @@ impl Keys {
         }
     }
 
+    #[cfg(any(test, feature = "testing"))]
     pub(crate) fn observed_by(self, observer: Observer) -> Self {
         Self {
             observer: Some(observer),

@@ -13,7 +13,7 @@
 //! before a snapshot is deleted. A checkpoint may be lost at any time, because the snapshot and the log contain
 //! everything that is in it.
 //!
-//! [`SledTables`] reaches the disk through [`Tables`], and the other types through [`Disk`]. [`testing::FaultyDisk`] implements both traits
+//! [`SledTables`] reaches the disk through [`Tables`], and the other types through [`Disk`]. `testing::FaultyDisk` implements both traits
 //! for tests. It simulates the loss of unsynced data, partial writes, a full disk, failed syncs and power loss.
 //!
 //! With [`Keys`], a [`DataFolder`] encrypts all data that is written through these two traits.
@@ -32,6 +32,7 @@ mod random_id;
 mod sled_table;
 mod snapshots;
 mod tables;
+#[cfg(any(test, feature = "testing"))]
 pub mod testing;
 
 pub use cipher::{Fingerprint, Key, Keys};
