@@ -63,6 +63,7 @@ impl Node {
                 transport: Network::new().join(MemberId(1)),
                 clock: Clock::system(),
                 sink: Arc::new(NoClients),
+                connections: None,
                 tasks: tasks.clone(),
                 peer_tasks: tasks,
             };
@@ -71,8 +72,7 @@ impl Node {
                 ..Settings::default()
             };
             let core = Core::start(&settings, world).await.expect("a node");
-            core.loaded(WITHIN).await;
-            core.open();
+            core.loaded(WITHIN).await.open();
             core
         });
         let node = Self {

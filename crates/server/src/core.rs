@@ -19,7 +19,7 @@ use muster_runtime::{Clock, HybridClock, TaskKind, Tasks, blocking};
 use muster_storage::{Disk, Tables};
 use muster_transport::{Affiliation, Transport};
 use std::collections::BTreeSet;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
@@ -39,6 +39,8 @@ pub struct World {
     pub clock: Clock,
     /// Sends pushes to clients.
     pub sink: Arc<dyn Sink>,
+    /// The gRPC connections of clients. `None` for a node without a listener.
+    pub connections: Option<Arc<dyn ConnectionList>>,
     /// For the parts that serve clients.
     pub tasks: Tasks,
     /// For the parts that other members wait for: the log, its replication and the calls between members. They have
@@ -62,13 +64,22 @@ pub struct Core {
     pub configs: muster_config::Store,
     /// What this node tells the other members about its data folder.
     pub(crate) storage: watch::Sender<Option<StorageReport>>,
-    connections: LateConnections,
+    connections: Option<Arc<dyn ConnectionList>>,
     clock: Clock,
     tasks: Tasks,
 }
 
-/// Set by [`Core::balance`].
-type LateConnections = Arc<OnceLock<Arc<dyn ConnectionList>>>;
+/// A node that has all instances. Only such a node can become ready (G8).
+#[must_use = "the node is not ready before `open`"]
+pub struct Loaded<'a>(&'a Core);
+
+impl Loaded<'_> {
+    /// Tells the other members that this node is ready, and starts pushing to clients.
+    pub fn open(self) {
+        self.0.membership.set_ready(true);
+        self.0.push.open();
+    }
+}
 
 impl Core {
     /// Starts all parts. They answer the other members immediately. Clients must wait until [`Core::loaded`] returns.
@@ -90,6 +101,7 @@ impl Core {
     pub async fn start_at_level(settings: &Settings, world: World, level: Level) -> anyhow::Result<Self> {
         let (transport, clock) = (world.transport.clone(), world.clock.clone());
         let (tasks, peer_tasks) = (world.tasks.clone(), world.peer_tasks.clone());
+        let connections = world.connections.clone();
         let hybrid = HybridClock::new(clock.clone());
         let local = settings.local_member();
         let configured = settings.configured_members();
@@ -147,7 +159,6 @@ impl Core {
         };
         let naming = Naming::start(changes, components, &tasks);
         let storage = watch::Sender::default();
-        let connections = LateConnections::default();
         report_state(&membership, &naming, storage.subscribe(), connections.clone());
         let configs = muster_config::Store::start(
             settings.configs(),
@@ -177,7 +188,7 @@ impl Core {
     /// committed changes. If there is no leader for `leader_wait`, it continues with the persistent instances on its
     /// disk, because ephemeral instances need no leader. A node that belongs to no group keeps waiting, and so does
     /// one whose state differs from that of the others (G14).
-    pub async fn loaded(&self, leader_wait: Duration) {
+    pub async fn loaded(&self, leader_wait: Duration) -> Loaded<'_> {
         let mut loading = self.ephemeral.loading();
         let mut logged = String::new();
         loop {
@@ -221,6 +232,7 @@ impl Core {
             tokio::time::sleep(LOOK_EVERY).await;
         }
         self.naming.refresh_switches();
+        Loaded(self)
     }
 
     /// False for a node that belongs to no group, because it has no instances.
@@ -229,13 +241,13 @@ impl Core {
         status.initialized && status.leader.is_none() && !status.levels.needs_upgrade
     }
 
-    /// Tells the other members the number of these connections, and moves some if there are too many. Call it once.
-    pub fn balance(&self, connections: Arc<dyn ConnectionList>) -> Arc<Balancer> {
-        let connections = self.connections.get_or_init(|| connections).clone();
+    /// Starts to move connections to other members whenever this node has too many.
+    pub fn balance(&self) -> Option<Arc<Balancer>> {
+        let connections = self.connections.clone()?;
         let balancer = Balancer::new(self.naming.clone(), connections, self.clock.clone());
         self.tasks
             .spawn_until_shutdown("balance", TaskKind::Contained, balancer.clone().run());
-        balancer
+        Some(balancer)
     }
 
     /// Returns the parts that read other sites over `network`.
@@ -261,12 +273,6 @@ impl Core {
             clock,
             network,
         }
-    }
-
-    /// Tells the other members that this node is ready, and starts pushing to clients.
-    pub fn open(&self) {
-        self.membership.set_ready(true);
-        self.push.open();
     }
 
     /// Waits for a failure after which the node cannot continue.
@@ -351,7 +357,7 @@ fn report_state(
     membership: &Membership,
     naming: &Naming,
     storage: watch::Receiver<Option<StorageReport>>,
-    connections: LateConnections,
+    connections: Option<Arc<dyn ConnectionList>>,
 ) {
     let naming = naming.clone();
     membership.report_with(Arc::new(move || Report {
@@ -361,7 +367,7 @@ fn report_state(
         ephemeral_instances: Some(naming.ephemeral().counts().instances as u64),
         subscriptions: Some(naming.push().subscriptions_count() as u64),
         storage: storage.borrow().clone(),
-        connections: connections.get().map(|all| ConnectionsReport {
+        connections: connections.as_ref().map(|all| ConnectionsReport {
             open: all.count().try_into().unwrap_or(u32::MAX),
             max: all.count_max().try_into().unwrap_or(u32::MAX),
         }),

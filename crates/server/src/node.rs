@@ -209,6 +209,7 @@ impl Node {
                 Arc::new(udp.clone()),
                 Arc::new(listeners.connections.clone()),
             )),
+            connections: Some(Arc::new(listeners.connections.clone())),
             tasks: tasks.clone(),
             peer_tasks,
         };
@@ -262,12 +263,12 @@ impl Node {
         let (core, http, tasks) = (&self.core, &self.listeners.http, &self.tasks);
         let eureka = Arc::new(LazyEureka::new(core.naming.clone(), self.clock.clone()));
         let loading = async {
-            core.loaded(leader_wait).await;
+            let loaded = core.loaded(leader_wait).await;
             let link = Link::open(self.link_parts(eureka.clone()), tasks).await;
             let sites = Sites::open(core.site_parts(self.transport.clone(), to_sites), tasks).await;
-            (Arc::new(link), Arc::new(sites))
+            (loaded, Arc::new(link), Arc::new(sites))
         };
-        let (link, sites) = tokio::select! {
+        let (loaded, link, sites) = tokio::select! {
             loaded = systemd::start_until(loading) => loaded,
             () = tasks.shutdown().begun() => return,
             // The node is stopping and must not become ready.
@@ -287,13 +288,13 @@ impl Node {
             eureka,
             may_have_served: core.consensus.founding_level().is_none(),
             connections: Some(Arc::new(connections.clone())),
-            balancer: Some(core.balance(Arc::new(connections.clone()))),
+            balancer: core.balance(),
             dns: dns.map(|dns| dns.open(naming.clone(), auth.clone())),
             collector: self.listeners.collector.clone(),
         };
         let states = States::new(http.state(), parts);
         http.open(naming.clone(), auth.clone(), states.apis());
-        core.open();
+        loaded.open();
         let operations = states.operations;
         if let Some(webhook) = webhook {
             webhook.start(&operations, naming.clone(), tasks);

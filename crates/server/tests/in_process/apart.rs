@@ -23,6 +23,7 @@ async fn member(id: u64, network: &Network, folder: &Path, threads: &Threads) ->
         transport: network.join(MemberId(id)),
         clock: Clock::system(),
         sink: Arc::new(NoClients),
+        connections: None,
         tasks,
         peer_tasks: peer_tasks.clone(),
     };
@@ -44,8 +45,7 @@ async fn a_group_commits_while_no_thread_is_left_for_clients() {
         members.push(member(id, &network, folder.path(), &threads).await);
     }
     for (core, _) in &members {
-        core.loaded(WITHIN).await;
-        core.open();
+        core.loaded(WITHIN).await.open();
     }
     let term = |core: &Core| core.consensus.status().term;
     let before = term(&members[0].0);

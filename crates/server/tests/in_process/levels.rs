@@ -28,14 +28,14 @@ fn run(disks: &[FaultyDisk], levels: &[Level], check: impl AsyncFnOnce(&[Core]))
                 transport: network.join(MemberId(id)),
                 clock: Clock::manual(1_700_000_000_000),
                 sink: Arc::new(NoClients),
+                connections: None,
                 tasks: tasks.clone(),
                 peer_tasks: tasks,
             };
             cores.push(Core::start_at_level(&settings(id, Path::new("/data")), world, *level).await?);
         }
         for core in &cores {
-            core.loaded(SOON).await;
-            core.open();
+            core.loaded(SOON).await.open();
         }
         check(&cores).await;
         Ok(())

@@ -26,14 +26,14 @@ async fn cluster(disks: &[FaultyDisk], folder: &Path) -> Vec<Core> {
             transport: network.join(MemberId(id)),
             clock: Clock::manual(1_700_000_000_000),
             sink: Arc::new(NoClients),
+            connections: None,
             tasks: tasks.clone(),
             peer_tasks: tasks,
         };
         cores.push(Core::start(&settings(id, folder), world).await.unwrap());
     }
     for core in &cores {
-        core.loaded(LEADER_WAIT).await;
-        core.open();
+        core.loaded(LEADER_WAIT).await.open();
     }
     cores
 }

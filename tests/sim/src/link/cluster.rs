@@ -49,11 +49,12 @@ impl Cluster {
             transport: transport.clone(),
             clock: self.clock.clone(),
             sink: Arc::new(Pushes::default()),
+            connections: None,
             tasks: tasks.clone(),
             peer_tasks: tasks.clone(),
         };
         let core = Core::start(&settings, world).await.expect("the node starts");
-        core.loaded(Duration::from_millis(settings.leader_wait_ms)).await;
+        let loaded = core.loaded(Duration::from_millis(settings.leader_wait_ms)).await;
         let parts = Parts {
             naming: core.naming.clone(),
             configs: core.configs.clone(),
@@ -66,7 +67,7 @@ impl Cluster {
             network: Some(Arc::new(Wire(self.remote.clone()))),
         };
         let link = Link::open(parts, &tasks).await;
-        core.open();
+        loaded.open();
         Arc::new(Node { core, link, tasks })
     }
 

@@ -121,11 +121,12 @@ impl Clusters {
             transport: transport.clone(),
             clock: self.clock.clone(),
             sink: Arc::new(Pushes::default()),
+            connections: None,
             tasks: tasks.clone(),
             peer_tasks: tasks.clone(),
         };
         let core = Core::start(&settings, world).await.expect("the node starts");
-        core.loaded(Duration::from_millis(settings.leader_wait_ms)).await;
+        let loaded = core.loaded(Duration::from_millis(settings.leader_wait_ms)).await;
         let sites = Sites::open(
             core.site_parts(
                 transport.clone(),
@@ -146,7 +147,7 @@ impl Clusters {
         }));
         muster_operations::peers::serve(&operations);
         sites.attach(&operations);
-        core.open();
+        loaded.open();
         self.nodes.lock().insert(
             place,
             Arc::new(Node {

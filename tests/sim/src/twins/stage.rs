@@ -172,14 +172,17 @@ impl Stage {
             transport: port.clone(),
             clock: self.clock.clone(),
             sink: Arc::new(Pushes::default()),
+            connections: None,
             tasks: tasks.clone(),
             peer_tasks: tasks.clone(),
         };
         let core = Core::start_at_level(&settings, world, self.level.get()).await?;
         let (opening, opened) = (core.clone(), is_open.clone());
         tasks.spawn_until_shutdown("opening", TaskKind::Contained, async move {
-            opening.loaded(Duration::from_millis(settings.leader_wait_ms)).await;
-            opening.open();
+            opening
+                .loaded(Duration::from_millis(settings.leader_wait_ms))
+                .await
+                .open();
             opened.store(true, Ordering::Release);
         });
         let process = Rc::new(Process {

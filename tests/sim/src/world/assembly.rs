@@ -95,6 +95,7 @@ pub(super) async fn start(given: Given) -> anyhow::Result<Parts> {
         transport,
         clock: clock.clone(),
         sink: listeners.clone(),
+        connections: Some(listeners.clone()),
         tasks: tasks.clone(),
         peer_tasks: tasks.clone(),
     };
@@ -103,10 +104,10 @@ pub(super) async fn start(given: Given) -> anyhow::Result<Parts> {
     let opening = core.clone();
     let leader_wait = Duration::from_millis(settings.leader_wait_ms);
     tasks.spawn("opening", TaskKind::Critical, async move {
-        opening.loaded(leader_wait).await;
-        opening.balance(listeners.clone());
+        let loaded = opening.loaded(leader_wait).await;
+        opening.balance();
         listeners.open();
-        opening.open();
+        loaded.open();
     });
     Ok(Parts { core, tasks })
 }
