@@ -3,7 +3,7 @@
 //! Each page or area has a folder with its `routes.rs`, its handlers, its views and its `texts.rs`. The main page of a folder is
 //! in `handlers.rs` and `view.rs`; a smaller page has both in one file. `html` and `request` have what all pages share.
 //!
-//! A handler reads the parameters, calls the same functions as the admin API, and fills a view, whose pure function `render`
+//! A handler parses the parameters into a struct, calls the same functions as the admin API, and fills a view, whose pure function `render`
 //! returns the HTML. A visitor is an ordinary caller with the same permissions. `maud` escapes every text, so names and metadata
 //! of hostile clients are shown as they are.
 //!

@@ -138,6 +138,15 @@ pub(crate) fn description_of<H: Signature<Args>, Args>() -> &'static Description
     kept(TypeId::of::<H>(), H::description)
 }
 
+/// The same for a form that a handler parses itself.
+pub(crate) fn description_of_fields<T: JsonSchema + 'static>() -> &'static Description {
+    kept(TypeId::of::<T>(), || {
+        let mut description = Description::default();
+        description.takes_fields::<T>();
+        description
+    })
+}
+
 fn kept(handler: TypeId, derive: fn() -> Description) -> &'static Description {
     static KEPT: RwLock<BTreeMap<TypeId, &Description>> = RwLock::new(BTreeMap::new());
     if let Some(description) = KEPT.read().unwrap_or_else(PoisonError::into_inner).get(&handler) {

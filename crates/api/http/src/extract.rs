@@ -5,7 +5,7 @@
 //! ```
 
 use crate::code::Code;
-use crate::describe::{Describe, DescribeAnswer, Description};
+use crate::describe::{Describe, DescribeAnswer, Description, description_of_fields};
 use crate::failure::Failure;
 use crate::reply::Reply;
 use axum::body::Body;
@@ -68,6 +68,15 @@ impl RawParams {
     pub fn of(parts: &Parts) -> Self {
         Self(checked(parts).clone())
     }
+
+    /// Reads the fields of `T` as [`Params`] does, but trims texts. It is for forms that people fill in: the handler can check permissions
+    /// first, and can show the form again with the error.
+    ///
+    /// # Errors
+    /// A required field is absent or blank, or a value has the wrong type.
+    pub fn parse<T: DeserializeOwned + JsonSchema + 'static>(&self) -> Result<T, Refusal> {
+        typed(trimmed_fields(description_of_fields::<T>(), self)?)
+    }
 }
 
 impl Deref for RawParams {
@@ -97,9 +106,7 @@ impl<S: Sync, T: DeserializeOwned> FromRequestParts<S> for Params<T> {
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Failure> {
         let checked = checked(parts);
-        let fields = fields(checked.description, &checked.form)?;
-        let parsed = serde_json::from_value(fields).map_err(|error| Refusal::Text(error.to_string()))?;
-        Ok(Self(parsed))
+        Ok(Self(typed(fields(checked.description, &checked.form)?)?))
     }
 }
 
@@ -107,6 +114,24 @@ impl<T: JsonSchema> Describe for Params<T> {
     fn describe(description: &mut Description) {
         description.takes_fields::<T>();
     }
+}
+
+fn typed<T: DeserializeOwned>(fields: Value) -> Result<T, Refusal> {
+    serde_json::from_value(fields).map_err(|error| Refusal::Text(error.to_string()))
+}
+
+fn trimmed_fields(description: &Description, form: &Form<'_>) -> Result<Value, Refusal> {
+    let mut fields = fields(description, form).map_err(|refusal| match refusal {
+        // People need not know the type that it has in Java.
+        Refusal::Absent { name, .. } => Refusal::Required(name),
+        other => other,
+    })?;
+    for value in fields.as_object_mut().into_iter().flat_map(Map::values_mut) {
+        if let Value::String(text) = value {
+            *text = text.trim().to_owned();
+        }
+    }
+    Ok(fields)
 }
 
 /// Reads the described fields, with the same rules and errors as all other parameters have.
@@ -236,6 +261,14 @@ mod tests {
             read("name=7&pageNo=+2&dryRun=On&order=up&weight="),
             Ok(json!({ "name": "7", "pageNo": 2, "dryRun": true, "order": "up" }))
         );
+    }
+
+    #[test]
+    fn the_texts_of_a_form_are_trimmed_and_a_blank_one_is_named() {
+        let description = description_of_fields::<Example>();
+        let read = |query: &str| trimmed_fields(description, &Form::parse(query.as_bytes(), b""));
+        assert_eq!(read("name=+a+b+").unwrap()["name"], "a b");
+        assert!(matches!(read("name=+"), Err(Refusal::Required("name"))));
     }
 
     #[test]

@@ -8,6 +8,7 @@ use crate::configs::parts::namespaces;
 use crate::html::frame::Section;
 use crate::html::notice::FormError;
 use crate::request::failure::{form_error, show_again};
+use crate::request::forms::{Confirmation, NameForm};
 use crate::request::frame::frame;
 use crate::request::visit::{Visit, page, see_other};
 use hyper::StatusCode;
@@ -19,10 +20,29 @@ use muster_http::reply::Reply;
 use muster_http::sender::session_token;
 use muster_model::{NamespaceId, Permission};
 use muster_wire::{Form, Refusal};
+use schemars::JsonSchema;
+use serde::Deserialize;
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 /// The newest events that a page shows.
 const EVENTS_SHOWN: usize = 200;
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct AccessForm {
+    tab: String,
+    q: String,
+    /// The outcome of events.
+    is: String,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct AccountForm {
+    kind: AccountKind,
+    name: Option<String>,
+    #[serde(default)]
+    new: bool,
+}
 
 /// The visitor as the author of a change, whatever the mode of access control allows.
 pub(crate) async fn author(call: &Visit) -> Result<Request, Failure> {
@@ -53,29 +73,29 @@ pub(super) async fn administrator(call: &Visit) -> Result<Request, Failure> {
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let (visitor, auth) = (administrator(&call).await?, &call.auth);
-    let outcome = call.form.optional("is").unwrap_or_default();
-    let search = call.form.optional("q").unwrap_or_default();
+    let form: AccessForm = call.form.parse()?;
+    let (outcome, search) = (&*form.is, &*form.q);
     let view = AccessPage {
-        rows: match call.form.optional("tab") {
-            Some("roles") => AccessRows::Roles(roles(
+        rows: match &*form.tab {
+            "roles" => AccessRows::Roles(roles(
                 &auth.users(&visitor)?,
                 &auth.clients(&visitor)?,
                 auth.grants(&visitor)?,
                 search,
             )),
-            Some("clients") => {
+            "clients" => {
                 let clients = auth.clients(&visitor)?.into_iter();
                 let found = clients.filter(|client| client.id.contains(search));
                 AccessRows::Clients(found.take(AccessPage::SHOWN).collect())
             }
-            Some("tokens") => {
+            "tokens" => {
                 let wanted = |held: &Authorization| held.user.contains(search) || held.client.contains(search);
                 // There can be many.
                 let find = || auth.authorizations(&visitor, AccessPage::SHOWN, wanted);
                 let found = call.server.listings.in_turn(call.context.source, find).await??;
                 AccessRows::Tokens(found)
             }
-            Some("events") => {
+            "events" => {
                 let wanted = |entry: &AuditEntry| outcome.is_empty() || entry.event.outcome.as_str() == outcome;
                 AccessRows::Events(auth.audit(EVENTS_SHOWN, wanted))
             }
@@ -116,16 +136,11 @@ fn roles(users: &[User], clients: &[OAuthClient], grants: Vec<Grant>, search: &s
     found.take(AccessPage::SHOWN).map(row).collect()
 }
 
-fn kind(form: &Form<'_>) -> Result<AccountKind, Refusal> {
-    let text = form.required("kind")?;
-    AccountKind::parse(text).ok_or_else(|| Refusal::Text(format!("kind cannot be {text:?}")))
-}
-
 /// Shows the form for an account: empty for a new one.
 pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     let visitor = administrator(&call).await?;
-    let (kind, name) = (kind(&call.form)?, call.form.optional("name").unwrap_or_default());
-    let question = present(&call, &visitor, kind, name)?;
+    let AccountForm { kind, name, .. } = call.form.parse()?;
+    let question = present(&call, &visitor, kind, &name.unwrap_or_default())?;
     Ok(page(question.render(&frame(&call, Some(Section::Access)))))
 }
 
@@ -177,16 +192,17 @@ fn present(call: &Visit, visitor: &Request, kind: AccountKind, name: &str) -> Re
 /// Creates or changes an account.
 pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let (visitor, form) = (administrator(&call).await?, &call.form);
-    let (kind, name) = (kind(form)?, form.required("name")?);
+    let AccountForm { kind, new: is_new, .. } = form.parse()?;
+    let (name, Confirmation { basis, .. }) = (&*form.parse::<NameForm>()?.name, form.parse()?);
     let now = present(&call, &visitor, kind, name)?;
     let frame = frame(&call, Some(Section::Access));
-    let (status, refused) = if form.optional("basis").is_some_and(|basis| basis != now.basis) {
+    let (status, refused) = if basis.is_some_and(|basis| basis != now.basis) {
         (StatusCode::CONFLICT, now.conflict())
     } else {
         let saved = match kind {
-            AccountKind::User => save_user(&call, &visitor, name).await.map(|()| None),
-            AccountKind::Role => save_role(&call, &visitor, name).await.map(|()| None),
-            AccountKind::Client => save_client(&call, &visitor, name).await,
+            AccountKind::User => save_user(&call, &visitor, name, is_new).await.map(|()| None),
+            AccountKind::Role => save_role(&call, &visitor, name, is_new).await.map(|()| None),
+            AccountKind::Client => save_client(&call, &visitor, name, is_new).await,
         };
         match saved {
             Ok(None) => return Ok(see_other(&kind.page())),
@@ -197,7 +213,7 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     };
     let typed = |name| form.verbatim(name).unwrap_or_default().to_owned();
     let question = AccountQuestion {
-        is_new: is_new(form),
+        is_new,
         roles: parts(form, "roles", ',').join(", "),
         permissions: permissions::typed(form),
         scopes: typed("scopes"),
@@ -209,10 +225,6 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     Ok(page(question.render(&frame)).with_status(status))
 }
 
-fn is_new(form: &Form<'_>) -> bool {
-    form.is_true("new")
-}
-
 /// The parts of a field, without blank ones, and once each.
 fn parts(form: &Form<'_>, name: &str, by: char) -> Vec<String> {
     let parts = form.all(name).flat_map(|value| value.split(by)).map(str::trim);
@@ -221,10 +233,10 @@ fn parts(form: &Form<'_>, name: &str, by: char) -> Vec<String> {
     wanted.map(str::to_owned).collect()
 }
 
-async fn save_user(call: &Visit, visitor: &Request, name: &str) -> Result<(), Failure> {
+async fn save_user(call: &Visit, visitor: &Request, name: &str, is_new: bool) -> Result<(), Failure> {
     let password = call.form.verbatim("password").unwrap_or_default();
     let roles = parts(&call.form, "roles", ',');
-    let saved = call.auth.save_user(visitor, name, is_new(&call.form), password, &roles);
+    let saved = call.auth.save_user(visitor, name, is_new, password, &roles);
     Ok(saved.await?)
 }
 
@@ -232,10 +244,10 @@ fn line(grant: &Grant) -> String {
     format!("{} {}", grant.resource, grant.action)
 }
 
-async fn save_role(call: &Visit, visitor: &Request, role: &str) -> Result<(), Failure> {
+async fn save_role(call: &Visit, visitor: &Request, role: &str, is_new: bool) -> Result<(), Failure> {
     let mut held = call.auth.grants(visitor)?;
     held.retain(|grant| grant.role == role);
-    if is_new(&call.form) && (!held.is_empty() || role == ADMIN_ROLE) {
+    if is_new && (!held.is_empty() || role == ADMIN_ROLE) {
         return Err(Refusal::Text(format!("the role {role} already exists")).into());
     }
     let meaning = |grant: &Grant| Permission::parse(&grant.resource, &grant.action).map(|read| read.to_string());
@@ -264,7 +276,7 @@ async fn save_role(call: &Visit, visitor: &Request, role: &str) -> Result<(), Fa
 }
 
 /// Returns the secret of a new client.
-async fn save_client(call: &Visit, visitor: &Request, id: &str) -> Result<Option<String>, Failure> {
+async fn save_client(call: &Visit, visitor: &Request, id: &str, is_new: bool) -> Result<Option<String>, Failure> {
     // Without scopes or audiences, a new client gets the defaults and another one keeps its own.
     let words = |name| Some(parts(&call.form, name, ' ')).filter(|words| !words.is_empty());
     let edit = OAuthClientEdit {
@@ -273,7 +285,7 @@ async fn save_client(call: &Visit, visitor: &Request, id: &str) -> Result<Option
         audiences: words("audiences"),
         ..OAuthClientEdit::default()
     };
-    if is_new(&call.form) {
+    if is_new {
         return Ok(call.auth.create_client(visitor, id, false, &edit).await?);
     }
     call.auth.edit_client(visitor, id, &edit).await?;
@@ -287,17 +299,17 @@ pub(super) async fn ask_delete(call: Visit) -> Result<Reply, Failure> {
 
 fn question(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
     let frame = frame(call, Some(Section::Access));
-    let (kind, name) = (kind(&call.form)?, call.form.required("name")?);
-    Ok(page(delete_account(&frame, kind, name, refused)))
+    let (AccountForm { kind, .. }, NameForm { name }) = (call.form.parse()?, call.form.parse()?);
+    Ok(page(delete_account(&frame, kind, &name, refused)))
 }
 
 pub(super) async fn delete(call: Visit) -> Result<Reply, Failure> {
     let (visitor, auth) = (administrator(&call).await?, &call.auth);
-    let (kind, name) = (kind(&call.form)?, call.form.required("name")?);
+    let (AccountForm { kind, .. }, NameForm { name }) = (call.form.parse()?, call.form.parse()?);
     let deleted = match kind {
-        AccountKind::User => auth.delete_user(&visitor, name).await,
-        AccountKind::Role => auth.remove_role(&visitor, name, None).await,
-        AccountKind::Client => auth.delete_client(&visitor, name).await,
+        AccountKind::User => auth.delete_user(&visitor, &name).await,
+        AccountKind::Role => auth.remove_role(&visitor, &name, None).await,
+        AccountKind::Client => auth.delete_client(&visitor, &name).await,
     };
     match deleted {
         Ok(()) => Ok(see_other(&kind.page())),

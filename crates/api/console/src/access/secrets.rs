@@ -6,11 +6,21 @@ use crate::html::frame::{Frame, Section};
 use crate::html::notice::FormError;
 use crate::html::question::question;
 use crate::request::failure::show_again;
+use crate::request::forms::NameForm;
 use crate::request::frame::frame;
 use crate::request::visit::{Visit, page, see_other};
 use maud::{Markup, html};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct RenewalForm {
+    /// Whether the old secrets or keys end at once.
+    end: bool,
+}
 
 pub(super) async fn ask_secret(call: Visit) -> Result<Reply, Failure> {
     administrator(&call).await?;
@@ -19,18 +29,19 @@ pub(super) async fn ask_secret(call: Visit) -> Result<Reply, Failure> {
 
 fn secret_question(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
     let frame = frame(call, Some(Section::Access));
-    Ok(page(new_client_secret(&frame, call.form.required("name")?, refused)))
+    let NameForm { name } = call.form.parse()?;
+    Ok(page(new_client_secret(&frame, &name, refused)))
 }
 
 /// Shows the new secret. The one before stays valid, unless the visitor ends it.
 pub(super) async fn make_secret(call: Visit) -> Result<Reply, Failure> {
-    let (visitor, id) = (administrator(&call).await?, call.form.required("name")?);
-    let ends_others = call.form.is_true("end");
-    match call.auth.create_client_secret(&visitor, id, ends_others).await {
+    let visitor = administrator(&call).await?;
+    let (NameForm { name }, RenewalForm { end }) = (call.form.parse()?, call.form.parse()?);
+    match call.auth.create_client_secret(&visitor, &name, end).await {
         Ok(secret) => {
             let frame = frame(&call, Some(Section::Access));
             // Browsers may keep other pages on disk.
-            Ok(page(client_secret(&frame, id, &secret)).not_cached())
+            Ok(page(client_secret(&frame, &name, &secret)).not_cached())
         }
         Err(error) => show_again(error, |refused| secret_question(&call, Some(&refused))),
     }
@@ -48,7 +59,8 @@ fn keys_question(call: &Visit, refused: Option<&FormError>) -> Reply {
 /// Lets new keys sign all tokens. The visitor can end all tokens of the old ones, also its own.
 pub(super) async fn make_keys(call: Visit) -> Result<Reply, Failure> {
     let visitor = administrator(&call).await?;
-    match call.auth.rotate_key(&visitor, call.form.is_true("end")).await {
+    let RenewalForm { end } = call.form.parse()?;
+    match call.auth.rotate_key(&visitor, end).await {
         Ok(()) => Ok(see_other(&AccountKind::Client.page())),
         Err(error) => show_again(error, |refused| Ok(keys_question(&call, Some(&refused)))),
     }

@@ -11,6 +11,8 @@ use crate::html::question::question;
 use crate::html::switcher::NamespaceRow;
 use maud::{Markup, html};
 use muster_auth::{AuditEntry, Authorization, OAuthClient, User};
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 /// The rows of one tab.
 #[derive(Clone, Debug)]
@@ -213,7 +215,8 @@ fn table<'r, R, const N: usize>(
 }
 
 /// What a form can create, change and delete.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
 pub(crate) enum AccountKind {
     User,
     Role,
@@ -227,12 +230,6 @@ impl AccountKind {
             AccountKind::Role => "role",
             AccountKind::Client => "client",
         }
-    }
-
-    /// Parses what [`AccountKind::as_str`] returns.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
-        let all = [AccountKind::User, AccountKind::Role, AccountKind::Client];
-        all.into_iter().find(|kind| kind.as_str() == text)
     }
 
     /// The tab with accounts of this kind.

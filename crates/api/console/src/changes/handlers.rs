@@ -5,6 +5,7 @@ use super::rows::{SHOWN, list, row};
 use super::view::{ChangePage, ChangesPage, DeliveryRow};
 use crate::html::frame::Section;
 use crate::request::failure::not_found;
+use crate::request::forms::IdForm;
 use crate::request::frame::frame;
 use crate::request::namespace::{listed_namespace, namespaces};
 use crate::request::visit::{Visit, options, page};
@@ -15,6 +16,16 @@ use muster_model::Resource;
 use muster_operations::change_progress;
 use muster_operations::recent_changes::{CHANGES_MAX, Query};
 use muster_operations::subscribers::{self, by_member};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct ChangesForm {
+    q: String,
+    /// Whether to show earlier changes, too.
+    all: bool,
+}
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let namespace = listed_namespace(&call)?;
@@ -23,14 +34,14 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         namespace: namespace.to_string(),
         ..Query::default()
     };
-    let search = call.form.optional("q").unwrap_or_default();
-    let is_long = call.form.is_true("all") || !search.is_empty();
+    let ChangesForm { q: search, all } = call.form.parse()?;
+    let is_long = all || !search.is_empty();
     let mut changes = list(&call, query, if is_long { CHANGES_MAX } else { SHOWN }).await?;
-    changes.search(options(&call.headers).texts, search);
+    changes.search(options(&call.headers).texts, &search);
     let view = ChangesPage {
         namespaces: namespaces(&call, &namespace)?,
         namespace: namespace.to_string(),
-        search: search.to_owned(),
+        search,
         changes,
         is_long,
     };
@@ -41,7 +52,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
 pub(super) async fn show_one(call: Visit) -> Result<Reply, Failure> {
     let key = key(&call.form)?;
     call.naming.check_read(&call.context, Resource::Service(&key))?;
-    let id = call.form.required("id")?;
+    let IdForm { id } = call.form.parse()?;
     let found = call.latest_changes(Query::of(&key), CHANGES_MAX).await?;
     let place = found.changes.iter().position(|change| change.id().to_string() == id);
     let place = place.ok_or_else(|| not_found("no node remembers this change"))?;

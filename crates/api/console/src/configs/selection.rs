@@ -1,5 +1,6 @@
 //! Finds the configurations that a visitor searches for, or has selected.
 
+use crate::request::forms::ListForm;
 use crate::request::visit::Visit;
 use muster_config::{Entry, Page, Search};
 use muster_http::failure::Failure;
@@ -78,7 +79,7 @@ pub(super) fn selected_keys(call: &Visit, namespace: &NamespaceId) -> Result<Vec
 pub(super) fn selected(call: &Visit, namespace: &NamespaceId) -> Result<Vec<(ConfigKey, Entry)>, Failure> {
     let keys = selected_keys(call, namespace)?;
     if keys.is_empty() {
-        let wanted = ConfigSearch::parse(namespace, call.form.optional("q").unwrap_or_default());
+        let wanted = ConfigSearch::parse(namespace, &call.form.parse::<ListForm>()?.q);
         return Ok(wanted.find(call, 0, usize::MAX)?.entries);
     }
     let mut found = Vec::new();

@@ -10,6 +10,7 @@ use crate::html::format::hidden_fields;
 use crate::html::notice::FormError;
 use crate::html::number::grouped;
 use crate::html::switcher::options;
+use crate::request::forms::ListForm;
 use crate::request::visit::{Visit, may, see_other};
 use crate::service::key::namespace;
 use bytes::Bytes;
@@ -241,7 +242,7 @@ impl TransferParams {
         call.naming.check_write(&call.context, Resource::Anything)?;
         let (frame, own, into) = (frame(call), namespace(&call.form)?, self.namespace(call)?);
         let (texts, keys, is_file) = (frame.texts(), selected_keys(call, &own)?, source == Source::File);
-        let search = call.form.optional("q").unwrap_or_default();
+        let search = &*call.form.parse::<ListForm>()?.q;
         let title = match &*keys {
             _ if is_file => texts.import_configs().to_owned(),
             [] => format!("{} {own} {search}", texts.clone_verb()),

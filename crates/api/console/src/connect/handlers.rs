@@ -5,15 +5,25 @@ use super::view::ConnectPage;
 use crate::html::frame::Section;
 use crate::request::frame::frame;
 use crate::request::visit::{Visit, page};
-use crate::service::key::{group, namespace};
+use crate::service::key::KeyForm;
 use muster_auth::Mode;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::Resource;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct ConnectForm {
+    /// The client library.
+    with: String,
+}
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     call.naming.check_read(&call.context, Resource::Anything)?;
-    let (form, config) = (&call.form, &call.server.config);
+    let (names, ConnectForm { with }) = (call.form.parse::<KeyForm>()?, call.form.parse()?);
+    let config = &call.server.config;
     let members = call.naming.membership().view();
     let connection = Connection {
         nodes: members
@@ -24,13 +34,13 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         prefix: config.prefix.trim_end_matches('/').to_owned(),
         has_tls: config.tls.is_some(),
         needs_login: config.access == Mode::Enforced,
-        namespace: namespace(form)?,
-        group: group(form)?,
-        name: form.optional("name").unwrap_or_default().to_owned(),
+        namespace: names.namespace()?,
+        group: names.group()?,
+        name: names.name,
     };
     let view = ConnectPage {
         connection,
-        library: Library::parse(form.optional("with").unwrap_or_default()),
+        library: Library::parse(&with),
     };
     Ok(page(view.render(&frame(&call, Some(Section::Services)))))
 }

@@ -19,11 +19,18 @@ use muster_http::reply::Reply;
 use muster_model::{Resource, ServiceKey};
 use muster_operations::selection::{FOUND_MAX, at_host};
 use muster_operations::subscribers::Query;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 /// The most namespaces whose subscribers are searched. All members are asked about each.
 const NAMESPACES_MAX: usize = 50;
+
+#[derive(Deserialize, JsonSchema)]
+struct HostForm {
+    host: String,
+}
 
 /// Selects the subscribers at a host, in each namespace. There are none at `host:port`, because subscribers have ports of their own.
 fn queries(call: &Visit, host: &str) -> Result<Vec<Query>, Failure> {
@@ -37,7 +44,7 @@ fn queries(call: &Visit, host: &str) -> Result<Vec<Query>, Failure> {
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     call.naming.check_read(&call.context, Resource::Anything)?;
-    let host = call.form.required("host")?;
+    let host = &*call.form.parse::<HostForm>()?.host;
     let (listings, source) = (&call.server.listings, call.context.source);
     let queries = listings.in_turn(source, || queries(&call, host)).await??;
     let has_all_namespaces = queries.len() < NAMESPACES_MAX;

@@ -10,6 +10,7 @@ use crate::html::frame::{Frame, Section};
 use crate::html::notice::FormError;
 use crate::html::question::{question, typed_name};
 use crate::request::failure::form_error;
+use crate::request::forms::Confirmation;
 use crate::request::frame::frame;
 use crate::request::visit::{Visit, page, see_other};
 use crate::service::handlers::metadata;
@@ -23,7 +24,15 @@ use muster_http::reply::Reply;
 use muster_model::{InstanceEdit, MetadataEdit, Resource};
 use muster_operations::selection::{preview, select};
 use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use std::collections::BTreeMap;
+
+#[derive(Deserialize, JsonSchema)]
+struct BatchForm {
+    act: String,
+    weight: Option<String>,
+}
 
 pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     let (question, _) = read(&call).await?;
@@ -40,8 +49,8 @@ async fn read(call: &Visit) -> Result<(BatchQuestion, Vec<Selection>), Failure> 
     for Selection { service, .. } in &chosen {
         call.naming.check_write(&call.context, Resource::Service(service))?;
     }
-    let text = call.form.required("act")?;
-    let act = BatchAction::parse(text).ok_or_else(|| Refusal::Text(format!("act cannot be {text:?}")))?;
+    let BatchForm { act: text, weight } = call.form.parse()?;
+    let act = BatchAction::parse(&text).ok_or_else(|| Refusal::Text(format!("act cannot be {text:?}")))?;
     let question = BatchQuestion {
         act,
         target,
@@ -49,7 +58,7 @@ async fn read(call: &Visit) -> Result<(BatchQuestion, Vec<Selection>), Failure> 
             .iter()
             .map(|chosen| effect(call, act, chosen))
             .collect::<Result<_, Failure>>()?,
-        weight: call.form.optional("weight").unwrap_or("1").to_owned(),
+        weight: weight.unwrap_or_else(|| "1".to_owned()),
         metadata: call.form.verbatim("metadata").unwrap_or_default().to_owned(),
         refused: None,
     };
@@ -86,10 +95,10 @@ fn effect(call: &Visit, act: BatchAction, chosen: &Selection) -> Result<Effect, 
 /// Does what the form says. If more is at stake now than the visitor has confirmed, the question comes again.
 pub(super) async fn act(call: Visit) -> Result<Reply, Failure> {
     let (mut question, chosen) = read(&call).await?;
-    let form = &call.form;
-    let (status, refused) = if form.optional("basis").is_some_and(|basis| question.is_outdated(basis)) {
+    let Confirmation { basis, confirm } = call.form.parse()?;
+    let (status, refused) = if basis.is_some_and(|basis| question.is_outdated(&basis)) {
         (StatusCode::CONFLICT, FormError::Outdated)
-    } else if question.needs_name() && form.optional("confirm") != Some(question.target.name()) {
+    } else if question.needs_name() && confirm != question.target.name() {
         (StatusCode::CONFLICT, FormError::Unconfirmed)
     } else {
         let _turn = match question.act {
@@ -116,9 +125,9 @@ async fn change(call: &Visit, act: BatchAction, chosen: &[Selection]) -> Result<
             ..InstanceEdit::default()
         },
         BatchAction::Metadata => {
-            call.form.required("metadata")?;
+            let added = metadata(&call.form)?.filter(|added| !added.is_empty());
             InstanceEdit {
-                metadata: metadata(&call.form)?.map(MetadataEdit::Merge),
+                metadata: Some(MetadataEdit::Merge(added.ok_or(Refusal::Required("metadata"))?)),
                 ..InstanceEdit::default()
             }
         }

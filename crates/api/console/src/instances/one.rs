@@ -8,22 +8,38 @@ use crate::html::frame::{Frame, Section};
 use crate::html::notice::FormError;
 use crate::html::question::{question, typed_name};
 use crate::request::failure::form_error;
+use crate::request::forms::Confirmation;
 use crate::request::frame::frame;
 use crate::request::visit::{Visit, page, see_other};
-use crate::service::handlers::{instance_row, is_confirmed, metadata, pairs, read};
+use crate::service::handlers::{instance_row, metadata, pairs, read};
 use crate::service::key::{key, service_link};
 use crate::service::metadata;
 use crate::service::view::{InstanceRow, instance_fields, instance_link};
 use crate::services::view::ServiceRow;
 use hyper::StatusCode;
 use maud::{Markup, html};
+use muster_http::extract::RawParams;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{InstanceEdit, InstanceKey, Kind, MetadataEdit, ServiceKey, Weight};
 use muster_naming::Error;
 use muster_operations::selection;
-use muster_wire::{Form, Refusal};
+use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use std::collections::BTreeSet;
+
+#[derive(Deserialize, JsonSchema)]
+struct InstanceForm {
+    address: String,
+    kind: String,
+    act: InstanceAction,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct WeightForm {
+    weight: f64,
+}
 
 /// What a form wants to do to which instance.
 struct InstanceRequest {
@@ -34,18 +50,18 @@ struct InstanceRequest {
 }
 
 impl InstanceRequest {
-    fn read(form: &Form<'_>) -> Result<Self, Refusal> {
+    fn read(form: &RawParams) -> Result<Self, Refusal> {
         let unknown = |name, text: &str| Refusal::Text(format!("{name} cannot be {text:?}"));
-        let (address, act) = (form.required("address")?, form.required("act")?);
+        let InstanceForm { address, kind, act } = form.parse()?;
         Ok(Self {
             service: key(form)?,
-            key: selection::address(address).ok_or_else(|| unknown("address", address))?,
-            kind: match form.required("kind")? {
+            key: selection::address(&address).ok_or_else(|| unknown("address", &address))?,
+            kind: match &*kind {
                 "ephemeral" => Kind::Ephemeral,
                 "persistent" => Kind::Persistent,
                 other => return Err(unknown("kind", other)),
             },
-            act: InstanceAction::parse(act).ok_or_else(|| unknown("act", act))?,
+            act,
         })
     }
 
@@ -93,10 +109,10 @@ async fn read_question(call: &Visit, request: &InstanceRequest) -> Result<Instan
 pub(super) async fn act(call: Visit) -> Result<Reply, Failure> {
     let request = InstanceRequest::read(&call.form)?;
     let mut question = read_question(&call, &request).await?;
-    let basis = call.form.optional("basis");
-    let (status, refused) = if basis.is_some_and(|basis| question.is_outdated(basis)) {
+    let Confirmation { basis, confirm } = call.form.parse()?;
+    let (status, refused) = if basis.is_some_and(|basis| question.is_outdated(&basis)) {
         (StatusCode::CONFLICT, outdated(&question))
-    } else if question.needs_name() && !is_confirmed(&call.form, &request.service) {
+    } else if question.needs_name() && confirm != request.service.name().as_str() {
         (StatusCode::CONFLICT, FormError::Unconfirmed)
     } else {
         match change(&call, &request, &question.instance).await {
@@ -153,14 +169,13 @@ async fn change(call: &Visit, request: &InstanceRequest, shown: &InstanceRow) ->
     undo::edit(call, &request.chosen(), &edit).await
 }
 
-pub(super) fn weight(form: &Form<'_>) -> Result<Weight, Refusal> {
-    let text = form.required("weight")?;
-    let number = text.parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
-    Weight::new(number).map_err(|error| Refusal::Text(error.to_string()))
+pub(super) fn weight(form: &RawParams) -> Result<Weight, Refusal> {
+    Weight::new(form.parse::<WeightForm>()?.weight).map_err(|error| Refusal::Text(error.to_string()))
 }
 
 /// What can be done to an instance.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
 pub(crate) enum InstanceAction {
     Enable,
     Disable,
@@ -169,13 +184,6 @@ pub(crate) enum InstanceAction {
 }
 
 impl InstanceAction {
-    const ALL: [InstanceAction; 4] = [
-        InstanceAction::Enable,
-        InstanceAction::Disable,
-        InstanceAction::Edit,
-        InstanceAction::Deregister,
-    ];
-
     pub(crate) fn as_str(self) -> &'static str {
         match self {
             InstanceAction::Enable => "enable",
@@ -183,11 +191,6 @@ impl InstanceAction {
             InstanceAction::Edit => "edit",
             InstanceAction::Deregister => "deregister",
         }
-    }
-
-    /// Parses what [`InstanceAction::as_str`] returns.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|act| act.as_str() == text)
     }
 }
 

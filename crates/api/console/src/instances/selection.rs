@@ -11,6 +11,8 @@ use muster_naming::Context;
 use muster_net::fair_queue::QueuePermit;
 use muster_operations::selection::{FOUND_MAX, at_host, parse_address};
 use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most services whose instances are changed together. All members are asked for the subscribers of each.
@@ -30,12 +32,18 @@ impl Selection {
     }
 }
 
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct HostForm {
+    host: Option<String>,
+}
+
 /// Reads which instances are meant: some of one service, or all at a host.
 pub(super) async fn read(call: &Visit) -> Result<(Target, Vec<Selection>), Failure> {
     let form = &call.form;
-    if let Some(host) = form.optional("host") {
-        let services = of_host(call, host).await?;
-        return Ok((Target::AtHost(host.to_owned()), services));
+    if let Some(host) = form.parse::<HostForm>()?.host {
+        let services = of_host(call, &host).await?;
+        return Ok((Target::AtHost(host), services));
     }
     let addresses = form.all("address").map(parse_address);
     let chosen = Selection {

@@ -22,15 +22,22 @@ use muster_model::ServiceKey;
 use muster_operations::failed_checks;
 use muster_operations::recent_changes::{CHANGES_MAX, Query};
 use muster_operations::why::Why;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 /// The changes of one instance on its page.
 const OF_INSTANCE: usize = 20;
+
+#[derive(Deserialize, JsonSchema)]
+struct AddressForm {
+    address: String,
+}
 
 /// Shows whether clients use an instance, why, and what has happened to it.
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let key = key(&call.form)?;
     let shown = read(&call, &key).await?;
-    let address = call.form.required("address")?;
+    let address = &*call.form.parse::<AddressForm>()?.address;
     let snapshot = &shown.overview.snapshot;
     let mut instances = snapshot.instances.iter();
     let listed = match instances.find(|instance| instance.key.to_string() == address) {

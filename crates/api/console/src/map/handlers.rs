@@ -15,25 +15,31 @@ use muster_http::reply::Reply;
 use muster_model::{GroupName, Resource, ServiceOrder};
 use muster_naming::{OverviewQuery, ServiceSearch, SubscriptionCounts};
 use muster_operations::subscribers::Query;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 /// Calls that are older than a day say little about what depends on what now.
 const LOOKBACK_MS: u64 = 86_400_000;
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct MapForm {
+    group: Option<String>,
+    name: String,
+    depth: usize,
+}
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let namespace = listed_namespace(&call)?;
     // Checks the permission first, because the next step queries all members.
     call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
     let mut subscriptions = Subscriptions::of_peers(&call, vec![Query::of_namespace(&namespace)]).await?;
+    let MapForm { group, name, depth } = call.form.parse()?;
     let query = MapQuery {
         namespace: namespace.to_string(),
-        group: call
-            .form
-            .optional("group")
-            .map_or_else(|| GroupName::default_group().to_string(), str::to_owned),
-        name: call.form.optional("name").unwrap_or_default().to_owned(),
-        depth: usize::try_from(call.form.int_or_zero("depth").unwrap_or(1))
-            .unwrap_or(1)
-            .clamp(1, MapQuery::DEPTH_MAX),
+        group: group.unwrap_or_else(|| GroupName::default_group().to_string()),
+        name,
+        depth: depth.clamp(1, MapQuery::DEPTH_MAX),
     };
     let everything = OverviewQuery {
         namespace: namespace.clone(),

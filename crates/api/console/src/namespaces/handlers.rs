@@ -4,6 +4,7 @@ use super::view::{NamespaceQuestion, NamespaceView, NamespacesPage, delete_names
 use crate::html::frame::Section;
 use crate::html::notice::FormError;
 use crate::request::failure::show_again;
+use crate::request::forms::IdForm;
 use crate::request::frame::frame;
 use crate::request::visit::{Visit, may, page, see_other};
 use muster_config::Search;
@@ -13,9 +14,20 @@ use muster_http::reply::Reply;
 use muster_model::{NamespaceId, NamespaceInfo, Resource};
 use muster_operations::namespaces::new_id;
 use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 /// The configurations that the question before a deletion names.
 const CONFIGS_NAMED: usize = 10;
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct NamespaceForm {
+    id: String,
+    name: String,
+    description: String,
+    new: bool,
+}
 
 /// All namespaces in which the visitor may read something, `public` first.
 fn all(call: &Visit) -> Result<Vec<NamespaceView>, Failure> {
@@ -51,11 +63,11 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
 
 /// Shows the form for a namespace: empty for a new one.
 pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
-    let id = call.form.optional("id").unwrap_or_default();
+    let NamespaceForm { id, .. } = call.form.parse()?;
     let known = all(&call)?.into_iter().find(|namespace| namespace.id == id);
     // Somebody can have deleted it since the visitor has seen it.
     let unknown = || NamespaceView {
-        id: id.to_owned(),
+        id: id.clone(),
         ..NamespaceView::default()
     };
     Ok(question(&call, known.unwrap_or_else(unknown), id.is_empty(), None))
@@ -72,14 +84,14 @@ fn question(call: &Visit, namespace: NamespaceView, is_new: bool, refused: Optio
 
 /// Creates a namespace, or changes its name and description.
 pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
-    let typed = |name: &str| call.form.optional(name).unwrap_or_default().to_owned();
+    let form: NamespaceForm = call.form.parse()?;
     let view = NamespaceView {
-        id: typed("id"),
-        name: typed("name"),
-        description: typed("description"),
+        id: form.id,
+        name: form.name,
+        description: form.description,
         ..NamespaceView::default()
     };
-    let is_new = call.form.is_true("new");
+    let is_new = form.new;
     match save_info(&call, &view, is_new).await {
         Ok(()) => Ok(see_other("namespaces")),
         Err(failure) => show_again(failure, |refused| Ok(question(&call, view, is_new, Some(refused)))),
@@ -114,7 +126,7 @@ pub(super) async fn ask_delete(call: Visit) -> Result<Reply, Failure> {
 
 fn removal(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
     let frame = frame(call, Some(Section::Services));
-    let id = NamespaceId::parse(call.form.required("id")?).map_err(Refusal::from)?;
+    let id = NamespaceId::parse(&call.form.parse::<IdForm>()?.id).map_err(Refusal::from)?;
     let configs = call
         .configs
         .search(&call.context, &Search::all(id.clone()), 0, CONFIGS_NAMED);
@@ -125,7 +137,7 @@ fn removal(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> 
 
 /// Deletes name and description of a namespace. Its services and configurations stay.
 pub(super) async fn delete(call: Visit) -> Result<Reply, Failure> {
-    let id = NamespaceId::parse(call.form.required("id")?).map_err(Refusal::from)?;
+    let id = NamespaceId::parse(&call.form.parse::<IdForm>()?.id).map_err(Refusal::from)?;
     match call.naming.delete_namespace(&call.context, &id).await {
         Ok(()) => Ok(see_other("namespaces")),
         Err(error) => show_again(error, |refused| removal(&call, Some(&refused))),

@@ -5,6 +5,7 @@ use super::view::{NodeRow, NodesPage, transfer_leader};
 use crate::html::frame::Section;
 use crate::html::notice::FormError;
 use crate::request::failure::{form_error, not_found, show_again};
+use crate::request::forms::Confirmation;
 use crate::request::frame::frame;
 use crate::request::visit::{Visit, may, page, see_other};
 use hyper::StatusCode;
@@ -14,7 +15,27 @@ use muster_http::reply::Reply;
 use muster_model::{MemberId, Resource};
 use muster_operations::member_status::{MemberStatus, of_cluster};
 use muster_operations::subscribers::whole_ms;
-use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+#[derive(Deserialize, JsonSchema)]
+struct LeaderForm {
+    to: u64,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct MemberForm {
+    id: u64,
+}
+
+/// The fields as they were typed, also if they are wrong.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct NewNodeForm {
+    id: Option<String>,
+    client_address: String,
+    peer_address: String,
+}
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let naming = &call.naming;
@@ -49,8 +70,7 @@ pub(super) async fn ask_leader(call: Visit) -> Result<Reply, Failure> {
 }
 
 fn question(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
-    let text = call.form.required("to")?;
-    let to = text.parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
+    let LeaderForm { to } = call.form.parse()?;
     let frame = frame(call, Some(Section::Nodes));
     Ok(page(transfer_leader(&frame, to, refused)))
 }
@@ -68,16 +88,16 @@ fn members(call: &Visit) -> Vec<MemberStatus> {
 }
 
 pub(super) async fn ask_add(call: Visit) -> Result<Reply, Failure> {
-    Ok(new_node(&call, None))
+    new_node(&call, None)
 }
 
-fn new_node(call: &Visit, refused: Option<FormError>) -> Reply {
+fn new_node(call: &Visit, refused: Option<FormError>) -> Result<Reply, Failure> {
     let members = members(call);
     let present: Vec<_> = members
         .iter()
         .map(|member| format!("{}@{}", member.id, member.client_address))
         .collect();
-    let typed = |name: &str| call.form.optional(name).map(str::to_owned);
+    let typed: NewNodeForm = call.form.parse()?;
     let view = NewNode {
         next: members
             .iter()
@@ -86,19 +106,19 @@ fn new_node(call: &Visit, refused: Option<FormError>) -> Reply {
             .unwrap_or(0)
             .saturating_add(1),
         members: present.join(","),
-        id: typed("id"),
-        client_address: typed("client_address").unwrap_or_default(),
-        peer_address: typed("peer_address").unwrap_or_default(),
+        id: typed.id,
+        client_address: typed.client_address,
+        peer_address: typed.peer_address,
         refused,
     };
-    page(view.render(&frame(call, Some(Section::Nodes))))
+    Ok(page(view.render(&frame(call, Some(Section::Nodes)))))
 }
 
 /// Adds a member as `muster cluster add` does, or shows the form again with the reason why it was not added.
 pub(super) async fn add(call: Visit) -> Result<Reply, Failure> {
     match muster_operations::members::add(&call.naming, &call.context, &call.form).await {
         Ok(_) => Ok(see_other("nodes")),
-        Err(failure) => show_again(failure, |refused| Ok(new_node(&call, Some(refused)))),
+        Err(failure) => show_again(failure, |refused| new_node(&call, Some(refused))),
     }
 }
 
@@ -107,8 +127,7 @@ pub(super) async fn ask_remove(call: Visit) -> Result<Reply, Failure> {
 }
 
 fn removal(call: &Visit) -> Result<NodeRemoval, Failure> {
-    let (text, members) = (call.form.required("id")?, members(call));
-    let id: u64 = text.parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
+    let (MemberForm { id }, members) = (call.form.parse()?, members(call));
     let Some(member) = members.iter().find(|member| member.id == id) else {
         return Err(not_found(format!("the cluster has no member {id}")));
     };
@@ -127,10 +146,11 @@ fn show_removal(call: &Visit, removal: &NodeRemoval) -> Reply {
 /// Removes a member as `muster cluster remove` does, if its address was typed and as many nodes stay as the visitor has seen.
 pub(super) async fn remove(call: Visit) -> Result<Reply, Failure> {
     let mut removal = removal(&call)?;
-    let seen: Option<usize> = call.form.optional("basis").and_then(|seen| seen.parse().ok());
+    let Confirmation { basis, confirm } = call.form.parse()?;
+    let seen: Option<usize> = basis.and_then(|seen| seen.parse().ok());
     let (status, refused) = if seen.is_some_and(|seen| removal.voters < seen) {
         (StatusCode::CONFLICT, FormError::Outdated)
-    } else if call.form.optional("confirm") != Some(removal.address.as_str()) {
+    } else if confirm != removal.address {
         (StatusCode::CONFLICT, FormError::Unconfirmed)
     } else {
         match muster_operations::members::remove(&call.naming, &call.context, &call.form).await {

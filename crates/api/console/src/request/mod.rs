@@ -2,6 +2,7 @@
 
 pub(crate) mod assets;
 pub(crate) mod failure;
+pub(crate) mod forms;
 pub(crate) mod frame;
 pub(crate) mod namespace;
 pub(crate) mod state;

@@ -2,7 +2,7 @@
 
 use super::visit::Visit;
 use crate::html::switcher::{Finder, NamespaceRow};
-use crate::service::key::namespace;
+use crate::service::key::{KeyForm, namespace};
 use muster_http::failure::Failure;
 use muster_model::{NamespaceId, Resource};
 
@@ -12,9 +12,10 @@ const OFFERED_MAX: usize = 50;
 /// The namespace of a list. If the address of the page names none, and the visitor may read nothing in `public`, this is the first one in
 /// which it may read something. Links to `public` name none.
 pub(crate) fn listed_namespace(call: &Visit) -> Result<NamespaceId, Failure> {
-    let named = namespace(&call.form)?;
+    let names: KeyForm = call.form.parse()?;
+    let named = names.namespace()?;
     let visible = call.naming.visible(&call.context);
-    if call.form.optional("ns").is_some() || visible.contains_namespace(&named) {
+    if !names.ns.is_empty() || visible.contains_namespace(&named) {
         return Ok(named);
     }
     // Before the namespaces are read for somebody who has not signed in.

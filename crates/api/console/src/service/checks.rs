@@ -7,6 +7,7 @@ use crate::html::frame::{Frame, Section};
 use crate::html::notice::FormError;
 use crate::html::question::question;
 use crate::request::failure::form_error;
+use crate::request::forms::Confirmation;
 use crate::request::frame::frame;
 use crate::request::visit::{Visit, page, see_other};
 use hyper::StatusCode;
@@ -15,6 +16,8 @@ use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ClusterName, ClusterSettings, HealthChecker, ServiceKey};
 use muster_wire::{Refusal, parse_checker};
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::json;
 
 /// The cluster that a form is about.
@@ -25,11 +28,16 @@ struct Cluster {
     settings: ClusterSettings,
 }
 
+#[derive(Deserialize, JsonSchema)]
+struct ClusterForm {
+    cluster: String,
+}
+
 fn read_cluster(call: &Visit) -> Result<Cluster, Failure> {
     let service = key(&call.form)?;
     // Checks the permission, so it comes before what else can be wrong.
     let mut clusters = call.naming.snapshot(&call.context, &service)?.clusters();
-    let name = ClusterName::parse(call.form.required("cluster")?).map_err(Refusal::from)?;
+    let name = ClusterName::parse(&call.form.parse::<ClusterForm>()?.cluster).map_err(Refusal::from)?;
     Ok(Cluster {
         settings: clusters.remove(&name).unwrap_or_default(),
         service,
@@ -83,7 +91,13 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let cluster = read_cluster(&call)?;
     let now = present(&cluster);
     let basis = now.basis();
-    let (status, refused) = if call.form.optional("basis").is_some_and(|seen| seen != basis) {
+    let typed: CheckView = call.form.parse()?;
+    let (status, refused) = if call
+        .form
+        .parse::<Confirmation>()?
+        .basis
+        .is_some_and(|seen| seen != basis)
+    {
         let now = FormError::Conflict(vec![
             (Texts::kind, now.kind),
             (Texts::check_port, now.port),
@@ -93,32 +107,22 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
         ]);
         (StatusCode::CONFLICT, now)
     } else {
-        match set(&call, &cluster).await {
+        match set(&call, &cluster, &typed).await {
             Ok(()) => return Ok(see_other(&settings_link(&cluster.service))),
             Err(failure) => form_error(failure)?,
         }
     };
-    let typed = |name: &str| call.form.optional(name).unwrap_or_default().to_owned();
-    let check = CheckView {
-        cluster: now.cluster,
-        kind: typed("type"),
-        path: typed("path"),
-        status: typed("status"),
-        headers: typed("headers"),
-        port: typed("port"),
-    };
-    Ok(show(&call, cluster.service, check, basis, Some(refused)).with_status(status))
+    Ok(show(&call, cluster.service, typed, basis, Some(refused)).with_status(status))
 }
 
-async fn set(call: &Visit, cluster: &Cluster) -> Result<(), Failure> {
-    let typed = |name| call.form.optional(name).unwrap_or_default();
+async fn set(call: &Visit, cluster: &Cluster, typed: &CheckView) -> Result<(), Failure> {
     let checker = json!({
-        "type": typed("type"),
-        "path": typed("path"),
-        "headers": typed("headers"),
-        "expectedResponseCode": typed("status"),
+        "type": typed.kind,
+        "path": typed.path,
+        "headers": typed.headers,
+        "expectedResponseCode": typed.status,
     });
-    let port = match typed("port") {
+    let port = match &*typed.port {
         "" => None,
         text => Some(text.parse::<u16>().ok().filter(|port| *port > 0).ok_or(Refusal::Port)?),
     };
@@ -138,11 +142,13 @@ async fn set(call: &Visit, cluster: &Cluster) -> Result<(), Failure> {
 /// The types of health checks, as in Nacos's API.
 const KINDS: [&str; 3] = ["TCP", "HTTP", "NONE"];
 
-/// How the persistent instances of a cluster are checked.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+/// How the persistent instances of a cluster are checked, as the form has it.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Deserialize, JsonSchema)]
+#[serde(default)]
 pub(crate) struct CheckView {
     pub cluster: String,
     /// `TCP`, `HTTP` or `NONE`.
+    #[serde(rename = "type")]
     pub kind: String,
     /// These are only for HTTP.
     pub path: String,

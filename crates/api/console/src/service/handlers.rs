@@ -11,9 +11,10 @@ use crate::html::frame::Section;
 use crate::html::notice::FormError;
 use crate::instances::target::Target;
 use crate::request::failure::form_error;
+use crate::request::forms::{Confirmation, ListForm};
 use crate::request::frame::frame;
 use crate::request::visit::{Visit, may, page, see_other};
-use crate::services::handlers::{page_number, row};
+use crate::services::handlers::row;
 use crate::services::view::{ServiceRow, ServicesQuery};
 use hyper::StatusCode;
 use muster_http::failure::Failure;
@@ -26,6 +27,8 @@ use muster_operations::failed_checks::Checks;
 use muster_operations::subscribers::{Query, by_member};
 use muster_operations::{recent_changes, subscriber_counts, why};
 use muster_wire::{Form, Refusal};
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 /// The changes on the page of a service without instances.
 const LEFT_SHOWN: usize = 10;
@@ -35,6 +38,11 @@ pub(crate) struct ServiceSummary {
     pub(crate) row: ServiceRow,
     pub(crate) overview: ServiceOverview,
     silent: Vec<u64>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct SettingsForm {
+    threshold: String,
 }
 
 pub(crate) async fn read(call: &Visit, key: &ServiceKey) -> Result<ServiceSummary, Failure> {
@@ -51,7 +59,7 @@ pub(crate) async fn read(call: &Visit, key: &ServiceKey) -> Result<ServiceSummar
 }
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
-    let tab = Tab::parse(call.form.optional("tab").unwrap_or_default());
+    let tab = Tab::parse(&call.form.parse::<ListForm>()?.tab);
     let view = view(&call, tab).await?;
     let exists = view.exists || view.service.state == ServiceState::Missing;
     let reply = page(view.render(&frame(&call, Some(Section::Services))));
@@ -66,7 +74,8 @@ async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
     let key = key(&call.form)?;
     let ServiceSummary { row, overview, silent } = read(call, &key).await?;
     let snapshot = &overview.snapshot;
-    let search = call.form.optional("q").unwrap_or_default();
+    let asked: ListForm = call.form.parse()?;
+    let search = &*asked.q;
     let mut view = ServicePage {
         service: row,
         exists: snapshot.exists,
@@ -74,7 +83,7 @@ async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
         tab,
         may_write: may(call, Access::Naming(Action::Write), Resource::Service(&key)),
         search: search.to_owned(),
-        page: page_number(&call.form),
+        page: asked.page(),
         total: 0,
         instances: Vec::new(),
         subscribers: Vec::new(),
@@ -207,7 +216,7 @@ pub(crate) fn metadata(form: &Form<'_>) -> Result<Option<Metadata>, Refusal> {
 
 pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let mut view = view(&call, Tab::Settings).await?;
-    let basis = call.form.optional("basis");
+    let Confirmation { basis, .. } = call.form.parse()?;
     let (status, refused) = if basis.is_some_and(|basis| basis != view.settings.basis()) {
         let now = FormError::Conflict(vec![
             (Texts::protect_threshold, view.settings.protect_threshold.clone()),
@@ -228,7 +237,7 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
 
 async fn save_settings(call: &Visit) -> Result<(), Failure> {
     let key = key(&call.form)?;
-    let threshold = call.form.required("threshold")?;
+    let SettingsForm { threshold } = call.form.parse()?;
     let protect_threshold = threshold
         .parse()
         .ok()
@@ -240,11 +249,6 @@ async fn save_settings(call: &Visit) -> Result<(), Failure> {
         settings.metadata = metadata;
     }
     Ok(call.naming.update_service(&call.context, &key, settings).await?)
-}
-
-/// Whether the name of the service was typed to confirm something.
-pub(crate) fn is_confirmed(form: &Form<'_>, key: &ServiceKey) -> bool {
-    form.optional("confirm") == Some(key.name().as_str())
 }
 
 pub(super) async fn ask_delete(call: Visit) -> Result<Reply, Failure> {
@@ -259,7 +263,7 @@ async fn question(call: &Visit, refused: Option<&FormError>) -> Result<Reply, Fa
 
 pub(super) async fn delete(call: Visit) -> Result<Reply, Failure> {
     let key = key(&call.form)?;
-    if !is_confirmed(&call.form, &key) {
+    if call.form.parse::<Confirmation>()?.confirm != key.name().as_str() {
         let reply = question(&call, Some(&FormError::Unconfirmed)).await?;
         return Ok(reply.with_status(StatusCode::CONFLICT));
     }

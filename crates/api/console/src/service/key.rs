@@ -1,33 +1,54 @@
 //! How links and forms name a service: `ns`, `group` and `name`. The default namespace and group are left out.
 
 use crate::html::format::{hidden_fields, link};
+use crate::request::forms::NameForm;
 use maud::{Markup, html};
+use muster_http::extract::RawParams;
 use muster_model::{GroupName, NamespaceId, ServiceKey, ServiceName};
-use muster_wire::{Form, Refusal};
+use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-/// The namespace of a page. The default is `public`.
-pub(crate) fn namespace(form: &Form<'_>) -> Result<NamespaceId, Refusal> {
-    match form.optional("ns") {
-        None => Ok(NamespaceId::public()),
-        Some(text) => Ok(NamespaceId::parse(text)?),
+/// The names as they were typed. Each can be empty.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct KeyForm {
+    pub(crate) ns: String,
+    pub(crate) group: String,
+    pub(crate) name: String,
+}
+
+impl KeyForm {
+    /// The default is `public`.
+    pub(crate) fn namespace(&self) -> Result<NamespaceId, Refusal> {
+        match &*self.ns {
+            "" => Ok(NamespaceId::public()),
+            text => Ok(NamespaceId::parse(text)?),
+        }
     }
+
+    /// The default is `DEFAULT_GROUP`.
+    pub(crate) fn group(&self) -> Result<GroupName, Refusal> {
+        match &*self.group {
+            "" => Ok(GroupName::default_group()),
+            text => Ok(GroupName::parse(text)?),
+        }
+    }
+}
+
+/// The namespace of a page.
+pub(crate) fn namespace(form: &RawParams) -> Result<NamespaceId, Refusal> {
+    form.parse::<KeyForm>()?.namespace()
 }
 
 /// Reads which service a page or a form is about.
-pub(crate) fn key(form: &Form<'_>) -> Result<ServiceKey, Refusal> {
+pub(crate) fn key(form: &RawParams) -> Result<ServiceKey, Refusal> {
+    let (names, NameForm { name }) = (form.parse::<KeyForm>()?, form.parse()?);
     Ok(ServiceKey::new(
-        namespace(form)?,
-        group(form)?,
-        ServiceName::parse(form.required("name")?)?,
+        names.namespace()?,
+        names.group()?,
+        ServiceName::parse(&name)?,
     ))
-}
-
-/// The group of a page. The default is `DEFAULT_GROUP`.
-pub(crate) fn group(form: &Form<'_>) -> Result<GroupName, Refusal> {
-    match form.optional("group") {
-        None => Ok(GroupName::default_group()),
-        Some(text) => Ok(GroupName::parse(text)?),
-    }
 }
 
 pub(crate) fn namespace_parameter(namespace: &str) -> (&'static str, &str) {

@@ -7,7 +7,7 @@ use crate::html::question::question;
 use crate::request::failure::show_again;
 use crate::request::frame::frame;
 use crate::request::visit::{Visit, page, see_other};
-use crate::service::key::{key, namespace, namespace_parameter, service_link};
+use crate::service::key::{KeyForm, key, namespace, namespace_parameter, service_link};
 use maud::{Markup, html};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -21,11 +21,11 @@ fn show(call: &Visit, refused: Option<FormError>) -> Result<Reply, Failure> {
     let namespace = namespace(&call.form)?;
     call.naming
         .check_write(&call.context, Resource::Namespace(&namespace))?;
-    let typed = |name: &str| call.form.optional(name).unwrap_or_default().to_owned();
+    let KeyForm { group, name, .. } = call.form.parse()?;
     let view = NewService {
         namespace: namespace.to_string(),
-        group: typed("group"),
-        name: typed("name"),
+        group,
+        name,
         refused,
     };
     Ok(page(view.render(&frame(call, Some(Section::Services)))))

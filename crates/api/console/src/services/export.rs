@@ -9,7 +9,8 @@ use muster_http::reply::Reply;
 use muster_model::{Resource, utc_date_time};
 use muster_naming::ServiceOverview;
 use muster_operations::subscriber_counts;
-use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::Value;
 
 /// The names of what [`values`] returns.
@@ -26,13 +27,22 @@ const COLUMNS: [&str; 10] = [
     "changed",
 ];
 
+#[derive(PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum Format {
+    Csv,
+    Json,
+}
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct ExportForm {
+    format: Option<Format>,
+}
+
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let mut wanted = on_all_pages(&call.form)?;
-    let is_csv = match call.form.optional("format") {
-        None | Some("csv") => true,
-        Some("json") => false,
-        Some(other) => return Err(Refusal::Text(format!("format is csv or json, not {other:?}")).into()),
-    };
+    let is_csv = call.form.parse::<ExportForm>()?.format != Some(Format::Json);
     // Checks the permission first, because the next step queries all members.
     call.naming
         .check_read(&call.context, Resource::Namespace(&wanted.namespace))?;

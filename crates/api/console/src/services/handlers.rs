@@ -3,21 +3,34 @@
 use super::applications;
 use super::view::{Cause, ServiceRow, ServicesPage, ServicesQuery};
 use crate::html::frame::Section;
+use crate::request::forms::ListForm;
 use crate::request::frame::frame;
 use crate::request::namespace::{listed_namespace, namespaces};
 use crate::request::visit::{Visit, may, own_address, page};
 use crate::service::key::namespace;
 use muster_http::endpoint::{ADMIN_WRITE, WRITE};
+use muster_http::extract::RawParams;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, NamespaceId, Resource, ServiceKey, ServiceOrder, ServiceState};
 use muster_naming::{Overview, OverviewQuery, ServiceOverview, ServiceSearch, SubscriptionCounts};
 use muster_operations::subscriber_counts;
-use muster_wire::{Form, Refusal};
+use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use std::collections::HashMap;
 
 /// The namespaces that are searched if nothing is found in the chosen one.
 const NAMESPACES_SEARCHED: usize = 20;
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct ServicesForm {
+    /// A state.
+    is: String,
+    sort: String,
+    size: usize,
+}
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let namespace = listed_namespace(&call)?;
@@ -84,27 +97,20 @@ async fn list(call: &Visit, query: &ServicesQuery, namespace: &NamespaceId) -> R
     call.server.listings.in_turn(call.context.source, answer).await?
 }
 
-fn read(form: &Form<'_>) -> Result<ServicesQuery, Refusal> {
-    let size = usize::try_from(form.int_or_zero("size").unwrap_or(0)).unwrap_or(0);
+fn read(form: &RawParams) -> Result<ServicesQuery, Refusal> {
+    let (list, ServicesForm { is, sort, size }) = (form.parse::<ListForm>()?, form.parse()?);
     Ok(ServicesQuery {
         namespace: namespace(form)?.to_string(),
-        search: form.optional("q").unwrap_or_default().to_owned(),
-        state: form.optional("is").and_then(ServiceState::parse),
-        sort: form.optional("sort").and_then(ServiceOrder::parse).unwrap_or_default(),
-        page: page_number(form),
+        state: ServiceState::parse(&is),
+        sort: ServiceOrder::parse(&sort).unwrap_or_default(),
+        page: list.page(),
+        search: list.q,
         size: if ServicesQuery::SIZES.contains(&size) {
             size
         } else {
             ServicesQuery::SIZE_USUAL
         },
     })
-}
-
-/// The number of a page, from 1.
-pub(crate) fn page_number(form: &Form<'_>) -> usize {
-    usize::try_from(form.int_or_zero("page").unwrap_or(1))
-        .unwrap_or(1)
-        .max(1)
 }
 
 fn overview_query(query: &ServicesQuery, namespace: &NamespaceId) -> OverviewQuery {
@@ -119,7 +125,7 @@ fn overview_query(query: &ServicesQuery, namespace: &NamespaceId) -> OverviewQue
 }
 
 /// Selects the services that the list shows, on all its pages.
-pub(super) fn on_all_pages(form: &Form<'_>) -> Result<OverviewQuery, Refusal> {
+pub(super) fn on_all_pages(form: &RawParams) -> Result<OverviewQuery, Refusal> {
     Ok(OverviewQuery {
         offset: 0,
         limit: usize::MAX,

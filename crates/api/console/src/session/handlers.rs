@@ -17,6 +17,8 @@ use muster_http::nacos_error::sentence;
 use muster_http::origins::{ORIGIN_COOKIE, SITE_COOKIE, proof};
 use muster_http::reply::Reply;
 use muster_http::sender::{self, SESSION_COOKIE, session_token};
+use schemars::JsonSchema;
+use serde::Deserialize;
 use std::time::Duration;
 
 /// How the audit names this console.
@@ -24,26 +26,48 @@ const CONSOLE: &str = "web console";
 /// How long a browser keeps the options.
 const OPTIONS_KEPT: Duration = Duration::from_secs(365 * 24 * 3_600);
 
+/// The password is not among the fields, because they are trimmed.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(super) struct SignInForm {
+    /// The page to show afterwards.
+    pub(super) to: String,
+    pub(super) username: String,
+    /// Whether a visitor who has signed in wants to be somebody else.
+    pub(super) again: Option<String>,
+    /// The identity provider.
+    pub(super) issuer: String,
+}
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct OptionsForm {
+    to: String,
+    language: String,
+    theme: String,
+    keys: bool,
+}
+
 pub(super) async fn show_sign_in(call: Visit) -> Result<Reply, Failure> {
-    let to = call.form.optional("to").unwrap_or("services");
-    let wants_other = call.form.optional("again").is_some();
-    if !wants_other && visitor(&call).name().is_some() {
-        return Ok(see_other(to));
+    let SignInForm { to, again, .. } = call.form.parse()?;
+    if again.is_none() && visitor(&call).name().is_some() {
+        return Ok(see_other(&to));
     }
     Ok(sign_in_page(&call, None))
 }
 
 pub(super) fn sign_in_page(call: &Visit, refused: Option<String>) -> Reply {
-    let text = |name| call.form.optional(name).unwrap_or_default().to_owned();
+    // Texts that may be absent are never refused.
+    let SignInForm { to, username, .. } = call.form.parse().unwrap_or_default();
     let providers = call.auth.providers().map(|(issuer, client)| {
         // The address from the settings, because the provider sends the browser back there, and it needs its cookie.
-        let page = link("sign-in-with", &[("issuer", issuer), ("to", &text("to"))]);
+        let page = link("sign-in-with", &[("issuer", issuer), ("to", &to)]);
         (client.name.clone(), format!("{}{page}", client.console_url))
     });
     let view = SignIn {
         providers: providers.collect(),
-        to: text("to"),
-        user: text("username"),
+        to,
+        user: username,
         has_users: call.auth.has_users(),
         refused,
     };
@@ -52,7 +76,8 @@ pub(super) fn sign_in_page(call: &Visit, refused: Option<String>) -> Reply {
 
 /// Checks the password like the logins of Nacos's API.
 pub(super) async fn sign_in(call: Visit) -> Result<Reply, Failure> {
-    let user = call.form.optional("username").unwrap_or_default();
+    let SignInForm { to, username, .. } = call.form.parse()?;
+    let user = &*username;
     let password = call.form.verbatim("password").unwrap_or_default();
     let auth = &call.auth;
     let login = auth
@@ -61,9 +86,8 @@ pub(super) async fn sign_in(call: Visit) -> Result<Reply, Failure> {
     match login {
         Ok(Session { token, ttl, .. }) if token != NO_TOKEN => {
             auth.record_session(user, call.context.source, "log in", CONSOLE);
-            let to = call.form.optional("to").unwrap_or_default();
             let origin = call.header(header::ORIGIN.as_str()).unwrap_or_default();
-            Ok(with_session(see_other(to), &token, ttl, origin))
+            Ok(with_session(see_other(&to), &token, ttl, origin))
         }
         // While access control is off, a wrong login succeeds without a token.
         Ok(_) => Ok(refused(&call, &LoginError::Refused)),
@@ -156,12 +180,12 @@ async fn set_password(call: &Visit) -> Result<(), Failure> {
 }
 
 pub(super) async fn set_options(call: Visit) -> Result<Reply, Failure> {
-    let text = |name| call.form.optional(name).unwrap_or_default();
-    let language = Texts::of_code(text("language")).unwrap_or_default();
-    let theme = Theme::parse(text("theme")).unwrap_or_default();
-    let keys = if text("keys").is_empty() { "off" } else { "on" };
+    let form: OptionsForm = call.form.parse()?;
+    let language = Texts::of_code(&form.language).unwrap_or_default();
+    let theme = Theme::parse(&form.theme).unwrap_or_default();
+    let keys = if form.keys { "on" } else { "off" };
     let value = format!("{}.{}.{keys}", language.code(), theme.as_str());
-    Ok(see_other(text("to")).with_header(header::SET_COOKIE, cookie(&call, OPTIONS_COOKIE, &value, OPTIONS_KEPT)))
+    Ok(see_other(&form.to).with_header(header::SET_COOKIE, cookie(&call, OPTIONS_COOKIE, &value, OPTIONS_KEPT)))
 }
 
 /// Removes the cookie of a login, also one that version 0.2.0 has set with a path.

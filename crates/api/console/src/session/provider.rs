@@ -1,6 +1,6 @@
 //! Signs visitors in at an identity provider.
 
-use super::handlers::{cookie_with, sign_in_page, with_session};
+use super::handlers::{SignInForm, cookie_with, sign_in_page, with_session};
 use crate::html::notice::to_sign_in;
 use crate::request::visit::{Visit, options, page};
 use cookie::SameSite;
@@ -21,8 +21,8 @@ pub(super) const PROVIDER_WAIT: Duration = Duration::from_secs(25);
 
 /// Sends the browser to the provider.
 pub(super) async fn begin(call: Visit) -> Result<Reply, Failure> {
-    let text = |name| call.form.optional(name).unwrap_or_default();
-    let redirect = match call.auth.begin_provider_login(text("issuer"), text("to")).await {
+    let SignInForm { issuer, to, .. } = call.form.parse()?;
+    let redirect = match call.auth.begin_provider_login(&issuer, &to).await {
         Ok(redirect) => redirect,
         Err(error) => return Ok(refused(&call, &error)),
     };

@@ -5,6 +5,7 @@ use crate::html::Texts;
 use crate::html::frame::Section;
 use crate::html::notice::FormError;
 use crate::request::failure::form_error;
+use crate::request::forms::Confirmation;
 use crate::request::frame::frame;
 use crate::request::visit::{Visit, may, page, see_other};
 use hyper::StatusCode;
@@ -15,7 +16,16 @@ use muster_model::Resource;
 use muster_naming::Switches;
 use muster_operations::switches::switch_object;
 use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::Value;
+
+#[derive(Deserialize, JsonSchema)]
+struct SwitchForm {
+    entry: String,
+    /// `None` resets the switch.
+    value: Option<String>,
+}
 
 fn row(switches: &Switches, entry: &'static str) -> SwitchRow {
     // Nacos shows these under another name than the one that sets them.
@@ -50,7 +60,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
 
 /// The switch that a form is about.
 fn named_switch(call: &Visit) -> Result<SwitchRow, Refusal> {
-    let name = call.form.required("entry")?;
+    let SwitchForm { entry: name, .. } = call.form.parse()?;
     let entry = Switches::WITH_EFFECT.into_iter().find(|entry| *entry == name);
     let entry = entry.ok_or_else(|| Refusal::Text(format!("there is no switch {name}")))?;
     Ok(row(&call.naming.switches(), entry))
@@ -70,14 +80,14 @@ fn question(call: &Visit, now: SwitchRow, value: String, refused: Option<FormErr
 /// Sets a switch if its name was typed, and if it still has the value that the visitor has seen.
 pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let (now, form) = (named_switch(&call)?, &call.form);
-    let value = form.optional("value").unwrap_or_default();
+    let SwitchForm { value, .. } = form.parse()?;
     let (status, refused) = if form.verbatim("basis").is_some_and(|basis| basis != now.value) {
         (
             StatusCode::CONFLICT,
             FormError::Conflict(vec![(Texts::value, now.value.clone())]),
         )
-    } else if form.optional("confirm") == Some(now.entry) {
-        let value = if value.is_empty() { "null" } else { value };
+    } else if form.parse::<Confirmation>()?.confirm == now.entry {
+        let value = value.as_deref().unwrap_or("null");
         match call.naming.set_switch(&call.context, now.entry, value).await {
             Ok(()) => return Ok(see_other("switches")),
             Err(error) => form_error(error)?,
@@ -85,5 +95,5 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     } else {
         (StatusCode::CONFLICT, FormError::Unconfirmed)
     };
-    Ok(question(&call, now, value.to_owned(), Some(refused)).with_status(status))
+    Ok(question(&call, now, value.unwrap_or_default(), Some(refused)).with_status(status))
 }

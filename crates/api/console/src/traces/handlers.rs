@@ -5,15 +5,19 @@ use super::statistics_view::StatisticsPage;
 use super::trace_view::{SpanEvent, SpanRow, TracePage};
 use crate::html::frame::Section;
 use crate::request::failure::not_found;
+use crate::request::forms::IdForm;
 use crate::request::frame::frame;
 use crate::request::visit::{Visit, own_address, page};
 use hyper::header::{self, HeaderValue};
 use muster_collector::{Condition, Node, Reader, Search, Trace, Window, has_failed, local_name, remote_name, tree};
+use muster_http::extract::RawParams;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_telemetry::TraceId;
 use muster_telemetry::zipkin::Annotation;
-use muster_wire::{Form, Refusal};
+use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -21,12 +25,22 @@ use std::ops::RangeInclusive;
 /// The ids of SkyWalking's agents are longer. Most keys of tags are not.
 const AGENT_ID_BYTES_MIN: usize = 30;
 
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct TracesForm {
+    service: String,
+    operation: String,
+    q: String,
+    ms: u64,
+    minutes: u64,
+}
+
 async fn reader(call: &Visit) -> Result<Reader<'_>, Failure> {
     Ok(Reader::new(call.needed_traces()?, call.context.source).await?)
 }
 
 pub(super) async fn list(call: Visit) -> Result<Reply, Failure> {
-    let (mut query, now_ms) = (read(&call.form), call.server.clock.wall_ms());
+    let (mut query, now_ms) = (read(&call.form)?, call.server.clock.wall_ms());
     let mut reader = reader(&call).await?;
     let services = choices(reader.services().await?, &query.service);
     let operations = match &*query.service {
@@ -59,7 +73,7 @@ pub(super) async fn list(call: Visit) -> Result<Reply, Failure> {
 }
 
 pub(super) async fn statistics(call: Visit) -> Result<Reply, Failure> {
-    let (query, now_ms) = (read(&call.form), call.server.clock.wall_ms());
+    let (query, now_ms) = (read(&call.form)?, call.server.clock.wall_ms());
     let mut reader = reader(&call).await?;
     let services = choices(reader.services().await?, &query.service);
     let statistics = reader.statistics(window(&query, now_ms), given(&query.service)).await?;
@@ -92,19 +106,16 @@ fn window(query: &TracesQuery, now_ms: u64) -> Window {
     }
 }
 
-fn read(form: &Form<'_>) -> TracesQuery {
-    let text = |name| form.optional(name).unwrap_or_default().to_owned();
-    let choice = |name, choices: [u64; 4], usual| {
-        let chosen = form.optional(name).and_then(|text| text.parse().ok());
-        chosen.filter(|chosen| choices.contains(chosen)).unwrap_or(usual)
-    };
-    TracesQuery {
-        service: text("service").to_lowercase(),
-        operation: text("operation").to_lowercase(),
-        search: text("q"),
-        shortest_ms: choice("ms", TracesQuery::SHORTEST_MS, 0),
-        minutes: choice("minutes", TracesQuery::MINUTES, TracesQuery::MINUTES_USUAL),
-    }
+fn read(form: &RawParams) -> Result<TracesQuery, Refusal> {
+    let form: TracesForm = form.parse()?;
+    let choice = |chosen, choices: [u64; 4], usual| if choices.contains(&chosen) { chosen } else { usual };
+    Ok(TracesQuery {
+        service: form.service.to_lowercase(),
+        operation: form.operation.to_lowercase(),
+        search: form.q,
+        shortest_ms: choice(form.ms, TracesQuery::SHORTEST_MS, 0),
+        minutes: choice(form.minutes, TracesQuery::MINUTES, TracesQuery::MINUTES_USUAL),
+    })
 }
 
 /// The id of a trace, if the text can be one that somebody has copied.
@@ -164,7 +175,7 @@ fn row(trace: &Trace) -> TraceRow {
 /// Returns the trace that the parameter `id` names.
 async fn named_trace(call: &Visit) -> Result<(TraceId, Trace, MissingSpans), Failure> {
     let mut reader = reader(call).await?;
-    let text = call.form.required("id")?;
+    let IdForm { id: text } = call.form.parse()?;
     let id: TraceId = text
         .parse()
         .map_err(|_| Refusal::Text(format!("{text} is not the id of a trace")))?;
