@@ -478,7 +478,7 @@ test('after a link to other rows, the search and the options belong to them', as
 
 test('a trace is found by its error, and the map shows the call that has failed', async t => {
   const tab = await open(t, 'traces')
-  await tab.getByRole('searchbox').fill('error=timeout')
+  await tab.getByRole('main').getByRole('searchbox').fill('error=timeout')
   await until('one trace is left', async () => await tab.locator('tbody tr').count() === 1)
   await tab.getByRole('link', { name: 'web get /find' }).click()
   await tab.locator('summary', { hasText: 'ask' }).getByText('failed timeout').click()
@@ -499,7 +499,7 @@ test('the statistics of the demo lead to the traces of one operation', async t =
   await tab.getByRole('link', { name: 'web', exact: true }).click()
   await row(tab, 'post /checkout').getByRole('link', { name: '%' }).click()
   await row(tab, 'failed').first().waitFor()
-  await tab.getByRole('searchbox').fill('')
+  await tab.getByRole('main').getByRole('searchbox').fill('')
   await tab.getByLabel('Operation').selectOption('get /find')
   await until('one trace is left', async () => await tab.locator('tbody tr').count() === 1)
 })
@@ -924,6 +924,26 @@ test('bookmarks of configurations in the console of Nacos lead to the right page
   await follow('configurationManagement?dataId=&group=&appName=&namespace=test')
   await tab.waitForURL(/configs\?ns=test/)
   await row(tab, 'orders.yaml').waitFor()
+})
+
+test('every page has the namespace and the search at the same place, and both stay with the section', async t => {
+  const tab = await open(t, 'services'), header = tab.getByRole('banner')
+  const places = () => Promise.all([header.getByLabel('Namespace'), header.getByRole('searchbox')].map(it => it.boundingBox()))
+  const first = await places()
+  for (const path of ['service?name=search', 'configs', 'config?id=orders.yaml', 'changes', 'map', 'traces', 'nodes']) {
+    await tab.goto(page(path))
+    assert.deepEqual(await places(), first, path)
+  }
+  await tab.goto(page('config?id=orders.yaml'))
+  await header.getByLabel('Namespace').selectOption('test')
+  await tab.waitForURL(/configs\?ns=test/)
+  await row(tab, 'orders.yaml').getByRole('link', { name: 'orders.yaml' }).click()
+  await tab.waitForURL(/config\?ns=test/)
+  await header.getByRole('searchbox').fill('orders')
+  await tab.keyboard.press('Enter')
+  await tab.waitForURL(/configs\?q=orders&ns=test/)
+  await header.getByLabel('Namespace').selectOption('public')
+  await tab.waitForURL(/configs\?ns=public&q=orders/)
 })
 
 test('screenshots of all pages are written', async t => {

@@ -101,17 +101,62 @@ async fn the_example_for_curl_has_no_double_slash_if_the_api_has_no_prefix() {
 }
 
 #[tokio::test]
-async fn pages_without_a_search_of_their_own_search_services_in_the_namespace_that_is_chosen() {
+async fn every_page_offers_the_namespaces_and_searches_in_the_chosen_one() {
     let rig = Rig::open().await;
-    for (page, search) in [
-        ("nodes", r#"<option value="dev" selected>"#),
-        ("changes", r#"<input type="hidden" name="ns" value="dev">"#),
-    ] {
-        let body = get(&rig, &format!("/nacos/ui/{page}?ns=dev"), "").await.body;
-        assert!(body.contains(r#"id="seek""#) && body.contains(search), "{body}");
+    for tenant in ["a", "a-b", "a0", "ab"] {
+        for id in ["x", "y"] {
+            let publish = format!("/v1/cs/configs?tenant={tenant}&group=G&dataId={id}&content=1");
+            rig.call("POST", &publish).await.is(200, "true");
+        }
     }
-    let services = get(&rig, "/nacos/ui/services", "").await.body;
-    assert!(!services.contains(r#"id="seek""#), "{services}");
+    for page in ["services", "configs", "changes", "map", "nodes"] {
+        let body = get(&rig, &format!("/nacos/ui/{page}?ns=dev"), "").await.body;
+        let (_, choice) = body.split_once(r#"id="ns""#).expect(&body);
+        let options = choice
+            .split("</select>")
+            .next()
+            .unwrap()
+            .split("<option value=\"")
+            .skip(1);
+        let ids: Vec<_> = options.filter_map(|option| option.split('"').next()).collect();
+        assert_eq!(ids, ["public", "a", "a-b", "a0", "ab", "dev"], "{page}");
+        assert!(
+            body.contains(r#"<input type="hidden" name="ns" value="dev">"#),
+            "{body}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_user_starts_in_its_namespace_also_if_that_has_only_configurations_or_nothing() {
+    let rig = Rig::enforced().await;
+    for tenant in ["dev", "hidden", "team-a"] {
+        let publish = format!("/v1/cs/configs?tenant={tenant}&group=G&dataId=x&content=1");
+        rig.call_by(rig.admin_token().await, "POST", &publish, "")
+            .await
+            .is(200, "true");
+    }
+    for (user, resource, start, namespace) in [
+        ("ann", "dev:*:*", Some("configs?ns=dev"), "dev"),
+        ("bob", "team-*:*:config/*", Some("configs?ns=team-a"), "team-a"),
+        ("eve", "unused:*:*", None, "unused"),
+    ] {
+        let visitor = signed_in(&rig.token_of(user, &[(resource, "r")]).await);
+        let first = get(&rig, "/nacos/ui/services", &visitor).await;
+        assert_eq!(first.header("location"), start, "{user}");
+        for page in [start.unwrap_or("services"), "configs", "changes", "map"] {
+            let shown = get(&rig, &format!("/nacos/ui/{page}"), &visitor).await;
+            let is_there = shown
+                .body
+                .contains(&format!(r#"<option value="{namespace}" selected>"#));
+            assert!(shown.status == 200 && is_there, "{user}, {page}: {}", shown.body);
+            assert!(
+                !shown.body.contains(r#"value="hidden""#),
+                "{user}, {page}: {}",
+                shown.body
+            );
+        }
+    }
 }
 
 #[tokio::test]

@@ -62,7 +62,7 @@ function keepRows(page) {
   return true
 }
 let tag // Of the page that is shown, if the server told it.
-const PARTS = ['main', 'cluster', 'pages', 'seek', 'show', 'enter', 'options'] // The last five depend on the address of the page.
+const PARTS = ['main', 'cluster', 'pages', 'finder', 'show', 'enter', 'options'] // The last five depend on the address of the page.
 function exchange({ answer, page }, isUnasked) {
   const isMoved = isUnasked && keepRows(page)
   tag = isMoved ? null : answer.headers.get('etag')
@@ -123,7 +123,7 @@ async function show(url, body, keep, form) {
 }
 // What was typed into the search belongs to the page before.
 async function visit(url, keep) {
-  if (await show(url, null, keep)) $('find')?.reset()
+  if (await show(url, null, keep)) for (const id of ['seek', 'find']) $(id)?.reset()
 }
 function question(ask, sent) {
   // The server does not send these back.
@@ -172,9 +172,9 @@ addEventListener('input', e => {
   clearTimeout(typing)
   const form = e.target.form
   if (e.target.id === 'all') for (const box of document.querySelectorAll('tbody .pick')) box.checked = e.target.checked
-  if (form?.id === 'seek') { if (e.target.name === 'ns') form.requestSubmit() } // It leads to another page, so it waits for the Enter key.
-  else if (e.target.type === 'search') typing = setTimeout(() => form.requestSubmit(), 150)
-  else if (form?.id === 'find') form.requestSubmit()
+  // A search that leads to another page waits for the Enter key.
+  if (e.target.type === 'search') typing = here(form.action) && setTimeout(() => form.requestSubmit(), 150)
+  else if (['find', 'scope'].includes(idOf(form))) form.requestSubmit()
 })
 // The map shows the lines of the service under the pointer.
 for (const type of ['pointerover', 'focusin']) addEventListener(type, e => {
@@ -229,7 +229,7 @@ addEventListener('keydown', e => {
     leader = false
     if (go) location.assign(go.href)
   } else if (e.key === 'g') leader = true
-  else if (e.key === '/') { e.preventDefault(); ($('q') ?? $('seek')?.elements.q)?.select() }
+  else if (e.key === '/') { e.preventDefault(); ($('q') ?? $('sought'))?.select() }
   else if (e.key === 'j') names[i + 1]?.focus()
   else if (e.key === 'k') names[Math.max(0, i - 1)]?.focus()
   else if (e.key === 'x') document.activeElement.closest('tr')?.querySelector('.pick')?.click()

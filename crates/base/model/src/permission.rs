@@ -252,6 +252,14 @@ impl Permissions {
         self.is_admin && self.scope == TokenScope::ALL
     }
 
+    /// The namespaces that a permission names exactly, without `*`.
+    pub fn namespaces(&self) -> impl Iterator<Item = NamespaceId> {
+        self.granted.iter().filter_map(|permission| match &permission.scope {
+            Scope::Data { namespace, .. } => NamespaceId::parse(namespace.as_str()).ok(),
+            Scope::Cluster => None,
+        })
+    }
+
     pub fn allow(&self, action: Action, resource: Resource<'_>) -> bool {
         let is_in_scope = match (resource, action) {
             (Resource::Cluster, _) => self.scope.cluster,

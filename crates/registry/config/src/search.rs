@@ -166,6 +166,14 @@ impl Store {
         parts.chunk_by(|a, b| a.0 == b.0).filter_map(count).collect()
     }
 
+    /// Returns the namespaces with configurations in which the caller may read something. It counts nothing, so it is cheap.
+    pub fn namespace_ids(&self, context: &Context) -> Vec<NamespaceId> {
+        let (table, context) = (self.persistent().table(), reading(context));
+        let visible = self.rights().visible(&context);
+        let ids = table.config_namespaces().filter_map(|id| NamespaceId::parse(id).ok());
+        ids.filter(|id| visible.contains_namespace(id)).collect()
+    }
+
     /// Returns the keys of the configurations with these [ids](Entry::id), each with its id. Those that the caller may neither read
     /// nor write are left out, as if they did not exist.
     pub fn ids_and_keys(

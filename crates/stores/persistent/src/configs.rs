@@ -140,6 +140,16 @@ impl KeyValues {
         found.map(|(key, _)| &key[CONFIGS.len()..]).collect()
     }
 
+    /// Returns the namespaces that have a main content. Reads one key of each.
+    pub fn config_namespaces(&self) -> impl Iterator<Item = &str> {
+        let first_from = |start: &str| {
+            let key = self.first_key_from(&format!("{CONFIGS}{start}"))?;
+            Some(key.strip_prefix(CONFIGS)?.split_once('/')?.0)
+        };
+        // `0` is the character after `/`.
+        std::iter::successors(first_from(""), move |namespace| first_from(&format!("{namespace}0")))
+    }
+
     /// Returns name and revision of all main contents, sorted.
     pub fn config_revisions(&self) -> impl Iterator<Item = (&str, u64)> {
         self.starting_with(CONFIGS)

@@ -136,6 +136,12 @@ impl KeyValues {
         self.history.first().map(|(_, key)| Arc::clone(key))
     }
 
+    /// Returns the first key that is not less than `start`.
+    pub(crate) fn first_key_from(&self, start: &str) -> Option<&str> {
+        let range = (Bound::Included(start), Bound::Unbounded);
+        self.values.range::<str, _>(range).next().map(|(key, _)| &**key)
+    }
+
     /// Returns all keys that start with `prefix`, sorted.
     pub(crate) fn starting_with<'a: 'p, 'p>(
         &'a self,

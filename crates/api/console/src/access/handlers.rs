@@ -4,12 +4,12 @@ use super::permissions;
 use super::view::{
     AccessPage, AccessRows, AccountKind, AccountQuestion, RoleRow, client_lists, client_secret, delete_account,
 };
-use crate::configs::parts::namespaces;
 use crate::html::frame::Section;
 use crate::html::notice::FormError;
 use crate::request::failure::{form_error, show_again};
 use crate::request::forms::{Confirmation, NameForm};
 use crate::request::frame::frame;
+use crate::request::namespace::namespaces;
 use crate::request::visit::{Visit, page, see_other};
 use hyper::StatusCode;
 use muster_auth::{
@@ -156,7 +156,7 @@ fn present(call: &Visit, visitor: &Request, kind: AccountKind, name: &str) -> Re
     let mut question = AccountQuestion {
         known_roles: known.into_iter().map(|role| role.name).collect(),
         namespaces: match kind {
-            AccountKind::Role => namespaces(call, &NamespaceId::public())?,
+            AccountKind::Role => namespaces(call, &NamespaceId::public()),
             AccountKind::User | AccountKind::Client => Vec::new(),
         },
         kind,

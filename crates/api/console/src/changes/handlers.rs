@@ -7,7 +7,7 @@ use crate::html::frame::Section;
 use crate::request::failure::not_found;
 use crate::request::forms::IdForm;
 use crate::request::frame::frame;
-use crate::request::namespace::{listed_namespace, namespaces};
+use crate::request::namespace::listed_namespace;
 use crate::request::visit::{Visit, options, page};
 use crate::service::key::key;
 use muster_http::failure::Failure;
@@ -39,7 +39,6 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let mut changes = list(&call, query, if is_long { CHANGES_MAX } else { SHOWN }).await?;
     changes.search(options(&call.headers).texts, &search);
     let view = ChangesPage {
-        namespaces: namespaces(&call, &namespace)?,
         namespace: namespace.to_string(),
         search,
         changes,

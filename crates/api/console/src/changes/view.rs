@@ -1,8 +1,7 @@
 //! The latest changes of instances, and the subscribers that have learned of one.
 
-use crate::html::format::{age, link, or_dash, search_field, time};
+use crate::html::format::{age, link, or_dash, time};
 use crate::html::frame::Frame;
-use crate::html::switcher::{NamespaceRow, options};
 use crate::html::{Texts, bars};
 use crate::service::key::{link_about, namespace_parameter, service_link};
 use maud::{Markup, html};
@@ -128,7 +127,6 @@ impl ChangeList {
 #[derive(Clone, Debug)]
 pub(crate) struct ChangesPage {
     pub namespace: String,
-    pub namespaces: Vec<NamespaceRow>,
     /// What the changes are searched for, or nothing.
     pub search: String,
     pub changes: ChangeList,
@@ -146,17 +144,7 @@ impl ChangesPage {
             texts.nothing_found()
         };
         let content = html! {
-            div.head {
-                h1 { (texts.changes()) }
-                label.in {
-                    span.dim { (texts.in_namespace()) } " "
-                    select name="ns" form="find" aria-label=(texts.namespace()) { (options(&self.namespaces, &self.namespace)) }
-                }
-                form #find .find role="search" action="changes" {
-                    (search_field(&self.search, texts.search_changes_hint(), texts.search_changes()))
-                    button { (texts.search()) }
-                }
-            }
+            div.head { h1 { (texts.changes()) } }
             section #list .first {
                 (self.changes.render(texts, true, nothing))
                 @if !self.is_long && self.changes.known_since_ms.is_none() {

@@ -1,12 +1,11 @@
 //! The list of the configurations of a namespace, and of those that were deleted.
 
-use super::parts::{audience, author, frame, link_in, link_to, may_write, namespaces, nothing, page};
+use super::parts::{audience, author, frame, link_in, link_to, may_write, nothing, page};
 use super::selection::{ConfigSearch, selector};
 use crate::html::Texts;
 use crate::html::bars::short_id;
-use crate::html::format::{age, hidden_fields, search_field};
+use crate::html::format::{age, hidden_fields};
 use crate::html::number::grouped;
-use crate::html::switcher::options;
 use crate::request::namespace::listed_namespace;
 use crate::request::visit::{Visit, may};
 use maud::{Markup, html};
@@ -46,7 +45,8 @@ struct List<'a> {
 }
 
 pub(crate) async fn show(call: Visit, Params(query): Params<Query>) -> Result<Reply, Failure> {
-    let (frame, namespace) = (frame(&call), listed_namespace(&call)?);
+    let namespace = listed_namespace(&call)?;
+    let frame = frame(&call).counted(&call.configs.namespaces(&call.context));
     let list = List {
         call: &call,
         texts: frame.texts(),
@@ -89,18 +89,7 @@ impl List<'_> {
         let is_empty = found.total == 0 && query.q.is_empty() && !query.deleted;
         Ok(html! {
             div.head {
-                h1 { (texts.configs()) }
-                label.in {
-                    span.dim { (texts.in_namespace()) } " "
-                    select name="ns" form="find" aria-label=(texts.namespace()) {
-                        (options(&namespaces(self.call, &self.namespace)?, self.namespace.as_str()))
-                    }
-                }
-                form #find .find role="search" action="configs" {
-                    (search_field(&query.q, texts.search_configs_hint(), texts.search_configs()))
-                    @if query.deleted { input type="hidden" name="deleted" value="true"; }
-                    button { (texts.search()) }
-                }
+                h1.grows { (texts.configs()) }
                 @if may_write {
                     a.btn href=(to("import-configs")) { (texts.import()) }
                     a.btn.main href=(to("edit-config")) { (texts.new_config()) }

@@ -4,7 +4,7 @@ use crate::assets::EDITOR;
 use crate::html::Texts;
 use crate::html::format::{hidden_fields, link};
 use crate::html::frame::{Frame, Section};
-use crate::html::switcher::NamespaceRow;
+use crate::html::switcher::{NamespaceRow, count};
 use crate::request::visit::{self, Visit};
 use crate::request::{frame, namespace};
 use crate::service::key::{namespace_parameter, parameters_of};
@@ -61,10 +61,7 @@ pub(super) fn key_fields(key: &ConfigKey) -> Markup {
 }
 
 pub(super) fn frame(call: &Visit) -> Frame {
-    Frame {
-        finder: None,
-        ..frame::frame(call, Some(Section::Configs))
-    }
+    frame::frame(call, Some(Section::Configs))
 }
 
 /// The response with a page. Browsers must not keep it on disk, because it can contain secrets.
@@ -77,21 +74,11 @@ pub(super) fn may_write(call: &Visit, key: &ConfigKey) -> bool {
     visit::may(call, WRITE, Resource::Config { namespace, group, id })
 }
 
-/// The namespaces to choose from, each with the number of its configurations. Some have nothing else.
+/// The namespaces to choose from, each with the number of its configurations.
 pub(crate) fn namespaces(call: &Visit, chosen: &NamespaceId) -> Result<Vec<NamespaceRow>, Failure> {
-    let counts = call.configs.namespaces(&call.context).into_iter();
-    let mut counts: std::collections::BTreeMap<_, _> = counts.map(|(id, count)| (id.to_string(), count)).collect();
-    let mut rows = namespace::namespaces(call, chosen)?;
-    for row in &mut rows {
-        row.services = counts.remove(&row.id).unwrap_or(0);
-    }
-    rows.extend(counts.into_iter().map(|(id, services)| NamespaceRow {
-        name: id.clone(),
-        id,
-        services,
-    }));
-    // The order must not depend on the chosen one.
-    rows.sort_by_cached_key(|row| (row.id != NamespaceId::public().as_str(), row.id.clone()));
+    call.naming.check_read(&call.context, Resource::Anything)?;
+    let mut rows = namespace::namespaces(call, chosen);
+    count(&mut rows, &call.configs.namespaces(&call.context));
     Ok(rows)
 }
 

@@ -3,9 +3,12 @@
 use super::Texts;
 use super::format::link;
 use super::icons::{self, icon};
-use super::switcher::Finder;
+pub(crate) use super::section::Section;
+use super::switcher::{Finder, count};
 use crate::assets::{SCRIPT, STYLE};
 use maud::{DOCTYPE, Markup, html};
+use muster_model::NamespaceId;
+use std::collections::BTreeMap;
 
 const FAVICON: &str = "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Cg fill='%232d50c8'%3E\
     %3Cpath d='M1 1h6v6H1zm8 0h6v6H9zM1 9h6v6H1z'/%3E%3Ccircle cx='12' cy='12' r='3'/%3E%3C/g%3E%3C/svg%3E";
@@ -64,53 +67,6 @@ impl Default for Options {
     }
 }
 
-/// The entries of the navigation.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Section {
-    Services,
-    Configs,
-    Changes,
-    Map,
-    Traces,
-    Nodes,
-    Access,
-}
-
-impl Section {
-    fn page(self) -> &'static str {
-        match self {
-            Section::Services => "services",
-            Section::Configs => "configs",
-            Section::Changes => "changes",
-            Section::Map => "map",
-            Section::Traces => "traces",
-            Section::Nodes => "nodes",
-            Section::Access => "access",
-        }
-    }
-
-    /// The key that leads to it, after `g`.
-    fn key(self) -> &'static str {
-        if self == Section::Configs {
-            "f"
-        } else {
-            &self.page()[..1]
-        }
-    }
-
-    fn label(self, texts: Texts) -> &'static str {
-        match self {
-            Section::Services => texts.services(),
-            Section::Configs => texts.configs(),
-            Section::Changes => texts.changes(),
-            Section::Map => texts.map(),
-            Section::Traces => texts.traces(),
-            Section::Nodes => texts.nodes(),
-            Section::Access => texts.access(),
-        }
-    }
-}
-
 /// The state of the cluster, which every page shows.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct ClusterStrip {
@@ -155,7 +111,7 @@ pub(crate) struct Frame {
     /// The namespace of the page, which the links to other pages keep. Empty for `public`.
     pub namespace: String,
     pub cluster: Option<ClusterStrip>,
-    /// `None` if the page has a search of its own.
+    /// `None` before the visitor has signed in.
     pub finder: Option<Finder>,
     /// The page with its query, to come back to.
     pub here: String,
@@ -164,6 +120,14 @@ pub(crate) struct Frame {
 impl Frame {
     pub(crate) fn texts(&self) -> Texts {
         self.options.texts
+    }
+
+    /// Shows beside each namespace how many rows the list of this page has there.
+    pub(crate) fn counted(mut self, counts: &BTreeMap<NamespaceId, usize>) -> Self {
+        if let Some(finder) = &mut self.finder {
+            count(&mut finder.namespaces, counts);
+        }
+        self
     }
 
     /// A link to a page about the same namespace.

@@ -8,6 +8,7 @@ pub(crate) mod notice;
 pub(crate) mod number;
 pub(crate) mod question;
 mod reasons;
+pub(crate) mod section;
 pub(crate) mod switcher;
 pub(crate) mod texts;
 

@@ -1,47 +1,82 @@
-//! The namespaces to choose from, and the search for services that most pages have at the top.
+//! The choice of the namespace and the search, which every page has at the top.
 
 use super::Texts;
+use super::format::hidden_fields;
 use super::number::grouped;
+use super::section::Section;
 use maud::{Markup, html};
 use muster_model::NamespaceId;
+use std::collections::BTreeMap;
 
 /// A namespace that can be chosen.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct NamespaceRow {
     pub id: String,
     pub name: String,
-    /// The number of its services, or of its configurations on their pages.
-    pub services: usize,
+    /// The number of its services or configurations, on the pages that list them.
+    pub count: Option<usize>,
+}
+
+pub(crate) fn count(namespaces: &mut [NamespaceRow], counts: &BTreeMap<NamespaceId, usize>) {
+    for row in namespaces {
+        let found = NamespaceId::parse(&row.id).ok().and_then(|id| counts.get(&id).copied());
+        row.count = Some(found.unwrap_or(0));
+    }
 }
 
 /// The options of a `select` for namespaces.
 pub(crate) fn options(namespaces: &[NamespaceRow], chosen: &str) -> Markup {
     html! { @for namespace in namespaces {
-        option value=(namespace.id) selected[namespace.id == chosen] { (namespace.name) " (" (grouped(namespace.services)) ")" }
+        option value=(namespace.id) selected[namespace.id == chosen] {
+            (namespace.name) @if let Some(count) = namespace.count { " (" (grouped(count)) ")" }
+        }
     } }
 }
 
-/// The search for services at the top of a page.
+/// The bar below the navigation.
 #[derive(Clone, Debug)]
 pub(crate) struct Finder {
+    /// The page that shows another namespace.
+    pub list: &'static str,
+    pub searched: Section,
     /// The namespace of the page.
     pub namespace: String,
-    /// Those that can be chosen. Empty if the page itself offers them, or if there are many.
     pub namespaces: Vec<NamespaceRow>,
+    /// Whether it links to the page of the namespaces.
+    pub has_link: bool,
+    /// What the list on this page is searched for, and its other parameters. Empty on other pages.
+    pub search: String,
+    pub filters: Vec<(&'static str, String)>,
 }
 
 impl Finder {
-    /// The script opens another namespace at once. Without it, the Enter key does.
     pub(crate) fn render(&self, texts: Texts) -> Markup {
+        let (label, hint) = match self.searched {
+            Section::Configs => (texts.search_configs(), texts.search_configs_hint()),
+            Section::Changes => (texts.search_changes(), texts.search_changes_hint()),
+            _ => (texts.search_services(), texts.search_hint()),
+        };
+        let filters: Vec<_> = self
+            .filters
+            .iter()
+            .map(|(name, value)| (*name, value.as_str()))
+            .collect();
+        let is_public = self.namespace == NamespaceId::public().as_str();
         html! {
-            form #seek .seek role="search" aria-label=(texts.search_services()) action="services" {
-                @if !self.namespaces.is_empty() {
-                    select name="ns" aria-label=(texts.namespace()) { (options(&self.namespaces, &self.namespace)) }
-                } @else if self.namespace != NamespaceId::public().as_str() {
-                    input type="hidden" name="ns" value=(self.namespace);
+            div #finder .finder {
+                form #scope action=(self.list) {
+                    label.dim for="ns" { (texts.namespace()) }
+                    select #ns name="ns" { (options(&self.namespaces, &self.namespace)) }
+                    (hidden_fields(&[("q", &self.search)])) (hidden_fields(&filters))
+                    button.no-script { (texts.view()) }
+                    @if self.has_link { a href="namespaces" { (texts.manage()) } }
                 }
-                input type="search" name="q" placeholder=(texts.search_services()) aria-label=(texts.search_services())
-                    autocomplete="off" spellcheck="false";
+                form #seek role="search" aria-label=(label) action=(self.searched.page()) {
+                    input #sought type="search" name="q" value=(self.search) placeholder={ (label) " · " (hint) } aria-label=(label)
+                        autocomplete="off" spellcheck="false";
+                    (hidden_fields(&[("ns", if is_public { "" } else { &self.namespace })])) (hidden_fields(&filters))
+                    button #go { (texts.search()) }
+                }
             }
         }
     }

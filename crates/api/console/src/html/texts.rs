@@ -65,7 +65,6 @@ texts! {
     change_password "Change password" "修改密码"
     no_leader "no leader: persistent changes are refused" "没有 Leader：持久化写入被拒绝"
 
-    in_namespace "in" "命名空间"
     namespace "Namespace" "命名空间"
     search "Search" "查询"
     search_services "Search services" "查询服务"

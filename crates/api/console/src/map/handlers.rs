@@ -5,7 +5,7 @@ use super::subscriptions::Subscriptions;
 use super::view::{MapPage, MapQuery};
 use crate::html::frame::Section;
 use crate::request::frame::frame;
-use crate::request::namespace::{listed_namespace, namespaces};
+use crate::request::namespace::listed_namespace;
 use crate::request::visit::{Visit, may, page};
 use crate::traces::search_view::MissingSpans;
 use muster_collector::{Reader, Window};
@@ -80,7 +80,6 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
             name => graph.around(&query.group, name, query.depth, MapPage::NODES_MAX),
         };
         let view = MapPage {
-            namespaces: namespaces(&call, &namespace)?,
             nodes: shown.nodes,
             edges: shown.edges,
             left_out: shown.left_out,

@@ -6,7 +6,6 @@ use crate::html::format::{duration, link};
 use crate::html::frame::Frame;
 use crate::html::icons::{icon, tone};
 use crate::html::number::grouped;
-use crate::html::switcher::{NamespaceRow, options};
 use crate::service::key::parameters_of;
 use crate::traces::search_view::{MissingSpans, missing_spans};
 use maud::{Markup, html};
@@ -109,7 +108,6 @@ pub(crate) struct MapEdge {
 #[derive(Clone, Debug)]
 pub(crate) struct MapPage {
     pub query: MapQuery,
-    pub namespaces: Vec<NamespaceRow>,
     pub nodes: Vec<MapNode>,
     pub edges: Vec<MapEdge>,
     /// Nodes that are not in `nodes`.
@@ -159,14 +157,7 @@ impl MapPage {
         let query = &self.query;
         html! {
             div.head {
-                h1.long { (texts.map()) @if !query.name.is_empty() { ": " (query.name) } }
-                form #find action="map" {
-                    label.in {
-                        span.dim { (texts.in_namespace()) } " "
-                        select name="ns" aria-label=(texts.namespace()) { (options(&self.namespaces, &query.namespace)) }
-                    }
-                    " " button.no-script { (texts.view()) }
-                }
+                h1.long.grows { (texts.map()) @if !query.name.is_empty() { ": " (query.name) } }
                 @if !query.name.is_empty() {
                     @if query.depth < MapQuery::DEPTH_MAX {
                         a.btn href=(query.with(|it| it.depth += 1)) { (texts.farther()) }

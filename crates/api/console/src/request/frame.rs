@@ -1,9 +1,9 @@
 //! Fills the frame of a page for its visitor: navigation, search and the state of the cluster.
 
-use super::namespace::finder;
+use super::namespace::{finder, listed_namespace};
 use super::visit::{Visit, here, may, options, page_name, signed_in, visitor};
 use crate::html::frame::{ClusterStrip, Frame, Section, Visitor};
-use crate::service::key::namespace;
+use crate::service::key::namespace_parameter;
 use muster_auth::Mode;
 use muster_http::endpoint::ADMIN_READ;
 use muster_model::{NamespaceId, Resource};
@@ -12,16 +12,15 @@ use muster_operations::subscribers::whole_ms;
 pub(crate) fn frame(call: &Visit, current: Option<Section>) -> Frame {
     let visitor = visitor(call);
     let is_stranger = visitor == Visitor::SignedOut && call.server.config.access == Mode::Enforced;
+    let namespace = listed_namespace(call).unwrap_or_else(|_| NamespaceId::public());
+    let has_finder = !is_stranger && page_name(call) != "sign-in";
     Frame {
         options: options(&call.headers),
         sections: if is_stranger { Vec::new() } else { sections(call) },
         current,
-        namespace: namespace(&call.form)
-            .ok()
-            .filter(|id| *id != NamespaceId::public())
-            .map_or_else(String::new, |id| id.to_string()),
+        namespace: namespace_parameter(namespace.as_str()).1.to_owned(),
         cluster: (!is_stranger).then(|| cluster(call)),
-        finder: finder(call, page_name(call)).filter(|_| !is_stranger),
+        finder: has_finder.then(|| finder(call, current, &namespace)),
         here: here(call),
         visitor,
     }

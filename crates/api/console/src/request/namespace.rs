@@ -1,58 +1,96 @@
 //! Reads the namespace of a page, and lists those to choose from.
 
-use super::visit::Visit;
+use super::visit::{Visit, may, page_name};
+use crate::html::frame::Section;
 use crate::html::switcher::{Finder, NamespaceRow};
-use crate::service::key::{KeyForm, namespace};
+use crate::service::key::KeyForm;
+use muster_http::endpoint::{ADMIN_WRITE, READ};
 use muster_http::failure::Failure;
 use muster_model::{NamespaceId, Resource};
+use muster_naming::Context;
 
-/// The most namespaces that every page offers. The list of services offers all.
-const OFFERED_MAX: usize = 50;
+/// The most namespaces that every page offers. The page of the namespaces has all.
+const OFFERED_MAX: usize = 200;
+/// The parameters of a list that stay if the search or the namespace changes.
+const FILTERS: [&str; 4] = ["is", "sort", "size", "deleted"];
+
+fn reading(call: &Visit) -> Context {
+    Context {
+        access: READ,
+        ..call.context.clone()
+    }
+}
+
+/// The namespaces in which the visitor may read something, `public` first: those with a name, with services or with configurations, and
+/// those that its permissions name. Open pages ask every second, so no service or configuration is compared with the permissions.
+fn readable(call: &Visit) -> Vec<(NamespaceId, Option<String>)> {
+    let (context, own) = (
+        reading(call),
+        Context::unrestricted(call.context.received, call.context.deadline),
+    );
+    let mut all = call.naming.list_namespaces(&own).expect("the node may read everything");
+    let granted = context.caller.permissions.namespaces();
+    for id in call.configs.namespace_ids(&context).into_iter().chain(granted) {
+        all.entry(id).or_default();
+    }
+    let visible = call.naming.visible(&context);
+    all.retain(|id, _| visible.contains_namespace(id));
+    let named = all
+        .into_iter()
+        .map(|(id, namespace)| (id, namespace.info.map(|info| info.name)));
+    let (mut named, public): (Vec<_>, _) = (named.collect(), NamespaceId::public());
+    named.sort_by_key(|(id, _)| *id != public);
+    named
+}
 
 /// The namespace of a list. If the address of the page names none, and the visitor may read nothing in `public`, this is the first one in
 /// which it may read something. Links to `public` name none.
 pub(crate) fn listed_namespace(call: &Visit) -> Result<NamespaceId, Failure> {
     let names: KeyForm = call.form.parse()?;
     let named = names.namespace()?;
-    let visible = call.naming.visible(&call.context);
-    if !names.ns.is_empty() || visible.contains_namespace(&named) {
+    if !names.ns.is_empty() || call.naming.visible(&reading(call)).contains_namespace(&named) {
         return Ok(named);
     }
     // Before the namespaces are read for somebody who has not signed in.
-    call.naming.check_read(&call.context, Resource::Anything)?;
-    let first = call.naming.list_namespaces(&call.context)?.into_keys().next();
-    Ok(first.unwrap_or(named))
-}
-
-/// The namespaces to choose from, `public` first. The chosen one is among them even if it is empty.
-pub(crate) fn namespaces(call: &Visit, chosen: &NamespaceId) -> Result<Vec<NamespaceRow>, Failure> {
-    let mut all = call.naming.list_namespaces(&call.context)?;
-    all.entry(chosen.clone()).or_default();
-    let mut rows: Vec<_> = all
-        .into_iter()
-        .map(|(id, namespace)| NamespaceRow {
-            name: namespace.info.map_or_else(|| id.to_string(), |info| info.name),
-            id: id.to_string(),
-            services: namespace.services,
-        })
-        .collect();
-    rows.sort_by_key(|row| row.id != NamespaceId::public().as_str());
-    Ok(rows)
-}
-
-/// The search at the top of a page. `None` if the page has a search of its own.
-pub(crate) fn finder(call: &Visit, page: &str) -> Option<Finder> {
-    if ["services", "traces", "sign-in"].contains(&page) {
-        return None;
+    if !may(call, READ, Resource::Anything) {
+        return Ok(named);
     }
-    let chosen = namespace(&call.form).unwrap_or_else(|_| NamespaceId::public());
-    let has_choice = ["changes", "map"].contains(&page);
-    // For others, all services would have to be compared with their permissions, and open pages ask every second.
-    let sees_all = call.context.caller.permissions.is_admin();
-    let all = (!has_choice && sees_all).then(|| namespaces(call, &chosen));
-    let few = all.and_then(Result::ok).filter(|all| all.len() <= OFFERED_MAX);
-    Some(Finder {
+    Ok(readable(call).into_iter().next().map_or(named, |(id, _)| id))
+}
+
+/// The namespaces to choose from. The chosen one is among them even if it does not exist.
+pub(crate) fn namespaces(call: &Visit, chosen: &NamespaceId) -> Vec<NamespaceRow> {
+    let mut all = readable(call);
+    if all.iter().all(|(id, _)| id != chosen) {
+        all.push((chosen.clone(), None));
+    }
+    let row = |(id, name): (NamespaceId, Option<String>)| NamespaceRow {
+        name: name.unwrap_or_else(|| id.to_string()),
+        id: id.to_string(),
+        count: None,
+    };
+    all.into_iter().map(row).collect()
+}
+
+/// The choice of the namespace and the search, for a page in `section`.
+pub(crate) fn finder(call: &Visit, section: Option<Section>, chosen: &NamespaceId) -> Finder {
+    let section = section.unwrap_or(Section::Services);
+    let all = namespaces(call, chosen);
+    let is_cut = all.len() > OFFERED_MAX;
+    let offered = all.into_iter().enumerate();
+    let offered = offered.filter(|(place, row)| *place < OFFERED_MAX || row.id == chosen.as_str());
+    let is_list = page_name(call) == section.searched().page();
+    let sent = |name| call.form.verbatim(name).filter(|_| is_list).map(str::to_owned);
+    Finder {
+        list: section.listed().page(),
+        searched: section.searched(),
         namespace: chosen.to_string(),
-        namespaces: few.unwrap_or_default(),
-    })
+        namespaces: offered.map(|(_, row)| row).collect(),
+        has_link: is_cut || may(call, ADMIN_WRITE, Resource::Cluster),
+        search: sent("q").unwrap_or_default(),
+        filters: FILTERS
+            .into_iter()
+            .filter_map(|name| Some((name, sent(name)?)))
+            .collect(),
+    }
 }

@@ -2,13 +2,14 @@
 
 use super::applications;
 use super::view::{Cause, ServiceRow, ServicesPage, ServicesQuery};
+use crate::html::format::link;
 use crate::html::frame::Section;
 use crate::request::forms::ListForm;
 use crate::request::frame::frame;
-use crate::request::namespace::{listed_namespace, namespaces};
-use crate::request::visit::{Visit, may, own_address, page};
+use crate::request::namespace::listed_namespace;
+use crate::request::visit::{Visit, may, own_address, page, see_other};
 use crate::service::key::namespace;
-use muster_http::endpoint::{ADMIN_WRITE, WRITE};
+use muster_http::endpoint::WRITE;
 use muster_http::extract::RawParams;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -52,9 +53,13 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     } else {
         list(&call, &query, &namespace).await?
     };
+    // The start page of somebody who may read nothing in `public`, and has only configurations.
+    let is_start = call.uri.query().is_none() && namespace != NamespaceId::public() && !asks_again(&call);
+    if is_start && list.total == 0 && call.configs.namespaces(&call.context).contains_key(&namespace) {
+        return Ok(see_other(&link("configs", &[("ns", namespace.as_str())])));
+    }
     let view = ServicesPage {
         may_write: may(&call, WRITE, Resource::Namespace(&namespace)),
-        may_manage: may(&call, ADMIN_WRITE, Resource::Cluster),
         address: format!(
             "{}{}",
             own_address(&call),
@@ -63,7 +68,9 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         now_ms: call.server.clock.wall_ms(),
         ..list
     };
-    Ok(page(view.render(&frame(&call, Some(Section::Services)))))
+    Ok(page(
+        view.render(&frame(&call, Some(Section::Services)).counted(&view.counts)),
+    ))
 }
 
 /// Whether the script of an open page asks. It does so again and again, and accepts an answer that is up to a second old.
@@ -79,7 +86,7 @@ async fn list(call: &Visit, query: &ServicesQuery, namespace: &NamespaceId) -> R
     let answer = || -> Result<ServicesPage, Failure> {
         let overview = call.naming.overview(&call.context, &search, subscribers)?;
         Ok(ServicesPage {
-            namespaces: namespaces(call, namespace)?,
+            counts: call.naming.namespaces(&call.context)?.into_iter().collect(),
             by_state: by_state(&overview),
             total: overview.total,
             rows: rows(call, &overview.services),
@@ -88,7 +95,6 @@ async fn list(call: &Visit, query: &ServicesQuery, namespace: &NamespaceId) -> R
             silent: silent.iter().map(|member| member.0).collect(),
             is_complete,
             may_write: false,
-            may_manage: false,
             address: String::new(),
             now_ms: 0,
             query: query.clone(),

@@ -1,14 +1,14 @@
 //! The list of services, which is the first page of the console.
 
-use crate::html::format::{age, link, search_field};
+use crate::html::format::{age, link};
 use crate::html::frame::{Frame, Visitor};
 use crate::html::icons::{icon, tone};
 use crate::html::number::grouped;
-use crate::html::switcher::{NamespaceRow, options};
 use crate::html::{Texts, bars};
 use crate::service::key::{group_note, link_about, namespace_parameter, parameters_of, service_link};
 use maud::{Markup, html};
 use muster_model::{InstanceCounts, NamespaceId, ServiceKey, ServiceOrder, ServiceState};
+use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
 /// What the address of the page says.
@@ -105,7 +105,8 @@ pub(crate) struct ServiceRow {
 #[derive(Clone, Debug)]
 pub(crate) struct ServicesPage {
     pub query: ServicesQuery,
-    pub namespaces: Vec<NamespaceRow>,
+    /// The number of services in each namespace.
+    pub counts: BTreeMap<NamespaceId, usize>,
     /// The services that the search finds in each state.
     pub by_state: Vec<(ServiceState, usize)>,
     /// The services on all pages.
@@ -121,8 +122,6 @@ pub(crate) struct ServicesPage {
     pub is_complete: bool,
     /// Whether the visitor may create services here.
     pub may_write: bool,
-    /// Whether the visitor may create and rename namespaces.
-    pub may_manage: bool,
     /// The address of Nacos's API at this node, with `http://` or `https://`.
     pub address: String,
     pub now_ms: u64,
@@ -154,19 +153,7 @@ impl ServicesPage {
         let query = &self.query;
         html! {
             div.head {
-                h1 { (texts.services()) }
-                label.in {
-                    span.dim { (texts.in_namespace()) } " "
-                    select name="ns" form="find" aria-label=(texts.namespace()) { (options(&self.namespaces, &query.namespace)) }
-                }
-                @if self.may_manage { a href="namespaces" { (texts.manage()) } }
-                form #find .find role="search" action="services" {
-                    (search_field(&query.search, texts.search_hint(), texts.search_services()))
-                    @if let Some(state) = query.state { input type="hidden" name="is" value=(state); }
-                    @if query.sort != ServiceOrder::default() { input type="hidden" name="sort" value=(query.sort.as_str()); }
-                    @if query.size != ServicesQuery::SIZE_USUAL { input type="hidden" name="size" value=(query.size); }
-                    button { (texts.search()) }
-                }
+                h1.grows { (texts.services()) }
                 a.btn href=(link("connect", &[namespace_parameter(&query.namespace)])) { (texts.connect()) }
                 @if self.may_write {
                     a.btn href=(link("new-service", &[namespace_parameter(&query.namespace)])) data-dialog { (texts.new_service()) "…" }
