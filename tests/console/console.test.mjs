@@ -946,6 +946,17 @@ test('every page has the namespace and the search at the same place, and both st
   await tab.waitForURL(/configs\?ns=public&q=orders/)
 })
 
+test('times are those of the browser, also after an update, and ages say ago', async t => {
+  const tab = await open(t, `trace?id=${TRACE}`, { timezoneId: 'Asia/Shanghai' }), times = tab.locator('main time')
+  const inShanghai = async time => `${new Date(await time.getAttribute('datetime')).toLocaleString('sv', { timeZone: 'Asia/Shanghai' })} UTC+08:00`
+  assert.equal(await times.first().innerText(), await inShanghai(times.first()))
+  assert.match(await times.nth(1).innerText(), /^\d+ (s|min) ago$/)
+  await tab.goto(page('configs'))
+  await tab.getByRole('searchbox').fill('gateway.json')
+  await until('one row is left', async () => await times.count() === 1)
+  assert.equal(await times.getAttribute('title'), await inShanghai(times))
+})
+
 test('screenshots of all pages are written', async t => {
   const storageState = await (await openAsAdministrator(t)).context().storageState()
   const sizes = { wide: { width: 1280, height: 800 }, narrow: { width: 360, height: 740 } }

@@ -31,6 +31,17 @@ const say = (what, isPassing = false) => {
 }
 if (!AbortSignal.any) throw Error('This browser is too old for the script.') // The pages work without it.
 
+// The node writes times in UTC. Returns the page with those of this browser.
+function localized(page) {
+  for (const time of page.querySelectorAll('time[datetime]')) {
+    const at = new Date(time.dateTime), minutes = -at.getTimezoneOffset(), iso = ms => new Date(ms).toISOString()
+    const zone = minutes ? (minutes < 0 ? '-' : '+') + iso(Math.abs(minutes) * 6e4).slice(11, 16) : ''
+    time[time.title ? 'title' : 'textContent'] = `${iso(+at + minutes * 6e4).slice(0, 19).replace('T', ' ')} UTC${zone}`
+  }
+  return page
+}
+localized(document)
+
 // Make a like b, touching only what differs: focus, typed text, selection and scroll position stay.
 const idOf = node => node?.getAttribute?.('id') // A field that is called `id` hides the property of its form.
 const preset = select => (select.querySelector('[selected]') ?? select.options[0])?.value
@@ -79,7 +90,7 @@ async function load(url, body, headers = {}) {
   const own = busy = new AbortController(), signal = AbortSignal.any([own.signal, AbortSignal.timeout(20_000)])
   try {
     const answer = await fetch(url, body ? { method: 'POST', body, headers: { 'Muster-Console': 1 } } : { signal, headers })
-    return { answer, page: new DOMParser().parseFromString(await answer.text(), 'text/html') }
+    return { answer, page: localized(new DOMParser().parseFromString(await answer.text(), 'text/html')) }
   } catch (e) {
     return e.name === 'AbortError' ? undefined : null
   } finally {

@@ -15,10 +15,10 @@ texts! {
     too_large "List too large to push" "列表过大，无法推送"
     attempts "Attempts" "发送次数"
     covered "The service has changed again since then. Its subscribers get the newest list." "此后服务又有变更，订阅者收到的是最新列表。"
+    known_since "Known since {}" "记录始于 {}"
 }
 
 sentences! {
-    known_since(time: &str) "Known since {time}" "记录始于 {time}"
     confirmed_of(confirmed: u64, subscribers: u64) "{confirmed} of {subscribers}" "{confirmed}/{subscribers}"
     confirmed_within(confirmed: u64, subscribers: u64, ms: u64) "{confirmed} of {subscribers} in {ms} ms" "{confirmed}/{subscribers}，{ms} 毫秒"
 }

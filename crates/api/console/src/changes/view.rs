@@ -1,6 +1,6 @@
 //! The latest changes of instances, and the subscribers that have learned of one.
 
-use crate::html::format::{age, link, or_dash, time};
+use crate::html::format::{age, link, or_dash, time, with_time};
 use crate::html::frame::Frame;
 use crate::html::{Texts, bars};
 use crate::service::key::{link_about, namespace_parameter, service_link};
@@ -96,7 +96,7 @@ impl ChangeList {
                     }
                 }
                 @if let Some(since_ms) = self.known_since_ms {
-                    div.foot { span { (texts.known_since(&time(since_ms))) } }
+                    div.foot { span { (with_time(texts.known_since(), since_ms)) } }
                 }
             }
         }

@@ -7,23 +7,40 @@ use muster_model::utc_date_time;
 /// How long ago a time is. The time itself appears under the pointer.
 pub(crate) fn age(texts: Texts, at_ms: u64, now_ms: u64) -> Markup {
     let text = time_ago(texts, now_ms.saturating_sub(at_ms) / 1_000);
-    html! { time datetime={ (utc_date_time(at_ms)) "Z" } title=(time(at_ms)) { (text) } }
+    html! { time datetime={ (utc_date_time(at_ms)) "Z" } title=(utc(at_ms)) { (text) } }
 }
 
-/// A time as in logs, such as `2026-01-01 00:00:00 UTC`.
-pub(crate) fn time(at_ms: u64) -> String {
+/// A time such as `2026-01-01 00:00:00 UTC`. The script converts it to the time zone of the browser.
+pub(crate) fn time(at_ms: u64) -> Markup {
+    html! { time datetime={ (utc_date_time(at_ms)) "Z" } { (utc(at_ms)) } }
+}
+
+/// A sentence with a time in the place of its `{}`.
+pub(crate) fn with_time(sentence: &str, at_ms: u64) -> Markup {
+    let (before, after) = sentence.split_once("{}").unwrap_or((sentence, ""));
+    html! { (before) (time(at_ms)) (after) }
+}
+
+fn utc(at_ms: u64) -> String {
     utc_date_time(at_ms).replace('T', " ") + " UTC"
 }
 
-/// A time with one unit. Less than 5 s is `now`, so that a page with beats is mostly the same when it is asked for again.
+/// Such as `5 min ago`. Less than 5 s is `now`, so that a page with beats is mostly the same when it is asked for again.
 pub(crate) fn time_ago(texts: Texts, seconds: u64) -> String {
-    let units: Vec<_> = texts.ages().split('|').collect();
     match seconds {
-        0..5 => units[0].to_owned(),
-        5..60 => format!("{seconds}{}", units[1]),
-        60..3_600 => format!("{}{}", seconds / 60, units[2]),
-        3_600..172_800 => format!("{}{}", seconds / 3_600, units[3]),
-        _ => format!("{}{}", seconds / 86_400, units[4]),
+        0..5 => texts.just_now().to_owned(),
+        _ => texts.ago(&time_span(texts, seconds)),
+    }
+}
+
+/// A length of time with one unit.
+pub(crate) fn time_span(texts: Texts, seconds: u64) -> String {
+    let units: Vec<_> = texts.time_units().split('|').collect();
+    match seconds {
+        0..60 => format!("{seconds} {}", units[0]),
+        60..3_600 => format!("{} {}", seconds / 60, units[1]),
+        3_600..172_800 => format!("{} {}", seconds / 3_600, units[2]),
+        _ => format!("{} {}", seconds / 86_400, units[3]),
     }
 }
 
@@ -83,10 +100,10 @@ mod tests {
         let text = |seconds: u64| age(Texts::English, 0, seconds * 1_000).into_string();
         for (seconds, expected) in [
             (4, ">now<"),
-            (59, ">59 s<"),
-            (61, ">1 min<"),
-            (7_200, ">2 h<"),
-            (200_000, ">2 d<"),
+            (59, ">59 s ago<"),
+            (61, ">1 min ago<"),
+            (7_200, ">2 h ago<"),
+            (200_000, ">2 d ago<"),
         ] {
             assert!(text(seconds).contains(expected), "{}", text(seconds));
         }

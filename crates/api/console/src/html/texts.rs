@@ -150,7 +150,8 @@ texts! {
     done "Done" "操作成功"
     no_answer "The node does not answer." "节点没有响应。"
     outcome_unknown "No answer. It may have happened: reload to see." "没有响应，操作可能已生效：请刷新查看。"
-    ages "now| s| min| h| d" "刚刚| 秒| 分钟| 小时| 天"
+    just_now "now" "刚刚"
+    time_units "s|min|h|d" "秒|分钟|小时|天"
     full_stop "." "。"
     no_details "–" "–"
     order_changed "The list has changed" "列表有变化"
@@ -160,6 +161,7 @@ texts! {
 
 sentences! {
     nodes_answer(answering: usize, members: usize) "{answering} of {members} nodes" "{answering}/{members} 个节点"
+    ago(time: &str) "{time} ago" "{time}前"
     leader_is(leader: u64) "leader {leader}" "Leader {leader}"
     edited_by(who: &str) "changed by {who}" "由 {who} 修改"
     member_silent(member: u64) "Node {member} did not answer: its subscribers are missing." "节点 {member} 没有响应：缺少它的订阅者。"

@@ -2,7 +2,7 @@
 
 use super::charts::charts;
 use crate::html::Texts;
-use crate::html::format::{age, link, time, time_ago};
+use crate::html::format::{age, link, time, time_ago, time_span};
 use crate::html::frame::{Frame, TRAVELLING_MS};
 use crate::html::icons::icon;
 use crate::html::notice::FormError;
@@ -108,7 +108,6 @@ impl NodesPage {
         let is_off = node.skew_ms.unsigned_abs() > SKEW_MS_USUAL;
         let count =
             |of: Option<u64>| html! { @match of { Some(of) => (grouped(of as usize)), None => (texts.no_details()) } };
-        let ago = |ms: u64| time_ago(texts, ms / 1_000);
         let (host, port) = node
             .client_address
             .rsplit_once(':')
@@ -119,7 +118,7 @@ impl NodesPage {
                 th scope="row" {
                     b { (node.id) } " " span.dim { (host) ":" wbr; (port) }
                     @if let Some(ms) = node.last_seen_ms.filter(|_| !node.alive) {
-                        p.reason.(tone) { (texts.last_seen(&ago(ms))) }
+                        p.reason.(tone) { (texts.last_seen(&time_ago(texts, ms / 1_000))) }
                     }
                     @if let Some(storage) = &node.storage {
                         @if encrypts(row) {
@@ -148,7 +147,7 @@ impl NodesPage {
                 td.num.wide { (count(node.subscriptions)) }
                 td.num.wide { (count(node.connections)) }
                 td.wide { @match row.differs_ms {
-                    Some(ms) if ms >= TRAVELLING_MS => { a.ill href="compare" { (texts.differs_for(&ago(ms))) } },
+                    Some(ms) if ms >= TRAVELLING_MS => { a.ill href="compare" { (texts.differs_for(&time_span(texts, ms / 1_000))) } },
                     Some(_) => (texts.equal()),
                     None => (texts.no_details()),
                 } }

@@ -1,7 +1,7 @@
 //! What the health of an instance is based on.
 
 use crate::html::Texts;
-use crate::html::format::time_ago;
+use crate::html::format::{time_ago, time_span};
 use muster_naming::SiteUse;
 use muster_operations::why::Basis;
 
@@ -65,7 +65,7 @@ pub(crate) fn short(basis: &Basis, texts: Texts) -> String {
         Basis::Connected(member) => texts.connected_to(member),
         Basis::NoAnswer(member) => texts.no_answer_at(member),
         Basis::LastBeat { seconds } => texts.beat_was(&time_ago(texts, seconds)),
-        Basis::NoBeats { seconds, .. } | Basis::Held { seconds, .. } => texts.silent_for(&time_ago(texts, seconds)),
+        Basis::NoBeats { seconds, .. } | Basis::Held { seconds, .. } => texts.silent_for(&time_span(texts, seconds)),
         Basis::Site { ref name, .. } => texts.at_site(name),
         Basis::Reported { .. } => texts.reported().to_owned(),
     }

@@ -31,7 +31,7 @@ texts! {
     delete_service "Delete service" "删除服务"
     delete_service_is "Only a service without instances can be deleted." "只能删除没有实例的服务。"
     read_only "You may read this service, but not change it." "您可以查看该服务，但不能修改。"
-    behind_is "The time since the latest change of the service" "距服务最近一次变更的时间"
+    behind_is "The latest change of the service" "服务最近一次变更的时间"
     it "It " ""
 }
 

@@ -2,7 +2,7 @@
 
 use crate::html::Texts;
 use crate::html::bars::short_id;
-use crate::html::format::{age, duration, link, search_field, time};
+use crate::html::format::{age, duration, link, search_field, with_time};
 use crate::html::frame::Frame;
 use crate::html::icons::icon;
 use crate::html::number::grouped;
@@ -146,7 +146,7 @@ impl TracesPage {
                         } @else { div.none { h2 { (texts.nothing_found()) } } }
                     }
                     p.first.dim {
-                        @if let Some(since_ms) = self.since_ms { (texts.traces_since(&time(since_ms))) " " }
+                        @if let Some(since_ms) = self.since_ms { (with_time(texts.traces_since(), since_ms)) " " }
                         (texts.traces_are_kept())
                     }
                 }

@@ -2,7 +2,7 @@
 
 use super::search_view::{MissingSpans, TracesQuery, missing_spans};
 use crate::html::Texts;
-use crate::html::format::{duration, link, or_dash, time};
+use crate::html::format::{duration, link, or_dash, with_time};
 use crate::html::frame::Frame;
 use crate::html::number::grouped;
 use maud::{Markup, html};
@@ -41,7 +41,7 @@ impl StatisticsPage {
                     }
                     @if rows.len() > Self::SIZE { p.centre.dim { (texts.left_out(&grouped(rows.len() - Self::SIZE))) } }
                     p.first.dim {
-                        @if !rows.is_empty() { (texts.counted_since(&time(self.since_ms()))) " " }
+                        @if !rows.is_empty() { (with_time(texts.counted_since(), self.since_ms())) " " }
                         (texts.traces_are_kept())
                     }
                 }

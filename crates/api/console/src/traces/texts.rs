@@ -27,14 +27,14 @@ texts! {
     requests "Requests" "请求数"
     per_minute "Per minute" "每分钟"
     errors "Errors" "错误率"
+    traces_since "The stored traces go back to {}." "已保存的链路数据最早可追溯到 {}。"
+    counted_since "The figures count the stored requests since {}. If services send only a sample, the real rates are higher." "统计的是自 {} 起保存的请求。如果服务只上报采样数据，实际请求量会更高。"
 }
 
 sentences! {
-    traces_since(time: &str) "The stored traces go back to {time}." "已保存的链路数据最早可追溯到 {time}。"
     spans_of_silent(member: u64) "Node {member} did not answer: its spans are missing." "节点 {member} 没有响应：缺少它的 Span。"
     spans_of_older(member: u64) "Node {member} runs an older release: its spans are missing." "节点 {member} 的版本较旧：缺少它的 Span。"
     spans_of_full(member: u64) "Node {member} has sent only its newest traces." "节点 {member} 只返回了最新的链路数据。"
-    counted_since(time: &str) "The figures count the stored requests since {time}. If services send only a sample, the real rates are higher." "统计的是自 {time} 起保存的请求。如果服务只上报采样数据，实际请求量会更高。"
     last_minutes(minutes: u64) "last {minutes} min" "最近 {minutes} 分钟"
     last_hours(hours: u64) "last {hours} h" "最近 {hours} 小时"
     at_least(duration: &str) "at least {duration}" "至少 {duration}"
