@@ -3,7 +3,7 @@
 //   forms                    the same; data-reload: let the browser do it;  data-stay: show the #review of the answer in the form
 //   <a data-dialog>          show the question of that page in a dialog;  <a data-close> closes it
 //   <button data-copy>       copies the element with this id, which stays selected
-//   <button data-more>       repeats the fields before it
+//   <button data-more>       repeats the spare fields before it;  <button data-less> removes the fields beside it
 //   <main data-live>         ask again and again whether the page has changed, while somebody sees it
 'use strict'
 const $ = id => document.getElementById(id), text = document.body.dataset
@@ -148,7 +148,14 @@ addEventListener('click', e => {
   if (!passes) say('')
   const a = e.target.closest('a[href]:not(svg a)'), copied = $(e.target.dataset.copy)
   if (copied) { getSelection().selectAllChildren(copied); document.execCommand('copy') } // The newer API needs HTTPS.
-  if ('more' in e.target.dataset) e.target.before(e.target.previousElementSibling.cloneNode(true))
+  if ('more' in e.target.dataset) {
+    const spare = e.target.previousElementSibling, row = spare.cloneNode(true), first = row.querySelector('select')
+    row.classList.remove('no-script')
+    spare.before(row)
+    first.selectedIndex = 1
+    first.focus()
+  }
+  if ('less' in e.target.dataset) { e.target.form.querySelector('[data-more]').focus(); e.target.parentNode.remove() }
   if (!a || e.ctrlKey || e.metaKey || e.shiftKey || e.altKey) return
   if ('close' in a.dataset && $('dialog').open) { e.preventDefault(); $('dialog').close() }
   else if ('dialog' in a.dataset) { e.preventDefault(); show(a.href) }

@@ -77,12 +77,15 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let (outcome, search) = (&*form.is, &*form.q);
     let view = AccessPage {
         rows: match &*form.tab {
-            "roles" => AccessRows::Roles(roles(
-                &auth.users(&visitor)?,
-                &auth.clients(&visitor)?,
-                auth.grants(&visitor)?,
-                search,
-            )),
+            "roles" => AccessRows::Roles(
+                roles(
+                    &auth.users(&visitor)?,
+                    &auth.clients(&visitor)?,
+                    auth.grants(&visitor)?,
+                    search,
+                ),
+                namespaces(&call, &NamespaceId::public()),
+            ),
             "clients" => {
                 let clients = auth.clients(&visitor)?.into_iter();
                 let found = clients.filter(|client| client.id.contains(search));
@@ -269,7 +272,8 @@ async fn save_role(call: &Visit, visitor: &Request, role: &str, is_new: bool) ->
             wanted.push(held.get(&meant).map_or(grant, |held| (*held).clone()));
         }
     }
-    if wanted.is_empty() {
+    // Without a permission or a holder, a new role would not exist.
+    if wanted.is_empty() && is_new {
         return Err(Refusal::Required("permissions").into());
     }
     Ok(call.auth.set_permissions(visitor, role, &wanted).await?)

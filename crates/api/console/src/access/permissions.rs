@@ -61,7 +61,30 @@ impl Row {
         }
     }
 
-    fn render(&self, texts: Texts, namespaces: &[NamespaceRow]) -> Markup {
+    /// The permission in words.
+    fn summary(&self, texts: Texts, namespaces: &[NamespaceRow]) -> Markup {
+        let word = |words: [(&str, &'static str); 4], value: &str| {
+            words
+                .into_iter()
+                .find_map(|(known, word)| (known == value).then_some(word))
+        };
+        let named = namespaces.iter().find(|namespace| namespace.id == self.namespace);
+        html! {
+            @if self.kind != CLUSTER {
+                b.name { @match named {
+                    Some(namespace) => (namespace.name),
+                    None if self.namespace == "*" => (texts.all_namespaces()),
+                    None => (self.namespace),
+                } }
+            }
+            (word(kinds(texts), &self.kind).unwrap_or_default())
+            @if self.group != "*" || self.name != "*" { " " code { (self.group) "/" (self.name) } }
+            span.dim { " · " (word(actions(texts), &self.action).unwrap_or_default()) }
+        }
+    }
+
+    /// Only a browser without the script shows the spare row. The script copies it.
+    fn render(&self, texts: Texts, namespaces: &[NamespaceRow], is_spare: bool) -> Markup {
         let choose = |name: &str, label: &str, chosen: &str, choices: &[(&str, &str)]| {
             html! { label { small { (label) } select name=(name) {
                 @for (value, text) in choices { option value=(value) selected[*value == chosen] { (text) } }
@@ -73,28 +96,42 @@ impl Row {
         };
         let known = namespaces.iter().map(|namespace| (&*namespace.id, &*namespace.name));
         let namespaces: Vec<_> = known.chain([("*", texts.all())]).collect();
-        let actions = [
-            ("", texts.no_access()),
-            ("r", texts.may_read()),
-            ("w", texts.may_write()),
-            ("rw", texts.may_both()),
-        ];
-        let kinds = [
-            ("*", texts.both_kinds()),
-            ("naming", texts.services()),
-            ("config", texts.configs()),
-            (CLUSTER, texts.the_cluster()),
-        ];
         html! {
-            div.grant {
-                (choose("action", texts.allows(), &self.action, &actions))
-                (choose("of", texts.kind(), &self.kind, &kinds))
+            div.grant .no-script[is_spare] {
+                (choose("action", texts.allows(), &self.action, &actions(texts)))
+                (choose("of", texts.kind(), &self.kind, &kinds(texts)))
                 (choose("namespace", texts.namespace(), &self.namespace, &namespaces))
                 (pattern("group", texts.group(), &self.group))
                 (pattern("item", texts.name(), &self.name))
+                button type="button" data-less { (texts.remove_permission()) }
             }
         }
     }
+}
+
+fn actions(texts: Texts) -> [(&'static str, &'static str); 4] {
+    [
+        ("", texts.no_access()),
+        ("r", texts.may_read()),
+        ("w", texts.may_write()),
+        ("rw", texts.may_both()),
+    ]
+}
+
+fn kinds(texts: Texts) -> [(&'static str, &'static str); 4] {
+    [
+        ("*", texts.both_kinds()),
+        ("naming", texts.services()),
+        ("config", texts.configs()),
+        (CLUSTER, texts.the_cluster()),
+    ]
+}
+
+/// The permissions in `lines` in words, with the names of the namespaces. Each line itself appears under the pointer.
+pub(crate) fn summaries(texts: Texts, lines: &[String], namespaces: &[NamespaceRow]) -> Markup {
+    html! { @for line in lines {
+        div title=(line) { @match Row::parse(line) { Some(row) => (row.summary(texts, namespaces)), None => (line) } }
+    } }
 }
 
 /// The fields for the permissions in `lines`, and for one more.
@@ -106,19 +143,15 @@ pub(crate) fn fields(texts: Texts, lines: &str, namespaces: &[NamespaceRow]) -> 
             None => others.push(line),
         }
     }
-    rows.push(Row::new([
-        "*",
-        "public",
-        "*",
-        "*",
-        if lines.is_empty() { "r" } else { "" },
-    ]));
+    let usual = |action| Row::new(["*", "public", "*", "*", action]);
+    rows.extend(lines.is_empty().then(|| usual("r")));
     html! {
         fieldset {
             legend { b { (texts.permissions()) } }
-            @for row in &rows { (row.render(texts, namespaces)) }
+            @for row in &rows { (row.render(texts, namespaces, false)) }
+            (usual("").render(texts, namespaces, true))
             button.small type="button" data-more { (texts.add_permission()) }
-            p { small { (texts.stars_are()) } }
+            p { small { (texts.stars_are()) span.no-script { " " (texts.how_to_remove()) } } }
         }
         details.more open[!others.is_empty()] {
             summary { (texts.more_as_text()) }

@@ -18,7 +18,8 @@ use serde::Deserialize;
 #[derive(Clone, Debug)]
 pub(crate) enum AccessRows {
     Users(Vec<User>),
-    Roles(Vec<RoleRow>),
+    /// With the namespaces, for their names.
+    Roles(Vec<RoleRow>, Vec<NamespaceRow>),
     Clients(Vec<OAuthClient>),
     Tokens(Vec<Authorization>),
     Events(Vec<AuditEntry>),
@@ -67,12 +68,12 @@ impl AccessPage {
                                 (Some((AccountKind::User, &row.name)), [text(&row.name), text(&row.roles.join(", "))])
                             }))
                         }
-                        AccessRows::Roles(rows) => {
+                        AccessRows::Roles(rows, namespaces) => {
                             (add(AccountKind::Role, texts.new_role()))
                             (self.accounts(texts, "roles", [texts.role(), texts.users(), texts.permissions()], rows, |row| {
                                 let permissions = html! {
                                     @if row.is_admin { (texts.all()) " " }
-                                    @for permission in &row.permissions { span.pair { (permission) } " " }
+                                    (permissions::summaries(texts, &row.permissions, namespaces))
                                 };
                                 (Some((AccountKind::Role, &row.name)), [text(&row.name), text(&grouped(row.users)), permissions])
                             }))
@@ -106,7 +107,7 @@ impl AccessPage {
         html! {
             nav.tabs aria-label=(texts.access()) {
                 (tab("", texts.users(), matches!(self.rows, AccessRows::Users(_))))
-                (tab("roles", texts.roles(), matches!(self.rows, AccessRows::Roles(_))))
+                (tab("roles", texts.roles(), matches!(self.rows, AccessRows::Roles(..))))
                 (tab("clients", texts.clients_of_oauth(), matches!(self.rows, AccessRows::Clients(_))))
                 (tab("tokens", texts.tokens(), matches!(self.rows, AccessRows::Tokens(_))))
                 (tab("events", texts.events(), matches!(self.rows, AccessRows::Events(_))))
