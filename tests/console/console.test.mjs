@@ -976,6 +976,16 @@ test('a role shows the names of its namespaces, and loses a permission by a butt
   assert.equal(await permissions.getAttribute('title'), 'public:*:* r')
 })
 
+test('the charts have axes, the map has a legend, and each key has a line in the help', async t => {
+  const tab = await open(t, 'nodes')
+  assert.match(await tab.locator('.chart').first().innerText(), /0\s+1 h ago\s+30 min ago\s+now$/)
+  await tab.goto(page('map'))
+  await tab.getByRole('list', { name: 'Legend' }).getByText('calls without a subscription').waitFor()
+  await tab.keyboard.press('?')
+  assert.equal(await tab.locator('#options dt', { hasText: 'gt' }).locator('+ dd').innerText(), 'Go to Traces')
+  await accessible(tab)
+})
+
 test('screenshots of all pages are written', async t => {
   const storageState = await (await openAsAdministrator(t)).context().storageState()
   const sizes = { wide: { width: 1280, height: 800 }, narrow: { width: 360, height: 740 } }

@@ -183,6 +183,21 @@ impl Frame {
         }
     }
 
+    fn keys(&self) -> Markup {
+        let texts = self.texts();
+        let key = |keys: &[&str], effect: &str| html! { dt { @for key in keys { kbd { (key) } } } dd { (effect) } };
+        html! {
+            dl.keys {
+                (key(&["/"], texts.search()))
+                (key(&["j", "k"], texts.next_row()))
+                (key(&["x"], texts.select_row()))
+                (key(&["."], texts.stop_updates()))
+                (key(&["?"], texts.these_keys()))
+                @for section in &self.sections { (key(&["g", section.key()], &texts.go_to(section.label(texts)))) }
+            }
+        }
+    }
+
     fn options_box(&self) -> Markup {
         let (texts, options) = (self.texts(), self.options);
         html! {
@@ -202,7 +217,7 @@ impl Frame {
                     label { (texts.single_keys())
                         input type="checkbox" name="keys" value="on" checked[options.single_keys];
                     }
-                    p { small { (texts.keys_are()) } }
+                    (self.keys())
                     div.acts { button.main { (texts.save()) } }
                 }
                 @if self.visitor == Visitor::Anybody {

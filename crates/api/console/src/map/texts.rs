@@ -6,7 +6,9 @@ use crate::html::texts::{sentences, texts};
 texts! {
     map_is "Lines lead from subscribers to the services that they subscribe to." "连线由订阅者指向其订阅的服务。"
     map_click "Click a service to see its neighbours." "点击服务可查看其上下游。"
-    map_is_observed "Thick lines are calls that traces show. Dotted lines are subscriptions without a call." "粗线为链路数据中出现过的调用，点线为没有调用的订阅。"
+    legend "Legend" "图例"
+    is_called "subscribes and calls" "已订阅且有调用"
+    is_undeclared "calls without a subscription" "有调用，但未订阅"
     caller "Subscriber" "订阅者"
     relation "Relation" "关系"
     declared "subscribes" "已订阅"

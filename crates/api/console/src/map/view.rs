@@ -91,6 +91,11 @@ impl Relation {
             Relation::Undeclared => "undeclared",
         }
     }
+
+    /// A short piece of its line.
+    fn sample(self) -> Markup {
+        html! { svg.line width="36" height="8" aria-hidden="true" { path.(self.class()) d="M0 4H36" {} } }
+    }
 }
 
 /// One node uses another. Both are places in [`MapPage::nodes`].
@@ -139,12 +144,12 @@ impl MapPage {
             &html! {
                 (self.head(texts))
                 section #list .first {
-                    p.add.dim { (texts.map_is()) @if self.is_observed { " " (texts.map_is_observed()) } " " (texts.map_click()) }
+                    p.add.dim { (texts.map_is()) " " (texts.map_click()) }
                     @for member in &self.silent { p.note.warn { (texts.member_silent(*member)) } }
                     @if !self.is_complete && self.silent.is_empty() { p.note.warn { (texts.subscribers_missing()) } }
                     (missing_spans(texts, &self.missing))
                     @if self.edges.is_empty() { div.card { div.none { h2 { (texts.no_relations()) } } } } @else {
-                        div.card.map { (self.picture(texts)) }
+                        div.card { div.map { (self.picture(texts)) } (self.legend(texts)) }
                         @if self.left_out > 0 { p.centre.dim { (texts.left_out(&grouped(self.left_out))) } }
                         div.card.first { (self.table(texts)) }
                     }
@@ -191,6 +196,32 @@ impl MapPage {
         }
     }
 
+    fn legend(&self, texts: Texts) -> Markup {
+        let lines = [
+            (Relation::Declared, texts.declared()),
+            (Relation::Unused, texts.unused()),
+            (Relation::Called, texts.is_called()),
+            (Relation::Undeclared, texts.is_undeclared()),
+        ];
+        // Only traces tell the other kinds apart.
+        let lines = &lines[..if self.is_observed { lines.len() } else { 1 }];
+        let states = |look: &str| {
+            let states = ServiceState::ALL.into_iter().filter(|state| tone(*state) == look);
+            let others = (look == "off").then(|| texts.not_registered());
+            states
+                .map(|state| texts.state_of(state))
+                .chain(others)
+                .collect::<Vec<_>>()
+                .join(" / ")
+        };
+        html! {
+            ul.legend aria-label=(texts.legend()) {
+                @for (relation, words) in lines { li { (relation.sample()) (words) } }
+                @for look in ["well", "warn", "ill", "off"] { li { span.box.(look) {} (states(look)) } }
+            }
+        }
+    }
+
     fn node(&self, number: usize, (left, right): (usize, usize), y: f64) -> Markup {
         let node = &self.nodes[number];
         let name = node.label();
@@ -232,7 +263,7 @@ impl MapPage {
                         td { (self.name(texts, edge.from)) }
                         td { (self.name(texts, edge.to)) }
                         td {
-                            svg.line.mid width="36" height="8" aria-hidden="true" { path.(edge.relation.class()) d="M0 4H36" {} } " "
+                            span.mid { (edge.relation.sample()) } " "
                             (relation(texts, edge))
                         }
                     }

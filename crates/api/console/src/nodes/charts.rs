@@ -1,7 +1,7 @@
 //! Draws what has happened on a node in each minute of the last hour.
 
 use crate::html::Texts;
-use crate::html::format::duration;
+use crate::html::format::{duration, time_ago};
 use crate::html::number::grouped;
 use maud::{Markup, html};
 use muster_operations::last_hour::Minute;
@@ -35,12 +35,20 @@ fn chart(texts: Texts, title: &str, values: &[Option<u64>], text: impl Fn(u64) -
                     _ => (texts.no_details()),
                 }
                 " " small { (texts.most_in_hour(&text(most))) }
-                svg.hour viewBox={ "0 0 " (Minute::SHOWN) " " (HEIGHT) } preserveAspectRatio="none" aria-hidden="true" {
-                    @for (x, height) in bars { rect x=(x) y=(HEIGHT - height) width=".8" height=(height) {} }
+                div.chart aria-hidden="true" {
+                    div.scale { span { (text(most)) } span { "0" } }
+                    svg.hour viewBox={ "0 0 " (Minute::SHOWN) " " (HEIGHT) } preserveAspectRatio="none" {
+                        @for (x, height) in bars { rect x=(x) y=(HEIGHT - height) width=".8" height=(height) {} }
+                    }
+                    div.ticks { @for minutes in [Minute::SHOWN, Minute::SHOWN / 2, 0] { span { (time_before(texts, minutes)) } } }
                 }
             }
         }
     }
+}
+
+fn time_before(texts: Texts, minutes: usize) -> String {
+    time_ago(texts, minutes as u64 * 60)
 }
 
 #[cfg(test)]
@@ -56,6 +64,8 @@ mod tests {
             "300 <small>most in the last hour: 1,200</small>",
             r#"<rect x="57" y="0" width=".8" height="40">"#,
             r#"<rect x="59" y="30" width=".8" height="10">"#,
+            "<span>1,200</span><span>0</span>",
+            "<span>1 h ago</span><span>30 min ago</span><span>now</span>",
             "200 µs <small>most in the last hour: 400 µs</small>",
             r#"<rect x="59" y="20" width=".8" height="20">"#,
         ] {
