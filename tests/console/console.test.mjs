@@ -986,6 +986,20 @@ test('the charts have axes, the map has a legend, and each key has a line in the
   await accessible(tab)
 })
 
+test('the name of a new namespace is proposed as its id, until another id is typed', async t => {
+  const tab = await open(t, 'namespaces'), dialog = tab.getByRole('dialog')
+  const [name, id] = ['name', 'id'].map(field => dialog.locator(`[name=${field}]`))
+  await tab.getByRole('link', { name: 'New namespace…' }).click()
+  await name.pressSequentially('load test')
+  assert.equal(await id.inputValue(), 'load-test')
+  await name.fill('压测')
+  assert.equal(await id.inputValue(), '')
+  await id.fill('load')
+  await name.fill('Load')
+  await press(tab, 'Save')
+  assert.equal(await row(tab, 'Load').locator('code').innerText(), 'load')
+})
+
 test('screenshots of all pages are written', async t => {
   const storageState = await (await openAsAdministrator(t)).context().storageState()
   const sizes = { wide: { width: 1280, height: 800 }, narrow: { width: 360, height: 740 } }

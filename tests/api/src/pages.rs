@@ -961,6 +961,20 @@ async fn files_are_kept_by_browsers_and_every_page_has_a_handler() {
 }
 
 #[tokio::test]
+async fn a_new_namespace_without_an_id_gets_its_name_as_the_id_if_that_is_valid() {
+    let rig = Rig::open().await;
+    for name in ["load+test", "%E5%8E%8B%E6%B5%8B"] {
+        let created = post(&rig, "namespace", OWN, &format!("new=true&name={name}")).await;
+        assert_eq!(created.status, 303, "{}", created.body);
+    }
+    let page = get(&rig, "/nacos/ui/namespaces", "").await.body;
+    assert!(
+        page.contains("<code>load-test</code>") && page.contains("压测"),
+        "{page}"
+    );
+}
+
+#[tokio::test]
 async fn namespaces_get_names_in_the_console_and_lose_them_without_their_services() {
     let rig = Rig::open().await;
     let created = post(&rig, "namespace", OWN, "new=true&id=dev&name=Development").await;

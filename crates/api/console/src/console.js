@@ -4,6 +4,7 @@
 //   <a data-dialog>          show the question of that page in a dialog;  <a data-close> closes it
 //   <button data-copy>       copies the element with this id, which stays selected
 //   <button data-more>       repeats the spare fields before it;  <button data-less> removes the fields beside it
+//   <input data-names>       proposes its text as the field `id`
 //   <main data-live>         ask again and again whether the page has changed, while somebody sees it
 'use strict'
 const $ = id => document.getElementById(id), text = document.body.dataset
@@ -190,6 +191,10 @@ addEventListener('input', e => {
   clearTimeout(typing)
   const form = e.target.form
   if (e.target.id === 'all') for (const box of document.querySelectorAll('tbody .pick')) box.checked = e.target.checked
+  if ('names' in e.target.dataset) { // The id follows the name until somebody types another one.
+    const id = form.elements.id, proposed = e.target.value.trim().replaceAll(' ', '-')
+    if (!id.value || id.value === id.dataset.proposed) id.value = id.dataset.proposed = /^[\w-]{1,64}$/.test(proposed) ? proposed : ''
+  }
   // A search that leads to another page waits for the Enter key.
   if (e.target.type === 'search') typing = here(form.action) && setTimeout(() => form.requestSubmit(), 150)
   else if (['find', 'scope'].includes(idOf(form))) form.requestSubmit()

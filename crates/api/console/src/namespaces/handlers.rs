@@ -98,10 +98,20 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     }
 }
 
+/// The id that was typed, or else the name with `-` for each space. Empty if that is no id. The script proposes the same.
+fn wanted_id(view: &NamespaceView) -> String {
+    let proposed = view.name.replace(' ', "-");
+    if view.id.is_empty() && NamespaceId::parse(&proposed).is_ok() {
+        proposed
+    } else {
+        view.id.clone()
+    }
+}
+
 async fn save_info(call: &Visit, view: &NamespaceView, is_new: bool) -> Result<(), Failure> {
     let (naming, context) = (&call.naming, &call.context);
     let id = if is_new {
-        new_id(Some(&view.id))?
+        new_id(Some(&wanted_id(view)))?
     } else {
         NamespaceId::parse(&view.id).map_err(Refusal::from)?
     };

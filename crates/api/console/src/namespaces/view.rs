@@ -96,6 +96,7 @@ impl NamespaceQuestion {
             texts.edit_title(id)
         };
         let fields = html! {
+            label { b { (texts.name()) } input name="name" value=(name) autocomplete="off" required autofocus data-names[self.is_new]; }
             @if self.is_new {
                 input type="hidden" name="new" value="true";
                 label { b { (texts.id()) }
@@ -103,7 +104,6 @@ impl NamespaceQuestion {
                     small { (texts.namespace_id_is()) }
                 }
             } @else { input type="hidden" name="id" value=(id); }
-            label { b { (texts.name()) } input name="name" value=(name) autocomplete="off" required autofocus; }
             label { b { (texts.description()) } input name="description" value=(description) autocomplete="off"; }
             @if !self.is_new && !name.is_empty() {
                 p { a.ill href=(link("delete-namespace", &[("id", id)])) data-dialog { (texts.delete()) "…" } }
