@@ -823,7 +823,7 @@ test('a configuration is edited with highlighting, reviewed with masked secrets,
   assert.doesNotMatch(await review.innerText(), /old-secret/)
   await accessible(tab)
   await press(tab, 'Show secrets')
-  await review.getByText('old-secret').waitFor()
+  await review.getByText('old-secret').first().waitFor()
   await append(tab, ']\n')
   await press(tab, 'Publish anyway')
   await review.getByText('Nothing was written').waitFor()
@@ -998,6 +998,21 @@ test('the name of a new namespace is proposed as its id, until another id is typ
   await name.fill('Load')
   await press(tab, 'Save')
   assert.equal(await row(tab, 'Load').locator('code').innerText(), 'load')
+})
+
+test('a difference is shown side by side on request, also on the next page', async t => {
+  await publish('sides.properties', 'a=1\nb=1\nc=1\nd=1\n')
+  await publish('sides.properties', 'a=1\nb=2\nnew=2\nc=1\nd=2\n')
+  const tab = await open(t, 'config-diff?id=sides.properties&to=2')
+  const rowsOf = () => tab.locator('.diff tr:visible td:last-child').evaluateAll(cells => {
+    const rows = Map.groupBy(cells, cell => cell.getBoundingClientRect().top)
+    return [...rows].sort(([a], [b]) => a - b).map(([, row]) => row.map(cell => cell.textContent.trim()).join(' '))
+  })
+  assert.deepEqual(await rowsOf(), ['a=1', 'b=1', 'b=2', 'new=2', 'c=1', 'd=1', 'd=2'])
+  await tab.getByLabel('Side by side').check()
+  await accessible(tab)
+  await tab.reload()
+  assert.deepEqual(await rowsOf(), ['a=1 a=1', 'b=1 b=2', 'new=2', 'c=1 c=1', 'd=1 d=2'])
 })
 
 test('screenshots of all pages are written', async t => {

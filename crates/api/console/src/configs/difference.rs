@@ -32,7 +32,10 @@ pub(super) fn difference(texts: Texts, old: &ConfigDraft, new: &ConfigDraft, rev
         .into_iter()
         .filter_map(|(label, old, new)| Some((label, old.as_deref().unwrap_or_default(), new.as_deref()?)));
     let details: Vec<_> = details.filter(|(_, old, new)| old != new).collect();
-    let lines = found.hunks.iter().flat_map(|hunk| hunk.iter().enumerate());
+    // Side by side, the removed and the added lines of one block share rows.
+    let is_same = |line: &Line| line.change == Change::Same;
+    let blocks = found.hunks.iter();
+    let blocks = blocks.flat_map(|hunk| hunk.chunk_by(|a, b| is_same(a) == is_same(b)).enumerate());
     html! {
         div.card.diff {
             @for (label, old, new) in &details {
@@ -41,7 +44,8 @@ pub(super) fn difference(texts: Texts, old: &ConfigDraft, new: &ConfigDraft, rev
             @if found.hunks.is_empty() {
                 p.dim { @if details.is_empty() { (texts.no_difference()) } @else { (texts.same_content()) } }
             } @else {
-                table { tbody { @for (place, line) in lines { (row(line, place == 0)) } } }
+                label.layout { input.split type="checkbox"; (texts.side_by_side()) }
+                table { @for (place, block) in blocks { tbody .hunk[place == 0] { @for line in block { (rows(line)) } } } }
             }
             @if found.left_out > 0 { p.warn { (texts.left_out(&grouped(found.left_out))) } }
             @if let Some(reveal) = reveal.filter(|_| found.has_masks) { p { span.dim { (texts.are_masked()) } " " (reveal) } }
@@ -49,19 +53,20 @@ pub(super) fn difference(texts: Texts, old: &ConfigDraft, new: &ConfigDraft, rev
     }
 }
 
-fn row(line: &Line, begins_hunk: bool) -> Markup {
-    let (class, sign) = match line.change {
-        Change::Same => ("", ""),
-        Change::Removed => ("minus", "−"),
-        Change::Added => ("plus", "+"),
+/// An unchanged line has a twin for the right side, which the style sheet shows only side by side.
+fn rows(line: &Line) -> Markup {
+    let (classes, sign): (&[&str], _) = match line.change {
+        Change::Same => (&["same", "twin"], ""),
+        Change::Removed => (&["minus"], "−"),
+        Change::Added => (&["plus"], "+"),
     };
-    html! {
-        tr.(class).hunk[begins_hunk] {
+    html! { @for class in classes {
+        tr.(class) {
             @for number in [line.old, line.new] { td { @if let Some(number) = number { (number) } } }
             td { (sign) }
             td { (line.text) }
         }
-    }
+    } }
 }
 
 /// The link to the same page with its secrets. `None` if it shows them.
