@@ -7,6 +7,7 @@ use crate::writes::Change;
 use crate::{Cause, Entry, Error, Expect, Operation, Publication, Store, Version, gray};
 use muster_access::Context;
 use muster_config_files::{HistoryRow, RollbackStep, RollbackTarget, plan_rollback};
+use muster_consensus::Level;
 use muster_model::ConfigKey;
 
 /// What a rollback does.
@@ -15,6 +16,9 @@ pub struct Rollback {
     pub steps: Vec<RollbackChange>,
     /// The number of the newest version. Each write makes it grow.
     pub newest: u64,
+    /// Whether a gray version starts again and forgets that it was made from an older main content, so that its promotion would drop
+    /// the changes since then. That happens below feature level 4.
+    pub forgets_base: bool,
 }
 
 /// A change of the main content or of one gray version.
@@ -46,6 +50,22 @@ fn row_of(version: &Version) -> HistoryRow<'_> {
     }
 }
 
+/// Whether a gray version starts again beside another main content than the one that it was made from.
+fn restarts_on_other_base(steps: &[RollbackChange], history: &[Version]) -> bool {
+    let current = history.iter().find(|it| it.is_current && it.entry.gray.is_none());
+    let main_step = steps.iter().find(|step| !step.is_gray);
+    let Some(main) = main_step.map_or(current.map(|it| &it.entry), |step| step.to.as_ref()) else {
+        return false;
+    };
+    let restarted = steps.iter().filter(|step| step.is_gray && step.from.is_none());
+    restarted
+        .filter_map(|step| step.to.as_ref())
+        .any(|gray| match &gray.base {
+            Some(base) => base.md5 != main.md5,
+            None => main.version > gray.version,
+        })
+}
+
 impl Store {
     /// Returns what [`Store::rollback`] would do now. Writes nothing.
     ///
@@ -74,8 +94,10 @@ impl Store {
                 ..to
             }),
         };
+        let steps: Vec<_> = steps.into_iter().map(change).collect();
         Ok(Rollback {
-            steps: steps.into_iter().map(change).collect(),
+            forgets_base: self.persistent().certain_level() < Level::FOURTH && restarts_on_other_base(&steps, &history),
+            steps,
             newest: rows[0].number,
         })
     }

@@ -26,6 +26,7 @@ pub(super) fn plan(texts: Texts, rollback: &Rollback, main: Option<&Entry>, reve
             }
             (difference(texts, &draft_of(now), &draft_of(then), reveal))
         }
+        @if rollback.forgets_base { p.note.warn { (texts.base_is_forgotten()) } }
         @if let Some(main) = main.filter(|_| rollback.main().is_none()) { p.dim { (texts.others_keep(main.version)) } }
     }
 }

@@ -53,6 +53,7 @@ texts! {
     deleted_meanwhile "Somebody has deleted this since you began. Your text is still in the editor." "您开始编辑后，该配置已被删除。您的内容仍保留在编辑器中。"
     review_again "Something has changed since your review. Nothing was written: check it again." "查看之后内容又有变化，尚未写入，请重新确认。"
     side_by_side "Side by side" "左右对比"
+    base_is_forgotten "The main content has changed since this gray release first began, and a promotion would drop that change. Add it to the gray version." "该灰度首次开始后正式版本有过变更，全量发布会丢失这些变更。请将其补充到灰度版本中。"
     no_difference "There is no difference." "没有差异。"
     same_content "The content is the same." "配置内容相同。"
     are_masked "Secrets are masked." "敏感信息已隐藏。"
