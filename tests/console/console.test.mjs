@@ -1015,6 +1015,32 @@ test('a difference is shown side by side on request, also on the next page', asy
   assert.deepEqual(await rowsOf(), ['a=1 a=1', 'b=1 b=2', 'new=2', 'c=1 c=1', 'd=1 d=2'])
 })
 
+test('the editor shows a syntax error while one types, and leads to it', async t => {
+  await publish('typed.json', '{\n"a": 1\n}')
+  const tab = await open(t, 'edit-config?id=typed.json'), mistake = tab.getByRole('button', { name: /^Syntax error in line 4/ })
+  await append(tab, '\nx')
+  await mistake.waitFor()
+  assert.equal(await tab.locator('.cm-line.wrong').innerText(), 'x')
+  await accessible(tab)
+  await mistake.click()
+  await tab.keyboard.press('Delete')
+  await mistake.waitFor({ state: 'hidden' })
+  assert.equal(await tab.locator('.cm-line.wrong').count(), 0)
+  await tab.getByLabel('Format').selectOption('xml')
+  await tab.getByRole('button', { name: /^Syntax error/ }).waitFor()
+})
+
+test('the editor gets the whole window on request, and keeps its text when it gives it back', async t => {
+  await publish('whole.yaml', 'a: 1\n')
+  const tab = await open(t, 'edit-config?id=whole.yaml'), editor = tab.locator('.cm-editor'), before = await editor.boundingBox()
+  await press(tab, 'Full window')
+  assert.deepEqual(await editor.boundingBox(), { x: 0, y: 0, ...tab.viewportSize() })
+  await append(tab, 'b: 2')
+  await tab.keyboard.press('Escape')
+  assert.equal((await editor.boundingBox()).width, before.width)
+  assert.equal(await tab.locator('textarea').inputValue(), 'a: 1\nb: 2')
+})
+
 test('screenshots of all pages are written', async t => {
   const storageState = await (await openAsAdministrator(t)).context().storageState()
   const sizes = { wide: { width: 1280, height: 800 }, narrow: { width: 360, height: 740 } }

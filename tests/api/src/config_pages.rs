@@ -87,6 +87,16 @@ async fn a_refused_configuration_stays_in_the_editor() {
 }
 
 #[tokio::test]
+async fn the_syntax_of_a_typed_text_is_checked_by_its_format_or_its_id() {
+    let rig = Rig::open().await;
+    let check = async |form: &str| post(&rig, "check-config", OWN, form).await.json();
+    let mistake = check("id=a.json&content=%7B%0D%0A1").await;
+    assert_eq!(mistake["line"], 2, "{mistake}");
+    assert!(check("id=a.json&format=text&content=%7B").await.is_null());
+    assert!(check("id=a.json&content=%7B%7D").await.is_null());
+}
+
+#[tokio::test]
 async fn a_configuration_of_two_megabytes_is_published() {
     let rig = Rig::with(|config| config.request_bytes_max *= 256).await;
     rig.serve();

@@ -11,7 +11,7 @@ use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::format::hidden_fields;
 use crate::html::notice::FormError;
-use crate::request::visit::{Visit, see_other};
+use crate::request::visit::{Visit, options, see_other};
 use crate::service::key::namespace;
 use hyper::StatusCode;
 use maud::{Markup, html};
@@ -25,6 +25,7 @@ use muster_model::{ConfigDraft, ConfigKey, GroupName, Resource};
 use muster_runtime::long_work;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_json::json;
 
 const FORMATS: [&str; 7] = ["yaml", "properties", "json", "xml", "toml", "html", "text"];
 
@@ -86,6 +87,14 @@ impl EditorForm {
         }
     }
 
+    fn format<'a>(&'a self, id: &'a str) -> &'a str {
+        if self.format.is_empty() {
+            format_of(id)
+        } else {
+            &self.format
+        }
+    }
+
     /// The gray release that the form asks for.
     fn release(&self, call: &Visit, key: &ConfigKey) -> Result<Option<Gray>, Failure> {
         if self.kind.is_empty() {
@@ -134,11 +143,7 @@ impl EditorForm {
         let expect = Expect::unchanged(replaced.as_ref());
         let edited = find_gray(call, &key, &self.gray)?.or(main.clone());
         let base = replaced.or(main);
-        let format = if self.format.is_empty() {
-            format_of(key.id.as_str())
-        } else {
-            &self.format
-        };
+        let format = self.format(key.id.as_str());
         let draft = ConfigDraft {
             content: restored(&self.content, base.as_ref().map_or("", |base| base.content.as_str())),
             format: Some(format.to_owned()),
@@ -345,6 +350,26 @@ pub(crate) async fn show(
         .map(EditorForm::of)
         .unwrap_or_default()
         .render(&call, &names, None, &html! {})
+}
+
+/// Returns the first syntax error of the text that is being typed, or `null`. The review has the same check.
+pub(crate) async fn check(
+    call: Visit,
+    Params(names): Params<ConfigParams>,
+    Params(typed): Params<EditorForm>,
+) -> Result<Reply, Failure> {
+    call.naming.check_write(&call.context, Resource::AnyConfig(None))?;
+    // Browsers send each line break as CRLF.
+    let content = restored(call.form.verbatim("content").unwrap_or_default(), "");
+    // The review says that a content is too long.
+    let is_short = content.len() <= call.configs.limits().content_bytes_max;
+    let found = is_short.then(|| long_work(|| check_syntax(typed.format(names.id.trim()), &content)));
+    let texts = options(&call.headers).texts;
+    let mistake = found.and_then(Result::err).map(|it| {
+        let message = texts.syntax_error(it.line, it.column, &texts.mistake_of(&it.message));
+        json!({ "line": it.line, "column": it.column, "message": message })
+    });
+    Ok(Reply::json(&mistake).not_cached())
 }
 
 /// Shows the review, or publishes what the visitor has reviewed. Every other answer has the form as it was typed.

@@ -31,6 +31,12 @@ pub(crate) fn routes() -> Routes<Console> {
                 .budgeted(Edit),
         )
         .route(
+            Endpoint::post("/ui/check-config", WRITE, editor::check)
+                .named("ui_config_check", "Checks the syntax of a text in the editor")
+                .body_up_to(EDITOR_BYTES_MAX)
+                .budgeted(Inspection),
+        )
+        .route(
             Endpoint::get("/ui/config-diff", READ, compare::versions)
                 .named("ui_config_diff", "Compares two versions of a configuration")
                 .budgeted(Inspection),

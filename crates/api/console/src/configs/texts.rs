@@ -32,7 +32,7 @@ texts! {
     grays_come_first "The clients of these gray releases do not get what you publish:" "以下灰度发布的客户端不会收到本次发布的内容："
     end_grays_too "End these gray releases" "同时停止这些灰度"
     editor_keys "Ctrl+F searches. To leave the editor with the keyboard, press Esc, then Tab." "Ctrl+F 查找。先按 Esc 再按 Tab 可离开编辑器。"
-    editor_phrases "{}" r#"{"Find":"查找","Replace":"替换","next":"下一个","previous":"上一个","all":"全部","match case":"区分大小写","regexp":"正则表达式","by word":"全字匹配","replace":"替换","replace all":"全部替换","close":"关闭","Go to line":"跳转到行","go":"跳转"}"#
+    editor_phrases "{}" r#"{"Find":"查找","Replace":"替换","next":"下一个","previous":"上一个","all":"全部","match case":"区分大小写","regexp":"正则表达式","by word":"全字匹配","replace":"替换","replace all":"全部替换","close":"关闭","Go to line":"跳转到行","go":"跳转","Full window":"全窗口","Exit full window":"退出全窗口"}"#
 
     publish_to "Publish to" "发布范围"
     all_listeners "all clients" "全部客户端（正式发布）"
