@@ -140,13 +140,13 @@ impl NodesPage {
                     }
                 }
                 td.term { @if node.role == "leader" { b { (texts.role_of(node.role)) } } @else { (texts.role_of(node.role)) } }
-                td.wide { (node.version.as_deref().filter(|version| !version.is_empty()).unwrap_or(texts.no_details())) }
+                td.wide.term { (node.version.as_deref().filter(|version| !version.is_empty()).unwrap_or(texts.no_details())) }
                 td.num.mid { (count(node.lag)) }
                 td.num.mid { span.warn[is_off] { (node.skew_ms) " ms" } }
                 td.num.wide { (count(node.ephemeral_instances)) }
                 td.num.wide { (count(node.subscriptions)) }
                 td.num.wide { (count(node.connections)) }
-                td.wide { @match row.differs_ms {
+                td.wide.term { @match row.differs_ms {
                     Some(ms) if ms >= TRAVELLING_MS => { a.ill href="compare" { (texts.differs_for(&time_span(texts, ms / 1_000))) } },
                     Some(_) => (texts.equal()),
                     None => (texts.no_details()),
