@@ -3,7 +3,8 @@
 //   forms                    the same; data-reload: let the browser do it;  data-stay: show the #review of the answer in the form
 //   <a data-dialog>          show the question of that page in a dialog;  <a data-close> closes it
 //   <button data-copy>       copies the element with this id, which stays selected
-//   <button data-more>       repeats the fields before it
+//   <button data-more>       repeats the spare fields before it;  <button data-less> removes the fields beside it
+//   <input data-names>       proposes its text as the field `id`
 //   <main data-live>         ask again and again whether the page has changed, while somebody sees it
 'use strict'
 const $ = id => document.getElementById(id), text = document.body.dataset
@@ -30,6 +31,18 @@ const say = (what, isPassing = false) => {
   if (target) location.replace(target)
 }
 if (!AbortSignal.any) throw Error('This browser is too old for the script.') // The pages work without it.
+
+// Returns the page with the time zone of this browser, and with differences as it has shown them last.
+function localized(page) {
+  for (const box of page.querySelectorAll('.split')) box.defaultChecked = localStorage.split === 'true'
+  for (const time of page.querySelectorAll('time[datetime]')) {
+    const at = new Date(time.dateTime), minutes = -at.getTimezoneOffset(), iso = ms => new Date(ms).toISOString()
+    const zone = minutes ? (minutes < 0 ? '-' : '+') + iso(Math.abs(minutes) * 6e4).slice(11, 16) : ''
+    time[time.title ? 'title' : 'textContent'] = `${iso(+at + minutes * 6e4).slice(0, 19).replace('T', ' ')} UTC${zone}`
+  }
+  return page
+}
+localized(document)
 
 // Make a like b, touching only what differs: focus, typed text, selection and scroll position stay.
 const idOf = node => node?.getAttribute?.('id') // A field that is called `id` hides the property of its form.
@@ -62,7 +75,7 @@ function keepRows(page) {
   return true
 }
 let tag // Of the page that is shown, if the server told it.
-const PARTS = ['main', 'cluster', 'pages', 'seek', 'show', 'enter', 'options'] // The last five depend on the address of the page.
+const PARTS = ['main', 'cluster', 'pages', 'finder', 'show', 'enter', 'options'] // The last five depend on the address of the page.
 function exchange({ answer, page }, isUnasked) {
   const isMoved = isUnasked && keepRows(page)
   tag = isMoved ? null : answer.headers.get('etag')
@@ -79,7 +92,7 @@ async function load(url, body, headers = {}) {
   const own = busy = new AbortController(), signal = AbortSignal.any([own.signal, AbortSignal.timeout(20_000)])
   try {
     const answer = await fetch(url, body ? { method: 'POST', body, headers: { 'Muster-Console': 1 } } : { signal, headers })
-    return { answer, page: new DOMParser().parseFromString(await answer.text(), 'text/html') }
+    return { answer, page: localized(new DOMParser().parseFromString(await answer.text(), 'text/html')) }
   } catch (e) {
     return e.name === 'AbortError' ? undefined : null
   } finally {
@@ -123,7 +136,7 @@ async function show(url, body, keep, form) {
 }
 // What was typed into the search belongs to the page before.
 async function visit(url, keep) {
-  if (await show(url, null, keep)) $('find')?.reset()
+  if (await show(url, null, keep)) for (const id of ['seek', 'find']) $(id)?.reset()
 }
 function question(ask, sent) {
   // The server does not send these back.
@@ -137,7 +150,14 @@ addEventListener('click', e => {
   if (!passes) say('')
   const a = e.target.closest('a[href]:not(svg a)'), copied = $(e.target.dataset.copy)
   if (copied) { getSelection().selectAllChildren(copied); document.execCommand('copy') } // The newer API needs HTTPS.
-  if ('more' in e.target.dataset) e.target.before(e.target.previousElementSibling.cloneNode(true))
+  if ('more' in e.target.dataset) {
+    const spare = e.target.previousElementSibling, row = spare.cloneNode(true), first = row.querySelector('select')
+    row.classList.remove('no-script')
+    spare.before(row)
+    first.selectedIndex = 1
+    first.focus()
+  }
+  if ('less' in e.target.dataset) { e.target.form.querySelector('[data-more]').focus(); e.target.parentNode.remove() }
   if (!a || e.ctrlKey || e.metaKey || e.shiftKey || e.altKey) return
   if ('close' in a.dataset && $('dialog').open) { e.preventDefault(); $('dialog').close() }
   else if ('dialog' in a.dataset) { e.preventDefault(); show(a.href) }
@@ -172,9 +192,14 @@ addEventListener('input', e => {
   clearTimeout(typing)
   const form = e.target.form
   if (e.target.id === 'all') for (const box of document.querySelectorAll('tbody .pick')) box.checked = e.target.checked
-  if (form?.id === 'seek') { if (e.target.name === 'ns') form.requestSubmit() } // It leads to another page, so it waits for the Enter key.
-  else if (e.target.type === 'search') typing = setTimeout(() => form.requestSubmit(), 150)
-  else if (form?.id === 'find') form.requestSubmit()
+  if (e.target.matches('.split')) for (const box of document.querySelectorAll('.split')) localStorage.split = box.checked = e.target.checked
+  if ('names' in e.target.dataset) { // The id follows the name until somebody types another one.
+    const id = form.elements.id, proposed = e.target.value.trim().replaceAll(' ', '-')
+    if (!id.value || id.value === id.dataset.proposed) id.value = id.dataset.proposed = /^[\w-]{1,64}$/.test(proposed) ? proposed : ''
+  }
+  // A search that leads to another page waits for the Enter key.
+  if (e.target.type === 'search') typing = here(form.action) && setTimeout(() => form.requestSubmit(), 150)
+  else if (['find', 'scope'].includes(idOf(form))) form.requestSubmit()
 })
 // The map shows the lines of the service under the pointer.
 for (const type of ['pointerover', 'focusin']) addEventListener(type, e => {
@@ -229,7 +254,7 @@ addEventListener('keydown', e => {
     leader = false
     if (go) location.assign(go.href)
   } else if (e.key === 'g') leader = true
-  else if (e.key === '/') { e.preventDefault(); ($('q') ?? $('seek')?.elements.q)?.select() }
+  else if (e.key === '/') { e.preventDefault(); ($('q') ?? $('sought'))?.select() }
   else if (e.key === 'j') names[i + 1]?.focus()
   else if (e.key === 'k') names[Math.max(0, i - 1)]?.focus()
   else if (e.key === 'x') document.activeElement.closest('tr')?.querySelector('.pick')?.click()

@@ -11,12 +11,15 @@ use crate::html::question::question;
 use crate::html::switcher::NamespaceRow;
 use maud::{Markup, html};
 use muster_auth::{AuditEntry, Authorization, OAuthClient, User};
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 /// The rows of one tab.
 #[derive(Clone, Debug)]
 pub(crate) enum AccessRows {
     Users(Vec<User>),
-    Roles(Vec<RoleRow>),
+    /// With the namespaces, for their names.
+    Roles(Vec<RoleRow>, Vec<NamespaceRow>),
     Clients(Vec<OAuthClient>),
     Tokens(Vec<Authorization>),
     Events(Vec<AuditEntry>),
@@ -67,12 +70,12 @@ impl AccessPage {
                                 (Some((AccountKind::User, &row.name)), [text(&row.name), text(&roles.join(", "))])
                             }))
                         }
-                        AccessRows::Roles(rows) => {
+                        AccessRows::Roles(rows, namespaces) => {
                             (add(AccountKind::Role, texts.new_role()))
                             (self.accounts(texts, "roles", [texts.role(), texts.users(), texts.permissions()], rows, |row| {
                                 let permissions = html! {
                                     @if row.is_admin { (texts.all()) " " }
-                                    @for permission in &row.permissions { span.pair { (permission) } " " }
+                                    (permissions::summaries(texts, &row.permissions, namespaces))
                                 };
                                 (Some((AccountKind::Role, &row.name)), [text(&row.name), text(&grouped(row.users)), permissions])
                             }))
@@ -106,7 +109,7 @@ impl AccessPage {
         html! {
             nav.tabs aria-label=(texts.access()) {
                 (tab("", texts.users(), matches!(self.rows, AccessRows::Users(_))))
-                (tab("roles", texts.roles(), matches!(self.rows, AccessRows::Roles(_))))
+                (tab("roles", texts.roles(), matches!(self.rows, AccessRows::Roles(..))))
                 (tab("clients", texts.clients_of_oauth(), matches!(self.rows, AccessRows::Clients(_))))
                 (tab("tokens", texts.tokens(), matches!(self.rows, AccessRows::Tokens(_))))
                 (tab("events", texts.events(), matches!(self.rows, AccessRows::Events(_))))
@@ -215,7 +218,8 @@ fn table<'r, R, const N: usize>(
 }
 
 /// What a form can create, change and delete.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
 pub(crate) enum AccountKind {
     User,
     Role,
@@ -229,12 +233,6 @@ impl AccountKind {
             AccountKind::Role => "role",
             AccountKind::Client => "client",
         }
-    }
-
-    /// Parses what [`AccountKind::as_str`] returns.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
-        let all = [AccountKind::User, AccountKind::Role, AccountKind::Client];
-        all.into_iter().find(|kind| kind.as_str() == text)
     }
 
     /// The tab with accounts of this kind.

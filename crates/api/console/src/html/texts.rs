@@ -55,7 +55,10 @@ texts! {
     theme_dark "dark" "深色"
     language "Language" "语言"
     single_keys "Single-key shortcuts" "单键快捷键"
-    keys_are "/ search · j k next, previous · x select · g, then a letter: s services, f configurations, c changes, m map, n nodes · . stop updates" "/ 查询 · j k 下一行、上一行 · x 选择 · g 加字母：s 服务、f 配置、c 变更、m 拓扑、n 节点 · . 暂停更新"
+    next_row "Next, previous row" "下一行、上一行"
+    select_row "Select the row" "选择当前行"
+    stop_updates "Stop or continue updates" "暂停或继续更新"
+    these_keys "These shortcuts" "显示快捷键"
     save "Save" "保存"
     cancel "Cancel" "取消"
     sign_in "Sign in" "登录"
@@ -65,7 +68,6 @@ texts! {
     change_password "Change password" "修改密码"
     no_leader "no leader: persistent changes are refused" "没有 Leader：持久化写入被拒绝"
 
-    in_namespace "in" "命名空间"
     namespace "Namespace" "命名空间"
     search "Search" "查询"
     search_services "Search services" "查询服务"
@@ -151,7 +153,8 @@ texts! {
     done "Done" "操作成功"
     no_answer "The node does not answer." "节点没有响应。"
     outcome_unknown "No answer. It may have happened: reload to see." "没有响应，操作可能已生效：请刷新查看。"
-    ages "now| s| min| h| d" "刚刚| 秒| 分钟| 小时| 天"
+    just_now "now" "刚刚"
+    time_units "s|min|h|d" "秒|分钟|小时|天"
     full_stop "." "。"
     no_details "–" "–"
     order_changed "The list has changed" "列表有变化"
@@ -161,6 +164,8 @@ texts! {
 
 sentences! {
     nodes_answer(answering: usize, members: usize) "{answering} of {members} nodes" "{answering}/{members} 个节点"
+    ago(time: &str) "{time} ago" "{time}前"
+    go_to(page: &str) "Go to {page}" "前往{page}"
     leader_is(leader: u64) "leader {leader}" "Leader {leader}"
     edited_by(who: &str) "changed by {who}" "由 {who} 修改"
     member_silent(member: u64) "Node {member} did not answer: its subscribers are missing." "节点 {member} 没有响应：缺少它的订阅者。"

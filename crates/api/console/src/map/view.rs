@@ -6,7 +6,6 @@ use crate::html::format::{duration, link};
 use crate::html::frame::Frame;
 use crate::html::icons::{icon, tone};
 use crate::html::number::grouped;
-use crate::html::switcher::{NamespaceRow, options};
 use crate::service::key::parameters_of;
 use crate::traces::search_view::{MissingSpans, missing_spans};
 use maud::{Markup, html};
@@ -92,6 +91,11 @@ impl Relation {
             Relation::Undeclared => "undeclared",
         }
     }
+
+    /// A short piece of its line.
+    fn sample(self) -> Markup {
+        html! { svg.line width="36" height="8" aria-hidden="true" { path.(self.class()) d="M0 4H36" {} } }
+    }
 }
 
 /// One node uses another. Both are places in [`MapPage::nodes`].
@@ -109,7 +113,6 @@ pub(crate) struct MapEdge {
 #[derive(Clone, Debug)]
 pub(crate) struct MapPage {
     pub query: MapQuery,
-    pub namespaces: Vec<NamespaceRow>,
     pub nodes: Vec<MapNode>,
     pub edges: Vec<MapEdge>,
     /// Nodes that are not in `nodes`.
@@ -141,12 +144,12 @@ impl MapPage {
             &html! {
                 (self.head(texts))
                 section #list .first {
-                    p.add.dim { (texts.map_is()) @if self.is_observed { " " (texts.map_is_observed()) } " " (texts.map_click()) }
+                    p.add.dim { (texts.map_is()) " " (texts.map_click()) }
                     @for member in &self.silent { p.note.warn { (texts.member_silent(*member)) } }
                     @if !self.is_complete && self.silent.is_empty() { p.note.warn { (texts.subscribers_missing()) } }
                     (missing_spans(texts, &self.missing))
                     @if self.edges.is_empty() { div.card { div.none { h2 { (texts.no_relations()) } } } } @else {
-                        div.card.map { (self.picture(texts)) }
+                        div.card { div.map { (self.picture(texts)) } (self.legend(texts)) }
                         @if self.left_out > 0 { p.centre.dim { (texts.left_out(&grouped(self.left_out))) } }
                         div.card.first { (self.table(texts)) }
                     }
@@ -159,14 +162,7 @@ impl MapPage {
         let query = &self.query;
         html! {
             div.head {
-                h1.long { (texts.map()) @if !query.name.is_empty() { ": " (query.name) } }
-                form #find action="map" {
-                    label.in {
-                        span.dim { (texts.in_namespace()) } " "
-                        select name="ns" aria-label=(texts.namespace()) { (options(&self.namespaces, &query.namespace)) }
-                    }
-                    " " button.no-script { (texts.view()) }
-                }
+                h1.long.grows { (texts.map()) @if !query.name.is_empty() { ": " (query.name) } }
                 @if !query.name.is_empty() {
                     @if query.depth < MapQuery::DEPTH_MAX {
                         a.btn href=(query.with(|it| it.depth += 1)) { (texts.farther()) }
@@ -196,6 +192,32 @@ impl MapPage {
                     path.(edge.relation.class()) d=(line(route, &sides)) marker-end="url(#tip)" data-ends={ (edge.from) " " (edge.to) } {}
                 }
                 @for (number, place) in placed.boxes.iter().enumerate() { (self.node(number, sides[place.column], place.y)) }
+            }
+        }
+    }
+
+    fn legend(&self, texts: Texts) -> Markup {
+        let lines = [
+            (Relation::Declared, texts.declared()),
+            (Relation::Unused, texts.unused()),
+            (Relation::Called, texts.is_called()),
+            (Relation::Undeclared, texts.is_undeclared()),
+        ];
+        // Only traces tell the other kinds apart.
+        let lines = &lines[..if self.is_observed { lines.len() } else { 1 }];
+        let states = |look: &str| {
+            let states = ServiceState::ALL.into_iter().filter(|state| tone(*state) == look);
+            let others = (look == "off").then(|| texts.not_registered());
+            states
+                .map(|state| texts.state_of(state))
+                .chain(others)
+                .collect::<Vec<_>>()
+                .join(" / ")
+        };
+        html! {
+            ul.legend aria-label=(texts.legend()) {
+                @for (relation, words) in lines { li { (relation.sample()) (words) } }
+                @for look in ["well", "warn", "ill", "off"] { li { span.box.(look) {} (states(look)) } }
             }
         }
     }
@@ -241,7 +263,7 @@ impl MapPage {
                         td { (self.name(texts, edge.from)) }
                         td { (self.name(texts, edge.to)) }
                         td {
-                            svg.line.mid width="36" height="8" aria-hidden="true" { path.(edge.relation.class()) d="M0 4H36" {} } " "
+                            span.mid { (edge.relation.sample()) } " "
                             (relation(texts, edge))
                         }
                     }
