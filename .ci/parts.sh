@@ -134,6 +134,7 @@ part_infra() {
   step languages install_java_and_go
   step infra tests/infra/run.sh "$muster"
   step sites tests/compat/sites/run.py "$muster"
+  step drains tests/compat/drains/run.py "$muster"
 }
 
 part_migration() {

@@ -63,7 +63,7 @@ impl States {
             balancer: parts.balancer,
         }));
         if parts.may_have_served {
-            operations.lost_subscribers.note_restart(server.clock.now());
+            operations.lost_clients.note_restart(server.clock.now());
         }
         muster_operations::peers::serve(&operations);
         parts.sites.attach(&operations);

@@ -299,7 +299,7 @@ impl Node {
             webhook.start(&operations, naming.clone(), tasks);
         }
         let watching = async move {
-            let removals = operations.lost_subscribers.watch(&naming, &operations.parts.clock);
+            let removals = operations.lost_clients.watch(&naming, &operations.parts.clock);
             tokio::join!(operations.last_hour.watch(&naming), removals);
         };
         tasks.spawn_until_shutdown("minutes", TaskKind::Contained, watching);

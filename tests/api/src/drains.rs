@@ -1,9 +1,9 @@
-//! The console shows when an instance can be stopped.
+//! The admin API and the console say when an instance can be stopped.
 
 use super::eureka::ask;
 use super::eureka_servers::eventually;
 use super::pages::{OWN, post};
-use super::rig::Rig;
+use super::rig::{JAVA, Rig};
 use super::subscribers::subscribe;
 use muster_model::Kind;
 use muster_transport::memory::Network;
@@ -65,7 +65,7 @@ async fn an_instance_cannot_be_stopped_before_eureka_clients_had_time_to_ask_aga
     let page = format!("/ui/{}", done.header("location").expect("a page"));
     let shown = one.call("GET", &page).await.body;
     assert!(shown.contains("Not safe to stop yet: 10.0.0.7:80"), "{shown}");
-    assert!(shown.contains("Eureka clients learn of the change"), "{shown}");
+    assert!(shown.contains("Eureka") && shown.contains("It polls"), "{shown}");
 }
 
 #[tokio::test]
@@ -74,7 +74,10 @@ async fn no_instance_can_be_stopped_while_a_member_is_silent() {
     let page = drained(&rig).await;
     let shown = rig.call("GET", &page).await.body;
     assert!(shown.contains("Not safe to stop yet"), "{shown}");
-    assert!(shown.contains("Node 2 did not answer"), "{shown}");
+    assert!(
+        shown.contains("Node 2") && shown.contains("It does not answer"),
+        "{shown}"
+    );
 }
 
 #[tokio::test]
@@ -91,4 +94,145 @@ async fn the_page_of_an_instance_that_is_enabled_says_so_and_offers_to_disable_i
         shown.contains("value=\"disable\"") && !shown.contains("10.0.0.1:50000"),
         "{shown}"
     );
+}
+
+const DRAIN: &str = "/v3/admin/muster/drain";
+
+async fn two_members() -> (Rig, Rig) {
+    let network = Network::new();
+    (
+        Rig::member_of_two(1, &network).await,
+        Rig::member_of_two(2, &network).await,
+    )
+}
+
+#[tokio::test]
+async fn one_request_drains_an_address_in_all_services_and_answers_when_it_is_safe() {
+    let (one, _two) = two_members().await;
+    for (service, address) in [("svc", "10.0.0.7:80"), ("svc", "10.0.0.8:80"), ("other", "10.0.0.7:80")] {
+        one.register(service, address, Kind::Ephemeral).await;
+    }
+    subscribe(&one, "10.0.0.1").await;
+    let early = one
+        .call("PUT", &format!("{DRAIN}?addresses=10.0.0.7:80&timeout=0"))
+        .await;
+    assert!(
+        early.status == 409 && early.body.contains("10.0.0.1:50000"),
+        "{}",
+        early.body
+    );
+    let verdict = one
+        .call("GET", &format!("{DRAIN}?serviceName=svc&addresses=10.0.0.7:80"))
+        .await
+        .json();
+    let blockers = verdict["blockers"].as_array().unwrap();
+    let subscriber = blockers.iter().find(|it| it["kind"] == "subscriber").unwrap();
+    assert_eq!(
+        [&subscriber["name"], &subscriber["reason"]],
+        ["10.0.0.1:50000", "not_confirmed"]
+    );
+
+    let path = format!("{DRAIN}?addresses=10.0.0.7:80");
+    let polling = async {
+        loop {
+            subscribe(&one, "10.0.0.1").await;
+            tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+        }
+    };
+    let done = tokio::select! {
+        done = one.call("PUT", &path) => done.json(),
+        () = polling => unreachable!(),
+    };
+    assert!(done["safe_to_stop"] == true && done["confirmed"] == 1, "{done}");
+    for (service, count) in [("svc", 1), ("other", 0)] {
+        let list = one
+            .call_as(JAVA, "GET", &format!("/v1/ns/instance/list?serviceName={service}"))
+            .await;
+        assert_eq!(list.json()["hosts"].as_array().unwrap().len(), count, "{service}");
+    }
+}
+
+#[tokio::test]
+async fn a_drain_with_a_mistake_is_refused_and_disables_nothing() {
+    let rig = Rig::open().await;
+    rig.register("svc", "10.0.0.7:80", Kind::Ephemeral).await;
+    for (query, status) in [
+        ("addresses=", 400),
+        ("addresses=10.0.0.7", 400),
+        ("addresses=10.0.0.7:80&timeout=601", 400),
+        ("addresses=10.0.0.7:80&serviceName=", 400),
+        ("addresses=10.0.0.7:80&namespaceId=test", 400),
+        ("addresses=10.0.0.7:80,10.0.0.9:80", 404),
+        ("addresses=10.0.0.7:80,10.0.0.9:80&serviceName=svc", 404),
+    ] {
+        let answer = rig.call("PUT", &format!("{DRAIN}?{query}")).await;
+        assert_eq!(answer.status, status, "{query}: {}", answer.body);
+    }
+    let list = rig.call("GET", "/v1/ns/instance/list?serviceName=svc").await.json();
+    assert_eq!(list["hosts"].as_array().unwrap().len(), 1);
+}
+
+#[tokio::test]
+async fn an_application_drains_only_what_it_may_change() {
+    let rig = Rig::enforced().await;
+    for (service, address) in [
+        ("own", "10.0.0.7:80"),
+        ("own", "10.0.0.8:80"),
+        ("read", "10.0.0.8:80"),
+        ("hidden", "10.0.0.9:80"),
+    ] {
+        rig.register(service, address, Kind::Ephemeral).await;
+    }
+    let token = rig
+        .token_of("app", &[("*:*:naming/own", "w"), ("*:*:naming/read", "r")])
+        .await;
+    // The other member of this rig is silent, so no drain becomes safe.
+    for (address, status) in [("10.0.0.9:80", 404), ("10.0.0.8:80", 403), ("10.0.0.7:80", 409)] {
+        let answer = rig
+            .call_by(&token, "PUT", &format!("{DRAIN}?addresses={address}&timeout=0"), "")
+            .await;
+        assert_eq!(answer.status, status, "{address}: {}", answer.body);
+    }
+    let list = rig
+        .call_by(
+            rig.admin_token().await,
+            "GET",
+            "/v1/ns/instance/list?serviceName=own",
+            "",
+        )
+        .await
+        .json();
+    let hosts: Vec<_> = list["hosts"].as_array().unwrap().iter().map(|it| &it["ip"]).collect();
+    assert_eq!(hosts, ["10.0.0.8"]);
+}
+
+#[tokio::test]
+async fn a_client_that_polls_another_member_is_waited_for_and_one_request_is_not() {
+    let (one, two) = two_members().await;
+    for rig in [&one, &two] {
+        rig.register("svc", "10.0.0.7:80", Kind::Ephemeral).await;
+    }
+    let list = "/v1/ns/instance/list?serviceName=svc";
+    two.call_as("curl/8", "GET", list).await;
+    two.call_as("Nacos-Python-Client:v1.0.0", "GET", list).await;
+    tokio::time::sleep(std::time::Duration::from_millis(1_100)).await;
+    two.call_as("Nacos-Python-Client:v1.0.0", "GET", list).await;
+    for rig in [&one, &two] {
+        rig.call("PUT", &format!("{DRAIN}?addresses=10.0.0.7:80&timeout=0"))
+            .await;
+    }
+    let verdict = one
+        .call(
+            "GET",
+            &format!("{DRAIN}?serviceName=svc&addresses=10.0.0.7:80&timeout=60"),
+        )
+        .await
+        .json();
+    let named: Vec<_> = verdict["unconfirmed"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|it| &it["detail"])
+        .collect();
+    assert_eq!(named, ["Nacos-Python-Client:v1.0.0"], "{verdict}");
 }

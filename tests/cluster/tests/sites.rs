@@ -178,7 +178,9 @@ async fn subscribers_fail_over_to_another_site_and_an_operator_takes_over_during
     west.start_all().await.unwrap();
     soon_serves(west, "one").await;
     says(west, "doctor", false, "site east").await;
-    says(east, "instance drain a --all", false, "add --ignore-sites").await;
+    says(east, "instance drain a --all --timeout 20", false, "add --ignore-sites").await;
+    says(east, "doctor", false, "the site west has stopped reading").await;
+    says(east, "site readers", true, "silent").await;
     says(
         east,
         "instance drain a --all --ignore-sites",

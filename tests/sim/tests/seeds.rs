@@ -286,3 +286,22 @@ fn the_password_for_a_site_outlasts_a_change_of_keys() {
 fn a_drain_waits_for_other_sites_or_names_them() {
     run(4, "sites", &["--episodes", "drain"]);
 }
+
+#[test]
+#[ignore = "slow: a further seed"]
+fn a_reader_delays_only_the_drains_of_what_it_may_read_and_can_be_forgotten() {
+    run(7, "sites", &["--episodes", "drain-readers"]);
+}
+
+#[test]
+fn safe_to_stop_is_true_of_each_kind_of_client_and_comes_within_two_seconds() {
+    run(8, "sites", &["--episodes", "drain-callers"]);
+}
+
+#[test]
+#[ignore = "slow: further seeds"]
+fn safe_to_stop_stays_true_through_restarts_cuts_and_lost_datagrams() {
+    for seed in 9..12 {
+        run(seed, "sites", &["--episodes", "drain-faults"]);
+    }
+}

@@ -3,7 +3,8 @@
 use crate::failure::{DIALECT, ErrorBody};
 use crate::state::Admin;
 use crate::{
-    access, changes, cluster, configs, edits, events, instance, migration, node, services, sites, snapshot, subscribers,
+    access, changes, cluster, configs, drains, edits, events, instance, migration, node, services, sites, snapshot,
+    subscribers,
 };
 use muster_admin_model::answers::Readiness;
 use muster_http::api::{Api, Login};
@@ -49,7 +50,13 @@ pub fn apis(state: Option<&Arc<Admin>>) -> Vec<Api> {
         .fallback(node::replaced_paths);
     vec![
         admin.documented("muster"),
-        Api::new(sites::feed_route(), state, DIALECT, Login::Basic).documented("muster"),
+        Api::new(
+            sites::feed_route().merge(drains::routes()),
+            state,
+            DIALECT,
+            Login::Basic,
+        )
+        .documented("muster"),
         document.documented("muster"),
         actuator.documented("muster"),
         node.documented("node"),

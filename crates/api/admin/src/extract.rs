@@ -12,6 +12,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 const SERVICE: Parameter = Parameter::text("serviceName", "NAME, or GROUP@@NAME").required();
+const ANY_SERVICE: Parameter = Parameter::text(
+    "serviceName",
+    "NAME, or GROUP@@NAME; all services of all namespaces if absent",
+);
 const ANY_GROUP: Parameter = Parameter::text("groupName", "group of the services; all if absent");
 
 /// The service that a request names.
@@ -28,6 +32,32 @@ impl<S: Sync> FromRequestParts<S> for Service {
 impl Describe for Service {
     fn describe(description: &mut Description) {
         description.takes(&[SERVICE, v2::GROUP, v2::NAMESPACE]);
+    }
+}
+
+/// The service that a request names, if it names one.
+pub(crate) struct OptionalService(pub(crate) Option<ServiceKey>);
+
+impl<S: Sync> FromRequestParts<S> for OptionalService {
+    type Rejection = Failure;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Failure> {
+        let form = &RawParams::of(parts);
+        // In a script, a blank name is a variable without a value. And a namespace alone would be ignored.
+        let is_named = [SERVICE, v2::GROUP, v2::NAMESPACE]
+            .iter()
+            .any(|it| form.verbatim(it.name).is_some());
+        Ok(Self(
+            is_named
+                .then(|| v1::service(form, v1::ServiceParam::Required))
+                .transpose()?,
+        ))
+    }
+}
+
+impl Describe for OptionalService {
+    fn describe(description: &mut Description) {
+        description.takes(&[ANY_SERVICE, v2::GROUP, v2::NAMESPACE]);
     }
 }
 

@@ -6,6 +6,7 @@ mod access;
 mod changes;
 mod cluster;
 mod configs;
+mod drains;
 mod edits;
 mod endpoints;
 mod events;

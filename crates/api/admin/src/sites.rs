@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use hyper::StatusCode;
 use muster_admin_model::envelopes::{DONE, Done};
-use muster_admin_model::sites::{FollowPlan, NewSite, SiteStatus};
+use muster_admin_model::sites::{FollowPlan, NewSite, SiteReader, SiteStatus};
 use muster_http::code::Code;
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Answer, Endpoint};
 use muster_http::extract::{Caller, Params, RawParams};
@@ -58,6 +58,19 @@ pub(crate) fn routes() -> Routes<Admin> {
                 .fails_with(&[404, 409])
                 .within(WAIT),
         )
+        .route(
+            Endpoint::get("/v3/admin/muster/sites/readers", ADMIN_READ, readers)
+                .named("admin_site_readers", "Lists the sites that read this cluster"),
+        )
+        .route(
+            Endpoint::post("/v3/admin/muster/sites/forget", ADMIN_WRITE, forget)
+                .named(
+                    "admin_site_forget",
+                    "Lets drains no longer wait for a site that has stopped reading",
+                )
+                .fails_with(&[404, 409])
+                .within(WAIT),
+        )
 }
 
 /// It also takes a password. A user without permissions gets empty answers, so that the reader drops its copies.
@@ -74,7 +87,9 @@ pub(crate) fn feed_route() -> Routes<Admin> {
 fn failure(error: Error) -> Failure {
     match error {
         Error::Invalid(text) => Refusal::Text(text).into(),
-        Error::NoSite(_) => Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, error.to_string()),
+        Error::NoSite(_) | Error::NoReader(_) => {
+            Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, error.to_string())
+        }
         error => Failure::detailed(StatusCode::CONFLICT, Code::Server, error.to_string()),
     }
 }
@@ -217,4 +232,25 @@ async fn unfollow(
         Box::pin(admin.sites.unfollow(&name, pattern)),
     )
     .await
+}
+
+async fn readers(State(admin): State<Arc<Admin>>) -> Result<Json<Vec<SiteReader>>, Failure> {
+    Ok(Json(admin.sites.readers().await))
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Forget {
+    /// the id of the reader
+    id: String,
+}
+
+async fn forget(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(Forget { id }): Params<Forget>,
+) -> Result<Json<Done>, Failure> {
+    let forgetting = Box::pin(admin.sites.forget_reader(&id));
+    command(&admin, &caller, "forget reader", &id, forgetting)
+        .await
+        .map(|_| Json(DONE))
 }

@@ -16,6 +16,8 @@ use tokio::sync::Semaphore;
 const EVENT_STREAMS_MAX: usize = 64;
 /// The most open requests of other sites. Each site has two.
 const FEEDS_MAX: usize = 128;
+/// The most open requests about drains. Each asks all members several times a second.
+const DRAINS_MAX: usize = 512;
 
 /// The state of the admin API. A handler takes it as `State<Arc<Admin>>`.
 pub struct Admin {
@@ -28,6 +30,8 @@ pub struct Admin {
     pub(crate) sites: Arc<Sites>,
     /// Limits the open requests of other sites.
     pub(crate) feeds: Arc<Quota>,
+    /// Limits the open requests about drains.
+    pub(crate) drains: Arc<Quota>,
     /// When the node began to answer clients.
     pub(crate) opened: Instant,
     /// Limits the streams of events.
@@ -50,6 +54,7 @@ impl Admin {
             opened: server.clock.now(),
             event_streams: Quota::new(EVENT_STREAMS_MAX, &server.config.source_share),
             feeds: Quota::new(FEEDS_MAX, &server.config.source_share),
+            drains: Quota::new(DRAINS_MAX, &server.config.source_share),
             snapshot_turn: Arc::new(Semaphore::new(1)),
             server,
             naming,

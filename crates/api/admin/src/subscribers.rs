@@ -1,16 +1,17 @@
 //! The subscribers of a service on all members, and which list each of them has.
 
+use crate::drains::only_writes;
 use crate::extract::Service;
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
 use muster_admin_model::envelopes::Subscribers;
-use muster_http::endpoint::{Endpoint, READ, WRITE};
+use muster_http::endpoint::{Endpoint, READ};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
-use muster_model::{MemberId, Resource};
-use muster_operations::drain_reports;
+use muster_model::MemberId;
+use muster_operations::drains::{Drain, Readers, released};
 use muster_operations::selection::parse_addresses;
 use muster_operations::subscribers::{Query, SubscriberInfo, by_member};
 use muster_wire::Refusal;
@@ -43,21 +44,16 @@ async fn list(
 ) -> Result<Json<Subscribers>, Failure> {
     let addresses = filter.addresses.as_deref().map(parse_addresses).transpose()?;
     let since_ms = filter.waiting_since.as_deref().map(parse_since).transpose()?;
-    let is_allowed = |access| caller.context.caller.allows(access, Resource::Service(&service));
-    // Whoever registers instances must learn when it may stop them.
-    let only_writes = is_allowed(WRITE) && !is_allowed(READ);
-    if !only_writes {
-        admin.naming.check_read(&caller, Resource::Service(&service))?;
-    }
-    let addresses = addresses.into_iter().flatten().map(|address| address.to_string());
-    let query = Query::exactly(&service, addresses.collect());
+    let only_writes = only_writes(&admin, &caller, &service)?;
+    let addresses: Vec<_> = addresses.into_iter().flatten().collect();
+    let query = Query::exactly(&service, addresses.iter().map(ToString::to_string).collect());
     let mut told = by_member(&admin.operations, &admin.naming, &query, since_ms.as_ref()).await?;
     if only_writes {
         let of_members = told.values_mut().flatten();
         of_members.for_each(|told| told.subscribers.values_mut().for_each(leave_out_details));
     }
-    let mut members = drain_reports::told(&told);
-    admin.sites.add_to_drain(&service, &query.addresses, &mut members).await;
+    let mut members = released::told(&told);
+    released::add_sites(&mut members, &admin.sites.facts(&Drain { service, addresses }).await);
     Ok(Json(Subscribers { members }))
 }
 

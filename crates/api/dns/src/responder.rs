@@ -10,7 +10,7 @@ use hickory_proto::op::{Header, Message, MessageType, OpCode, Query, ResponseCod
 use hickory_proto::rr::{DNSClass, Name, RecordType};
 use hickory_proto::serialize::binary::BinDecodable;
 use muster_auth::{Auth, Mode};
-use muster_model::{Permissions, ServiceKey};
+use muster_model::{InstanceKey, Permissions, ServiceKey};
 use muster_naming::{ChangedServices, Naming};
 use muster_net::readiness::CachedReadiness;
 use muster_net::request_rate::RequestRate;
@@ -225,10 +225,7 @@ impl Dns for Responder {
         self.zone()?.name_of(service)
     }
 
-    fn is_cached(&self, service: &ServiceKey, addresses: &[String], now: Instant) -> bool {
-        let is_cached = |zone: MappedMutexGuard<'_, Zone>| {
-            zone.is_cached(service, |instance| addresses.contains(&instance.to_string()), now)
-        };
-        !addresses.is_empty() && self.zone().is_some_and(is_cached)
+    fn cached_until(&self, service: &ServiceKey, addresses: &[InstanceKey]) -> Option<Instant> {
+        self.zone()?.cached_until(service, addresses)
     }
 }

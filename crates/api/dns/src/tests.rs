@@ -273,7 +273,9 @@ async fn a_disabled_instance_leaves_the_next_answer_and_counts_as_cached_until_i
     let (rig, orders) = (Rig::open(), service("orders"));
     let is_cached = |address: &str, after_s| {
         let now = rig.bed.clock.now() + Duration::from_secs(after_s);
-        rig.responder.is_cached(&orders, &[address.to_owned()], now)
+        rig.responder
+            .cached_until(&orders, &[muster_naming::testing::key(address)])
+            > Some(now)
     };
     tokio::time::pause();
     rig.add("orders", "127.0.0.1:80").await;

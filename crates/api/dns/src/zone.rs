@@ -131,18 +131,15 @@ impl Zone {
         Some(format!("{}.{}", names::shortened(&name), self.config.domain.0))
     }
 
-    /// Whether resolvers may still use an answer with an instance that `is_meant` selects.
-    pub(crate) fn is_cached(
-        &self,
-        service: &ServiceKey,
-        is_meant: impl Fn(&InstanceKey) -> bool,
-        now: Instant,
-    ) -> bool {
+    /// Returns when the last answer with one of these instances expires, or has expired.
+    pub(crate) fn cached_until(&self, service: &ServiceKey, addresses: &[InstanceKey]) -> Option<Instant> {
+        let inherited = shows(&self.permissions, service).then_some(self.inherited_until);
         let told = self.services.get(service).and_then(|service| service.told.as_ref());
-        let mut replaced = self.replaced.get(service).into_iter().flatten();
-        (now < self.inherited_until && shows(&self.permissions, service))
-            || told.is_some_and(|(records, until)| now < *until && records.instances.iter().any(&is_meant))
-            || replaced.any(|(instance, until)| now < *until && is_meant(instance))
+        let told = told.filter(|(records, _)| records.instances.iter().any(|it| addresses.contains(it)));
+        let replaced = self.replaced.get(service).into_iter().flatten();
+        let replaced = replaced.filter(|(instance, _)| addresses.contains(instance));
+        let ends = replaced.map(|(_, until)| *until).chain(told.map(|(_, until)| *until));
+        ends.chain(inherited).max()
     }
 }
 

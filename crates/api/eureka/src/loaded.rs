@@ -1,6 +1,7 @@
 //! Creates the registry for Eureka clients when it is first needed. Most clusters have no such clients.
 
 use crate::calls::Eureka;
+use crate::registry::reuse_of;
 use crate::servers::Server;
 use muster_admin_model::migration::EurekaPeer;
 use muster_model::ServiceKey;
@@ -8,7 +9,7 @@ use muster_naming::Naming;
 use muster_operations::Polling;
 use muster_runtime::{Clock, Tasks};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::sync::OnceCell;
 
 /// The registry for Eureka clients, once it exists.
@@ -49,8 +50,9 @@ impl LazyEureka {
 }
 
 impl Polling for LazyEureka {
-    fn has_clients_of(&self, service: &ServiceKey, now: Instant) -> bool {
-        self.get().is_some_and(|eureka| eureka.has_clients_of(service, now))
+    fn lag_of(&self, service: &ServiceKey, now: Instant) -> Option<Duration> {
+        let eureka = self.get().filter(|eureka| eureka.has_clients_of(service, now))?;
+        Some(reuse_of(&eureka.registry.current()))
     }
 
     fn show_changes_of(&self, service: &ServiceKey) {

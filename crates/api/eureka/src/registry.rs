@@ -86,8 +86,8 @@ impl Registry {
         let mut listed = self.listed.lock();
         if listed.snapshot.version < version && listed.reused(now).is_none() {
             listed.snapshot = self.current();
-            let seconds = (listed.snapshot.counts.total() / INSTANCES_PER_SECOND).min(REUSE_SECONDS_MAX);
-            listed.reused_until = (seconds > 0).then(|| now + Duration::from_secs(seconds as u64));
+            let reuse = reuse_of(&listed.snapshot);
+            listed.reused_until = (!reuse.is_zero()).then(|| now + reuse);
         }
         listed.snapshot.clone()
     }
@@ -99,4 +99,9 @@ impl Registry {
             listed.reused_until = None;
         }
     }
+}
+
+/// How long the lists of a snapshot are used, although services change.
+pub(crate) fn reuse_of(snapshot: &Snapshot) -> Duration {
+    Duration::from_secs((snapshot.counts.total() / INSTANCES_PER_SECOND).min(REUSE_SECONDS_MAX) as u64)
 }

@@ -252,6 +252,16 @@ impl Permissions {
         self.is_admin && self.scope == TokenScope::ALL
     }
 
+    /// The patterns of the services and configurations that may be read, as [`Permission::parse`] takes them.
+    pub fn readable(&self) -> Vec<String> {
+        let granted = self.granted.iter().filter(|it| it.read && it.scope != Scope::Cluster);
+        match (self.scope.read, self.is_admin) {
+            (false, _) => Vec::new(),
+            (true, true) => vec![Resource::Anything.to_string()],
+            (true, false) => granted.map(|it| it.scope.to_string()).collect(),
+        }
+    }
+
     pub fn allow(&self, action: Action, resource: Resource<'_>) -> bool {
         let is_in_scope = match (resource, action) {
             (Resource::Cluster, _) => self.scope.cluster,

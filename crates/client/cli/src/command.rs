@@ -263,12 +263,15 @@ pub enum InstanceCommand {
     Drain {
         #[command(flatten)]
         targets: Targets,
-        /// How long to wait, in seconds. Servers forget a polling client 90 s after its last request
+        /// How long to wait, in seconds
         #[arg(long, default_value_t = 120)]
         timeout: u64,
         /// Succeed although another site cannot confirm, for example because it is lost. It first gets up to 45 s
         #[arg(long)]
         ignore_sites: bool,
+        /// Succeed although a member is down. Its clients first get 32 s to turn to another one
+        #[arg(long)]
+        ignore_members: bool,
     },
     #[command(flatten)]
     Edit(EditCommand),

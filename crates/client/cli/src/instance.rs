@@ -89,11 +89,16 @@ pub(crate) async fn run(
             targets,
             timeout,
             ignore_sites,
+            ignore_members,
         } => {
+            let overrides = muster_sdk::drains::Overrides {
+                ignore_members,
+                ignore_sites,
+            };
             drain::run(
                 targets,
                 Duration::from_secs(timeout),
-                ignore_sites,
+                overrides,
                 connection,
                 client,
                 output,

@@ -6,7 +6,7 @@ use crate::password;
 use anyhow::{bail, ensure};
 use clap::{Args, Subcommand};
 use muster_sdk::Client;
-use muster_sdk::sites::{FollowPlan, NewSite, SiteStatus};
+use muster_sdk::sites::{FollowPlan, NewSite, SiteReader, SiteStatus};
 use std::io::{self, IsTerminal};
 
 #[derive(Clone, Debug, Subcommand)]
@@ -51,6 +51,13 @@ pub enum SiteCommand {
         name: String,
         /// One of its patterns [default: all]
         pattern: Option<String>,
+    },
+    /// List the sites that read this cluster. Drains wait for them
+    Readers,
+    /// Let drains no longer wait for a site that has stopped reading this cluster
+    Forget {
+        /// Its id in `muster site readers`
+        id: String,
     },
 }
 
@@ -118,6 +125,13 @@ pub(crate) async fn run(command: SiteCommand, client: &Client, output: &mut Outp
             client.remove_site(&name, force).await?;
             output.done(&format!("removed the site {name}"))
         }
+        SiteCommand::Readers => output.show(&client.site_readers().await?[..], readers),
+        SiteCommand::Forget { id } => {
+            client.forget_site_reader(&id).await?;
+            output.done(&format!(
+                "drains no longer wait for the reader {id}, unless it reads again"
+            ))
+        }
         SiteCommand::Follow(wanted) => follow(&wanted, client, output).await,
         SiteCommand::Unfollow { name, pattern } => {
             // After a disaster it must work nevertheless, so it only warns.
@@ -154,6 +168,23 @@ fn list(sites: &[SiteStatus], output: &mut Output) -> anyhow::Result<()> {
             site.configs.count.to_string(),
             or_dash(site.user.as_ref()),
             site.servers.join(","),
+        ]);
+    }
+    output.table(&table)
+}
+
+fn readers(readers: &[SiteReader], output: &mut Output) -> anyhow::Result<()> {
+    if readers.is_empty() {
+        return Ok(output.line("no other site reads this cluster")?);
+    }
+    let mut table = Table::new(&["ID", "SITE", "STATE", "USER", "MAY HAVE"]);
+    for reader in readers {
+        table.row(vec![
+            reader.id.clone(),
+            reader.name.clone(),
+            if reader.is_silent { "silent" } else { "reading" }.to_owned(),
+            or_dash(reader.user.as_ref()),
+            reader.resources.join(" "),
         ]);
     }
     output.table(&table)

@@ -80,7 +80,7 @@ struct NamespaceJson {
     namespace_desc: Option<String>,
 }
 
-fn of_service(service: &ServiceKey) -> Vec<(&'static str, String)> {
+pub(crate) fn of_service(service: &ServiceKey) -> Vec<(&'static str, String)> {
     vec![
         ("namespaceId", service.namespace().to_string()),
         ("groupName", service.group().to_string()),
@@ -88,7 +88,7 @@ fn of_service(service: &ServiceKey) -> Vec<(&'static str, String)> {
     ]
 }
 
-fn named(addresses: &[InstanceKey]) -> Option<(&'static str, String)> {
+pub(crate) fn named(addresses: &[InstanceKey]) -> Option<(&'static str, String)> {
     let texts: Vec<_> = addresses.iter().map(InstanceKey::to_string).collect();
     (!texts.is_empty()).then(|| ("addresses", texts.join(",")))
 }
@@ -114,7 +114,7 @@ impl Client {
     /// Adds the members of the cluster to the servers of this client, so that it continues when the configured ones
     /// fail. Does nothing if it has asked less than a minute ago, or if the server does not tell its members, as Nacos
     /// does not.
-    pub(crate) async fn learn_members(&self) {
+    pub async fn learn_members(&self) {
         if !self.servers.should_learn() {
             return;
         }

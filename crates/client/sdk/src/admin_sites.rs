@@ -3,7 +3,7 @@
 use crate::client::Client;
 use crate::error::Error;
 use hyper::Method;
-use muster_admin_model::sites::{FollowPlan, NewSite, SiteStatus};
+use muster_admin_model::sites::{FollowPlan, NewSite, SiteReader, SiteStatus};
 use serde::de::{DeserializeOwned, IgnoredAny};
 
 impl Client {
@@ -59,6 +59,19 @@ impl Client {
     /// the patterns.
     pub async fn unfollow_site(&self, name: &str, pattern: Option<&str>) -> Result<Vec<String>, Error> {
         self.change_site("sites/unfollow", name, &[("pattern", pattern)]).await
+    }
+
+    /// Returns the sites that read this cluster.
+    pub async fn site_readers(&self) -> Result<Vec<SiteReader>, Error> {
+        self.slow_call(Method::GET, "sites/readers", &[]).await
+    }
+
+    /// Lets drains no longer wait for the reader with this id, until it reads again.
+    pub async fn forget_site_reader(&self, id: &str) -> Result<(), Error> {
+        let form = [("id", id)];
+        self.slow_call::<IgnoredAny>(Method::POST, "sites/forget", &form)
+            .await
+            .map(drop)
     }
 
     async fn change_site<T: DeserializeOwned>(

@@ -25,7 +25,7 @@ use std::time::Duration;
 #[derive(Clone)]
 pub struct Client {
     pub(crate) servers: Arc<Servers>,
-    timeout: Duration,
+    pub(crate) timeout: Duration,
 }
 
 impl Client {

@@ -62,6 +62,7 @@ pub mod typed;
 mod accounts;
 mod admin;
 mod admin_configs;
+mod admin_drain;
 mod admin_migration;
 mod admin_sites;
 mod beat;
@@ -130,12 +131,13 @@ pub use muster_sdk_macros::service_client;
 pub use traces::{Traces, TracesBuilder};
 
 pub use discovery::{ConfigWatch, Configs, Drained, Instance, Naming, NamingBuilder, Registration, Service};
-pub use muster_admin_model::{Confirmations, answers, configs, migration, sites};
+pub use muster_admin_model::{Confirmations, answers, configs, drains, migration, sites};
 pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};
 
 pub use admin::{InstanceChange, MemberChange};
 pub use admin_configs::{ConfigFilter, ConfigWriteOptions, ConfigWriter};
+pub use admin_drain::Drain;
 pub use beat::BeatEvent;
 pub use changes::ChangeEvents;
 pub use client::Client;

@@ -1,4 +1,4 @@
-//! Decides whether instances that were disabled can be stopped.
+//! Decides whether disabled instances can be stopped, at servers up to version 0.3.0. Later ones give a [verdict](crate::drains).
 
 use crate::answers::{MemberSubscribers, Subscriber};
 use crate::sites::site_of;

@@ -7,6 +7,7 @@
 pub mod answers;
 pub mod configs;
 mod confirmations;
+pub mod drains;
 pub mod envelopes;
 pub mod migration;
 pub mod sites;

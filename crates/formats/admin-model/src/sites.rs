@@ -129,6 +129,34 @@ impl SiteStatus {
     }
 }
 
+/// Another site that reads this cluster. Drains wait for it.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct SiteReader {
+    pub id: String,
+    /// Its name, if this cluster reads it, too. Otherwise its address and its user.
+    pub name: String,
+    pub address: String,
+    pub user: Option<String>,
+    /// The patterns of what it may have copied.
+    pub resources: Vec<String>,
+    /// Whether no member has had a request from it for 15 s.
+    pub is_silent: bool,
+}
+
+impl SiteReader {
+    /// Returns a sentence if it needs a person.
+    pub fn problem(&self) -> Option<String> {
+        let Self { id, name, .. } = self;
+        self.is_silent.then(|| {
+            format!(
+                "the site {name} has stopped reading this cluster, so drains fail; if it is gone for good, run `muster site forget {id}`"
+            )
+        })
+    }
+}
+
 /// What another site knows of a drain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub enum SiteDrain {
@@ -145,7 +173,7 @@ pub fn site_of(address: &str) -> Option<&str> {
 }
 
 impl Subscriber {
-    /// In a drain, another site counts as one subscriber. So programs that know no sites wait for it, too.
+    /// For programs up to version 0.3.0, another site counts as one subscriber, so that they wait for it.
     pub fn of_site(name: &str, state: SiteDrain, newest_ms: u64) -> Self {
         Self {
             address: format!("site {name}"),

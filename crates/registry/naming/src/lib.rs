@@ -49,6 +49,7 @@ mod namespaces;
 mod naming;
 mod overview;
 mod persistent_changes;
+mod polls;
 mod probes;
 mod proto;
 mod read_model;
@@ -67,6 +68,7 @@ mod switches;
 pub mod testing;
 #[cfg(test)]
 mod tests;
+mod withdrawals;
 
 pub use answers::{Counts, Page, Readiness, ServiceFilter};
 pub use batch::InstanceSelection;
@@ -88,7 +90,9 @@ pub use name_pattern::{NamePattern, PatternError};
 pub use namespaces::{Namespace, random_namespace_id};
 pub use naming::Naming;
 pub use overview::{Overview, OverviewQuery, ServiceOverview, SubscriptionCounts};
+pub use polls::{POLLS_KEPT, Poller, Pollers};
 pub use probes::{FailedProbe, ProbeError, ProbeTargets};
 pub use read_model::Changes;
 pub use service_search::ServiceSearch;
 pub use switches::Switches;
+pub use withdrawals::Withdrawal;

@@ -41,6 +41,7 @@ pub(crate) fn start(model: Arc<ReadModel>, switches: Arc<SwitchCache>, tasks: &T
                 model.drop_empty();
                 model.drop_vacant();
                 model.summaries.drop_unused();
+                model.polls.drop_silent(model.hybrid.clock().now());
             }
             update_gauges(&model);
             count += 1;

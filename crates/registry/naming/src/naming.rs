@@ -3,10 +3,12 @@
 use crate::listing::PageStart;
 use crate::maintenance;
 use crate::metrics::{self, REQUESTS};
+use crate::polls::Pollers;
 use crate::probes::{self, FailedProbe, Prober, ProberHandle};
 use crate::read_model::{Changes, ReadModel};
 use crate::revocation;
 use crate::switches::{SwitchCache, Switches};
+use crate::withdrawals::Withdrawal;
 use crate::{Components, Config, Context, Counts, Error, Page, RaftGroup, Readiness, Rights, ServiceFilter};
 use muster_consensus::Status;
 use muster_ephemeral::{Ephemeral, Loading};
@@ -72,6 +74,29 @@ impl Naming {
         let checked = self.check_read(context, Resource::Service(service));
         let answer = checked.map(|()| self.0.model.snapshot(service));
         REQUESTS.query.count(answer)
+    }
+
+    /// Notes that a client which gets no pushes was answered with `list`. If it asks repeatedly, drains wait for it.
+    pub fn note_poll(&self, context: &Context, list: &ServiceSnapshot, agent: &str, clusters: &str) {
+        // Otherwise requests for made-up names would fill the record.
+        if list.exists {
+            let source = context.source.to_canonical();
+            self.0
+                .model
+                .polls
+                .note(&list.key, source, agent, clusters, context.received);
+        }
+    }
+
+    /// Returns the clients of [`Naming::note_poll`].
+    pub fn pollers(&self, service: &ServiceKey) -> Pollers {
+        self.0.model.polls.of(service)
+    }
+
+    /// Returns when the last of these addresses has left the lists of this node. `None` if it has never offered one of them. Only
+    /// meaningful if the current list offers none.
+    pub fn withdrawal(&self, service: &ServiceKey, addresses: &[InstanceKey]) -> Option<Withdrawal> {
+        self.0.model.withdrawals.last(service, addresses)
     }
 
     /// Returns the last health probe of a persistent instance if this member has run it and it has failed.

@@ -12,8 +12,10 @@ use crate::fold::{self, Content};
 use crate::listing::Listing;
 use crate::metrics;
 use crate::persistent_changes::PersistentChanges;
+use crate::polls::Polls;
 use crate::slot::{FoldGuard, MarkOutcome, Slot};
 use crate::summaries::Summaries;
+use crate::withdrawals::Withdrawals;
 use crate::{Components, Config, Error};
 use muster_model::{ChangeId, ChangeSink, InstanceChange, Renders, ServiceKey, ServiceSnapshot, Stamp, Trace};
 use muster_push::Snapshots;
@@ -56,6 +58,8 @@ impl Changes {
             change_readers: ChangeReaders::default(),
             summaries: Summaries::default(),
             events: Arc::default(),
+            withdrawals: Withdrawals::default(),
+            polls: Polls::default(),
         }))
     }
 }
@@ -148,6 +152,8 @@ pub(crate) struct ReadModel {
     pub(crate) summaries: Summaries,
     pub(crate) history: ChangeHistory,
     pub(crate) events: Arc<ServiceEvents>,
+    pub(crate) withdrawals: Withdrawals,
+    pub(crate) polls: Polls,
 }
 
 impl ReadModel {
@@ -505,10 +511,13 @@ impl ReadModel {
             masks(&content.instances, &content.settings),
         );
         let newest_ms = fold::plausible_ms(folding.newest.millis(), now_ms);
+        let stamp_ms = fold::next_stamp_ms(now_ms, stamp_ms, Stamp::from_millis(newest_ms));
+        let now = self.hybrid.clock().now();
+        self.withdrawals.note(last, &content.instances, stamp_ms, now);
         ServiceSnapshot {
             key: slot.key.clone(),
             revision: revision + 1,
-            stamp_ms: fold::next_stamp_ms(now_ms, stamp_ms, Stamp::from_millis(newest_ms)),
+            stamp_ms,
             exists: content.exists,
             renders: last.renders.next(content.instances.len()),
             instances: content.instances,

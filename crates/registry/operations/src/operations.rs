@@ -1,23 +1,22 @@
 //! What a node remembers for operators, and its connection to the other members.
 
 use crate::balance::Balancer;
-use crate::drains::LatestDrains;
 use crate::last_hour::LastHour;
 use crate::latest_edits::LatestEdits;
-use crate::lost_subscribers::LostSubscribers;
+use crate::lost_clients::LostClients;
 use crate::metrics;
 use crate::peer_counts::{PEER_COUNTS_KEPT, PeerCountsCache};
 use muster_config::Store;
-use muster_model::ServiceKey;
+use muster_model::{InstanceKey, ServiceKey};
 use muster_runtime::Clock;
 use muster_transport::Transport;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-/// Clients that ask for lists again and again, and get no pushes.
+/// Eureka's clients, which ask for the lists of all services again and again.
 pub trait Polling: Send + Sync {
-    /// Whether some have asked this node lately for lists that contain the service.
-    fn has_clients_of(&self, service: &ServiceKey, now: Instant) -> bool;
+    /// How old a list can be when they get it. `None` if none has asked this node lately for lists that contain the service.
+    fn lag_of(&self, service: &ServiceKey, now: Instant) -> Option<Duration>;
 
     /// Lets every list from now on show the present state of the service.
     fn show_changes_of(&self, service: &ServiceKey);
@@ -28,8 +27,8 @@ pub trait Dns: Send + Sync {
     /// The name of a service. `None` if the server does not answer for it.
     fn name_of(&self, service: &ServiceKey) -> Option<String>;
 
-    /// Whether resolvers may still use an answer of this node with one of these instances. Each address is `host:port`.
-    fn is_cached(&self, service: &ServiceKey, addresses: &[String], now: Instant) -> bool;
+    /// When the last answer of this node with one of these instances expires, or has expired.
+    fn cached_until(&self, service: &ServiceKey, addresses: &[InstanceKey]) -> Option<Instant>;
 }
 
 /// The other parts of the node that operations use.
@@ -50,10 +49,9 @@ pub struct Parts {
 
 /// The state of operations on one node.
 pub struct Operations {
-    pub drains: LatestDrains,
     pub edits: LatestEdits,
     pub last_hour: LastHour,
-    pub lost_subscribers: LostSubscribers,
+    pub lost_clients: LostClients,
     pub parts: Parts,
     pub(crate) peer_counts: PeerCountsCache,
 }
@@ -62,10 +60,9 @@ impl Operations {
     pub fn new(parts: Parts) -> Self {
         metrics::register();
         Self {
-            drains: LatestDrains::default(),
             edits: LatestEdits::default(),
             last_hour: LastHour::default(),
-            lost_subscribers: LostSubscribers::default(),
+            lost_clients: LostClients::default(),
             parts,
             peer_counts: PeerCountsCache::new(PEER_COUNTS_KEPT),
         }

@@ -4,13 +4,16 @@
 //! front, so that the reader can stop after too many.
 
 use crate::ask_members::{NoResponse, ask_each};
+use crate::drain_facts::Observation;
+use crate::drain_times::POLL;
 use crate::metrics::SUBSCRIBERS_MISSED;
-use crate::operations::{Operations, Parts};
+use crate::operations::Operations;
 use crate::proto::{PushRecord, SubscriberRecord as Record};
 pub use crate::proto::{SubscribersHead as Head, SubscribersQuery as Query};
+use crate::selection::address;
 use bytes::{Bytes, BytesMut};
-use muster_model::{GroupName, Instance, MemberId, NamespaceId, ServiceKey, ServiceName};
-use muster_naming::{Context, Error, Naming};
+use muster_model::{GroupName, MemberId, NamespaceId, ServiceKey, ServiceName};
+use muster_naming::{Error, Naming};
 use muster_push::{LastPush, Push, SubscriptionStatus, Target};
 use muster_transport::{Route, Rpc};
 use prost::Message;
@@ -218,25 +221,22 @@ pub fn local(push: &Push, query: &Query) -> Subscribers {
 
 /// The subscribers on this node, and for an exact query what its newest list shows.
 fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Result<MemberSubscriptions, Error> {
-    let (mut head, now) = (Head::default(), operations.parts.clock.now());
-    let service = query.service();
+    let (mut head, service) = (Head::default(), query.service());
     if let Some(service) = &service {
+        let addresses: Vec<_> = query.addresses.iter().filter_map(|it| address(it)).collect();
         // The list first: what a subscriber has acknowledged can then only look older than it is.
-        let snapshot = naming.snapshot(&Context::unrestricted(now, now), service)?;
-        let is_asked = |instance: &Instance| query.addresses.contains(&instance.key.to_string());
-        head.newest_ms = snapshot.stamp_ms;
-        head.shows = snapshot.instances.iter().any(|one| one.enabled && is_asked(one));
-        // Resolvers confirm nothing. For them, an instance is shown until the last answer with it has expired.
-        let Parts {
-            dns, polling, balancer, ..
-        } = &operations.parts;
-        head.shows |= dns
-            .as_ref()
-            .is_some_and(|dns| dns.is_cached(service, &query.addresses, now));
-        head.shows |= !query.addresses.is_empty() && balancer.as_ref().is_some_and(|it| it.hold_for_drain(service));
-        // A drain then waits until these clients have fetched a list. That list must show the change.
-        polling.show_changes_of(service);
-        head.polled = polling.has_clients_of(service, now) || operations.lost_subscribers.look(naming, now);
+        let mut seen = Observation::of_list(operations, service, &addresses)?;
+        if query.drain {
+            seen.add_clients(naming, service);
+            head.drain = Some(seen.facts);
+            let subscribers = Subscribers::new();
+            return Ok(MemberSubscriptions { subscribers, head });
+        }
+        // Programs up to version 0.3.0 know only these two reasons to wait.
+        let facts = seen.facts;
+        head.newest_ms = seen.newest_ms;
+        head.shows = facts.is_listed || facts.cached_for_ms > 0 || facts.is_moving;
+        head.polled = facts.eureka_lag_ms.is_some() || facts.lost_ms_ago.is_some_and(|ms| ms < whole_ms(POLL));
     }
     let Some((service, since_ms)) = service.zip(query.since_ms) else {
         let subscribers = local(naming.push(), query);
@@ -347,7 +347,7 @@ fn encode(MemberSubscriptions { subscribers, head }: &MemberSubscriptions) -> By
     }
     let head = Head {
         cut: count < subscribers.len(),
-        ..*head
+        ..head.clone()
     };
     let mut answer = BytesMut::from(&*head.encode_length_delimited_to_vec());
     answer.extend_from_slice(&records);
@@ -421,8 +421,8 @@ mod tests {
     struct NoPolling;
 
     impl crate::Polling for NoPolling {
-        fn has_clients_of(&self, _: &ServiceKey, _: std::time::Instant) -> bool {
-            false
+        fn lag_of(&self, _: &ServiceKey, _: std::time::Instant) -> Option<Duration> {
+            None
         }
 
         fn show_changes_of(&self, _: &ServiceKey) {}
@@ -470,6 +470,7 @@ mod tests {
             shows: true,
             waiting: 0,
             polled: true,
+            drain: None,
         };
         MemberSubscriptions { subscribers, head }
     }

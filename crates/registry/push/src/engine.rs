@@ -13,6 +13,7 @@
 
 mod acks;
 mod attempts;
+mod departures;
 mod overtaking;
 mod rights;
 mod subscribers;
@@ -27,7 +28,7 @@ use crate::pace::Pace;
 use crate::subscription::SubscriptionId;
 use crate::target::Recipient;
 use crate::token::SecretTokens;
-use crate::{Config, SubscriptionKey};
+use crate::{Config, SubscriptionKey, SubscriptionStatus};
 use muster_model::{ConnectionId, ServiceKey};
 use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
@@ -100,6 +101,9 @@ pub(crate) struct Engine {
     expiries: BTreeSet<(Instant, SubscriptionId)>,
     /// Services that have lost their last subscriber since [`Engine::take_unsubscribed`] was last called.
     unsubscribed: HashSet<ServiceKey>,
+    /// The last subscriptions whose connections have ended, the oldest first.
+    departures: VecDeque<SubscriptionStatus>,
+    departures_forgotten_until: Option<Instant>,
     tally: Tally,
 }
 

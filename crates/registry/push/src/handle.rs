@@ -5,7 +5,7 @@ use crate::shard::{Shard, Shared};
 use crate::target::Recipient;
 use crate::token::{SHARDS, SecretTokens, TokenIssuer, Topics};
 use crate::{
-    Config, Counts, Reach, Right, Sink, Snapshots, SubscribeOutcome, SubscriptionInfo, SubscriptionKey,
+    Config, Counts, Departures, Reach, Right, Sink, Snapshots, SubscribeOutcome, SubscriptionInfo, SubscriptionKey,
     SubscriptionStatus, Target, metrics,
 };
 use muster_model::{ConnectionId, Principal, ServiceKey, ServiceSnapshot};
@@ -235,7 +235,19 @@ impl Push {
         let inner = &*self.0;
         inner
             .shard_of(connection)
-            .with_engine_removing(&inner.shared, |engine| engine.end(connection));
+            .with_engine_removing(&inner.shared, |engine| {
+                engine.note_end(connection, inner.shared.clock.now());
+                engine.end(connection);
+            });
+    }
+
+    /// Returns the last subscribers of a service whose connections have ended.
+    pub fn departures(&self, service: &ServiceKey) -> Departures {
+        let mut all = Departures::default();
+        for shard in &self.0.shards {
+            shard.with_engine(|engine| engine.departures_into(service, &mut all));
+        }
+        all
     }
 
     /// Returns the subscriptions of a connection.

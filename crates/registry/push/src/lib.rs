@@ -50,6 +50,6 @@ pub use config::Config;
 pub use delivery::{Delivery, SendOutcome, Sink, Snapshots};
 pub use handle::Push;
 pub use subscription::{
-    Counts, LastPush, Reach, Right, SubscribeOutcome, SubscriptionInfo, SubscriptionKey, SubscriptionStatus,
+    Counts, Departures, LastPush, Reach, Right, SubscribeOutcome, SubscriptionInfo, SubscriptionKey, SubscriptionStatus,
 };
 pub use target::Target;

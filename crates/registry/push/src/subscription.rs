@@ -69,7 +69,12 @@ pub enum SubscribeOutcome {
 pub struct SubscriptionStatus {
     pub key: Arc<SubscriptionKey>,
     pub info: Arc<SubscriptionInfo>,
+    /// The time of the last request or ack. Of a subscriber that has left, the time when its connection ended.
     pub last_seen: Instant,
+    /// The time of the last poll. On a connection, the time when the subscription began.
+    pub asked: Instant,
+    /// The stamp of the answer to the last poll, unless this node has sent a datagram that lets the client ignore that answer.
+    pub answered_ms: Option<u64>,
     /// The [`stamp_ms`](muster_model::ServiceSnapshot::stamp_ms) of the newest list that the subscriber certainly has.
     pub acked_ms: Option<u64>,
     /// Attempts in a row that were not acknowledged.
@@ -77,6 +82,14 @@ pub struct SubscriptionStatus {
     /// The newest list does not fit into a datagram or message. The subscriber gets it when it asks for it.
     pub is_too_large: bool,
     pub last_push: Option<LastPush>,
+}
+
+/// The subscribers of a service whose connections have ended.
+#[derive(Clone, Debug, Default)]
+pub struct Departures {
+    pub subscribers: Vec<SubscriptionStatus>,
+    /// Some of those that have left until this time are forgotten.
+    pub forgotten_until: Option<Instant>,
 }
 
 /// The newest list that was pushed to a subscriber.

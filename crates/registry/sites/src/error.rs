@@ -8,6 +8,8 @@ pub enum Error {
     Invalid(String),
     #[error("there is no site {0:?}; see `muster site list`")]
     NoSite(String),
+    #[error("there is no reader {0:?}; see `muster site readers`")]
+    NoReader(String),
     /// The other site has refused the login.
     #[error("{0}; `muster site add --user` needs a user of that site, and its password")]
     Denied(String),

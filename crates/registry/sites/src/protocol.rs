@@ -54,6 +54,9 @@ pub(crate) enum Query {
         /// Whether the reader has dropped all that the epoch of `cursor` lacks.
         is_complete: bool,
         drains: Vec<(u64, SiteDrain)>,
+        /// What each drain waits for, or who has left without confirming.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        notes: Vec<(u64, String)>,
     },
     /// Returns the [`Listing`] of names after `after`. With `since`, it waits for a change, and has only later writes.
     Configs {

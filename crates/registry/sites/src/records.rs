@@ -13,7 +13,7 @@ use muster_outbound::{context_path, server_url};
 use muster_persistent::{CLUSTER_ID_KEY as ID, Condition, Transaction, Write};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const SOURCES: &str = "site/sources";
 pub(crate) const READERS: &str = "site/reader/";
@@ -53,8 +53,9 @@ pub(crate) struct Reader {
     pub(crate) address: String,
     pub(crate) user: Option<String>,
     pub(crate) seen_ms: u64,
-    /// The digest of the permissions with which it has last read all lists.
-    pub(crate) rights: Option<u64>,
+    /// The patterns of what it could read since it has last read all lists. `None` stands for everything, as in the records of version
+    /// 0.3.0. That version also reads this record as one of a site that may have everything.
+    pub(crate) readable: Option<BTreeSet<String>>,
 }
 
 pub(crate) fn read<T: DeserializeOwned>(parts: &Parts, key: &str) -> Option<T> {

@@ -3,23 +3,22 @@
 use crate::home::feed::{Feed, UNUSED_AFTER};
 use crate::home::{drains, readers};
 use crate::peers::{self, PeerRequest};
-use crate::reader::confirmations::Questions;
 use crate::reader::site::Site;
 use crate::reader::{follower, instances};
 use crate::records::{SOURCES, Source, Sources};
 use crate::{Error, Parts, metrics};
 use bytes::Bytes;
-use futures_util::future::{AbortHandle, abortable};
-use muster_admin_model::answers::{MemberSubscribers, Subscriber};
-use muster_admin_model::sites::{SiteDrain, SiteStatus};
+use futures_util::future::{AbortHandle, BoxFuture, abortable, join_all};
+use muster_admin_model::sites::{SiteReader, SiteStatus};
 use muster_model::{ConfigKey, Resource, ServiceKey};
 use muster_naming::Context;
 use muster_operations::Operations;
+use muster_operations::drains::{Drain, Readers, SiteFacts};
 use muster_runtime::{TaskKind, Tasks};
 use muster_transport::HandlerError;
 use parking_lot::Mutex;
 use std::sync::{Arc, OnceLock, Weak};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
 /// How long a node that starts waits for the copies of another member.
@@ -37,7 +36,6 @@ pub struct Sites(Option<Arc<Node>>);
 
 struct Node {
     parts: Parts,
-    opened: Instant,
     feed: Feed,
     operations: OnceLock<Weak<Operations>>,
     running: Mutex<Running>,
@@ -53,7 +51,6 @@ impl Sites {
     /// Call it when the node has loaded its state. Returns when it has the copies of the other members. It waits for no other site.
     pub async fn open(parts: Parts, tasks: &Tasks) -> Self {
         let node = Arc::new(Node {
-            opened: parts.now(),
             parts,
             feed: Feed::default(),
             operations: OnceLock::new(),
@@ -154,25 +151,35 @@ impl Sites {
             .map_or(Vec::new(), |node| readers::names(&node.parts, resource))
     }
 
-    /// Adds the sites that may use these instances to the subscribers of a drain. Returns the names of those that have not confirmed.
-    pub async fn add_to_drain(
-        &self,
-        service: &ServiceKey,
-        addresses: &[String],
-        members: &mut [MemberSubscribers],
-    ) -> Vec<String> {
-        let Some((node, member)) = self.0.as_ref().zip(members.iter_mut().find(|it| it.error.is_none())) else {
+    /// Returns the sites that read this cluster.
+    pub async fn readers(&self) -> Vec<SiteReader> {
+        let Some(Node { parts, feed, .. }) = self.0.as_deref() else {
             return Vec::new();
         };
-        let mut awaited = Vec::new();
-        for (name, state) in Box::pin(drains::states(&node.parts, &node.feed.drains, service, addresses)).await {
-            member
-                .subscribers
-                .push(Subscriber::of_site(&name, state, member.newest_ms));
-            member.waiting += u64::from(state == SiteDrain::Waiting);
-            awaited.extend((state != SiteDrain::Confirmed).then_some(name));
-        }
-        awaited
+        let own = feed.drains.lock().reading(parts.now());
+        let (others, request) = (parts.serving().into_iter(), PeerRequest::Reading);
+        let asked = others.filter(|member| *member != parts.id());
+        let answers = join_all(asked.map(|member| peers::ask::<Vec<u64>>(parts, member, &request))).await;
+        let reading: Result<Vec<_>, _> = answers.into_iter().chain([Ok(own)]).collect();
+        readers::list(parts, reading.map(|keys| keys.concat()).ok().as_deref())
+    }
+
+    /// Lets drains no longer wait for a reader, until it reads again.
+    ///
+    /// # Errors
+    /// No reader has this id, or the cluster has no leader.
+    pub async fn forget_reader(&self, id: &str) -> Result<(), Error> {
+        readers::remove(self.parts()?, id).await
+    }
+}
+
+impl Readers for Sites {
+    fn facts<'a>(&'a self, drain: &'a Drain) -> BoxFuture<'a, Vec<SiteFacts>> {
+        Box::pin(async move {
+            let Some(node) = &self.0 else { return Vec::new() };
+            let addresses: Vec<_> = drain.addresses.iter().map(ToString::to_string).collect();
+            drains::facts(&node.parts, &node.feed.drains, &drain.service, &addresses).await
+        })
     }
 }
 
@@ -243,14 +250,13 @@ impl Node {
     }
 
     async fn read(self: Arc<Self>, site: Arc<Site>) {
-        let (parts, questions, mut sources) = (&self.parts, Questions::default(), site.source.subscribe());
+        let (parts, mut sources) = (&self.parts, site.source.subscribe());
         loop {
             let source = sources.borrow_and_update().clone();
             tokio::select! {
                 _ = sources.changed() => {}
-                () = instances::run(parts, &site, &source, &questions) => {}
+                () = instances::run(parts, &site, &source, &self.operations) => {}
                 () = follower::run(parts, &site, &source) => {}
-                () = questions.run(parts, &site, &self.operations, self.opened) => {}
                 () = self.renew_keys(&source) => {}
             }
         }
@@ -294,6 +300,7 @@ impl Node {
                 serde_json::to_vec(&self.status(revision).await.map_err(|_| HandlerError::NotReady)?)
             }
             PeerRequest::Drain(drain) => serde_json::to_vec(&drains::report(&self.parts, &self.feed.drains, &drain)),
+            PeerRequest::Reading => serde_json::to_vec(&self.feed.drains.lock().reading(self.parts.now())),
             PeerRequest::Copies(key, cursor, age) => {
                 let site = self
                     .sites()

@@ -82,6 +82,11 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
         Err(error) if error.is_not_found() => {}
         Err(error) => found.push(format!("the sites cannot be examined: {error}")),
     }
+    match client.site_readers().await {
+        Ok(readers) => found.extend(readers.iter().filter_map(muster_sdk::sites::SiteReader::problem)),
+        Err(error) if error.is_not_found() => {}
+        Err(error) => found.push(format!("the sites that read this cluster cannot be examined: {error}")),
+    }
     let disabled = disabled::examine(&client, now_ms).await;
     found.extend(disabled.unwrap_or_else(|error| Some(format!("the instances cannot be examined: {error:#}"))));
     let levels = nodes

@@ -7,8 +7,8 @@ use futures_util::{StreamExt, stream};
 use muster_auth::Credentials;
 use muster_model::{Access, Member, MemberId, ServiceKey};
 use muster_naming::Context;
-use muster_naming::testing::Pushes;
 use muster_operations::{Operations, Polling};
+use muster_push::{Delivery, SendOutcome, Sink};
 use muster_runtime::{Clock, Shutdown, Tasks};
 use muster_server::core::{Core, World};
 use muster_server::settings::AccessMode;
@@ -17,6 +17,7 @@ use muster_storage::testing::FaultyDisk;
 use muster_transport::memory::Network;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -44,7 +45,7 @@ pub(super) struct Node {
     pub(super) core: Core,
     pub(super) sites: Sites,
     tasks: Tasks,
-    _operations: Arc<Operations>,
+    pub(super) operations: Arc<Operations>,
 }
 
 /// The state of the link between `east` and `west`.
@@ -56,6 +57,8 @@ pub(super) enum Weather {
     Cut,
     /// Only for the first node of `west`.
     ReaderCut,
+    /// Only for its third node.
+    ThirdCut,
     /// `east` answers everything with this status and body.
     Answers(u16, &'static str),
     /// Its answers never end.
@@ -71,14 +74,34 @@ pub(super) struct Clusters {
     /// Those that serve clients.
     pub(super) nodes: Mutex<BTreeMap<Place, Arc<Node>>>,
     pub(super) weather: Mutex<Weather>,
+    /// What the nodes have sent to subscribers.
+    pub(super) sent: Arc<Mutex<Vec<(Place, Sent)>>>,
 }
 
-/// Each service has clients that poll, as those of Eureka do.
-struct Pollers;
+pub(super) enum Sent {
+    List(Delivery),
+    Probe(SocketAddr, u64),
+}
+
+struct Outbox(Place, Arc<Mutex<Vec<(Place, Sent)>>>);
+
+impl Sink for Outbox {
+    fn deliver(&self, delivery: &Delivery) -> SendOutcome {
+        self.1.lock().push((self.0, Sent::List(delivery.clone())));
+        SendOutcome::sent(0)
+    }
+
+    fn probe(&self, address: SocketAddr, token: u64) {
+        self.1.lock().push((self.0, Sent::Probe(address, token)));
+    }
+}
+
+/// The service `eureka` has Eureka clients at `west`.
+struct Pollers(usize);
 
 impl Polling for Pollers {
-    fn has_clients_of(&self, _: &ServiceKey, _: Instant) -> bool {
-        true
+    fn lag_of(&self, service: &ServiceKey, _: Instant) -> Option<Duration> {
+        (self.0 == WEST && service.name().as_str() == "eureka").then_some(Duration::ZERO)
     }
 
     fn show_changes_of(&self, _: &ServiceKey) {}
@@ -120,7 +143,7 @@ impl Clusters {
             tables: Arc::new(disk),
             transport: transport.clone(),
             clock: self.clock.clone(),
-            sink: Arc::new(Pushes::default()),
+            sink: Arc::new(Outbox(place, self.sent.clone())),
             tasks: tasks.clone(),
             peer_tasks: tasks.clone(),
         };
@@ -140,10 +163,13 @@ impl Clusters {
             transport,
             naming: core.naming.clone(),
             configs: core.configs.clone(),
-            polling: Arc::new(Pollers),
+            polling: Arc::new(Pollers(place.0)),
             dns: None,
             balancer: None,
         }));
+        if core.consensus.founding_level().is_none() {
+            operations.lost_clients.note_restart(self.clock.now());
+        }
         muster_operations::peers::serve(&operations);
         sites.attach(&operations);
         core.open();
@@ -153,7 +179,7 @@ impl Clusters {
                 core,
                 sites,
                 tasks,
-                _operations: operations,
+                operations,
             }),
         );
     }
@@ -186,7 +212,10 @@ impl Wire {
         } else {
             *self.0.weather.lock()
         };
-        if weather == Weather::Cut || weather == Weather::ReaderCut && self.1 == (WEST, 1) {
+        if matches!(
+            (weather, self.1),
+            (Weather::Cut, _) | (Weather::ReaderCut, (WEST, 1)) | (Weather::ThirdCut, (WEST, 3))
+        ) {
             std::future::pending::<()>().await;
         }
         sleep(Duration::from_millis(if weather == Weather::Slow { 900 } else { 40 })).await;

@@ -3,15 +3,13 @@
 use super::cluster::{EAST, NORTH, WEST, Weather};
 use super::stage::{Stage, config, grant, seconds, within};
 use anyhow::{Context, Result, bail, ensure};
-use muster_admin_model::Confirmations;
-use muster_admin_model::answers::MemberSubscribers;
 use muster_model::{ConfigKey, Instance, Kind, MemberId};
 use muster_naming::testing::{instance, service};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// `long-cut` takes an hour, and runs only by name.
-pub const EPISODES: [&str; 18] = [
+pub const EPISODES: [&str; 21] = [
     "flapping",
     "node-killed",
     "inner-cut",
@@ -25,6 +23,9 @@ pub const EPISODES: [&str; 18] = [
     "new-keys",
     "sick",
     "drain",
+    "drain-readers",
+    "drain-callers",
+    "drain-faults",
     "mass-removal",
     "many-configs",
     "home-restored",
@@ -51,6 +52,9 @@ impl Stage {
             "late-permission" => self.late_permission().await,
             "sick" => self.sick().await,
             "drain" => self.drains().await,
+            "drain-readers" => self.drain_readers().await,
+            "drain-callers" => self.drain_callers(false).await,
+            "drain-faults" => self.drain_callers(true).await,
             "mass-removal" => self.mass_removal().await,
             "home-restored" => self.home_restored().await,
             "home-emptied" => self.home_emptied().await,
@@ -274,75 +278,5 @@ impl Stage {
             self.reports(text).await?;
         }
         Ok(())
-    }
-
-    /// Returns how long the drain of a new instance at `east` takes, and whom it names.
-    async fn drain(&self, name: &'static str, weather: Weather) -> Result<(u64, Vec<String>)> {
-        let (node, mut progress) = (self.at(EAST), Confirmations::default());
-        let look = async || {
-            let mut members = [MemberSubscribers {
-                id: 1,
-                error: None,
-                newest_ms: 1,
-                shows: false,
-                cut: false,
-                waiting: 0,
-                polled: false,
-                subscribers: Vec::new(),
-            }];
-            node.sites
-                .add_to_drain(&service(name), &["east:7".to_owned()], &mut members)
-                .await;
-            members
-        };
-        self.join((EAST, name, 7)).await?;
-        seconds(1).await;
-        progress.begin(&look().await);
-        self.set_weather(weather);
-        self.leave((EAST, name, 7));
-        let begun = Instant::now();
-        while !progress.look(&look().await, Instant::now()).is_empty() {
-            ensure!(begun.elapsed().as_secs() < 50, "another site blocks a drain");
-            sleep(Duration::from_millis(250)).await;
-        }
-        Ok((begun.elapsed().as_secs(), progress.left.into_iter().collect()))
-    }
-
-    async fn drains(&self) -> Result<()> {
-        let (time, named) = self.drain("drained", Weather::Calm).await?;
-        ensure!(
-            time >= 30 && named.is_empty(),
-            "clients that poll need 30 s: {time}, {named:?}"
-        );
-        for site in [NORTH, WEST] {
-            self.join((site, "unused", 1)).await?;
-        }
-        let (time, named) = self.drain("unused", Weather::Calm).await?;
-        ensure!(time < 2 && named.is_empty(), "no other site uses it: {time}, {named:?}");
-        self.clusters.networks[WEST].isolate(MemberId(3));
-        seconds(10).await;
-        let (_, named) = self.drain("unused", Weather::Calm).await?;
-        ensure!(named == ["site west"], "a site in two parts cannot confirm: {named:?}");
-        self.clusters.networks[WEST].heal();
-        seconds(25).await;
-        let (_, named) = self.drain("unused", Weather::Cut).await?;
-        ensure!(named == ["site west"], "a site that is cut off is named: {named:?}");
-
-        let (auth, request) = (&self.at(EAST).core.auth, self.request());
-        self.has_lists.set(false);
-        auth.set_permissions(&request, "site", &[grant("*:*:config/*")]).await?;
-        let (_, named) = self.drain("unused", Weather::Cut).await?;
-        ensure!(
-            named == ["site west"],
-            "it has not heard of its new permissions: {named:?}"
-        );
-        self.set_weather(Weather::Calm);
-        seconds(20).await;
-        let (time, named) = self.drain("unused", Weather::Cut).await?;
-        ensure!(
-            time < 2 && named.is_empty(),
-            "no other site may read it: {time}, {named:?}"
-        );
-        Ok(auth.set_permissions(&self.request(), "site", &[grant("*:*:*")]).await?)
     }
 }

@@ -5,10 +5,14 @@
 //! - It lists no copies beside enough local instances, and returns from a failover at most once in 10 s.
 //! - A followed configuration never goes back or vanishes, unless a person has agreed.
 //!
+//! When a drain says "safe", no caller at any site has the instance.
+//!
 //! Ten seconds after each episode, all sites agree and report no problem.
 
+mod callers;
 mod cluster;
 mod config_episodes;
+mod drain_episodes;
 mod episodes;
 mod stage;
 

@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep};
 pub(super) const PATTERN: &str = "public:*:config/*";
 pub(super) const CONFIGS: [&str; 4] = ["a", "b", "c", "d"];
 /// It looks generated, so its hash takes no time.
-const PASSWORD: &str = "muster_0123456789abcdef0123456789abcdef";
+pub(super) const PASSWORD: &str = "muster_0123456789abcdef0123456789abcdef";
 const TICK: Duration = Duration::from_millis(50);
 
 /// An instance: its site, its service and its port. Its host is the name of the site.
@@ -102,6 +102,7 @@ impl Stage {
             disks: BTreeMap::new().into(),
             nodes: BTreeMap::new().into(),
             weather: Weather::Calm.into(),
+            sent: Arc::default(),
         };
         Self {
             clusters: Arc::new(clusters),

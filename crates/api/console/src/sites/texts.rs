@@ -19,6 +19,5 @@ texts! {
 sentences! {
     uses_site(name: &str) "uses the site {name}" "正在使用站点 {name}"
     at_site(name: &str) "at the site {name}" "位于站点 {name}"
-    site_unconfirmed(name: &str) "The site {name} has not confirmed. Its clients may still use the instance." "站点 {name} 尚未确认，其客户端可能仍在使用该实例。"
     site_differences(count: usize) "Configurations that differ from their home: {count}. This command shows the differences:" "与归属站点不一致的配置：{count} 项。以下命令可查看差异："
 }

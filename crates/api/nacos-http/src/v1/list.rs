@@ -65,10 +65,7 @@ pub(crate) fn answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<Bytes, Fai
     let rule = query.rule;
     let (snapshot, cache_ms) = match query.push_port.map(|port| (port, call.agent())) {
         Some((port, agent)) if agent.pushes() => subscribe(call, query, port, agent, &switches)?,
-        _ => (
-            call.naming.snapshot(&call.context, &query.service)?,
-            switches.default_cache_ms,
-        ),
+        _ => (polled(call, &query.service, clusters)?, switches.default_cache_ms),
     };
     let filter = ListFilter {
         clusters,
@@ -77,6 +74,16 @@ pub(crate) fn answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<Bytes, Fai
         bare_names,
     };
     Ok(rendered(rule, &snapshot, &filter))
+}
+
+/// The list for a client that gets no pushes.
+pub(crate) fn polled(call: &Call<'_>, service: &ServiceKey, clusters: &str) -> Result<Arc<ServiceSnapshot>, Failure> {
+    let (snapshot, agent) = (call.naming.snapshot(&call.context, service)?, call.agent_text());
+    // These are the commands of operators, which call no instance.
+    if !agent.starts_with("muster-sdk") {
+        call.naming.note_poll(&call.context, &snapshot, agent, clusters);
+    }
+    Ok(snapshot)
 }
 
 /// The port for pushes. 0 and negative numbers mean none.
@@ -113,6 +120,10 @@ fn subscribe(
         source: call.peer.ip(),
     };
     let (snapshot, subscribed) = call.naming.subscribe(&call.context, key, info)?;
+    if subscribed == SubscribeOutcome::Refused {
+        call.naming
+            .note_poll(&call.context, &snapshot, call.agent_text(), query.clusters);
+    }
     let pushed = subscribed == SubscribeOutcome::Pushed && switches.push;
     let cache_ms = if pushed {
         switches.push_cache_ms

@@ -2,7 +2,7 @@
 
 use crate::result;
 use crate::state::Call;
-use crate::v1::list::hosts;
+use crate::v1::list::{hosts, polled};
 use crate::v2::parameters::{HEALTHY_ONLY, HEART_BEAT};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -40,6 +40,6 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         cache_ms: 0,
         bare_names: false,
     };
-    let hosts = hosts(&*call.naming.snapshot(&call.context, &service)?, &filter);
+    let hosts = hosts(&*polled(call, &service, clusters)?, &filter);
     Ok(result::success_rendered(&hosts))
 }

@@ -204,7 +204,7 @@ impl NamingBuilder {
     }
 
     /// Sets how long [`Registration::drain`](crate::Registration::drain) waits for subscribers. The default is 15 s, or 45 s if
-    /// Eureka clients use the registry.
+    /// it waits for clients that poll, for a node that has restarted, or for other sites.
     pub fn drain_wait(mut self, wait: Duration) -> Self {
         self.drain_wait = Some(wait);
         self

@@ -2,25 +2,18 @@
 
 use super::instance::Instance;
 use super::registration::Registration;
-use crate::answers::MemberSubscribers;
+use crate::admin_drain::Drain;
 use crate::client::Client;
 use crate::config::Config;
 use crate::error::Error;
 use crate::servers::Address;
-use muster_admin_model::Confirmations;
-use muster_admin_model::sites::site_of;
+use muster_admin_model::drains::{Blocker, Kind, Overrides, PATIENCE};
 use muster_model::{GroupName, Host, InstanceKey, NameError, NamespaceId, ServiceKey, ServiceName};
 use std::time::Duration;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
-/// The pause between two questions to the registry grows from 50 ms to 1 s. For each question, all its members search their
-/// subscribers. Most subscribers confirm within milliseconds, but Eureka clients need 30 s.
-const PAUSE_MIN: Duration = Duration::from_millis(50);
-const PAUSE_MAX: Duration = Duration::from_secs(1);
 /// The default of `NamingBuilder::drain_wait`.
 const WAIT: Duration = Duration::from_secs(15);
-/// The default if Eureka clients use the registry, or may at another site. They ask for changes every 30 s.
-const POLLED_WAIT: Duration = Duration::from_secs(45);
 
 /// The result of a drain: whether the subscribers have confirmed that they no longer list the instance.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -46,8 +39,7 @@ impl Registration {
     /// First it disables the instances. Then it waits until all subscribers have a list without them, as `muster instance drain` does:
     ///
     /// - With muster, the wait usually takes milliseconds.
-    /// - If Eureka clients use the registry, it takes about 32 s, because they poll for changes every 30 s. It can take as long shortly
-    ///   after a node was started or removed.
+    /// - Clients that poll need up to 32 s, and so do all clients shortly after a node was restarted or removed.
     /// - Other servers, such as Nacos, do not report confirmations, so the wait always takes 15 s.
     ///
     /// [`NamingBuilder::drain_wait`](crate::NamingBuilder::drain_wait) changes how long this function waits.
@@ -65,9 +57,9 @@ impl Registration {
         }
         self.replace().await?;
         let drained = match watched {
-            Ok(watched) => watched.confirmed_within(wait).await,
+            Ok(watched) => confirmed_within(watched, wait).await,
             Err(reason) => {
-                let wait = wait_for(wait, false);
+                let wait = wait.unwrap_or(WAIT);
                 tracing::info!(service = %self.service, reason, "the registry does not tell what subscribers have confirmed");
                 sleep(wait).await;
                 Drained::Waited(wait)
@@ -78,7 +70,7 @@ impl Registration {
     }
 
     /// Finds out whether the registry tells what the subscribers of the service have confirmed.
-    async fn watched(&self) -> Result<DrainTarget, String> {
+    async fn watched(&self) -> Result<Drain, String> {
         let connection = self.handle.connection.lock().clone();
         let server = connection.server.ok_or("there is no connection")?;
         let token = self.handle.login.token(&server, None).await;
@@ -100,91 +92,68 @@ impl Registration {
             let (host, port) = instance.address(&connection.local_ip);
             Ok(InstanceKey::new(Host::parse(&host).map_err(wrong)?, port))
         };
-        let mut watched = DrainTarget {
-            client: client.map_err(|error| error.to_string())?,
-            service,
-            addresses: self.instances.iter().map(address).collect::<Result<_, String>>()?,
-            confirmations: Confirmations::default(),
-        };
-        let before = watched.subscribers().await?;
-        watched.confirmations.begin(&before);
-        Ok(watched)
+        let addresses: Vec<_> = self.instances.iter().map(address).collect::<Result<_, String>>()?;
+        let client = client.map_err(|error| error.to_string())?;
+        client
+            .prepare_drain(&service, &addresses)
+            .await
+            .map_err(|error| error.to_string())
     }
 }
 
-/// Returns how long to wait for subscribers. `own` is what the program says.
-fn wait_for(own: Option<Duration>, is_polled: bool) -> Duration {
-    own.unwrap_or(if is_polled { POLLED_WAIT } else { WAIT })
+/// Returns how long to wait for these blockers. `own` is what the program says.
+fn patience(own: Option<Duration>, blockers: &[Blocker]) -> Duration {
+    let needs_time = |it: &Blocker| it.ends_in_ms.is_some() || matches!(it.kind, Kind::Poller | Kind::Site);
+    own.unwrap_or(if blockers.iter().any(needs_time) {
+        PATIENCE
+    } else {
+        WAIT
+    })
 }
 
-/// Returns the pause before the next question to the registry: a tenth of the time since the first one.
-fn pause(waited: Duration) -> Duration {
-    (waited / 10).clamp(PAUSE_MIN, PAUSE_MAX)
-}
-
-/// Instances whose subscribers muster tells.
-struct DrainTarget {
-    client: Client,
-    service: ServiceKey,
-    addresses: Vec<InstanceKey>,
-    confirmations: Confirmations,
-}
-
-impl DrainTarget {
-    async fn subscribers(&self) -> Result<Vec<MemberSubscribers>, String> {
-        let subscribers = self.client.subscribers(&self.service, &self.addresses).await;
-        subscribers.map_err(|error| error.to_string())
-    }
-
-    async fn confirmed_within(mut self, wait: Option<Duration>) -> Drained {
-        let (begun, mut has_sites) = (Instant::now(), false);
-        loop {
-            let missing = match self.subscribers().await {
-                Ok(members) => {
-                    has_sites = members
-                        .iter()
-                        .flat_map(|it| &it.subscribers)
-                        .any(|it| site_of(&it.address).is_some());
-                    self.confirmations.look(&members, Instant::now())
-                }
-                // The registry has told them before, so it is asked again.
-                Err(reason) => vec![reason],
-            };
-            if missing.is_empty() {
-                let subscribers = self.confirmations.confirmed;
-                let sites = self.confirmations.unconfirmed_sites();
-                let missing: Vec<_> = sites.map(|site| format!("the site {site} has not confirmed")).collect();
-                return match missing.is_empty() {
-                    true => Drained::Confirmed { subscribers },
-                    false => Drained::Unconfirmed { missing },
-                };
+async fn confirmed_within(mut drain: Drain, own: Option<Duration>) -> Drained {
+    let (begun, mut wait) = (Instant::now(), patience(own, &[]));
+    let mut missing = Vec::new();
+    // The first request does not wait, so that even a short `drain_wait` tells what is missing.
+    let mut answer = Ok(drain.verdict(Overrides::default(), false).await);
+    while let Ok(verdict) = answer {
+        match verdict {
+            Ok(verdict) if verdict.safe_to_stop => {
+                let subscribers = verdict.confirmed;
+                return Drained::Confirmed { subscribers };
             }
-            let waited = begun.elapsed();
-            let left = wait_for(wait, self.confirmations.polling || has_sites).saturating_sub(waited);
-            if left.is_zero() {
-                return Drained::Unconfirmed { missing };
+            Ok(verdict) => {
+                wait = wait.max(patience(own, &verdict.blockers));
+                missing = verdict.blockers.iter().map(ToString::to_string).collect();
             }
-            sleep(pause(waited).min(left)).await;
+            // The instance must go on serving, because subscribers may not have its change yet.
+            Err(error) => {
+                missing = vec![error.to_string()];
+                sleep(wait.saturating_sub(begun.elapsed())).await;
+                break;
+            }
         }
+        answer = timeout(
+            wait.saturating_sub(begun.elapsed()),
+            drain.verdict(Overrides::default(), true),
+        )
+        .await;
     }
+    Drained::Unconfirmed { missing }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use muster_admin_model::drains::Reason;
 
     #[test]
-    fn a_drain_waits_longer_for_eureka_clients_unless_the_program_says_how_long() {
-        let seconds = |own: Option<u64>, is_polled| wait_for(own.map(Duration::from_secs), is_polled).as_secs();
-        assert_eq!(
-            [seconds(None, false), seconds(None, true), seconds(Some(5), true)],
-            [15, 45, 5]
-        );
-    }
-
-    #[test]
-    fn a_drain_that_takes_long_asks_the_registry_less_often() {
-        let pause_ms = |waited_ms| pause(Duration::from_millis(waited_ms)).as_millis();
-        assert_eq!([0, 500, 5_000, 30_000].map(pause_ms), [50, 50, 500, 1_000]);
+    fn a_drain_waits_longer_for_clients_that_poll_unless_the_program_says_how_long() {
+        let seconds = |own: Option<u64>, kind| {
+            let blocker = Blocker::new(kind, Reason::NotConfirmed, "", String::new());
+            patience(own.map(Duration::from_secs), &[blocker]).as_secs()
+        };
+        let all = [(None, Kind::Subscriber), (None, Kind::Poller), (Some(5), Kind::Poller)];
+        assert_eq!(all.map(|(own, kind)| seconds(own, kind)), [15, 45, 5]);
     }
 }

@@ -1,13 +1,11 @@
 //! Keeps drains and moves apart (G13). No member knows the subscriptions of a client that is on its way, although it uses old lists.
 
-use muster_admin_model::Confirmations;
+use crate::drain_times::RECONNECT;
 use muster_model::{ConnectionId, ServiceKey};
 use muster_net::connections::ASK_AGAIN_AFTER;
 use std::collections::HashMap;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-/// A drain has ended if nobody has asked about it for this time.
-const ASKED_WITHIN: Duration = Duration::from_secs(5);
 /// The subscribers of further services can move. Their drains then take longer, but stay safe.
 const DRAINS_MAX: usize = 10_000;
 
@@ -51,8 +49,8 @@ impl DrainGuard {
         {
             self.moves.extend(services.into_iter().map(|service| (service, now)));
         }
-        self.moves.retain(|_, then| now < *then + Confirmations::RECONNECT);
-        self.drains.retain(|_, then| now < *then + ASKED_WITHIN);
+        self.moves.retain(|_, then| now < *then + RECONNECT);
+        self.drains.retain(|_, then| now < *then + RECONNECT);
     }
 }
 
@@ -60,6 +58,7 @@ impl DrainGuard {
 mod tests {
     use super::*;
     use muster_naming::testing::service;
+    use std::time::Duration;
 
     #[test]
     fn a_subscriber_that_moves_late_delays_only_the_drains_of_its_services_for_ten_seconds() {

@@ -235,6 +235,7 @@ impl Engine {
         };
         let recipient = subscription.recipient();
         if let (SendOutcome::Unreachable, Recipient::Connection(_)) = (outcome, recipient) {
+            self.note_departure(id, now);
             self.remove(id);
             return;
         }

@@ -44,6 +44,7 @@ impl Engine {
                 if let Some(due) = address.polled(now) {
                     self.probes.insert((due, at));
                 }
+                subscription.asked = now;
                 if let Some(answered) = subscription.answered.take() {
                     raise(&mut subscription.acked, answered);
                 }
@@ -149,6 +150,7 @@ impl Engine {
                 key,
                 info: Arc::new(info),
                 last_seen: now,
+                asked: now,
                 told: (!connected).then_some(seen),
                 acked: None,
                 answered: (!connected).then_some(seen),
@@ -331,7 +333,7 @@ impl Engine {
         services.map(|(_, id)| self.as_listed(*id)).collect()
     }
 
-    fn as_listed(&self, id: SubscriptionId) -> SubscriptionStatus {
+    pub(super) fn as_listed(&self, id: SubscriptionId) -> SubscriptionStatus {
         let subscription = &self.subscriptions[&id];
         let of_address = match subscription.recipient() {
             Recipient::Address(address) => self.addresses[&address].unacked_in_a_row(),
@@ -341,6 +343,8 @@ impl Engine {
             key: subscription.key.clone(),
             info: subscription.info.clone(),
             last_seen: subscription.last_seen,
+            asked: subscription.asked,
+            answered_ms: subscription.answered.map(SnapshotId::stamp_ms),
             acked_ms: subscription.acked.map(SnapshotId::stamp_ms),
             failures_in_a_row: subscription.unacked_in_a_row.max(of_address),
             is_too_large: subscription.too_large.is_some(),

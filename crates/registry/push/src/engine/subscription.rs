@@ -16,6 +16,8 @@ pub(super) struct Subscription {
     pub(super) key: Arc<SubscriptionKey>,
     pub(super) info: Arc<SubscriptionInfo>,
     pub(super) last_seen: Instant,
+    /// See [`SubscriptionStatus::asked`](crate::SubscriptionStatus::asked).
+    pub(super) asked: Instant,
     /// The newest list that need not be sent again: the subscriber acknowledged it, got it as the answer to a poll, or, on
     /// a connection, left every attempt unacknowledged. `None` before the first push on a connection, and when an older list may
     /// have arrived after a newer one.

@@ -5,24 +5,23 @@ use crate::Parts;
 use crate::peers::{self, PeerRequest};
 use crate::protocol::{DRAINS_MAX, Drain, LIST_BYTES_MAX, Name, SILENT_AFTER};
 use futures_util::future::join_all;
-use muster_admin_model::Confirmations;
+use muster_admin_model::drains::PATIENCE;
 use muster_admin_model::sites::SiteDrain;
 use muster_model::{Resource, ServiceKey, ServiceSnapshot};
 use muster_naming::CopyOf;
 use muster_naming::journal::{List, bytes_of};
+use muster_operations::drain_times::RECONNECT;
+use muster_operations::drains::{SiteFacts, SiteState};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-/// A site that takes longer is named. Its Eureka clients need 32 s.
-const CONFIRMED_WITHIN: Duration = Duration::from_secs(45);
-/// A drain has ended if nobody has asked about it for this time.
-const ASKED_WITHIN: Duration = Duration::from_secs(60);
 const KEPT_MAX: usize = 1_000;
 /// The addresses of all drains together.
 const KEPT_BYTES_MAX: usize = 1 << 20;
+const NOTE_CHARS_MAX: usize = 200;
 
 /// Returns what other sites get of a service: the usable originals.
 pub(super) fn exported(snapshot: &ServiceSnapshot) -> List {
@@ -49,6 +48,7 @@ struct Question {
     begun: Instant,
     asked: Instant,
     results: BTreeMap<u64, SiteDrain>,
+    notes: BTreeMap<u64, String>,
 }
 
 /// What one node knows. Readers are named by their keys.
@@ -66,17 +66,47 @@ pub(crate) struct Report {
     age: Duration,
     /// Only those that it has heard lately, or that have answered.
     readers: BTreeMap<u64, SiteDrain>,
+    /// A reader that is `Unconfirmed` without a note is split. Members up to version 0.3.0 send none.
+    #[serde(default)]
+    notes: BTreeMap<u64, String>,
+}
+
+impl Report {
+    fn of(&self, reader: u64) -> Option<(SiteState, Option<&String>)> {
+        let note = self.notes.get(&reader);
+        let state = match self.readers.get(&reader)? {
+            SiteDrain::Waiting => SiteState::Waiting,
+            SiteDrain::Confirmed => SiteState::Confirmed,
+            SiteDrain::Unconfirmed if note.is_some() => SiteState::Left,
+            SiteDrain::Unconfirmed => SiteState::Split,
+        };
+        Some((state, note.filter(|note| !note.is_empty())))
+    }
 }
 
 impl Drains {
-    pub(super) fn heard(&mut self, reader: u64, has_quorum: bool, results: &[(u64, SiteDrain)], now: Instant) {
+    pub(super) fn heard(&mut self, reader: u64, has_quorum: bool, now: Instant) {
         self.sweep(now);
         self.heard.insert(reader, now);
         self.split.extend((!has_quorum).then_some((reader, now)));
+    }
+
+    pub(super) fn answered(&mut self, reader: u64, results: &[(u64, SiteDrain)], notes: &[(u64, String)]) {
         for question in self.questions.values_mut() {
             let result = results.iter().take(DRAINS_MAX).find(|(id, _)| *id == question.id);
-            question.results.extend(result.map(|(_, result)| (reader, *result)));
+            let note = notes.iter().take(DRAINS_MAX).find(|(id, _)| *id == question.id);
+            if result.is_some() || note.is_some() {
+                let text = note.map_or("", |(_, text)| text).chars().filter(|it| !it.is_control());
+                question.notes.insert(reader, text.take(NOTE_CHARS_MAX).collect());
+                question.results.extend(result.map(|(_, result)| (reader, *result)));
+            }
         }
+    }
+
+    /// The readers that this node has heard lately.
+    pub(crate) fn reading(&mut self, now: Instant) -> Vec<u64> {
+        self.sweep(now);
+        self.heard.keys().copied().collect()
     }
 
     /// An instance that is usable again needs a new drain.
@@ -98,7 +128,7 @@ impl Drains {
         now: Instant,
     ) -> Vec<(u64, Drain)> {
         let open = self.questions.iter().filter(|(_, it)| {
-            now < it.asked + CONFIRMED_WITHIN && !it.results.contains_key(&reader) && is_visible(&it.service)
+            now < it.asked + RECONNECT && !it.results.contains_key(&reader) && is_visible(&it.service)
         });
         open.take(DRAINS_MAX)
             .map(|(drain, it)| (it.id, drain.clone()))
@@ -120,19 +150,23 @@ impl Drains {
             begun: now,
             asked: now,
             results: BTreeMap::new(),
+            notes: BTreeMap::new(),
         });
         // They may have been enabled in between, too briefly for this node to notice.
         if edited_ms.is_some() && edited_ms != question.edited_ms {
             (question.id, question.edited_ms, question.begun) = (rand::random(), edited_ms, now);
-            question.results.retain(|_, result| *result == SiteDrain::Unconfirmed);
+            question.results.clear();
         }
         question.asked = now;
         let mut readers: BTreeMap<_, _> = self.heard.keys().map(|reader| (*reader, SiteDrain::Waiting)).collect();
         readers.extend(&question.results);
         readers.extend(self.split.keys().map(|reader| (*reader, SiteDrain::Unconfirmed)));
+        let mut notes = question.notes.clone();
+        notes.retain(|reader, _| !self.split.contains_key(reader));
         Some(Report {
             age: now - question.begun,
             readers,
+            notes,
         })
     }
 
@@ -144,7 +178,7 @@ impl Drains {
     fn sweep(&mut self, now: Instant) {
         self.split.retain(|_, heard| now < *heard + SILENT_AFTER);
         self.heard.retain(|_, heard| now < *heard + SILENT_AFTER);
-        self.questions.retain(|_, question| now < question.asked + ASKED_WITHIN);
+        self.questions.retain(|_, question| now < question.asked + PATIENCE);
     }
 }
 
@@ -164,13 +198,13 @@ pub(crate) fn report(parts: &Parts, drains: &Mutex<Drains>, drain: &Drain) -> Op
     drains.lock().ask(drain, service, edited_ms, now)
 }
 
-/// Returns each site that may have the instances, with its name.
-pub(crate) async fn states(
+/// Returns what each site has said that may have the instances.
+pub(crate) async fn facts(
     parts: &Parts,
     drains: &Mutex<Drains>,
     service: &ServiceKey,
     addresses: &[String],
-) -> Vec<(String, SiteDrain)> {
+) -> Vec<SiteFacts> {
     let mut readers = readers::all(parts);
     readers.retain(|(_, reader)| reader.may_have(parts, Resource::Service(service)));
     if readers.is_empty() || addresses.is_empty() {
@@ -184,28 +218,22 @@ pub(crate) async fn states(
     let others = parts.serving().into_iter().filter(|member| *member != parts.id());
     let others = join_all(others.map(|member| peers::ask::<Option<Report>>(parts, member, &request))).await;
     let reports: Option<Vec<_>> = others.into_iter().flatten().chain([own]).collect();
-    let age = reports
-        .iter()
-        .flatten()
-        .map(|report| report.age)
-        .max()
-        .unwrap_or_default();
-    let state = |(key, reader): (u64, crate::records::Reader)| {
-        let state = match reports
-            .iter()
-            .flatten()
-            .filter_map(|report| report.readers.get(&key))
-            .max()
-        {
+    let asked_ago = reports.iter().flatten().map(|it| it.age).max().unwrap_or_default();
+    let facts = |(key, reader): (u64, crate::records::Reader)| {
+        let (state, note) = match reports.iter().flatten().filter_map(|report| report.of(key)).max() {
+            Some(said) => said,
             None if reader.is_gone(parts) => return None,
-            None if age < Confirmations::RECONNECT => SiteDrain::Waiting,
-            Some(SiteDrain::Waiting) if age < CONFIRMED_WITHIN => SiteDrain::Waiting,
-            Some(SiteDrain::Confirmed) => SiteDrain::Confirmed,
-            _ => SiteDrain::Unconfirmed,
+            None if reports.is_none() => (SiteState::Waiting, None),
+            None => (SiteState::Silent, None),
         };
-        Some((reader.name(parts), state))
+        Some(SiteFacts {
+            name: reader.name(parts),
+            state,
+            note: note.cloned(),
+            asked_ago,
+        })
     };
-    readers.into_iter().filter_map(state).collect()
+    readers.into_iter().filter_map(facts).collect()
 }
 
 #[cfg(test)]
@@ -226,7 +254,8 @@ mod tests {
         let drain = drain_of("h:1".to_owned());
         drains.ask(&drain, service("a"), Some(1), now);
         let id = drains.open_for(7, |_| true, now)[0].0;
-        drains.heard(7, true, &[(id, SiteDrain::Confirmed)], now);
+        drains.heard(7, true, now);
+        drains.answered(7, &[(id, SiteDrain::Confirmed)], &[]);
         let states = [Some(1), None, Some(2)].map(|ms| drains.ask(&drain, service("a"), ms, now).unwrap().readers[&7]);
         assert_eq!(states, [SiteDrain::Confirmed, SiteDrain::Confirmed, SiteDrain::Waiting]);
     }
@@ -242,23 +271,17 @@ mod tests {
     }
 
     #[test]
-    fn a_site_that_could_not_confirm_stays_named_while_a_drain_runs_and_is_asked_again_after_a_pause() {
-        let (mut drains, begun) = (Drains::default(), muster_runtime::Clock::system().now());
+    fn a_site_whose_clients_have_left_is_told_from_one_that_is_split() {
+        let (mut drains, now) = (Drains::default(), muster_runtime::Clock::system().now());
         let drain = drain_of("h:1".to_owned());
-        drains.ask(&drain, service("a"), None, begun);
-        let id = drains.open_for(7, |_| true, begun)[0].0;
-        drains.heard(7, true, &[(id, SiteDrain::Unconfirmed)], begun);
-        for halves in 1..=4_u32 {
-            let report = drains.ask(
-                &drain,
-                service("a"),
-                Some(halves.into()),
-                begun + ASKED_WITHIN * halves / 2,
-            );
-            assert_eq!(report.unwrap().readers[&7], SiteDrain::Unconfirmed);
-        }
-        let later = begun + ASKED_WITHIN * 3;
-        drains.ask(&drain, service("a"), None, later);
-        assert_eq!(drains.open_for(7, |_| true, later).len(), 1);
+        drains.ask(&drain, service("a"), None, now);
+        let id = drains.open_for(7, |_| true, now)[0].0;
+        // Sites up to version 0.3.0 send no notes.
+        drains.answered(7, &[(id, SiteDrain::Unconfirmed)], &[]);
+        let states = [true, false].map(|has_quorum| {
+            drains.heard(7, has_quorum, now);
+            drains.ask(&drain, service("a"), None, now).unwrap().of(7).unwrap().0
+        });
+        assert_eq!(states, [SiteState::Left, SiteState::Split]);
     }
 }

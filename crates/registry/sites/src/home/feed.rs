@@ -2,7 +2,7 @@
 
 use super::drains::{Drains, exported};
 use super::{configs, readers};
-use crate::protocol::{Answer, FORMAT, Instances, Query, Request, ServiceList, Versioned, WAIT};
+use crate::protocol::{Answer, FORMAT, Instances, Query, Request, ServiceList, Versioned, WAIT, digest};
 use crate::{Error, Parts, records};
 use bytes::Bytes;
 use muster_consensus::Level;
@@ -66,12 +66,13 @@ impl Feed {
                 cursor,
                 is_complete,
                 drains,
+                notes,
             } => {
                 if may_read {
                     readers::remember(parts, context, &request).await?;
-                    self.drains
-                        .lock()
-                        .heard(request.key, request.has_quorum, drains, parts.now());
+                    let mut known = self.drains.lock();
+                    known.heard(request.key, request.has_quorum, parts.now());
+                    known.answered(request.key, drains, notes);
                 }
                 let found = self.instances(parts, context.clone(), &request, *cursor).await?;
                 // The epoch changes with the permissions, so the reader has the new ones.
@@ -119,7 +120,7 @@ impl Feed {
         // Other permissions make another epoch, so that the reader gets everything again and drops the rest.
         let (visible, rights) = (
             parts.naming.visible(context),
-            readers::digest_of(&context.caller.permissions),
+            digest(&context.caller.permissions.readable()),
         );
         cursor.epoch ^= rights;
         let mut page = export.journal.page(cursor, |service, list| {

@@ -3,10 +3,12 @@
 use crate::protocol::{DROPPED_AFTER, Query, Request, digest};
 use crate::records::{self, READERS, Reader, Sources};
 use crate::{Error, Parts};
+use muster_admin_model::sites::SiteReader;
 use muster_auth::Mode;
-use muster_model::{Action, Permissions, Principal, Resource};
+use muster_model::{Action, Permission, Permissions, Principal, Resource};
 use muster_naming::Context;
 use muster_persistent::{Transaction, Write};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 const RENEW_AFTER_MS: u64 = 600_000;
@@ -14,13 +16,23 @@ const RENEW_AFTER_MS: u64 = 600_000;
 const RENEW_WITHIN: Duration = Duration::from_millis(200);
 const READERS_MAX: usize = 64;
 const OF_USER_MAX: usize = 16;
+/// A reader with longer patterns counts for everything.
+const READABLE_BYTES_MAX: usize = 64 << 10;
 
 fn key_of(reader: u64) -> String {
     format!("{READERS}{reader}")
 }
 
-pub(super) fn digest_of(permissions: &Permissions) -> u64 {
-    digest(&format!("{permissions:?}"))
+/// What operators call a reader. Its key is a secret.
+fn id_of(reader: u64) -> String {
+    format!("{:08x}", digest(&reader) as u32)
+}
+
+/// The patterns of what the caller may read, together with those `before`. `None` stands for everything.
+fn readable(parts: &Parts, context: &Context, before: Option<&BTreeSet<String>>) -> Option<BTreeSet<String>> {
+    let mut patterns = before.filter(|_| parts.auth.mode() == Mode::Enforced)?.clone();
+    patterns.extend(context.caller.permissions.readable());
+    (patterns.iter().map(String::len).sum::<usize>() <= READABLE_BYTES_MAX).then_some(patterns)
 }
 
 pub(super) fn all(parts: &Parts) -> Vec<(u64, Reader)> {
@@ -38,9 +50,15 @@ impl Reader {
 
     /// A site keeps its copies until it has read with its new permissions, and for an hour if its user was deleted.
     pub(super) fn may_have(&self, parts: &Parts, resource: Resource<'_>) -> bool {
-        let user = self.user.as_deref().filter(|_| parts.auth.mode() == Mode::Enforced);
-        let rights = user.and_then(|user| parts.auth.permissions(&Principal::User(user.into())));
-        rights.is_none_or(|rights| rights.allow(Action::Read, resource) || self.rights != Some(digest_of(&rights)))
+        let Some(readable) = self.readable.as_ref().filter(|_| parts.auth.mode() == Mode::Enforced) else {
+            return true;
+        };
+        let recorded = readable.iter().filter_map(|it| Permission::parse(it, "r").ok());
+        // The record can lag behind a new permission.
+        let user = self.user.as_deref().map(|user| Principal::User(user.into()));
+        let current = user.and_then(|user| parts.auth.permissions(&user));
+        Permissions::new(false, recorded.collect()).allow(Action::Read, resource)
+            || current.is_some_and(|rights| rights.allow(Action::Read, resource))
     }
 
     /// It has a name only if this cluster reads it, too.
@@ -64,6 +82,32 @@ pub(crate) fn names(parts: &Parts, resource: Resource<'_>) -> Vec<String> {
     having.map(|it| it.name(parts)).collect()
 }
 
+/// Returns the readers that drains wait for. `reading` has the keys of those that a member has heard lately, if all members have told.
+pub(crate) fn list(parts: &Parts, reading: Option<&[u64]>) -> Vec<SiteReader> {
+    let row = |(key, reader): (u64, Reader)| {
+        let mut row = SiteReader::default();
+        (row.id, row.name) = (id_of(key), reader.name(parts));
+        (row.address, row.user) = (reader.address, reader.user);
+        row.resources = reader
+            .readable
+            .map_or(vec![Resource::Anything.to_string()], Vec::from_iter);
+        row.is_silent = reading.is_some_and(|keys| !keys.contains(&key));
+        row
+    };
+    all(parts)
+        .into_iter()
+        .filter(|(_, it)| !it.is_gone(parts))
+        .map(row)
+        .collect()
+}
+
+/// Forgets the reader with this id. It is known again with its next request.
+pub(crate) async fn remove(parts: &Parts, id: &str) -> Result<(), Error> {
+    parts.catch_up().await?;
+    let found = all(parts).into_iter().find(|(key, _)| id_of(*key) == id);
+    forget(parts, found.ok_or_else(|| Error::NoReader(id.to_owned()))?.0).await
+}
+
 fn known(parts: &Parts, context: &Context, reader: u64) -> Option<Reader> {
     records::read(parts, &key_of(reader))
         .filter(|known: &Reader| known.user.as_deref() == context.caller.principal.user())
@@ -71,11 +115,11 @@ fn known(parts: &Parts, context: &Context, reader: u64) -> Option<Reader> {
 
 /// Notes that a reader has only the copies that the caller may read.
 pub(super) async fn note_rights(parts: &Parts, context: &Context, reader: u64) {
-    let rights = Some(digest_of(&context.caller.permissions));
-    if let Some(known) = known(parts, context, reader).filter(|known| known.rights != rights) {
+    let readable = readable(parts, context, Some(&BTreeSet::new()));
+    if let Some(known) = known(parts, context, reader).filter(|known| known.readable != readable) {
         let writing = parts.transact(Transaction {
             conditions: Vec::new(),
-            writes: vec![records::put(key_of(reader), &Reader { rights, ..known })],
+            writes: vec![records::put(key_of(reader), &Reader { readable, ..known })],
         });
         // The next request tries again.
         let _ = tokio::time::timeout(RENEW_WITHIN, writing).await;
@@ -89,11 +133,15 @@ pub(super) async fn remember(parts: &Parts, context: &Context, request: &Request
         address: context.source.to_string(),
         user: context.caller.principal.user().map(str::to_owned),
         seen_ms: parts.clock.trusted_ms(),
-        rights: known.as_ref().and_then(|known| known.rights),
+        readable: readable(
+            parts,
+            context,
+            known.as_ref().map_or(Some(&BTreeSet::new()), |it| it.readable.as_ref()),
+        ),
     };
     if known
         .as_ref()
-        .is_some_and(|known| known.seen_ms.abs_diff(new.seen_ms) < RENEW_AFTER_MS)
+        .is_some_and(|known| known.seen_ms.abs_diff(new.seen_ms) < RENEW_AFTER_MS && known.readable == new.readable)
     {
         return Ok(());
     }

@@ -1,17 +1,19 @@
 //! Keeps the copies of a site's instances up to date. The first member that serves clients reads the site, and the others mirror it.
 //! While that member has no news, each of the others tries for itself.
 
-use super::confirmations::Questions;
+use super::confirmations::{Answers, answer};
 use super::remote::Remote;
 use super::site::Site;
 use crate::peers::{self, PeerRequest};
-use crate::protocol::{Answer, Instances, LIST_BYTES_MAX, Query, ServiceList};
+use crate::protocol::{Answer, Drain, Instances, LIST_BYTES_MAX, Query, ServiceList};
 use crate::records::Source;
 use crate::{Error, Parts};
 use muster_model::{MemberId, ServiceKey};
 use muster_naming::journal::{Cursor, Journal, List, Mirror, Page, bytes_of};
+use muster_operations::Operations;
 use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
+use std::sync::{OnceLock, Weak};
 use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
 
@@ -88,10 +90,12 @@ struct Reader<'a> {
     /// When to read everything again, because some lists are not as the site has sent them.
     reread_at: Option<Instant>,
     refused: HashSet<ServiceKey>,
+    /// Those that the site has asked about in its last answer.
+    drains: Vec<(u64, Drain)>,
 }
 
 /// Never returns.
-pub(crate) async fn run(parts: &Parts, site: &Site, source: &Source, questions: &Questions) {
+pub(crate) async fn run(parts: &Parts, site: &Site, source: &Source, operations: &OnceLock<Weak<Operations>>) {
     let mut reader = Reader {
         parts,
         site,
@@ -102,6 +106,7 @@ pub(crate) async fn run(parts: &Parts, site: &Site, source: &Source, questions: 
         restarts: 0,
         reread_at: None,
         refused: HashSet::new(),
+        drains: Vec::new(),
     };
     reader.load(source.key).await;
     loop {
@@ -113,7 +118,7 @@ pub(crate) async fn run(parts: &Parts, site: &Site, source: &Source, questions: 
         {
             continue;
         }
-        if let Err(error) = reader.read(questions).await {
+        if let Err(error) = reader.read(operations).await {
             if site.is_expired(reader.begun, parts.now()) && site.journal.size().services > 0 {
                 site.journal.clear();
                 reader.mirror = Mirror::default();
@@ -180,11 +185,16 @@ impl Reader<'_> {
     }
 
     /// Fetches a page from the site.
-    async fn read(&mut self, questions: &Questions) -> Result<(), Error> {
+    async fn read(&mut self, operations: &OnceLock<Weak<Operations>>) -> Result<(), Error> {
+        let Answers { results, notes } = match operations.get().and_then(Weak::upgrade) {
+            Some(operations) => answer(self.parts, self.site, &operations, &std::mem::take(&mut self.drains)).await,
+            None => Answers::default(),
+        };
         let query = Query::Instances {
             cursor: self.mirror.cursor,
             is_complete: self.is_complete && self.site.home.lock().1 <= self.parts.now(),
-            drains: questions.results(),
+            drains: results,
+            notes,
         };
         let Answer {
             site: id,
@@ -203,7 +213,7 @@ impl Reader<'_> {
         }
         let is_last = self.apply(page, now < held_until, now);
         self.site.state.lock().lacks_rights = !may_read;
-        questions.replace(drains, now);
+        self.drains = drains;
         self.site.state.lock().round_trip = self.remote.round_trip;
         if self.restarts > RESTARTS_MAX {
             sleep(RESTART_PAUSE).await;

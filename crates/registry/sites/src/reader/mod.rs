@@ -1,7 +1,7 @@
 //! What a node does for each site that it reads.
 
 pub(crate) mod catalog;
-pub(crate) mod confirmations;
+mod confirmations;
 pub(crate) mod follower;
 pub(crate) mod instances;
 pub(crate) mod remote;

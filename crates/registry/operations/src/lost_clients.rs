@@ -1,17 +1,14 @@
-//! Delays drains while clients may use lists that no member knows of (G13): their node has restarted, or was removed.
+//! Notes when clients may use lists that no member knows of (G13): their node has restarted, or was removed.
 
 use muster_model::MemberId;
 use muster_naming::Naming;
 use muster_runtime::Clock;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
-
-/// After this time, such clients have asked again. Eureka's are the slowest: they ask every 30 s.
-const RETURN_WITHIN: Duration = Duration::from_secs(32);
+use std::time::Instant;
 
 #[derive(Default)]
-pub struct LostSubscribers(Mutex<State>);
+pub struct LostClients(Mutex<State>);
 
 #[derive(Default)]
 struct State {
@@ -19,14 +16,14 @@ struct State {
     lost_at: Option<Instant>,
 }
 
-impl LostSubscribers {
+impl LostClients {
     /// Notes that this node begins to serve, and may have served before.
     pub fn note_restart(&self, now: Instant) {
         self.0.lock().lost_at = Some(now);
     }
 
-    /// Notes the members. Returns whether subscribers may be unknown.
-    pub(crate) fn look(&self, naming: &Naming, now: Instant) -> bool {
+    /// Notes the members. Returns when clients were last lost.
+    pub(crate) fn look(&self, naming: &Naming, now: Instant) -> Option<Instant> {
         let mut state = self.0.lock();
         let peers = naming.membership().view().peers().map(|peer| peer.id).collect();
         state.look(peers, now)
@@ -43,30 +40,26 @@ impl LostSubscribers {
 }
 
 impl State {
-    fn look(&mut self, peers: BTreeSet<MemberId>, now: Instant) -> bool {
+    fn look(&mut self, peers: BTreeSet<MemberId>, now: Instant) -> Option<Instant> {
         if !self.peers.is_subset(&peers) {
             self.lost_at = Some(now);
         }
         self.peers = peers;
-        self.lost_at.is_some_and(|at| now < at + RETURN_WITHIN)
+        self.lost_at
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::time::Duration;
 
     #[test]
-    fn subscribers_count_as_lost_for_32_seconds_after_a_peer_has_left() {
+    fn clients_are_lost_when_a_peer_leaves_and_not_when_one_joins() {
         let (mut state, begun) = (State::default(), Clock::system().now());
-        let mut waits = |peers: &[u64], second| {
-            state.look(
-                peers.iter().copied().map(MemberId).collect(),
-                begun + Duration::from_secs(second),
-            )
-        };
-        assert!(!waits(&[2], 0) && !waits(&[2, 3], 1));
-        assert!(waits(&[2, 4], 10) && waits(&[2, 4], 41));
-        assert!(!waits(&[2, 4], 42));
+        let at = |second| begun + Duration::from_secs(second);
+        let mut lost = |peers: &[u64], second| state.look(peers.iter().copied().map(MemberId).collect(), at(second));
+        assert_eq!([lost(&[2], 0), lost(&[2, 3], 1)], [None; 2]);
+        assert_eq!([lost(&[2, 4], 10), lost(&[2, 4], 41)], [Some(at(10)); 2]);
     }
 }

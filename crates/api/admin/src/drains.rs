@@ -1,0 +1,252 @@
+//! `/v3/admin/muster/drain`: disables instances, and says when they are safe to stop.
+
+use crate::extract::{OptionalService, Service};
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
+use hyper::StatusCode;
+use muster_admin_model::drains::{Overrides, Verdict};
+use muster_http::code::Code;
+use muster_http::endpoint::{Endpoint, READ, WRITE};
+use muster_http::extract::{Caller, Params};
+use muster_http::failure::Failure;
+use muster_http::routes::Routes;
+use muster_model::{InstanceEdit, InstanceKey, Resource, ServiceKey};
+use muster_naming::{Context, InstanceSelection};
+use muster_operations::Error;
+use muster_operations::drains::{Drain, wait};
+use muster_operations::selection::{FOUND_MAX, parse_addresses};
+use muster_runtime::Permit;
+use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+const TIMEOUT_S: u64 = 120;
+const TIMEOUT_S_MAX: u64 = 600;
+/// The most blockers in the text of an error.
+const NAMED_MAX: usize = 20;
+
+/// They also take a password, so that a script needs no other request.
+pub(crate) fn routes() -> Routes<Admin> {
+    // The last look at the members and sites takes some seconds at worst.
+    let within = Duration::from_secs(TIMEOUT_S_MAX + 10);
+    Routes::new()
+        .route(
+            Endpoint::put("/v3/admin/muster/drain", WRITE, drain)
+                .named(
+                    "admin_drain",
+                    "Disables instances, and answers when they are safe to stop",
+                )
+                .fails_with(&[404, 409, 504])
+                .within(within),
+        )
+        .route(
+            Endpoint::get("/v3/admin/muster/drain", READ, verdict)
+                .named(
+                    "admin_drain_verdict",
+                    "Says whether instances are safe to stop, or what still uses them",
+                )
+                .within(within),
+        )
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Wanted {
+    /// host:port of the instances, separated by commas
+    addresses: String,
+    /// how many seconds to wait until it is safe; if absent, 120 for PUT and 0 for GET
+    #[schemars(range(max = 600))]
+    timeout: Option<u64>,
+}
+
+impl Wanted {
+    fn checked(&self, default_s: u64) -> Result<(BTreeSet<InstanceKey>, Duration), Refusal> {
+        match self.timeout.unwrap_or(default_s) {
+            seconds @ ..=TIMEOUT_S_MAX => Ok((parse_addresses(&self.addresses)?, Duration::from_secs(seconds))),
+            seconds => Err(Refusal::Text(format!(
+                "timeout is at most {TIMEOUT_S_MAX} seconds, not {seconds}"
+            ))),
+        }
+    }
+}
+
+/// Checks that the caller may ask about a drain: whoever registers instances must learn when it may stop them. Returns whether it may
+/// not read the service.
+pub(crate) fn only_writes(admin: &Admin, caller: &Caller, service: &ServiceKey) -> Result<bool, Failure> {
+    let is_allowed = |access| caller.context.caller.allows(access, Resource::Service(service));
+    let only_writes = is_allowed(WRITE) && !is_allowed(READ);
+    if !only_writes {
+        admin.naming.check_read(caller, Resource::Service(service))?;
+    }
+    Ok(only_writes)
+}
+
+async fn verdict(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Service(service): Service,
+    Params(wanted): Params<Wanted>,
+    Params(overrides): Params<Overrides>,
+) -> Result<Json<Verdict>, Failure> {
+    let (addresses, timeout) = wanted.checked(0)?;
+    only_writes(&admin, &caller, &service)?;
+    let _turn = turn(&admin, &caller)?;
+    let addresses = addresses.into_iter().collect();
+    judge(&admin, &caller, &[Drain { service, addresses }], overrides, timeout)
+        .await
+        .map(Json)
+}
+
+async fn drain(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    OptionalService(service): OptionalService,
+    Params(wanted): Params<Wanted>,
+    Params(overrides): Params<Overrides>,
+) -> Result<Json<Verdict>, Failure> {
+    let (addresses, timeout) = wanted.checked(TIMEOUT_S)?;
+    let _turn = turn(&admin, &caller)?;
+    let drains = match service {
+        Some(service) => vec![in_service(&admin, &caller, service, addresses)?],
+        None => {
+            let search = || in_all_services(&admin, &caller, &addresses);
+            admin.server.listings.in_turn(caller.source, search).await??
+        }
+    };
+    for drain in &drains {
+        disable(&admin, &caller, drain).await?;
+    }
+    let verdict = judge(&admin, &caller, &drains, overrides, timeout).await?;
+    if verdict.safe_to_stop {
+        return Ok(Json(verdict));
+    }
+    let reasons: Vec<_> = verdict
+        .blockers
+        .iter()
+        .take(NAMED_MAX)
+        .map(ToString::to_string)
+        .collect();
+    let text = format!(
+        "the instances are disabled, but not safe to stop yet: {}",
+        reasons.join("; ")
+    );
+    Err(Failure::detailed(StatusCode::CONFLICT, Code::ResourceConflict, text))
+}
+
+/// An instance that has just deregistered can be drained, too. An address that the service never had is a mistake.
+fn in_service(
+    admin: &Admin,
+    caller: &Caller,
+    service: ServiceKey,
+    addresses: BTreeSet<InstanceKey>,
+) -> Result<Drain, Failure> {
+    let list = admin.naming.snapshot(caller, &service)?;
+    for address in &addresses {
+        let was_listed = || {
+            admin
+                .naming
+                .withdrawal(&service, std::slice::from_ref(address))
+                .is_some_and(|it| it.is_exact)
+        };
+        if !list.instances.iter().any(|it| it.key == *address) && !was_listed() {
+            return Err(Error::NotFound(format!("service {service} has no instance {address}")).into());
+        }
+    }
+    let addresses = addresses.into_iter().collect();
+    Ok(Drain { service, addresses })
+}
+
+/// Fails if the caller sees an instance at one of the addresses that it may not change. "Safe" would not be true of that one.
+fn in_all_services(admin: &Admin, caller: &Caller, addresses: &BTreeSet<InstanceKey>) -> Result<Vec<Drain>, Failure> {
+    let (naming, unrestricted) = (&admin.naming, Context::unrestricted(caller.received, caller.deadline));
+    let found = naming.instances_at(&unrestricted, |key| addresses.contains(key), FOUND_MAX)?;
+    if found.len() == FOUND_MAX {
+        return Err(Refusal::Text("there are too many instances at these addresses: name a service".to_owned()).into());
+    }
+    let (mut services, mut missing, writable) =
+        (BTreeMap::<_, Vec<_>>::new(), addresses.clone(), naming.visible(caller));
+    for (service, instance) in found {
+        if writable.contains(&service) || caller.context.caller.allows(READ, Resource::Service(&service)) {
+            naming.check_write(caller, Resource::Service(&service))?;
+            missing.remove(&instance.key);
+            services.entry(service).or_default().push(instance.key.clone());
+        }
+    }
+    if let Some(address) = missing.first() {
+        return Err(Error::NotFound(format!("there is no instance at {address}")).into());
+    }
+    Ok(services
+        .into_iter()
+        .map(|(service, addresses)| Drain { service, addresses })
+        .collect())
+}
+
+/// Leaves out the instances that are disabled already, so that a repeated request only goes on waiting.
+async fn disable(admin: &Admin, caller: &Caller, drain: &Drain) -> Result<(), Failure> {
+    let list = admin.naming.snapshot(caller, &drain.service)?;
+    let enabled = list
+        .instances
+        .iter()
+        .filter(|it| it.enabled && drain.addresses.contains(&it.key));
+    let selection = InstanceSelection {
+        kind: None,
+        named: Some(enabled.map(|it| (it.kind, it.key.clone())).collect()),
+    };
+    let edit = InstanceEdit {
+        enabled: Some(false),
+        by: Some(admin.naming.editor(caller)),
+        ..InstanceEdit::default()
+    };
+    // Without a leader, the write must not take the whole time of the drain.
+    let context = Context {
+        deadline: admin.server.clock.now() + admin.server.config.write_timeout,
+        ..caller.context.clone()
+    };
+    admin
+        .naming
+        .edit_selected(&context, &drain.service, &selection, &edit)
+        .await?;
+    Ok(())
+}
+
+fn unavailable(text: &str) -> Failure {
+    Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text)
+}
+
+fn turn(admin: &Admin, caller: &Caller) -> Result<Permit, Failure> {
+    let permit = admin.drains.take(caller.source, 1);
+    permit.map_err(|_| unavailable("too many drains are waiting"))
+}
+
+async fn judge(
+    admin: &Admin,
+    caller: &Caller,
+    drains: &[Drain],
+    overrides: Overrides,
+    timeout: Duration,
+) -> Result<Verdict, Failure> {
+    let waiting = wait(
+        &admin.operations,
+        &*admin.sites,
+        drains,
+        overrides,
+        caller.received + timeout,
+    );
+    let mut verdict = tokio::select! {
+        verdict = Box::pin(waiting) => verdict?,
+        () = admin.server.stopping.begun() => return Err(unavailable("the node is stopping: send the request to another one")),
+    };
+    // The caller may have lost a permission while it has waited.
+    let mut context = caller.context.clone();
+    admin.naming.renew_rights(&mut context);
+    if !drains
+        .iter()
+        .all(|it| context.caller.allows(READ, Resource::Service(&it.service)))
+    {
+        verdict.hide_clients();
+    }
+    Ok(verdict)
+}

@@ -1,0 +1,134 @@
+//! What this node knows about the users of some instances. It keeps these records all the time, also while nobody drains.
+
+use crate::drain_times::{POLL, RECONNECT};
+use crate::operations::Operations;
+use crate::proto::{DrainClient, DrainClientKind as Kind, DrainFacts};
+use muster_model::{InstanceKey, ServiceKey};
+use muster_naming::{Context, Error, Naming, Withdrawal};
+use muster_push::{SubscriptionStatus, Target};
+use prost::Message;
+use std::time::{Duration, Instant};
+
+/// About 30,000 clients. It must fit into a response about subscribers.
+const CLIENTS_BYTES_MAX: usize = 3 << 20;
+
+pub(crate) struct Observation {
+    pub(crate) facts: DrainFacts,
+    pub(crate) newest_ms: u64,
+    withdrawal: Option<Withdrawal>,
+    now: Instant,
+}
+
+fn ms_between(earlier: Instant, later: Instant) -> u64 {
+    later.saturating_duration_since(earlier).as_millis() as u64
+}
+
+impl Observation {
+    /// Returns all facts except those about single clients. It also keeps the subscribers of the service from being moved.
+    pub(crate) fn of_list(
+        operations: &Operations,
+        service: &ServiceKey,
+        addresses: &[InstanceKey],
+    ) -> Result<Self, Error> {
+        let (parts, naming) = (&operations.parts, &operations.parts.naming);
+        let begun = parts.clock.now();
+        let list = naming.snapshot(&Context::unrestricted(begun, begun), service)?;
+        let (withdrawal, now) = (naming.withdrawal(service, addresses), parts.clock.now());
+        parts.polling.show_changes_of(service);
+        let (dns, balancer) = (parts.dns.as_ref(), parts.balancer.as_ref());
+        let cached_until = dns
+            .filter(|_| !addresses.is_empty())
+            .and_then(|dns| dns.cached_until(service, addresses));
+        let switches = naming.switches();
+        let facts = DrainFacts {
+            is_listed: list
+                .instances
+                .iter()
+                .any(|it| it.enabled && addresses.contains(&it.key)),
+            withdrawn_ms_ago: withdrawal.map(|it| ms_between(it.at, now)),
+            lost_ms_ago: operations.lost_clients.look(naming, now).map(|at| ms_between(at, now)),
+            cached_for_ms: cached_until.map_or(0, |until| ms_between(now, until)),
+            eureka_lag_ms: parts.polling.lag_of(service, now).map(|lag| lag.as_millis() as u64),
+            is_moving: !addresses.is_empty() && balancer.is_some_and(|it| it.hold_for_drain(service)),
+            poll_every_ms: switches.push_cache_ms.max(switches.default_cache_ms),
+            ..DrainFacts::default()
+        };
+        Ok(Self {
+            facts,
+            newest_ms: list.stamp_ms,
+            withdrawal,
+            now,
+        })
+    }
+
+    pub(crate) fn add_clients(&mut self, naming: &Naming, service: &ServiceKey) {
+        if self.facts.is_listed {
+            return;
+        }
+        // In this order, a subscriber that leaves in between is seen twice, and not never.
+        let subscribers = naming.push().subscriptions_to(service);
+        let (departures, pollers) = (naming.push().departures(service), naming.pollers(service));
+        let withdrawn = self.withdrawal.map(|it| it.at);
+        let is_recent = |time: Instant, margin| withdrawn.is_some_and(|at| time + margin >= at);
+        self.facts.has_unknown = departures
+            .forgotten_until
+            .is_some_and(|at| is_recent(at, Duration::ZERO))
+            || pollers.missed_at.is_some_and(|at| is_recent(at, POLL));
+
+        let (mut clients, mut newcomers) = (Vec::new(), Vec::new());
+        for subscriber in &subscribers {
+            let client = self.subscriber(subscriber);
+            if client.kind() != Kind::Connected || !client.has_acked {
+                clients.push(client);
+                continue;
+            }
+            self.facts.confirmed += 1;
+            newcomers.extend(is_recent(subscriber.asked, RECONNECT).then_some(client));
+        }
+        let left = departures
+            .subscribers
+            .iter()
+            .filter(|it| is_recent(it.last_seen, RECONNECT));
+        let left = left.map(|it| self.subscriber(it)).filter(|it| !it.has_acked);
+        clients.extend(left.map(|client| DrainClient {
+            kind: Kind::Left.into(),
+            ..client
+        }));
+        clients.extend(pollers.known.iter().map(|poller| DrainClient {
+            kind: Kind::Polls.into(),
+            address: poller.source.to_string(),
+            clusters: poller.clusters.to_string(),
+            agent: poller.agent.to_string(),
+            asked_ms_ago: poller.times().map(|at| ms_between(at, self.now)).collect(),
+            ..DrainClient::default()
+        }));
+
+        // Without a newcomer, the drain only waits longer.
+        let (needed, mut bytes) = (clients.len(), 0);
+        let fitting = clients.into_iter().chain(newcomers).take_while(|client| {
+            bytes += client.encoded_len();
+            bytes <= CLIENTS_BYTES_MAX
+        });
+        self.facts.clients = fitting.collect();
+        self.facts.is_cut = self.facts.clients.len() < needed;
+    }
+
+    fn subscriber(&self, status: &SubscriptionStatus) -> DrainClient {
+        let first_ms = self.withdrawal.map_or(0, |it| it.stamp_ms.min(self.newest_ms));
+        let kind = match status.key.target {
+            Target::Connection { .. } => Kind::Connected,
+            Target::Udp(_) => Kind::Datagrams,
+        };
+        DrainClient {
+            kind: kind.into(),
+            address: status.shown_address().to_string(),
+            clusters: status.key.clusters.to_string(),
+            agent: status.info.agent.to_string(),
+            app: status.info.app.to_string(),
+            has_acked: status.acked_ms >= Some(first_ms),
+            was_answered: status.answered_ms >= Some(first_ms),
+            seen_ms_ago: ms_between(status.last_seen, self.now),
+            asked_ms_ago: vec![ms_between(status.asked, self.now)],
+        }
+    }
+}

@@ -1,0 +1,210 @@
+//! Decides for each client whether it has a list without the instances, from what all members know of it. Pure.
+//!
+//! All times are milliseconds before now, so the smaller one is the later one.
+
+use crate::drain_times::{ANSWER, POLL, RECONNECT};
+use crate::proto::{DrainClient, DrainClientKind as ClientKind, DrainFacts};
+use muster_admin_model::drains::{Blocker, Kind, Reason};
+use muster_model::MemberId;
+use muster_naming::POLLS_KEPT;
+use std::collections::BTreeMap;
+
+const ANSWER_MS: u64 = ANSWER.as_millis() as u64;
+pub(super) const POLL_MS: u64 = POLL.as_millis() as u64;
+
+#[derive(Clone, Copy)]
+pub(super) struct Times {
+    /// When the first member has withdrawn the instances. `None` if none has ever offered them.
+    pub(super) begun_ago: Option<u64>,
+    /// When the last one has.
+    pub(super) changed_ago: u64,
+    /// When the records of a member were last lost.
+    pub(super) lost_ago: Option<u64>,
+}
+
+pub(super) enum Standing {
+    /// This number of clients has the list.
+    Confirmed(usize),
+    /// With the time after which the client counts as gone. `None` while it is connected.
+    Awaited(Blocker, Option<u64>),
+}
+
+/// A client as one member knows it.
+#[derive(Clone, Copy)]
+struct Record<'a> {
+    member: MemberId,
+    facts: &'a DrainFacts,
+    client: &'a DrainClient,
+}
+
+impl Record<'_> {
+    fn asked_ago(&self) -> u64 {
+        self.client
+            .asked_ms_ago
+            .first()
+            .copied()
+            .unwrap_or(self.client.seen_ms_ago)
+    }
+
+    /// What stays the same when a client connects again.
+    fn program(&self) -> (&str, &str, &str) {
+        let DrainClient {
+            address, agent, app, ..
+        } = self.client;
+        (address.rsplit_once(':').map_or(address, |(host, _)| host), agent, app)
+    }
+
+    fn awaited(&self, kind: Kind, reason: Reason, text: String, ms: Option<u64>) -> Standing {
+        let DrainClient {
+            address, agent, app, ..
+        } = self.client;
+        let mut blocker = Blocker::new(kind, reason, address, text);
+        blocker.detail = match (agent.as_str(), app.as_str()) {
+            ("", "") => None,
+            (agent, "") => Some(agent.to_owned()),
+            (agent, app) => Some(format!("{agent}, app {app}")),
+        };
+        Standing::Awaited(blocker, ms)
+    }
+
+    fn not_confirmed(&self, ms: Option<u64>) -> Standing {
+        let text = format!(
+            "subscriber {} at member {} has not confirmed",
+            self.client.address, self.member
+        );
+        self.awaited(Kind::Subscriber, Reason::NotConfirmed, text, ms)
+    }
+}
+
+/// Leaves out the connected subscribers that have confirmed, because the members count those.
+pub(super) fn standings(members: &[(MemberId, &DrainFacts)], times: Times) -> Vec<Standing> {
+    let (mut connected, mut left) = (Vec::new(), Vec::new());
+    let (mut subscribers, mut pollers) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
+    for &(member, facts) in members {
+        for client in &facts.clients {
+            let (record, key) = (Record { member, facts, client }, (&client.address, &client.clusters));
+            match client.kind() {
+                ClientKind::Connected => connected.push(record),
+                ClientKind::Left => left.push(record),
+                ClientKind::Datagrams => subscribers.entry(key).or_default().push(record),
+                ClientKind::Polls => pollers.entry((key, &client.agent)).or_default().push(record),
+            }
+        }
+    }
+    let mut all = departed(&left, &connected, times);
+    let silent = connected.iter().filter(|it| !it.client.has_acked);
+    all.extend(silent.map(|it| it.not_confirmed(None)));
+    all.extend(subscribers.values().map(|records| subscriber(records, times)));
+    all.extend(pollers.values().filter_map(|records| poller(records, times)));
+    all
+}
+
+/// The subscribers that have lost their connections during the drain. Each new subscription of the same program stands for one of them.
+fn departed(left: &[Record<'_>], connected: &[Record<'_>], times: Times) -> Vec<Standing> {
+    let is_during = |ago: u64| times.begun_ago.is_some_and(|begun_ago| ago <= begun_ago);
+    let mut returned = BTreeMap::<_, usize>::new();
+    let timed = connected.iter().filter(|it| !it.client.asked_ms_ago.is_empty());
+    for record in timed.filter(|it| is_during(it.asked_ago())) {
+        *returned.entry(record.program()).or_default() += 1;
+    }
+    let mut missing = Vec::new();
+    for record in left.iter().filter(|it| is_during(it.client.seen_ms_ago)) {
+        match returned.get_mut(&record.program()) {
+            Some(count @ 1..) => *count -= 1,
+            _ => {
+                let text = format!("subscriber {} has left without confirming", record.client.address);
+                let ms = (RECONNECT.as_millis() as u64).saturating_sub(record.client.seen_ms_ago);
+                missing.push(record.awaited(Kind::Subscriber, Reason::Left, text, Some(ms)));
+            }
+        }
+    }
+    missing
+}
+
+/// A subscriber that polls any member, and gets datagrams from each that it has polled. The ack or the answer of one member is enough.
+fn subscriber(records: &[Record<'_>], times: Times) -> Standing {
+    let behind = || {
+        records
+            .iter()
+            .filter(|it| !it.client.has_acked && !it.client.was_answered)
+    };
+    // Such clients apply the list that arrives last, so an old one of another member must have arrived before.
+    let old_ago = behind()
+        .filter_map(|it| Some(it.facts.withdrawn_ms_ago?.max(it.client.seen_ms_ago)))
+        .min();
+    let is_last = |ago: u64| old_ago.is_none_or(|old_ago| ago.saturating_add(ANSWER_MS) < old_ago);
+    // Java ignores the first answer after a push.
+    let ignores_answer = behind().any(|pushed| {
+        let acked_ago = pushed.client.seen_ms_ago;
+        acked_ago < pushed.asked_ago() && records.iter().filter(|it| it.asked_ago() < acked_ago).count() < 2
+    });
+    let confirms = |it: &Record<'_>| {
+        let has_answer = it.client.was_answered && !ignores_answer && it.asked_ago() >= ANSWER_MS;
+        it.client.has_acked && is_last(it.client.seen_ms_ago) || has_answer && is_last(it.asked_ago())
+    };
+    if records.iter().any(confirms) {
+        return Standing::Confirmed(1);
+    }
+    let latest = records
+        .iter()
+        .min_by_key(|it| it.client.seen_ms_ago)
+        .expect("a client has a record");
+    let overdue_in = overdue_after(latest.facts.poll_every_ms).saturating_sub(latest.client.seen_ms_ago);
+    // One that polls rarely still acknowledges. A lost datagram is repeated after a second.
+    latest.not_confirmed(Some(overdue_in.max((3 * ANSWER_MS).saturating_sub(times.changed_ago))))
+}
+
+/// The time without a request after which a client with this interval counts as gone.
+fn overdue_after(interval_ms: u64) -> u64 {
+    interval_ms.saturating_add(interval_ms / 2 + ANSWER_MS)
+}
+
+/// The clients at one address that only poll. `None` if they have asked once, or had stopped before the drain.
+fn poller(records: &[Record<'_>], times: Times) -> Option<Standing> {
+    let mut asked: Vec<u64> = records.iter().flat_map(|it| it.client.asked_ms_ago.clone()).collect();
+    asked.sort_unstable();
+    let in_a_row = asked.windows(2).take_while(|pair| pair[1] - pair[0] <= POLL_MS).count() + 1;
+    asked.truncate(in_a_row.min(POLLS_KEPT));
+    let (last, first) = (*asked.first()?, *asked.last()?);
+    let longest_gap = asked.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0);
+    let (processes, gone_after) = if first - last >= 2 * ANSWER_MS {
+        (processes(&asked, longest_gap), overdue_after(longest_gap))
+    } else if times
+        .lost_ago
+        .is_some_and(|lost_ago| lost_ago <= first.saturating_add(POLL_MS))
+    {
+        // Its earlier requests may have gone to the member whose records are lost.
+        (1, POLL_MS)
+    } else {
+        return None;
+    };
+    let answered = asked
+        .iter()
+        .filter(|ago| (ANSWER_MS..times.changed_ago).contains(ago))
+        .count();
+    let all_have_asked = answered > 0 && times.changed_ago >= POLL_MS;
+    if answered >= processes || all_have_asked || first < times.changed_ago {
+        return Some(Standing::Confirmed(processes));
+    }
+    let record = &records[0];
+    let text = format!("client {} polls, and has not asked again", record.client.address);
+    let awaited = record.awaited(
+        Kind::Poller,
+        Reason::NotAsked,
+        text,
+        Some(gone_after.saturating_sub(last)),
+    );
+    (last.saturating_sub(gone_after) <= times.changed_ago).then_some(awaited)
+}
+
+/// Estimates how many processes share an address. With `n` of them, every `n`th request comes after the same time. Without such a
+/// rhythm, it is the largest number that can have asked twice each.
+fn processes(asked: &[u64], longest_gap: u64) -> usize {
+    let has_rhythm = |count: &usize| {
+        let periods = (0..=*count).map(|at| asked[at + count] - asked[at]);
+        let (shortest, longest) = (periods.clone().min().unwrap_or(0), periods.max().unwrap_or(0));
+        // Timers are a little late, by different times.
+        longest.max(longest_gap) - shortest <= longest / 50
+    };
+    (1..=(asked.len() - 1) / 2).find(has_rhythm).unwrap_or(asked.len() / 2)
+}

@@ -1,0 +1,263 @@
+//! The rules of the verdict. The simulation checks it against clients.
+
+use super::verdict::{Facts, Silence, verdict};
+use super::{SiteFacts, SiteState, released};
+use crate::proto::{DrainClient, DrainClientKind as ClientKind, DrainFacts};
+use crate::subscribers::MemberSubscriptions;
+use muster_admin_model::drains::{Kind, Overrides, Reason, Verdict};
+use muster_model::MemberId;
+use std::time::Duration;
+
+const IGNORING: Overrides = Overrides {
+    ignore_members: true,
+    ignore_sites: true,
+};
+
+fn member(withdrawn_ms_ago: u64, clients: &[DrainClient]) -> DrainFacts {
+    DrainFacts {
+        withdrawn_ms_ago: Some(withdrawn_ms_ago),
+        poll_every_ms: 10_000,
+        clients: clients.to_vec(),
+        ..DrainFacts::default()
+    }
+}
+
+fn client(kind: ClientKind, address: &str, asked_ms_ago: &[u64]) -> DrainClient {
+    DrainClient {
+        kind: kind.into(),
+        address: address.to_owned(),
+        seen_ms_ago: asked_ms_ago[0],
+        asked_ms_ago: asked_ms_ago.to_vec(),
+        ..DrainClient::default()
+    }
+}
+
+fn udp(asked_ms_ago: u64) -> DrainClient {
+    client(ClientKind::Datagrams, "h:1", &[asked_ms_ago])
+}
+
+fn answered(asked_ms_ago: u64) -> DrainClient {
+    DrainClient {
+        was_answered: true,
+        ..udp(asked_ms_ago)
+    }
+}
+
+fn acked(client: DrainClient, seen_ms_ago: u64) -> DrainClient {
+    DrainClient {
+        has_acked: true,
+        seen_ms_ago,
+        ..client
+    }
+}
+
+fn facts(members: &[DrainFacts]) -> Facts {
+    Facts {
+        members: (1..).map(MemberId).zip(members.iter().cloned().map(Ok)).collect(),
+        sites: Vec::new(),
+    }
+}
+
+fn judge(members: &[DrainFacts]) -> Verdict {
+    verdict(&facts(members), Overrides::default())
+}
+
+fn waits(verdict: &Verdict) -> Vec<(Kind, Reason, Option<u64>)> {
+    assert_eq!(verdict.safe_to_stop, verdict.blockers.is_empty());
+    verdict
+        .blockers
+        .iter()
+        .map(|it| (it.kind, it.reason, it.ends_in_ms))
+        .collect()
+}
+
+/// Whether it is safe, how many have confirmed, and how many are only named.
+fn outcome(members: &[DrainFacts]) -> (bool, usize, usize) {
+    let verdict = judge(members);
+    (verdict.safe_to_stop, verdict.confirmed, verdict.unconfirmed.len())
+}
+
+fn polls(withdrawn_ms_ago: u64, asked_ms_ago: &[u64]) -> (bool, usize, usize) {
+    outcome(&[member(
+        withdrawn_ms_ago,
+        &[client(ClientKind::Polls, "h", asked_ms_ago)],
+    )])
+}
+
+#[test]
+fn a_subscriber_that_several_members_know_counts_once_and_one_ack_or_answer_confirms_it() {
+    let with = |record| outcome(&[member(2_000, &[udp(25_000)]), member(2_000, &[record])]);
+    assert_eq!(with(udp(5_000)), (false, 0, 0));
+    assert_eq!(with(acked(udp(5_000), 1_990)), (true, 1, 0));
+    assert_eq!(with(answered(500)), (true, 1, 0));
+    assert_eq!(with(answered(499)), (false, 0, 0), "the answer is on its way");
+}
+
+#[test]
+fn an_ack_does_not_count_while_an_old_answer_of_another_member_can_overtake_it() {
+    let with = |polled| outcome(&[member(100, &[udp(polled)]), member(100, &[acked(udp(9_000), 90)])]).0;
+    assert!(!with(200) && with(700));
+}
+
+#[test]
+fn the_first_answer_after_a_push_of_another_member_does_not_count() {
+    let pushed = DrainClient {
+        seen_ms_ago: 15_000,
+        ..udp(21_000)
+    };
+    let members = [
+        member(3_000, &[pushed]),
+        member(3_000, &[answered(1_000)]),
+        member(3_000, &[udp(11_000)]),
+    ];
+    assert!(!outcome(&members[..2]).0 && outcome(&members).0);
+}
+
+#[test]
+fn a_subscriber_that_neither_polls_nor_acknowledges_is_named_when_its_poll_is_overdue() {
+    let end = |withdrawn, asked| waits(&judge(&[member(withdrawn, &[udp(asked)])]))[0].2;
+    assert_eq!([end(100, 4_000), end(100, 60_000)], [Some(11_500), Some(1_400)]);
+    assert_eq!(outcome(&[member(1_500, &[udp(15_500)])]), (true, 0, 1));
+}
+
+#[test]
+fn a_connected_subscriber_is_waited_for_without_end() {
+    let silent = client(ClientKind::Connected, "h:1", &[900_000]);
+    let found = waits(&judge(&[member(600_000, &[silent])]));
+    assert_eq!(found, [(Kind::Subscriber, Reason::NotConfirmed, None)]);
+}
+
+#[test]
+fn a_subscriber_that_leaves_during_the_drain_is_waited_for_until_it_is_back_or_named() {
+    let left = |address, ago| client(ClientKind::Left, address, &[ago]);
+    let connected = |address, ago| acked(client(ClientKind::Connected, address, &[ago]), 0);
+    let with = |clients: &[DrainClient]| {
+        let (is_safe, _, named) = outcome(&[member(12_000, &clients[..1]), member(12_000, &clients[1..])]);
+        (is_safe, named)
+    };
+    assert_eq!(with(&[left("h:1", 9_999)]), (false, 0));
+    assert_eq!(with(&[left("h:1", 10_000)]), (true, 1));
+    assert_eq!(with(&[left("h:1", 12_001)]), (true, 0), "it had left before");
+    assert_eq!(with(&[left("h:1", 900), connected("h:2", 100)]), (true, 0));
+    assert_eq!(with(&[left("h:1", 900), connected("other:2", 100)]), (false, 0));
+    assert_eq!(with(&[left("h:1", 900), connected("h:2", 13_000)]), (false, 0));
+    assert_eq!(
+        with(&[left("h:1", 900), left("h:3", 900), connected("h:2", 100)]),
+        (false, 0)
+    );
+}
+
+#[test]
+fn a_client_that_has_asked_repeatedly_is_waited_for_until_it_asks_again_or_is_named() {
+    assert_eq!(polls(100, &[3_000, 10_000]), (false, 0, 0));
+    assert_eq!(polls(5_000, &[500, 7_500, 14_500]), (true, 1, 0));
+    assert_eq!(polls(5_000, &[11_000, 18_000]), (true, 0, 1));
+    assert_eq!(polls(100, &[29_000, 59_000]), (false, 0, 0));
+    assert_eq!(polls(100, &[20_000, 27_000]), (true, 0, 0), "it had stopped before");
+}
+
+#[test]
+fn single_requests_delay_nothing_unless_a_member_has_lost_the_earlier_ones() {
+    for asked in [&[3_000][..], &[3_000, 3_010], &[3_000, 60_000]] {
+        assert_eq!(polls(100, asked), (true, 0, 0));
+    }
+    let after_restart = |lost_ms_ago| {
+        let mut restarted = member(100, &[client(ClientKind::Polls, "h", &[10_000])]);
+        restarted.lost_ms_ago = Some(lost_ms_ago);
+        waits(&judge(&[restarted]))
+    };
+    assert_eq!(after_restart(35_000), [(Kind::Poller, Reason::NotAsked, Some(22_000))]);
+    assert_eq!(after_restart(43_000), []);
+}
+
+#[test]
+fn the_polls_of_a_client_at_all_members_count_together() {
+    let at = |asked| member(5_000, &[client(ClientKind::Polls, "h", &[asked])]);
+    assert_eq!(outcome(&[at(6_000), at(13_000)]), (false, 0, 0));
+    assert_eq!(outcome(&[at(1_000), at(8_000), at(15_000)]), (true, 1, 0));
+}
+
+#[test]
+fn processes_that_poll_from_one_address_must_all_have_asked() {
+    let asked: Vec<u64> = (0..5)
+        .flat_map(|round| [600, 1_600, 2_600].map(|ms| ms + round * 7_000))
+        .collect();
+    assert_eq!(polls(2_000, &asked), (false, 0, 0));
+    assert_eq!(polls(3_000, &asked), (true, 3, 0));
+}
+
+#[test]
+fn what_cannot_confirm_is_waited_for_until_a_known_time() {
+    let busy = DrainFacts {
+        lost_ms_ago: Some(30_000),
+        cached_for_ms: 4_000,
+        eureka_lag_ms: Some(1_000),
+        ..member(20_000, &[])
+    };
+    assert_eq!(
+        waits(&judge(&[busy, member(10_000, &[])])),
+        [
+            (Kind::Member, Reason::ClientsLost, Some(2_000)),
+            (Kind::Dns, Reason::Cached, Some(4_000)),
+            (Kind::Poller, Reason::NotAsked, Some(23_000)),
+        ]
+    );
+}
+
+#[test]
+fn it_is_not_safe_while_a_member_lists_the_instance_moves_clients_or_cannot_name_all() {
+    let changes: [fn(&mut DrainFacts); 3] = [
+        |it| it.is_listed = true,
+        |it| it.is_moving = true,
+        |it| it.is_cut = true,
+    ];
+    for change in changes {
+        let mut facts = member(600_000, &[]);
+        change(&mut facts);
+        assert!(!judge(&[facts]).safe_to_stop);
+    }
+}
+
+#[test]
+fn a_member_of_an_older_version_delays_a_drain_until_every_client_has_polled() {
+    let old = |ago| waits(&judge(&[released::facts(MemberSubscriptions::default(), Some(ago))]));
+    assert_eq!(old(2_000), [(Kind::Member, Reason::ClientsUnknown, Some(30_000))]);
+    assert_eq!(old(32_000), []);
+}
+
+#[test]
+fn a_silent_member_is_only_named_on_request_and_after_its_clients_had_time_to_move() {
+    let with = |down_ms, overrides| {
+        let (mut facts, error) = (facts(&[member(60_000, &[])]), "refused".to_owned());
+        facts.members.insert(MemberId(2), Err(Silence { error, down_ms }));
+        let verdict = verdict(&facts, overrides);
+        (verdict.safe_to_stop, verdict.unconfirmed.len())
+    };
+    assert_eq!(with(Some(60_000), Overrides::default()), (false, 0));
+    assert_eq!([with(None, IGNORING), with(Some(31_000), IGNORING)], [(false, 0); 2]);
+    assert_eq!(with(Some(32_000), IGNORING), (true, 1));
+}
+
+#[test]
+fn a_site_that_has_not_confirmed_is_only_named_on_request() {
+    let with = |state, seconds, overrides| {
+        let mut facts = facts(&[member(60_000, &[])]);
+        facts.sites.push(SiteFacts {
+            name: "west".to_owned(),
+            state,
+            note: None,
+            asked_ago: Duration::from_secs(seconds),
+        });
+        let verdict = verdict(&facts, overrides);
+        (verdict.safe_to_stop, verdict.unconfirmed.len())
+    };
+    for state in [SiteState::Silent, SiteState::Waiting, SiteState::Split] {
+        assert_eq!(
+            [with(state, 600, Overrides::default()), with(state, 45, IGNORING)],
+            [(false, 0), (true, 1)]
+        );
+    }
+    assert_eq!(with(SiteState::Waiting, 44, IGNORING), (false, 0));
+    assert_eq!(with(SiteState::Left, 0, Overrides::default()), (true, 1));
+    assert_eq!(with(SiteState::Confirmed, 0, Overrides::default()), (true, 0));
+}

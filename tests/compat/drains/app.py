@@ -1,0 +1,26 @@
+"""A caller with Nacos's client 1.x for Python, whose `subscribe` polls every 7 s. ../migration/programs.py describes its output."""
+
+import sys
+import threading
+import time
+
+import nacos
+
+
+def look(client: nacos.NacosClient, service: str) -> None:
+    while True:
+        known = dict(client.subscribed_local_manager.get_local_instances(service) or {})
+        print("list", service, *(it.instance["port"] for it in known.values()), flush=True)
+        time.sleep(0.2)
+
+
+def main() -> None:
+    client = nacos.NacosClient(sys.argv[2], log_dir="log")
+    for line in sys.stdin:
+        service = line.split()[1]
+        client.subscribe([], service_name=service)
+        threading.Thread(target=look, args=(client, service), daemon=True).start()
+        print("done", flush=True)
+
+
+main()
