@@ -156,9 +156,13 @@ fn escaped(text: &str) -> String {
 
 /// Returns the examples of the selected parameters, encoded as a query or form.
 pub(crate) fn filled(endpoint: &Endpoint, with: impl Fn(&Parameter) -> bool) -> String {
-    let pairs: Vec<String> = endpoint
+    let is_drain = endpoint.name == "admin_drain";
+    // A drain refuses a namespace or group without a service.
+    let lacks_service = is_drain && endpoint.parameters().any(|it| it.name == "serviceName" && !with(it));
+    let mut pairs: Vec<String> = endpoint
         .parameters()
         .filter(|parameter| parameter.place == ParameterPlace::Form && with(parameter))
+        .filter(|parameter| !(lacks_service && ["namespaceId", "groupName"].contains(&parameter.name)))
         .filter_map(|parameter| {
             let example = example(endpoint, parameter).or_else(|| match parameter.name {
                 "customNamespaceId" | "service" | "user" if parameter.required => Some("orders".into()),
@@ -171,6 +175,8 @@ pub(crate) fn filled(endpoint: &Endpoint, with: impl Fn(&Parameter) -> bool) -> 
             Some(format!("{}={}", parameter.name, escaped(&text)))
         })
         .collect();
+    // The other member of the rig is silent, so the drain would wait until its timeout.
+    pairs.extend(is_drain.then(|| "timeout=0".to_owned()));
     pairs.join("&")
 }
 
@@ -436,6 +442,7 @@ async fn values_above_their_limit_are_refused() {
             }
             // `beat` contains the instance, so the server would not read the other parameters of the instance.
             let rest = filled(endpoint, |other| other.name != parameter.name && other.name != "beat");
+            let rest = rest.trim_end_matches(&format!("&{}=0", parameter.name));
             let method = operation::method(endpoint.verb);
             let answer = send(&rig, endpoint, path, &format!("{rest}&{}={beyond}", parameter.name)).await;
             if answer.status != 400 {

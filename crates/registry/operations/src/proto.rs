@@ -1,4 +1,4 @@
-// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: b4f8f9377f41c00f
+// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: e0d6b8aeda5e9a96
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -23,8 +23,11 @@ pub struct SubscribersQuery {
     /// If not empty, selects only subscribers at this IP address.
     #[prost(string, tag = "7")]
     pub ip: ::prost::alloc::string::String,
+    /// The response to an exact query has the facts for a drain of `addresses`, and no records. Members up to 0.3.0 ignore it.
+    #[prost(bool, tag = "8")]
+    pub drain: bool,
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SubscribersHead {
     /// Whether some subscribers were left out.
     #[prost(bool, tag = "1")]
@@ -41,6 +44,71 @@ pub struct SubscribersHead {
     /// Whether clients use lists of this service that learn of a change only when they ask again.
     #[prost(bool, tag = "5")]
     pub polled: bool,
+    /// If the query asks for it.
+    #[prost(message, optional, tag = "6")]
+    pub drain: ::core::option::Option<DrainFacts>,
+}
+/// What one member knows about the users of some instances. Times count from the moment of the response, so clocks may differ.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DrainFacts {
+    /// Whether its newest list offers one of the instances.
+    #[prost(bool, tag = "1")]
+    pub is_listed: bool,
+    /// Since when its lists offer none. Absent if they never did.
+    #[prost(uint64, optional, tag = "2")]
+    pub withdrawn_ms_ago: ::core::option::Option<u64>,
+    /// When it has restarted, or has seen a member leave. Nobody knows the clients that these had.
+    #[prost(uint64, optional, tag = "3")]
+    pub lost_ms_ago: ::core::option::Option<u64>,
+    /// How long resolvers may still use its DNS answers with the instances.
+    #[prost(uint64, tag = "4")]
+    pub cached_for_ms: u64,
+    /// How old the lists of Eureka clients can be when they get them. Absent if it has no such clients.
+    #[prost(uint64, optional, tag = "5")]
+    pub eureka_lag_ms: ::core::option::Option<u64>,
+    /// Whether subscribers may be on their way to another member.
+    #[prost(bool, tag = "6")]
+    pub is_moving: bool,
+    /// Whether it may have had clients that it has not recorded.
+    #[prost(bool, tag = "7")]
+    pub has_unknown: bool,
+    /// Whether `clients` lacks some, because there are too many.
+    #[prost(bool, tag = "8")]
+    pub is_cut: bool,
+    /// The subscribers on connections that have confirmed. `clients` has only those of them that may have replaced one which has left.
+    #[prost(uint64, tag = "9")]
+    pub confirmed: u64,
+    /// How often it tells subscribers without a connection to poll.
+    #[prost(uint64, tag = "10")]
+    pub poll_every_ms: u64,
+    #[prost(message, repeated, tag = "11")]
+    pub clients: ::prost::alloc::vec::Vec<DrainClient>,
+}
+/// A client as one member knows it. Several members can know the same one.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DrainClient {
+    #[prost(enumeration = "DrainClientKind", tag = "1")]
+    pub kind: i32,
+    #[prost(string, tag = "2")]
+    pub address: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub clusters: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub agent: ::prost::alloc::string::String,
+    #[prost(string, tag = "5")]
+    pub app: ::prost::alloc::string::String,
+    /// Whether it has acknowledged a list without the instances.
+    #[prost(bool, tag = "6")]
+    pub has_acked: bool,
+    /// Whether its last poll was answered with such a list.
+    #[prost(bool, tag = "7")]
+    pub was_answered: bool,
+    /// Its last request or ack, or the end of its connection.
+    #[prost(uint64, tag = "8")]
+    pub seen_ms_ago: u64,
+    /// Its last polls, the newest first. On a connection, the start of the subscription.
+    #[prost(uint64, repeated, tag = "9")]
+    pub asked_ms_ago: ::prost::alloc::vec::Vec<u64>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SubscriberRecord {
@@ -257,4 +325,39 @@ pub struct ConfigListener {
     pub tag: ::prost::alloc::string::String,
     #[prost(btree_map = "string, string", tag = "7")]
     pub labels: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum DrainClientKind {
+    Connected = 0,
+    /// Its connection has ended.
+    Left = 1,
+    /// It polls, and gets pushes by UDP.
+    Datagrams = 2,
+    /// It only polls.
+    Polls = 3,
+}
+impl DrainClientKind {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Connected => "CONNECTED",
+            Self::Left => "LEFT",
+            Self::Datagrams => "DATAGRAMS",
+            Self::Polls => "POLLS",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "CONNECTED" => Some(Self::Connected),
+            "LEFT" => Some(Self::Left),
+            "DATAGRAMS" => Some(Self::Datagrams),
+            "POLLS" => Some(Self::Polls),
+            _ => None,
+        }
+    }
 }
