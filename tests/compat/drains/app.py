@@ -5,6 +5,7 @@ import threading
 import time
 
 import nacos
+from nacos.listener import SubscribeListener
 
 
 def look(client: nacos.NacosClient, service: str) -> None:
@@ -15,10 +16,10 @@ def look(client: nacos.NacosClient, service: str) -> None:
 
 
 def main() -> None:
-    client = nacos.NacosClient(sys.argv[2], log_dir="log")
+    client = nacos.NacosClient(sys.argv[2], logDir="log")
     for line in sys.stdin:
         service = line.split()[1]
-        client.subscribe([], service_name=service)
+        client.subscribe(SubscribeListener(lambda *_: None, "none"), service_name=service)
         threading.Thread(target=look, args=(client, service), daemon=True).start()
         print("done", flush=True)
 
