@@ -112,6 +112,8 @@ async fn drain(
     let drains = match service {
         Some(service) => vec![in_service(&admin, &caller, service, addresses)?],
         None => {
+            // The search is expensive.
+            admin.naming.check_write(&caller, Resource::Anything)?;
             let search = || in_all_services(&admin, &caller, &addresses);
             admin.server.listings.in_turn(caller.source, search).await??
         }
