@@ -221,7 +221,10 @@ impl Command {
             Command::Migrate { command, .. } => {
                 matches!(command, MigrateCommand::Plan(_) | MigrateCommand::Status { .. })
             }
-            Command::Site { command, .. } => matches!(command, SiteCommand::List | SiteCommand::Status { .. }),
+            Command::Site { command, .. } => matches!(
+                command,
+                SiteCommand::List | SiteCommand::Status { .. } | SiteCommand::Readers
+            ),
             Command::User { command, .. } => matches!(command, UserCommand::List),
             Command::Role { command, .. } => matches!(command, RoleCommand::List),
             Command::Permission { command, .. } => matches!(command, PermissionCommand::List),

@@ -1,6 +1,8 @@
 //! Logins, users, roles, permissions and events of access control.
 
-use crate::answers::{AccessEvent, FirstAdmin, Identity, Imported, LdapServer, Login, Permission, RoleOfUser, User, UserDetails};
+use crate::answers::{
+    AccessEvent, FirstAdmin, Identity, Imported, LdapServer, Login, Permission, RoleOfUser, User, UserDetails,
+};
 use crate::client::Client;
 use crate::error::Error;
 use crate::servers::{Answer, Call, Repeat};

@@ -81,14 +81,25 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let answering = nodes
         .iter()
         .filter(|node| node.report().is_some_and(|told| told.status.ready));
-    let clients = answering.filter_map(|node| Some((node.id, connection.client_of_member(&node.address).ok()?)));
-    let (ldap_problems, ldap_note) = ldap::examine(clients.collect()).await;
+    let mut clients: Vec<_> = answering
+        .filter_map(|node| Some((node.id, node.client.clone()?)))
+        .collect();
+    if clients.is_empty() && ready.is_some() {
+        // Through a proxy, only the member that answers is examined.
+        clients.push((local, client.clone()));
+    }
+    let (ldap_problems, ldap_note) = ldap::examine(clients).await;
     found.extend(ldap_problems);
     match client.sites().await {
         Ok(sites) => found.extend(sites.iter().flat_map(muster_sdk::sites::SiteStatus::problems)),
         // An earlier release has no sites.
         Err(error) if error.is_not_found() => {}
         Err(error) => found.push(format!("the sites cannot be examined: {error}")),
+    }
+    match client.site_readers().await {
+        Ok(readers) => found.extend(readers.iter().filter_map(muster_sdk::sites::SiteReader::problem)),
+        Err(error) if error.is_not_found() => {}
+        Err(error) => found.push(format!("the sites that read this cluster cannot be examined: {error}")),
     }
     let disabled = disabled::examine(&client, now_ms).await;
     found.extend(disabled.unwrap_or_else(|error| Some(format!("the instances cannot be examined: {error:#}"))));
