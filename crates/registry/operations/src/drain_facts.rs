@@ -94,6 +94,7 @@ impl Observation {
             kind: Kind::Left.into(),
             ..client
         }));
+        let needed = clients.len();
         clients.extend(pollers.known.iter().map(|poller| DrainClient {
             kind: Kind::Polls.into(),
             address: poller.source.to_string(),
@@ -104,13 +105,15 @@ impl Observation {
         }));
 
         // Without a newcomer, the drain only waits longer.
-        let (needed, mut bytes) = (clients.len(), 0);
+        let (with_pollers, mut bytes) = (clients.len(), 0);
         let fitting = clients.into_iter().chain(newcomers).take_while(|client| {
             bytes += client.encoded_len();
             bytes <= CLIENTS_BYTES_MAX
         });
         self.facts.clients = fitting.collect();
         self.facts.is_cut = self.facts.clients.len() < needed;
+        // Whoever may read the service can make up pollers, so too many of them only cost the time in which all have asked again.
+        self.facts.has_unknown |= self.facts.clients.len() < with_pollers;
     }
 
     fn subscriber(&self, status: &SubscriptionStatus) -> DrainClient {

@@ -51,6 +51,8 @@ const SPECIAL_VALUES: &[(&str, &str, &str)] = &[
     ("/node/list", "address", ""),
     // A stream of events has no end, so this request is one that is refused.
     ("/muster/events", "since", "never"),
+    // No instance has this address. A real drain would wait for the subscriber, and disable what later requests list.
+    ("/muster/drain", "addresses", "127.0.0.1:1"),
 ];
 
 /// Returns the value of a parameter of `path`.

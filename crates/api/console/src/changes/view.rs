@@ -223,7 +223,7 @@ pub(crate) struct ChangePage {
 }
 
 /// Lists the first ones of `total` subscribers.
-pub(crate) fn deliveries(texts: Texts, rows: &[DeliveryRow], total: usize) -> Markup {
+fn deliveries(texts: Texts, rows: &[DeliveryRow], total: usize) -> Markup {
     let ms = |time: Option<u64>| html! { @match time { Some(ms) => { (ms) " ms" }, None => (texts.no_details()) } };
     html! {
         table.fit {

@@ -156,6 +156,7 @@ impl Drains {
         if edited_ms.is_some() && edited_ms != question.edited_ms {
             (question.id, question.edited_ms, question.begun) = (rand::random(), edited_ms, now);
             question.results.clear();
+            question.notes.clear();
         }
         question.asked = now;
         let mut readers: BTreeMap<_, _> = self.heard.keys().map(|reader| (*reader, SiteDrain::Waiting)).collect();

@@ -96,7 +96,7 @@ pub(crate) fn list(parts: &Parts, reading: Option<&[u64]>) -> Vec<SiteReader> {
     };
     all(parts)
         .into_iter()
-        .filter(|(_, it)| !it.is_gone(parts))
+        .filter(|(_, it)| !it.is_gone(parts) && it.may_have(parts, Resource::Anything))
         .map(row)
         .collect()
 }
