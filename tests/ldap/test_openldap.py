@@ -68,6 +68,8 @@ class OpenLdap(Rig):
     def configure(self, *, has_tls: bool) -> None:
         lines = [
             *(f"include {SCHEMAS}/{name}.schema" for name in ("core", "cosine", "inetorgperson", "nis")),
+            # slapd stores this mark of other servers, and does not act on it.
+            "attributetype ( 2.16.840.1.113730.3.1.610 NAME 'nsAccountLock' EQUALITY caseIgnoreMatch SYNTAX 1.3.6.1.4.1.1466.115.121.1.15 )",
             *("modulepath /usr/lib/ldap", "moduleload back_mdb", "moduleload ppolicy"),
             # As Active Directory does, it answers a bind without a password with success.
             "allow bind_anon_dn",
@@ -185,6 +187,13 @@ class OpenLdap(Rig):
         self.change(f"uid=alice,{PEOPLE}", "changetype: modify\nreplace: userPassword\nuserPassword: new")
         self.until(401, lambda: self.eureka("alice"))
         self.assertEqual(self.eureka("alice", "new"), 200)
+
+    def test_a_person_who_is_marked_as_locked_cannot_log_in_although_the_server_accepts_the_password(self) -> None:
+        alice = f"uid=alice,{PEOPLE}"
+        self.change(alice, "changetype: modify\nadd: objectClass\nobjectClass: extensibleObject\n-\nadd: nsAccountLock\nnsAccountLock: true")
+        self.run_tool("ldapwhoami", "-x", "-H", self.ldap, "-D", alice, "-w", PASSWORD)
+        self.cluster()
+        self.assertEqual([self.login("alice").status, self.login("carol").status], [403, 200])
 
     def test_access_ends_some_time_after_the_directory_and_returns_with_it(self) -> None:
         self.cluster(offline_seconds=15)

@@ -174,6 +174,13 @@ impl Auth {
         if !connection.verify(&entry, attempt.password).await? {
             return Ok(Verdict::Wrong(account));
         }
+        // A server may accept the bind although the entry is marked as locked. Ask again: the bind removes a lock that has run out.
+        if entry.is_locked(inner.clock.trusted_ms()) {
+            let newest = connection.find(attempt.name).await?;
+            if newest.is_none_or(|newest| newest.is_locked(inner.clock.trusted_ms())) {
+                return Ok(Verdict::Wrong(account));
+            }
+        }
         let users = self.users_of(&mut connection, &entry, attempt.name).await?;
         let is_local = users.iter().any(|user| self.has_password(user));
         let Some((user, others)) = users.split_first().filter(|_| !is_local) else {
