@@ -89,7 +89,7 @@ pub enum Command {
         #[command(subcommand)]
         command: SiteCommand,
     },
-    /// Log in. Later commands use the login, and the cluster in --server
+    /// Log in. Later commands use the login. On a terminal, it also selects the cluster in --server
     Login {
         /// The name of the user
         user: String,

@@ -1,8 +1,8 @@
 //! `muster login`, `logout`, `whoami` and `version`.
 
-use crate::connection::{Connection, Origin};
+use crate::connection::{Connection, DEFAULT_PREFIX, Origin};
 use crate::context_file::{Context, Contexts};
-use crate::options::is_server_in_environment;
+use crate::options::{DEFAULT_SERVER, is_server_in_environment};
 use crate::output::{Output, counted, note, or_dash};
 use crate::password;
 use crate::tokens::{self, Claims, Login};
@@ -32,7 +32,8 @@ pub(crate) async fn login(
     };
     connection.add_members(&mut stored).await;
     let path = tokens::store(&stored).context("cannot store the login")?;
-    let remembered = Contexts::update(|contexts| remember(contexts, user, &stored.token, connection));
+    let is_person = io::stdin().is_terminal();
+    let remembered = Contexts::update(|contexts| remember(contexts, user, &stored.token, connection, is_person));
     let remark = match (remembered, &connection.origin) {
         (Ok(remark), _) => remark,
         (Err(error), Origin::Context(_)) => return Err(error.context("cannot store the login")),
@@ -50,13 +51,18 @@ fn remember(
     user: &str,
     token: &str,
     connection: &Connection,
+    is_person: bool,
 ) -> anyhow::Result<Option<String>> {
     if let Origin::Context(name) = &connection.origin {
         contexts.get(name)?.token = Some(token.to_owned());
         return Ok(None);
     }
     let user_of = |context: &Context| context.token.as_deref().and_then(Claims::of).map(|claims| claims.sub);
-    let fits = |context: &Context| context.has(&connection.server) && user_of(context).is_none_or(|held| held == user);
+    // A proxy can serve several clusters at one address.
+    let has_path = |context: &Context| context.prefix.as_deref().unwrap_or(DEFAULT_PREFIX) == connection.prefix;
+    let fits = |context: &Context| {
+        context.has(&connection.server) && has_path(context) && user_of(context).is_none_or(|held| held == user)
+    };
     let fitting = contexts
         .all
         .iter()
@@ -79,16 +85,20 @@ fn remember(
     if !needs_context || contexts.current.as_ref() == Some(&name) {
         return Ok(None);
     }
-    Ok(Some(match &contexts.current {
-        // A script must not redirect the commands of its user.
-        Some(current) if !io::stdin().is_terminal() => {
-            format!("commands still use the context {current}; `muster context use {name}` selects this cluster")
-        }
-        _ => format!(
-            "commands without --server now use the context {}",
-            contexts.current.insert(name)
-        ),
-    }))
+    // A script must redirect neither its own later commands nor those of its user.
+    if !is_person {
+        let target = match &contexts.current {
+            Some(current) => format!("use the context {current}"),
+            None => format!("go to {DEFAULT_SERVER}"),
+        };
+        return Ok(Some(format!(
+            "commands without --server still {target}; `muster context use {name}` selects this cluster"
+        )));
+    }
+    Ok(Some(format!(
+        "commands without --server now use the context {}",
+        contexts.current.insert(name)
+    )))
 }
 
 fn free_name(contexts: &Contexts, user: &str, connection: &Connection) -> String {
@@ -181,4 +191,35 @@ pub(crate) async fn version(only_client: bool, client: &Client, output: &mut Out
         note(format!("the version of the server is unknown: {error}"));
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::options::Options;
+
+    fn at(url: &str) -> Connection {
+        let mut options = Options::default();
+        options.server = vec![url.to_owned()];
+        options.resolve().unwrap().0
+    }
+
+    #[test]
+    fn only_the_login_of_a_person_selects_a_context() {
+        let mut contexts = Contexts::default();
+        remember(&mut contexts, "ann", "token", &at("a:1"), false).unwrap();
+        assert_eq!((contexts.all.len(), contexts.current.as_deref()), (1, None));
+        remember(&mut contexts, "ann", "token", &at("a:1"), true).unwrap();
+        assert_eq!((contexts.all.len(), contexts.current.as_deref()), (1, Some("a:1")));
+    }
+
+    #[test]
+    fn clusters_at_two_paths_of_one_proxy_get_a_context_each() {
+        let mut contexts = Contexts::default();
+        remember(&mut contexts, "ann", "of-prod", &at("a:1/prod/nacos"), true).unwrap();
+        remember(&mut contexts, "ann", "of-dev", &at("a:1/dev/nacos"), true).unwrap();
+        let current = &contexts.all[contexts.current.as_deref().unwrap()];
+        assert_eq!(current.prefix.as_deref(), Some("/dev/nacos"));
+        assert_eq!(contexts.all["a:1"].token.as_deref(), Some("of-prod"));
+    }
 }
