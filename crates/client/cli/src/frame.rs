@@ -3,7 +3,7 @@
 use crate::advice::advice;
 use crate::connection::Connection;
 use crate::namespace_ids;
-use crate::options::Options;
+use crate::options::{Options, WrongOption};
 use crate::output::{self, note};
 use std::process::ExitCode;
 
@@ -44,7 +44,9 @@ async fn connect(options: Options, usage: Usage) -> anyhow::Result<Connection> {
         connection.extend_login().await;
     }
     if let Some(namespace) = namespace {
-        connection.namespace = namespace_ids::parse(&namespace, &connection.client()?).await?;
+        let client = connection.client()?;
+        let parsed = namespace_ids::parse(&namespace, &client).await;
+        connection.namespace = parsed.map_err(|error| WrongOption(format!("{error:#}")))?;
     }
     if let (Usage::Writes | Usage::LogsIn, Some(name)) = (usage, connection.context()) {
         note(format!("using the context {name} ({})", connection.server.join(",")));
@@ -59,7 +61,7 @@ fn exit_code(ended: anyhow::Result<()>, advice: Option<String>) -> ExitCode {
         Err(error) if output::is_broken_pipe(&error) => ExitCode::SUCCESS,
         Err(error) => {
             note(output::sentence(&error) + &advice.map(|advice| format!("; {advice}")).unwrap_or_default());
-            ExitCode::FAILURE
+            ExitCode::from(if error.is::<WrongOption>() { 2 } else { 1 })
         }
     }
 }
