@@ -15,12 +15,19 @@ type Registering = (String, bool);
 
 /// `wanted` is `name` or `group@@name`.
 fn registering<'s>(id: String, services: impl Iterator<Item = &'s ServiceKey>, wanted: &str) -> Option<Registering> {
-    let (group, name) = wanted
-        .split_once("@@")
-        .map_or((None, wanted), |(group, name)| (Some(group), name));
-    let is_wanted =
-        |it: &ServiceKey| it.name().as_str() == name && group.is_none_or(|group| it.group().as_str() == group);
-    Some((id, services.map(is_wanted).max()?))
+    Some((id, services.map(|it| is_named(it, wanted)).max()?))
+}
+
+/// Whether `text` is the name of the service, alone or after its group, or after its namespace and its group.
+fn is_named(service: &ServiceKey, text: &str) -> bool {
+    let Some(scope) = text.strip_suffix(service.name().as_str()) else {
+        return false;
+    };
+    let Some(scope) = scope.strip_suffix("@@").or(scope.strip_suffix('/')) else {
+        return scope.is_empty();
+    };
+    let group = service.group().as_str();
+    scope == group || scope.split_once('/') == Some((service.namespace().as_str(), group))
 }
 
 pub(crate) fn at_this_node(node: &Node, wanted: &str) -> Vec<Registering> {
@@ -104,5 +111,29 @@ mod tests {
         assert_eq!(chosen("orders"), ["1", "2", "3"]);
         assert_eq!(chosen("DEFAULT_GROUP@@stock"), ["4"]);
         assert_eq!(chosen("OTHER@@stock"), [""; 0]);
+    }
+
+    #[test]
+    fn a_service_is_found_by_each_form_of_its_name() {
+        let service = ServiceKey::parse("dev", "PAY", "orders").unwrap();
+        for text in [
+            "orders",
+            "PAY@@orders",
+            "PAY/orders",
+            "dev/PAY/orders",
+            "dev/PAY@@orders",
+        ] {
+            assert!(is_named(&service, text), "{text}");
+        }
+        for text in [
+            "reorders",
+            "/orders",
+            "dev/orders",
+            "G@@orders",
+            "public/PAY/orders",
+            "PAY",
+        ] {
+            assert!(!is_named(&service, text), "{text}");
+        }
     }
 }

@@ -82,7 +82,7 @@ pub struct ClientArgs {
     /// The clients of this application, and those that name none and register a service with this name
     #[arg(long)]
     pub app: Option<String>,
-    /// The clients that register this service: NAME or GROUP@@NAME
+    /// The clients that register this service: NAME, GROUP/NAME or GROUP@@NAME in any namespace, or NAMESPACE/GROUP/NAME
     #[arg(long)]
     pub service: Option<String>,
     /// The clients at this IP address
