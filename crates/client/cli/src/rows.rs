@@ -3,6 +3,10 @@
 use crate::output::{Output, Table, or_dash, pairs, yes_or_no};
 use muster_model::{GroupName, Host, InstanceKey, NameError};
 use muster_sdk::answers::{AskedMember, Change, InstanceDetail};
+use std::io::{self, IsTerminal};
+
+/// The most characters of an instance's metadata in a table on a terminal.
+const METADATA_CHARS_MAX: usize = 200;
 
 /// The name in the form that all commands accept.
 pub(crate) fn name_of(group: &str, name: &str) -> String {
@@ -73,8 +77,33 @@ pub(crate) fn print_rows(instances: &[InstanceDetail], output: &mut Output) -> a
             yes_or_no(instance.enabled),
             instance.weight.to_string(),
             or_dash(instance.edited.as_ref().map(|edited| &edited.by)),
-            pairs(instance.metadata.iter()),
+            metadata_cell(pairs(instance.metadata.iter()), io::stdout().is_terminal()),
         ]);
     }
     output.table(&table)
+}
+
+/// Files and pipes get all of it, because scripts search it.
+fn metadata_cell(text: String, is_terminal: bool) -> String {
+    let end = text.char_indices().nth(METADATA_CHARS_MAX).map(|(end, _)| end);
+    match end.filter(|_| is_terminal) {
+        Some(end) => format!("{}... (-o json shows all)", &text[..end]),
+        None => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_metadata_is_cut_only_on_a_terminal() {
+        let (fitting, long) = ("ä".repeat(METADATA_CHARS_MAX), "ä".repeat(16_000));
+        assert_eq!(metadata_cell(fitting.clone(), true), fitting);
+        assert_eq!(
+            metadata_cell(long.clone(), true),
+            format!("{fitting}... (-o json shows all)")
+        );
+        assert_eq!(metadata_cell(long.clone(), false), long);
+    }
 }
