@@ -29,6 +29,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// The most time for the write of a report.
 const WRITE_WAIT: Duration = Duration::from_secs(5);
@@ -104,7 +105,7 @@ async fn ask<T: DeserializeOwned>(admin: &Admin, asked: Asked, query: Query) -> 
 
 async fn call(admin: &Admin, id: MemberId, query: &Query) -> Result<Bytes, String> {
     let (transport, query) = (&admin.operations.parts.transport, to_json(query)?);
-    let answer = transport.call(id, Route::Relay, query, MEMBER_WAIT).await;
+    let answer = repeated_if_broken(|within| transport.call(id, Route::Relay, query.clone(), within)).await;
     answer.map_err(|error| match error {
         // All releases refuse an unknown route with these words.
         Error::Failed { text, .. } if text == format!("route {} is not known", Route::Relay as u32) => {
@@ -112,6 +113,20 @@ async fn call(admin: &Admin, id: MemberId, query: &Query) -> Result<Bytes, Strin
         }
         other => other.to_string(),
     })
+}
+
+/// Calls once more if the connection breaks, within the same time. Members close a connection whose ping is late, so a busy member, about
+/// which operators ask most, loses calls that it would answer. No query changes anything.
+async fn repeated_if_broken<F: Future<Output = Result<Bytes, Error>>>(
+    call: impl Fn(Duration) -> F,
+) -> Result<Bytes, Error> {
+    let start = Instant::now();
+    let first = call(MEMBER_WAIT).await;
+    let left = MEMBER_WAIT.saturating_sub(start.elapsed());
+    if left.is_zero() || !matches!(first, Err(Error::NoAnswer { .. })) {
+        return first;
+    }
+    call(left).await
 }
 
 /// The permission has been checked, by this node or by the member that asks.
@@ -153,4 +168,35 @@ pub fn serve_members(admin: &Arc<Admin>) {
         }
     };
     admin.operations.parts.transport.serve(Route::Relay, Arc::new(handler));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::cell::Cell;
+
+    #[tokio::test]
+    async fn only_a_call_whose_connection_breaks_is_repeated_and_only_once() {
+        let broken = Error::NoAnswer {
+            member: MemberId(2),
+            reason: "Unavailable: http2 error".to_owned(),
+        };
+        for (error, failures, expected) in [
+            (broken.clone(), 1, (true, 2)),
+            (broken, 2, (false, 2)),
+            (Error::NotReady(MemberId(2)), 1, (false, 1)),
+        ] {
+            let calls = Cell::new(0);
+            let call = |_: Duration| {
+                calls.set(calls.get() + 1);
+                std::future::ready(if calls.get() > failures {
+                    Ok(Bytes::new())
+                } else {
+                    Err(error.clone())
+                })
+            };
+            let answer = repeated_if_broken(call).await;
+            assert_eq!((answer.is_ok(), calls.get()), expected, "{error}");
+        }
+    }
 }

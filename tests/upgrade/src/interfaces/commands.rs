@@ -39,7 +39,7 @@ fn commands(help: &str) -> impl Iterator<Item = &str> {
     let titles = help
         .lines()
         .filter(|line| !line.starts_with(' ') && line.to_lowercase().ends_with("commands:"));
-    titles.flat_map(|title| section(help, title))
+    titles.flat_map(move |title| section(help, title))
 }
 
 fn section<'h>(help: &'h str, title: &'h str) -> impl Iterator<Item = &'h str> {
