@@ -13,7 +13,6 @@ use std::collections::{HashMap, HashSet};
 /// The id of a connection that registers anything, and whether it registers the wanted service.
 type Registering = (String, bool);
 
-/// `wanted` is `name` or `group@@name`.
 fn registering<'s>(id: String, services: impl Iterator<Item = &'s ServiceKey>, wanted: &str) -> Option<Registering> {
     Some((id, services.map(|it| is_named(it, wanted)).max()?))
 }
