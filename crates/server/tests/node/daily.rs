@@ -97,8 +97,9 @@ fn commands_follow_the_login_and_the_context_unless_they_name_a_server() {
             &format!("login nacos --server http://{a}/nacos"),
             true,
             "logged in",
-            "now use the context",
+            "still go to 127.0.0.1:8848",
         ),
+        (&format!("context use {a}"), true, "now use the context", ""),
         ("whoami", true, "user:nacos (administrator)", ""),
         ("user create ann", true, "created", &using),
         ("role add readers ann", true, "gave", &using),
@@ -157,6 +158,17 @@ fn commands_follow_the_login_and_the_context_unless_they_name_a_server() {
         ("context use ann", true, "ann", "MUSTER_SERVER is set"),
         ("context remove ann", true, "commands now use no context", ""),
     ]);
+}
+
+#[test]
+fn a_wrong_option_ends_with_the_exit_code_2() {
+    let node = Process::start(&[]);
+    for options in ["--namespace a/b", "--client-certificate a --client-key b"] {
+        let mut command = muster();
+        command.args(["service", "list", "--server", node.http.as_str()]);
+        let ended = command.args(options.split(' ')).output().unwrap();
+        assert_eq!(ended.status.code(), Some(2), "{options}");
+    }
 }
 
 #[test]
