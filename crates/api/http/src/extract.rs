@@ -128,7 +128,8 @@ fn trimmed_fields(description: &Description, form: &Form<'_>) -> Result<Value, R
     })?;
     for value in fields.as_object_mut().into_iter().flat_map(Map::values_mut) {
         if let Value::String(text) = value {
-            *text = text.trim().to_owned();
+            // As `Form::optional` does. Other spaces, such as U+3000, can be a part of a name.
+            *text = text.trim_matches(|c: char| c <= ' ').to_owned();
         }
     }
     Ok(fields)
@@ -268,6 +269,7 @@ mod tests {
         let description = description_of_fields::<Example>();
         let read = |query: &str| trimmed_fields(description, &Form::parse(query.as_bytes(), b""));
         assert_eq!(read("name=+a+b+").unwrap()["name"], "a b");
+        assert_eq!(read("name=a%E3%80%80").unwrap()["name"], "a\u{3000}");
         assert!(matches!(read("name=+"), Err(Refusal::Required("name"))));
     }
 
