@@ -134,8 +134,8 @@ pub(crate) fn summaries(texts: Texts, lines: &[String], namespaces: &[NamespaceR
     } }
 }
 
-/// The fields for the permissions in `lines`, and for one more.
-pub(crate) fn fields(texts: Texts, lines: &str, namespaces: &[NamespaceRow]) -> Markup {
+/// The fields for the permissions in `lines`, and for one more. Only a new role gets a proposal that allows something.
+pub(crate) fn fields(texts: Texts, lines: &str, namespaces: &[NamespaceRow], is_new: bool) -> Markup {
     let (mut rows, mut others) = (Vec::new(), Vec::new());
     for line in lines.lines() {
         match Row::parse(line).filter(|_| rows.len() < ROWS_MAX) {
@@ -144,7 +144,7 @@ pub(crate) fn fields(texts: Texts, lines: &str, namespaces: &[NamespaceRow]) -> 
         }
     }
     let usual = |action| Row::new(["*", "public", "*", "*", action]);
-    rows.extend(lines.is_empty().then(|| usual("r")));
+    rows.extend(lines.is_empty().then(|| usual(if is_new { "r" } else { "" })));
     html! {
         fieldset {
             legend { b { (texts.permissions()) } }

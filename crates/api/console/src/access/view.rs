@@ -341,7 +341,7 @@ impl AccountQuestion {
                     }
                     (self.role_fields(texts))
                 }
-                AccountKind::Role => (permissions::fields(texts, &self.permissions, &self.namespaces)),
+                AccountKind::Role => (permissions::fields(texts, &self.permissions, &self.namespaces, self.is_new)),
                 AccountKind::Client => {
                     (self.role_fields(texts))
                     (line("scopes", texts.scopes(), &self.scopes, texts.words_are()))
