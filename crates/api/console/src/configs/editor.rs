@@ -359,11 +359,13 @@ pub(crate) async fn check(
     Params(typed): Params<EditorForm>,
 ) -> Result<Reply, Failure> {
     call.naming.check_write(&call.context, Resource::AnyConfig(None))?;
-    // Browsers send each line break as CRLF.
-    let content = restored(call.form.verbatim("content").unwrap_or_default(), "");
-    // The review says that a content is too long.
-    let is_short = content.len() <= call.configs.limits().content_bytes_max;
-    let found = is_short.then(|| long_work(|| check_syntax(typed.format(names.id.trim()), &content)));
+    let found = long_work(|| {
+        // Browsers send each line break as CRLF.
+        let content = restored(call.form.verbatim("content").unwrap_or_default(), "");
+        // The review says that a content is too long.
+        let is_short = content.len() <= call.configs.limits().content_bytes_max;
+        is_short.then(|| check_syntax(typed.format(names.id.trim()), &content))
+    });
     let texts = options(&call.headers).texts;
     let mistake = found.and_then(Result::err).map(|it| {
         let message = texts.syntax_error(it.line, it.column, &texts.mistake_of(&it.message));
