@@ -497,7 +497,8 @@ async fn the_version_of_a_service_is_kept_and_found_among_too_many_attributes() 
 #[tokio::test]
 async fn the_console_says_how_far_back_the_traces_go() {
     let page = furnished().await.get_root("/nacos/ui/traces").await.body;
-    assert!(page.contains("The stored traces go back to 2026-12-17 16:22"), "{page}");
+    let since = r#"The stored traces go back to <time datetime="2026-12-17T16:22"#;
+    assert!(page.contains(since), "{page}");
 }
 
 #[tokio::test]
