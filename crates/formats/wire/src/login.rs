@@ -59,6 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[allow(clippy::disallowed_methods, reason = "any instant does as the start")]
     fn a_token_is_replaced_before_it_expires_and_after_a_refusal_unless_it_is_new() {
         let now = Instant::now();
         let token = AccessToken::parse(br#"{"accessToken":"a","tokenTtl":100}"#, now).unwrap();
