@@ -54,7 +54,7 @@ pub(crate) fn routes() -> Routes<Admin> {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Wanted {
+struct DrainParams {
     /// host:port of the instances, separated by commas
     addresses: String,
     /// how many seconds to wait until it is safe; if absent, 120 for PUT and 0 for GET
@@ -62,7 +62,7 @@ struct Wanted {
     timeout: Option<u64>,
 }
 
-impl Wanted {
+impl DrainParams {
     fn checked(&self, default_s: u64) -> Result<(BTreeSet<InstanceKey>, Duration), Refusal> {
         match self.timeout.unwrap_or(default_s) {
             seconds @ ..=TIMEOUT_S_MAX => Ok((parse_addresses(&self.addresses)?, Duration::from_secs(seconds))),
@@ -88,10 +88,10 @@ async fn verdict(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Service(service): Service,
-    Params(wanted): Params<Wanted>,
+    Params(params): Params<DrainParams>,
     Params(overrides): Params<Overrides>,
 ) -> Result<Json<Verdict>, Failure> {
-    let (addresses, timeout) = wanted.checked(0)?;
+    let (addresses, timeout) = params.checked(0)?;
     only_writes(&admin, &caller, &service)?;
     let _turn = turn(&admin, &caller)?;
     let addresses = addresses.into_iter().collect();
@@ -104,10 +104,10 @@ async fn drain(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     OptionalService(service): OptionalService,
-    Params(wanted): Params<Wanted>,
+    Params(params): Params<DrainParams>,
     Params(overrides): Params<Overrides>,
 ) -> Result<Json<Verdict>, Failure> {
-    let (addresses, timeout) = wanted.checked(TIMEOUT_S)?;
+    let (addresses, timeout) = params.checked(TIMEOUT_S)?;
     let _turn = turn(&admin, &caller)?;
     let drains = match service {
         Some(service) => vec![in_service(&admin, &caller, service, addresses)?],

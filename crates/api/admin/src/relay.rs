@@ -67,28 +67,31 @@ enum Query {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Asked {
+struct MemberParams {
     /// id of the member; the node that gets the request if absent
     member: Option<u64>,
 }
 
-async fn report(State(admin): State<Arc<Admin>>, Params(asked): Params<Asked>) -> Result<Json<MemberReport>, Failure> {
-    ask(&admin, asked, Query::Report).await
+async fn report(
+    State(admin): State<Arc<Admin>>,
+    Params(target): Params<MemberParams>,
+) -> Result<Json<MemberReport>, Failure> {
+    ask(&admin, target, Query::Report).await
 }
 
 async fn events(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
-    Params(asked): Params<Asked>,
+    Params(target): Params<MemberParams>,
     Params(filter): Params<Filter>,
 ) -> Result<Json<AccessEvents>, Failure> {
     caller.admin_only(&admin.auth, "list events").await?;
-    ask(&admin, asked, Query::Events(filter)).await
+    ask(&admin, target, Query::Events(filter)).await
 }
 
-async fn ask<T: DeserializeOwned>(admin: &Admin, asked: Asked, query: Query) -> Result<Json<T>, Failure> {
+async fn ask<T: DeserializeOwned>(admin: &Admin, target: MemberParams, query: Query) -> Result<Json<T>, Failure> {
     let local = admin.naming.membership().view().local;
-    let id = asked.member.map_or(local, MemberId);
+    let id = target.member.map_or(local, MemberId);
     let answer = match answering(&admin.naming).remove(&id) {
         _ if id == local => respond(admin, query).await,
         None => return Err(Refusal::Text(format!("the cluster has no member {id}")).into()),
