@@ -55,7 +55,10 @@ pub(crate) struct Reader {
     pub(crate) seen_ms: u64,
     /// The patterns of what it could read since it has last read all lists. `None` stands for everything, as in the records of version
     /// 0.3.0. That version also reads this record as one of a site that may have everything.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) readable: Option<BTreeSet<String>>,
+    /// The digest of permissions that version 0.3.0 stores in place of `readable`. This version writes none.
+    pub(crate) rights: Option<u64>,
 }
 
 pub(crate) fn read<T: DeserializeOwned>(parts: &Parts, key: &str) -> Option<T> {
@@ -208,5 +211,6 @@ mod tests {
         check::<Vec<Source>>(r#"[{"name":"east","id":1,"key":2,"servers":["http://a:1/nacos"],"login":["u","AAAA"]}]"#);
         check::<Progress>(r#"{"home":1,"seen":7,"refused":{"public/G/a":5}}"#);
         check::<Reader>(r#"{"site":1,"address":"10.0.0.1","user":"u","seen_ms":3,"rights":4}"#);
+        check::<Reader>(r#"{"site":1,"address":"10.0.0.1","user":"u","seen_ms":3,"readable":["a:*:*"],"rights":null}"#);
     }
 }
