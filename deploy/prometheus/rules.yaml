@@ -60,6 +60,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "the clocks of {{ $labels.instance }} and another member differ by {{ $value }} ms"
+      - alert: MusterLdapCheckFails
+        expr: muster_auth_ldap_check_failed > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot check the people of the LDAP directory, and will refuse them after ldap.offline_seconds"
       - alert: MusterSyncSlow
         expr: histogram_quantile(0.99, rate(muster_storage_sync_seconds_bucket[5m])) > 0.1
         for: 5m

@@ -17,6 +17,7 @@ tests:
       - { series: 'muster_raft_faults{cause="slow_disk"}', values: 1x30 }
       - { series: 'muster_start_seconds', values: 0x30 }
       - { series: 'muster_clock_skew_max_milliseconds', values: 700x30 }
+      - { series: 'muster_auth_ldap_check_failed', values: 1x30 }
       - { series: 'muster_storage_sync_seconds_bucket{le="0.25"}', values: 0+100x30 }
       - { series: 'muster_storage_sync_seconds_bucket{le="+Inf"}', values: 0+100x30 }
       - { series: 'muster_raft_disk_low', values: 1x30 }
@@ -47,6 +48,7 @@ tests:
           - { labels: '{alertname="MusterNodeFault"}', value: 1 }
           - { labels: '{alertname="MusterNotOpened"}', value: 1 }
           - { labels: '{alertname="MusterClockSkew"}', value: 1 }
+          - { labels: '{alertname="MusterLdapCheckFails"}', value: 1 }
           - { labels: '{alertname="MusterSyncSlow"}', value: 1 }
           - { labels: '{alertname="MusterDiskLow"}', value: 1 }
           - { labels: '{alertname="MusterDataDiverged"}', value: 1 }

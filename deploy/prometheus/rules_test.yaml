@@ -281,6 +281,21 @@ tests:
             exp_annotations:
               summary: "the clocks of a and another member differ by 700 ms"
 
+  - name: an LDAP check that fails for five minutes fires
+    interval: 15s
+    input_series:
+      - series: muster_auth_ldap_check_failed{job="registry", instance="a"}
+        values: 0x4 1x40
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: MusterLdapCheckFails
+      - eval_time: 8m
+        alertname: MusterLdapCheckFails
+        exp_alerts:
+          - exp_labels: { severity: warning, job: registry, instance: a }
+            exp_annotations:
+              summary: "a cannot check the people of the LDAP directory, and will refuse them after ldap.offline_seconds"
+
   - name: the first checkpoint that fails fires
     interval: 15s
     input_series:

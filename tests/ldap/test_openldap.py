@@ -9,7 +9,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from rig import HERE, PASSWORD, SERVICE_PASSWORD, Rig
+from rig import HERE, MUSTER, PASSWORD, SERVICE_PASSWORD, Rig
 from testkit import kill
 
 BASE = "dc=example,dc=org"
@@ -149,6 +149,12 @@ class OpenLdap(Rig):
         self.change(f"uid=张三,{PEOPLE}", "changetype: modify\nadd: uid\nuid: alice")
         self.assertEqual(self.session("张三")["username"], "LDAP_张三")
 
+    def test_a_posix_group_lists_people_by_their_uid_whatever_they_log_in_with(self) -> None:
+        for rdn, mail in (("uid=alice", "a@example.org"), ("uid=dave", "alice")):
+            self.change(f"{rdn},{PEOPLE}", f"changetype: modify\nadd: mail\nmail: {mail}")
+        self.cluster(user_attribute="mail", roles=[f"cn=unix,{BASE} -> dev"])
+        self.assertEqual([self.login("a@example.org").status, self.login("alice").status], [200, 403])
+
     def test_people_keep_the_roles_that_they_have_had_at_nacos(self) -> None:
         self.cluster()
         users = "".join(f"LDAP_{name},{NACOS_HASH}\n" for name in ("bob", "BOB", "dave"))
@@ -206,6 +212,22 @@ class OpenLdap(Rig):
         self.assertEqual(self.status(self.session("nacos", "local")), 200)
         self.start_slapd()
         self.until(200, lambda: self.status(alice))
+
+    def test_wrong_settings_at_a_node_end_no_token_and_lock_no_account(self) -> None:
+        [node] = self.cluster()
+        alice = self.session("alice")
+        refused = self.try_tool(MUSTER, "role", "add", "dev", "LDAP_Alice", "--server", self.address)
+        self.assertIn("logs in as the user 'LDAP_alice'", refused.stdout)
+        kill(node)
+        [node] = self.cluster(user_attribute="mail")
+        self.until(True, lambda: "the people of the LDAP directory cannot be checked" in self.logs())
+        self.assertEqual(self.status(alice), 200)
+        kill(node)
+        (self.folder / "wrong-password").write_text("wrong")
+        before = self.binds(SERVICE)
+        self.cluster(bind_password_file="wrong-password")
+        self.assertEqual({self.login(f"person-{number}").status for number in range(5)}, {503})
+        self.assertLessEqual(self.binds(SERVICE) - before, 2)
 
     def test_a_silent_server_delays_only_its_own_logins_and_another_one_takes_over(self) -> None:
         self.cluster(url=f"ldaps://127.0.0.1:{self.port + 3} {self.ldaps}", timeout_ms=3000, check_seconds=300)

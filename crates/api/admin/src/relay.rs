@@ -11,8 +11,9 @@ use axum::Json;
 use axum::extract::State;
 use bytes::Bytes;
 use hyper::StatusCode;
-use muster_admin_model::answers::MemberReport;
-use muster_admin_model::envelopes::AccessEvents;
+use muster_admin_model::answers::{LdapServer, MemberReport};
+use muster_admin_model::envelopes::{AccessEvents, LdapServers};
+use muster_http::accounts::HASHING;
 use muster_http::code::Code;
 use muster_http::endpoint::{ADMIN_READ, Endpoint};
 use muster_http::extract::{Caller, Params};
@@ -35,6 +36,8 @@ use tokio::time::Instant;
 const WRITE_WAIT: Duration = Duration::from_secs(5);
 /// Longer than that, and shorter than the 8 s that the command line waits.
 const MEMBER_WAIT: Duration = Duration::from_secs(7);
+/// Leaves the time to say that the member has not answered.
+const WITHIN: Duration = Duration::from_millis(7_500);
 
 pub(crate) fn routes() -> Routes<Admin> {
     Routes::new()
@@ -45,7 +48,7 @@ pub(crate) fn routes() -> Routes<Admin> {
                     "Lets any member try a write that changes nothing, and returns its state and its metrics",
                 )
                 .fails_with(&[409])
-                .within(MEMBER_WAIT),
+                .within(WITHIN),
         )
         .route(
             Endpoint::get("/v3/admin/muster/member/events", ADMIN_READ, events)
@@ -54,7 +57,16 @@ pub(crate) fn routes() -> Routes<Admin> {
                     "Lists changes of accounts and refused requests on any member",
                 )
                 .fails_with(&[403, 409])
-                .within(MEMBER_WAIT),
+                .within(WITHIN),
+        )
+        .route(
+            Endpoint::get("/v3/admin/muster/member/ldap", ADMIN_READ, ldap)
+                .named(
+                    "admin_member_ldap",
+                    "Lets any member try each server of its LDAP directory",
+                )
+                .fails_with(&[409])
+                .within(HASHING),
         )
 }
 
@@ -64,6 +76,7 @@ pub(crate) fn routes() -> Routes<Admin> {
 enum Query {
     Report,
     Events(Filter),
+    Ldap,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -87,6 +100,13 @@ async fn events(
 ) -> Result<Json<AccessEvents>, Failure> {
     caller.admin_only(&admin.auth, "list events").await?;
     ask(&admin, target, Query::Events(filter)).await
+}
+
+async fn ldap(
+    State(admin): State<Arc<Admin>>,
+    Params(target): Params<MemberParams>,
+) -> Result<Json<LdapServers>, Failure> {
+    ask(&admin, target, Query::Ldap).await
 }
 
 async fn ask<T: DeserializeOwned>(admin: &Admin, target: MemberParams, query: Query) -> Result<Json<T>, Failure> {
@@ -136,6 +156,11 @@ async fn repeated_if_broken<F: Future<Output = Result<Bytes, Error>>>(
 async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
     match query {
         Query::Events(filter) => to_json(&own_events(admin, &filter)),
+        Query::Ldap => {
+            let checked = admin.auth.check_directory().await.into_iter();
+            let servers = checked.map(|(url, problem)| LdapServer::new(url, problem)).collect();
+            to_json(&LdapServers { servers })
+        }
         Query::Report => {
             let now = admin.server.clock.now();
             let context = Context::unrestricted(now, now + admin.server.config.write_timeout.min(WRITE_WAIT));

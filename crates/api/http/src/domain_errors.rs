@@ -32,6 +32,7 @@ impl From<AccountError> for Failure {
             | AccountError::BadPassword
             | AccountError::SharedPassword
             | AccountError::BadHash
+            | AccountError::OtherSpelling(_)
             | AccountError::UserExists(_)
             | AccountError::UserNotFound(_)
             | AccountError::RoleNotFound(_)

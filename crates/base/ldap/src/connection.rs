@@ -1,8 +1,8 @@
 //! A connection to one server, and the operations on it.
 
 use crate::config::{Config, Server};
-use crate::entry::{Entry, LOCKS, fold};
-use crate::error::Error;
+use crate::entry::{Entry, LOCKS, UID};
+use crate::error::{Error, SEARCH_BIND};
 use crate::filters;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Fuse, try_join_all};
@@ -71,7 +71,7 @@ impl<'d> Connection<'d> {
     pub async fn find(&mut self, name: &str) -> Result<Option<Entry>, Error> {
         let (config, mut ldap) = (self.config, self.ldap.clone());
         let filter = filters::person(&config.user_attribute, name, config.filter.as_deref());
-        let attributes = [&[config.user_attribute.as_str()][..], &LOCKS].concat();
+        let attributes = [&[config.user_attribute.as_str(), UID][..], &LOCKS].concat();
         self.run(async {
             ldap.with_search_options(SearchOptions::new().sizelimit(2));
             let SearchResult(mut found, result) = ldap
@@ -119,9 +119,7 @@ impl<'d> Connection<'d> {
     /// # Errors
     /// The server has not answered, or has refused a search. A group that does not exist has no members.
     pub async fn groups_of(&mut self, person: &Entry, name: &str) -> Result<Vec<&'d str>, Error> {
-        // `memberUid` is case sensitive.
-        let spelled = person.names.iter().find(|own| fold(own) == fold(name));
-        let filter = filters::group_with(&person.dn, spelled.map_or(name, String::as_str));
+        let filter = filters::group_with(&person.dn, person.uid(name));
         let (groups, ldap) = (&self.config.groups, self.ldap.clone());
         let mut searches = Vec::new();
         for group in groups {
@@ -132,39 +130,48 @@ impl<'d> Connection<'d> {
         Ok(with_person.map(|(group, _)| group.as_str()).collect())
     }
 
-    /// Checks that the account for searches can see people and all groups.
-    pub(crate) async fn check(&mut self) -> Result<(), Error> {
+    /// Checks that the search for people finds anybody. Otherwise a person who is not found need not have been removed.
+    ///
+    /// # Errors
+    /// The server has not answered, has refused the search, or shows nobody.
+    pub async fn check_people(&mut self) -> Result<(), Error> {
         let (config, mut ldap) = (self.config, self.ldap.clone());
         let anybody = format!(
             "(&({}=*){})",
             config.user_attribute,
             config.filter.as_deref().unwrap_or_default()
         );
-        let checking = async {
+        let searching = async {
             ldap.with_search_options(SearchOptions::new().sizelimit(1));
             let SearchResult(found, result) = ldap
                 .search(&config.base_dn, Scope::Subtree, &anybody, NO_ATTRIBUTES)
                 .await?;
-            if ![SUCCESS, SIZE_LIMIT_EXCEEDED].contains(&result.rc) {
-                return Err(Error::refused("the search below ldap.base_dn", &result));
+            match result.rc {
+                SUCCESS | SIZE_LIMIT_EXCEEDED => Ok(!found.is_empty()),
+                _ => Err(Error::refused("the search below ldap.base_dn", &result)),
             }
-            if found.is_empty() {
-                return Ok(Some(format!("no visible entry below ldap.base_dn matches {anybody}")));
-            }
-            for group in &config.groups {
-                if !matches(ldap.clone(), group, filters::ANY).await? {
-                    return Ok(Some(format!("the group {group} of ldap.roles is not visible")));
-                }
-            }
-            Ok(None)
         };
-        self.run(checking).await?.map_or(Ok(()), |problem| Err(Error(problem)))
+        match self.run(searching).await? {
+            true => Ok(()),
+            false => Err(Error(format!("no visible entry below ldap.base_dn matches {anybody}"))),
+        }
+    }
+
+    /// Checks that the account for searches can see people and all groups.
+    pub(crate) async fn check(&mut self) -> Result<(), Error> {
+        self.check_people().await?;
+        for group in &self.config.groups {
+            if !self.run(matches(self.ldap.clone(), group, filters::ANY)).await? {
+                return Err(Error(format!("the group {group} of ldap.roles is not visible")));
+            }
+        }
+        Ok(())
     }
 
     async fn bind_for_searches(&mut self) -> Result<(), Error> {
         let (account, mut ldap) = (self.config.account.as_ref(), self.ldap.clone());
         let (what, dn, password) = match account {
-            Some(account) => ("the bind as ldap.bind_dn", &*account.dn, &*account.password),
+            Some(account) => (SEARCH_BIND, &*account.dn, &*account.password),
             None => ("the anonymous bind", "", ""),
         };
         self.run(async {

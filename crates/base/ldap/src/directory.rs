@@ -4,9 +4,16 @@ use crate::config::{Config, Server};
 use crate::connection::Connection;
 use crate::error::Error;
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use tokio::time::Instant;
 use tokio_rustls::rustls::ClientConfig;
+
+/// The pause after a server has refused the password of the account for searches. A few failures in a row can lock that account, and
+/// so stop the logins at all nodes.
+const WRONG_PASSWORD_PAUSE: Duration = Duration::from_secs(600);
 
 #[derive(Debug)]
 pub struct Directory {
@@ -14,6 +21,8 @@ pub struct Directory {
     tls: Arc<ClientConfig>,
     /// For each server, whether its last use has failed.
     has_failed: Vec<AtomicBool>,
+    /// When a server has refused that password, unless one has accepted it since.
+    refusal: Mutex<Option<(Instant, Error)>>,
 }
 
 impl Directory {
@@ -26,6 +35,7 @@ impl Directory {
         Ok(Self {
             tls: Arc::new(tls.map_err(|error| Error(format!("ldap.authority: {error}")))?),
             has_failed: config.servers.iter().map(|_| AtomicBool::new(false)).collect(),
+            refusal: Mutex::default(),
             config,
         })
     }
@@ -39,6 +49,10 @@ impl Directory {
         order.sort_by_cached_key(|index| self.has_failed[*index].load(Ordering::Relaxed));
         let mut reasons = Vec::new();
         for index in order {
+            let refusal = self.refusal.lock().clone();
+            if let Some((_, error)) = refusal.filter(|(at, _)| at.elapsed() < WRONG_PASSWORD_PAUSE) {
+                return Err(error);
+            }
             match self.open(index).await {
                 Ok(connection) => return Ok(connection),
                 Err(error) => reasons.push(format!("{}: {error}", self.config.servers[index])),
@@ -47,7 +61,7 @@ impl Directory {
         Err(Error(reasons.join("; ")))
     }
 
-    /// Tries all servers now. Returns each one with the reason why it cannot serve logins, if there is one.
+    /// Tries all servers now, also after a refused password. Returns each one with the reason why it cannot serve logins, if there is one.
     pub async fn check(&self) -> Vec<(&Server, Option<Error>)> {
         let checks = (0..self.config.servers.len()).map(|index| async move {
             let checked = async { self.open(index).await?.check().await };
@@ -58,6 +72,12 @@ impl Directory {
 
     async fn open(&self, index: usize) -> Result<Connection<'_>, Error> {
         let (server, has_failed) = (&self.config.servers[index], &self.has_failed[index]);
-        Connection::open(&self.config, &self.tls, server, has_failed).await
+        let opened = Connection::open(&self.config, &self.tls, server, has_failed).await;
+        match &opened {
+            Ok(_) => *self.refusal.lock() = None,
+            Err(error) if error.is_wrong_password() => *self.refusal.lock() = Some((Instant::now(), error.clone())),
+            Err(_) => {}
+        }
+        opened
     }
 }

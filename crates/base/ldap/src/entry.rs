@@ -15,6 +15,9 @@ const LOCKED_SINCE: &str = "pwdAccountLockedTime";
 /// 389 Directory Server and FreeIPA.
 const IS_LOCKED: &str = "nsAccountLock";
 
+/// The name by which groups of the kind `posixGroup` list their members, whatever name people log in with.
+pub(crate) const UID: &str = "uid";
+
 /// The attributes by which servers say that an account is locked.
 pub(crate) const LOCKS: [&str; 5] = [FLAGS, COMPUTED_FLAGS, EXPIRES, LOCKED_SINCE, IS_LOCKED];
 
@@ -32,6 +35,14 @@ impl Entry {
         names.sort();
         let dn = found.dn.clone();
         Self { dn, names, found }
+    }
+
+    /// Returns the only `uid` as the directory spells it, or of several the one that is `name`. A further one may be another person's.
+    pub(crate) fn uid(&self, name: &str) -> Option<&str> {
+        match values(&self.found, UID) {
+            [only] => Some(only),
+            all => all.iter().map(String::as_str).find(|uid| fold(uid) == fold(name)),
+        }
     }
 
     /// Whether the account is disabled, locked or has expired. `now_ms` counts from the epoch.

@@ -5,6 +5,7 @@ use std::io;
 
 /// The most characters of a server's message that are repeated.
 const MESSAGE_CHARS_MAX: usize = 200;
+pub(crate) const SEARCH_BIND: &str = "the bind as ldap.bind_dn";
 
 /// A sentence for the operator. It contains no password.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -12,6 +13,11 @@ const MESSAGE_CHARS_MAX: usize = 200;
 pub struct Error(pub(crate) String);
 
 impl Error {
+    /// Whether the server has refused the password of the account for searches.
+    pub(crate) fn is_wrong_password(&self) -> bool {
+        self.0.starts_with(&format!("{SEARCH_BIND} has failed with result 49,"))
+    }
+
     /// The server has answered an operation with a failure (RFC 4511, appendix A).
     pub(crate) fn refused(what: &str, result: &LdapResult) -> Self {
         let meaning = match result.rc {

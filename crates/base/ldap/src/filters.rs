@@ -24,9 +24,10 @@ pub(crate) fn person(attribute: &str, name: &str, also: Option<&str>) -> String 
 }
 
 /// Matches a group of the kinds `group`, `groupOfNames`, `groupOfUniqueNames` and `posixGroup` that has this member.
-pub(crate) fn group_with(dn: &str, name: &str) -> String {
-    let (dn, name) = (ldap_escape(dn), ldap_escape(name));
-    format!("(|(member={dn})(uniqueMember={dn})(memberUid={name})(member:{IN_CHAIN}:={dn}))")
+pub(crate) fn group_with(dn: &str, uid: Option<&str>) -> String {
+    let dn = ldap_escape(dn);
+    let by_uid = uid.map_or_else(String::new, |uid| format!("(memberUid={})", ldap_escape(uid)));
+    format!("(|(member={dn})(uniqueMember={dn}){by_uid}(member:{IN_CHAIN}:={dn}))")
 }
 
 #[cfg(test)]
@@ -40,7 +41,7 @@ mod tests {
             assert_eq!(filter, format!("(&(uid={escaped})(ou=it))"));
             assert!(is_filter(&filter));
         }
-        let filter = group_with(r"cn=Lee\, Ann (IT),dc=a", "*");
+        let filter = group_with(r"cn=Lee\, Ann (IT),dc=a", Some("*"));
         assert!(
             filter.starts_with(r"(|(member=cn=Lee\5c, Ann \28IT\29,dc=a)"),
             "{filter}"

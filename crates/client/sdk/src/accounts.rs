@@ -128,13 +128,13 @@ impl Client {
         self.all("/v3/auth/user/list").await
     }
 
-    /// Lets the server that answers try each server of its LDAP directory. The list is empty if it has no directory.
+    /// Lets a member try each server of its LDAP directory. The list is empty if it has no directory.
     ///
     /// # Errors
     /// [`Error`]. A server before version 0.4.0 answers with status 404.
-    pub async fn ldap_servers(&self) -> Result<Vec<LdapServer>, Error> {
-        let path = format!("{ACCESS}/ldap");
-        let answer = self.call_with_timeout(Method::GET, &path, &[], Repeat::Harmless, PASSWORD_TIMEOUT);
+    pub async fn ldap_servers(&self, member: u64) -> Result<Vec<LdapServer>, Error> {
+        let (path, parameters) = ("/v3/admin/muster/member/ldap", [("member", member.to_string())]);
+        let answer = self.call_with_timeout(Method::GET, path, &parameters, Repeat::Harmless, PASSWORD_TIMEOUT);
         Ok(answer.await?.json::<LdapServers>()?.servers)
     }
 

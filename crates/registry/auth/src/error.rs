@@ -130,11 +130,13 @@ pub enum AccountError {
     UserExists(String),
     #[error("user '{0}' not found")]
     UserNotFound(String),
+    #[error("this person logs in as the user '{0}'; give the role to that one")]
+    OtherSpelling(String),
     #[error("role '{0}' not found, give it to a user or client first")]
     RoleNotFound(String),
     #[error("user '{user}' already has the role '{role}'")]
     HasRole { user: String, role: String },
-    #[error("'{user}' is the last administrator, give the role {role} to another user first", user = .0, role = crate::ADMIN_ROLE)]
+    #[error("'{user}' is the last administrator, give the role {role} to another user first; people of an LDAP directory do not count", user = .0, role = crate::ADMIN_ROLE)]
     LastAdmin(String),
     #[error("the role {role} cannot be deleted", role = crate::ADMIN_ROLE)]
     AdminRole,

@@ -62,6 +62,8 @@ pub(crate) struct Ldap {
     pub(crate) connections: Semaphore,
     /// Held while an operator's check runs.
     pub(crate) checking: tokio::sync::Mutex<()>,
+    /// Why the last periodic check has failed.
+    pub(crate) check_failure: Mutex<Option<String>>,
     /// The attempts to connect that have failed since the last one that has succeeded.
     failures: AtomicU64,
     /// By the name as it was typed.
@@ -77,6 +79,7 @@ impl Ldap {
             waiting: Semaphore::new(WAITING_MAX),
             connections: Semaphore::new(CONNECTIONS_MAX),
             checking: tokio::sync::Mutex::default(),
+            check_failure: Mutex::default(),
             failures: AtomicU64::new(0),
             accepted: Mutex::default(),
             refused: Mutex::default(),

@@ -6,7 +6,8 @@ use crate::ldap::{Accepted, Ldap};
 use crate::login::{REFUSAL_TAKES, count};
 use crate::people::{person_of, user_of};
 use crate::records::{USERS, UserRecord};
-use crate::{LoginError, NAME_BYTES_MAX, PASSWORD_BYTES_MAX};
+use crate::{LoginError, Mode, NAME_BYTES_MAX, PASSWORD_BYTES_MAX};
+use muster_consensus::Level;
 use muster_ldap::{Connection, Entry, fold};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
@@ -147,8 +148,9 @@ impl Auth {
         if let Some(account) = ldap.refused(&attempt.proof, self.inner.clock.now()) {
             return Ok(Verdict::Wrong(account));
         }
-        // Otherwise each login in the queue would wait for the timeout of a dead server.
-        if ldap.failures() > failures {
+        // Otherwise each login in the queue would wait for the timeout of a dead server. A caller that is let in anyway does not wait
+        // at all, and the periodic check notices when the server is back.
+        if ldap.failures() > failures || failures > 0 && self.mode() != Mode::Enforced {
             return Err(LoginError::DirectoryUnavailable);
         }
         let verdict = self.ask_now(ldap, attempt).await?;
@@ -193,7 +195,13 @@ impl Auth {
         };
         let groups = connection.groups_of(&entry, person_of(user).unwrap_or(user)).await?;
         drop(connection);
-        let entered = self.enter_person(user, others, ldap.roles_of(&groups), attempt.source, attempt.deadline);
+        let roles = ldap.roles_of(&groups);
+        // Storing the user would finish the upgrade. Somebody who may do nothing must not decide that.
+        let has_role = |user: &String| inner.accounts.user(user).is_some_and(|record| !record.roles.is_empty());
+        if inner.accounts.persistent.certain_level() < Level::FIFTH && roles.is_empty() && !users.iter().any(has_role) {
+            return Err(LoginError::NoRole(user.clone()));
+        }
+        let entered = self.enter_person(user, others, roles, attempt.source, attempt.deadline);
         let Some(password_set_ms) = entered.await.map_err(LoginError::NoKey)? else {
             return Ok(Verdict::Wrong(account));
         };

@@ -10,8 +10,9 @@ use crate::ldap::Ldap;
 use crate::people::{NO_PASSWORD, is_own_hash, user_of};
 use crate::records::{DirectoryRecord, PasswordRecord, USERS, UserRecord, password_key, user_key};
 use crate::users::USERS_MAX;
-use crate::{AccountError, AuditEvent, Outcome, table};
+use crate::{AccountError, AuditEvent, Outcome, metrics, table};
 use muster_consensus::Level;
+use muster_ldap::fold;
 use muster_model::Principal;
 use muster_runtime::TaskKind;
 use std::net::IpAddr;
@@ -52,6 +53,15 @@ impl Auth {
         self.inner.accounts.is_person(user)
     }
 
+    /// Returns the user as which a person logs in whose name differs from that of `user` only in case or spaces.
+    pub(crate) fn other_spelling(&self, user: &str) -> Option<String> {
+        let people = table::list::<UserRecord>(&self.inner.accounts.persistent, &user_key(&user_of("")));
+        let entered = people.into_iter().filter(|(_, record)| record.directory.is_some());
+        entered
+            .map(|(name, _)| user_of(&name))
+            .find(|other| fold(other) == fold(user))
+    }
+
     /// Tries each server of the directory now. Returns its URL with the reason why it cannot serve logins, if there is one.
     pub async fn check_directory(&self) -> Vec<(String, Option<String>)> {
         let Some(ldap) = &self.inner.ldap else {
@@ -59,7 +69,18 @@ impl Auth {
         };
         let _alone = ldap.checking.lock().await;
         let checked = ldap.config.directory.check().await.into_iter();
-        let texts = checked.map(|(server, error)| (server.to_string(), error.map(|error| error.to_string())));
+        let failure = ldap.check_failure.lock().clone();
+        let effect = match self.inner.accounts.trusts_directory() {
+            true => "",
+            false => "; this node refuses all people of the directory until its periodic check succeeds",
+        };
+        let texts = checked.map(|(server, error)| {
+            let last = failure
+                .as_ref()
+                .map(|why| format!("the last periodic check has failed: {why}"));
+            let problem = error.map(|error| error.to_string()).or(last);
+            (server.to_string(), problem.map(|problem| problem + effect))
+        });
         texts.collect()
     }
 
@@ -159,7 +180,10 @@ impl Auth {
         let mut is_first = true;
         loop {
             let begun = self.inner.clock.now();
-            match self.check_people(ldap).await {
+            let checked = self.check_people(ldap).await;
+            metrics::LDAP_CHECK_FAILED.set(checked.is_err().into());
+            *ldap.check_failure.lock() = checked.as_ref().err().map(ToString::to_string);
+            match checked {
                 Ok(()) => return begun,
                 Err(error) if is_first => tracing::warn!(%error, "the people of the LDAP directory cannot be checked"),
                 Err(_) => {}
@@ -171,6 +195,7 @@ impl Auth {
 
     async fn check_people(&self, ldap: &Ldap) -> Result<(), CheckError> {
         let mut connection = ldap.connect().await?;
+        connection.check_people().await?;
         let people = table::list::<UserRecord>(&self.inner.accounts.persistent, &user_key(&user_of("")));
         for (name, held) in people {
             if held.directory.as_ref().is_none_or(|directory| directory.has_ended) {

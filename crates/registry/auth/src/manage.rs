@@ -222,6 +222,9 @@ impl Auth {
             let (accounts, deadline) = (&self.inner.accounts, request.deadline);
             match accounts.add_role(role, user, deadline).await {
                 Err(AccountError::UserNotFound(_)) if self.has_directory() && self.is_person(user) => {
+                    if let Some(other) = self.other_spelling(user) {
+                        return Err(AccountError::OtherSpelling(other));
+                    }
                     let (hash, now_ms) = (NO_PASSWORD.to_owned(), self.inner.clock.trusted_ms());
                     accounts
                         .create_user(user, hash, &[role.to_owned()], now_ms, deadline)

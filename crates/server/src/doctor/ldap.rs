@@ -5,7 +5,7 @@ use muster_sdk::Client;
 
 /// Returns a sentence for each problem, or a note if there is a directory without problems.
 pub(super) async fn examine(members: Vec<(u64, Client)>) -> (Vec<String>, Option<String>) {
-    let answers = join_all(members.iter().map(|(_, client)| client.ldap_servers())).await;
+    let answers = join_all(members.iter().map(|(id, client)| client.ldap_servers(*id))).await;
     let (mut problems, mut without, mut has_directory) = (Vec::new(), Vec::new(), false);
     for ((id, _), answer) in members.iter().zip(answers) {
         match answer {

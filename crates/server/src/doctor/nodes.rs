@@ -81,14 +81,8 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let answering = nodes
         .iter()
         .filter(|node| node.report().is_some_and(|told| told.status.ready));
-    let mut clients: Vec<_> = answering
-        .filter_map(|node| Some((node.id, node.client.clone()?)))
-        .collect();
-    if clients.is_empty() && ready.is_some() {
-        // Through a proxy, only the member that answers is examined.
-        clients.push((local, client.clone()));
-    }
-    let (ldap_problems, ldap_note) = ldap::examine(clients).await;
+    let clients = answering.map(|node| (node.id, node.client.as_ref().unwrap_or(&client).clone()));
+    let (ldap_problems, ldap_note) = ldap::examine(clients.collect()).await;
     found.extend(ldap_problems);
     match client.sites().await {
         Ok(sites) => found.extend(sites.iter().flat_map(muster_sdk::sites::SiteStatus::problems)),
@@ -120,7 +114,12 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
 
 /// Returns the status of the node that the command names, and the answers of all members.
 async fn ask_all(connection: &Connection) -> anyhow::Result<(ClusterStatus, Vec<Node>)> {
-    let status = connection.client()?.cluster_status().await?;
+    let cluster = connection.client()?;
+    let status = match cluster.cluster_status().await {
+        // A proxy may have passed the request to a node that hangs, and takes another one next.
+        Err(muster_sdk::Error::Unreachable { .. }) => cluster.cluster_status().await?,
+        answer => answer?,
+    };
     let relayed = async |cluster: &Client, id| cluster.member_report(id).await;
     let answers = ask_members(connection, &status.members, ask, relayed).await?;
     let nodes = status.members.iter().zip(answers).map(|(member, asked)| Node {

@@ -1,10 +1,10 @@
-//! muster's own endpoints about access control: events, import, the LDAP directory, and a new key.
+//! muster's own endpoints about access control: events, import, and a new key.
 
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
-use muster_admin_model::answers::{AccessEvent, Imported, LdapServer};
-use muster_admin_model::envelopes::{AccessEvents, DONE, Done, LdapServers};
+use muster_admin_model::answers::{AccessEvent, Imported};
+use muster_admin_model::envelopes::{AccessEvents, DONE, Done};
 use muster_auth::{AuditEntry, ImportedUser};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
@@ -100,12 +100,6 @@ pub(super) async fn import_users(
         .await?;
     let created = users.len() - existing.len();
     Ok(Json(Imported { created, existing }))
-}
-
-pub(super) async fn ldap(State(admin): State<Arc<Admin>>) -> Json<LdapServers> {
-    let checked = admin.auth.check_directory().await.into_iter();
-    let servers = checked.map(|(url, problem)| LdapServer::new(url, problem)).collect();
-    Json(LdapServers { servers })
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -35,14 +35,6 @@ pub(crate) fn routes() -> Routes<Admin> {
                 .fails_with(&[403]),
         )
         .route(
-            Endpoint::get("/v3/admin/muster/access/ldap", ADMIN_READ, accounts::ldap)
-                .named(
-                    "admin_access_ldap",
-                    "Tries each server of the LDAP directory from this node",
-                )
-                .within(HASHING),
-        )
-        .route(
             Endpoint::post("/v3/admin/muster/access/rotate-key", ADMIN_WRITE, accounts::rotate_key)
                 .named(
                     "admin_access_rotate_key",

@@ -69,18 +69,18 @@ pub(super) async fn import(import: &mut Import<'_>) -> anyhow::Result<Roles> {
                 roles.of_disabled.insert(role.to_owned());
                 (Outcome::Skipped, "the user is disabled")
             }
-            // The user of the cluster can be another person with the same name.
-            Some(UserAction::Exists) => (
+            // The user of the cluster can be another person with the same name, unless that name comes from the directory.
+            Some(UserAction::Exists) if !user.starts_with(NACOS_LDAP_PREFIX) => (
                 Outcome::Skipped,
                 "the user exists already; import the roles alone, or use `muster role add`",
             ),
             Some(UserAction::Failed) => (Outcome::Failed, "the user is not imported"),
             None if !known.contains_key(user) => (Outcome::Failed, "there is no such user; import the users first"),
-            Some(UserAction::Created) | None => {
+            Some(UserAction::Created | UserAction::Exists) | None => {
                 let refusal = match fate {
                     // A new user is created together with its roles.
-                    Some(_) => None,
-                    None => import.send(import.client.add_role(role, user)).await?,
+                    Some(UserAction::Created) => None,
+                    _ => import.send(import.client.add_role(role, user)).await?,
                 };
                 if refusal.is_none() {
                     known.entry(user.to_owned()).or_default().push(role.to_owned());
