@@ -57,7 +57,7 @@ pub(crate) fn routes() -> Routes<Admin> {
 struct DrainParams {
     /// host:port of the instances, separated by commas
     addresses: String,
-    /// how many seconds to wait until it is safe; if absent, 120 for PUT and 0 for GET
+    /// how many seconds to wait until it is safe, at most 600; if absent, 120 for PUT and 0 for GET
     #[schemars(range(max = 600))]
     timeout: Option<u64>,
 }
@@ -93,7 +93,7 @@ async fn verdict(
 ) -> Result<Json<Verdict>, Failure> {
     let (addresses, timeout) = params.checked(0)?;
     only_writes(&admin, &caller, &service)?;
-    let _turn = turn(&admin, &caller)?;
+    let _turn = turn(&admin, &caller, Resource::Service(&service))?;
     let addresses = addresses.into_iter().collect();
     judge(&admin, &caller, &[Drain { service, addresses }], overrides, timeout)
         .await
@@ -108,12 +108,14 @@ async fn drain(
     Params(overrides): Params<Overrides>,
 ) -> Result<Json<Verdict>, Failure> {
     let (addresses, timeout) = params.checked(TIMEOUT_S)?;
-    let _turn = turn(&admin, &caller)?;
+    let _turn = turn(&admin, &caller, Resource::Anything)?;
     let drains = match service {
         Some(service) => vec![in_service(&admin, &caller, service, addresses)?],
         None => {
-            // The search is expensive.
-            admin.naming.check_write(&caller, Resource::Anything)?;
+            // The search is expensive. Who may only read is refused after it, with the name of the service.
+            if !caller.context.caller.allows(READ, Resource::Anything) {
+                admin.naming.check_write(&caller, Resource::Anything)?;
+            }
             let search = || in_all_services(&admin, &caller, &addresses);
             admin.server.listings.in_turn(caller.source, search).await??
         }
@@ -132,7 +134,7 @@ async fn drain(
         .map(ToString::to_string)
         .collect();
     let text = format!(
-        "the instances are disabled, but not safe to stop yet: {}",
+        "the instances were disabled, but are not safe to stop yet: {}",
         reasons.join("; ")
     );
     Err(Failure::detailed(StatusCode::CONFLICT, Code::ResourceConflict, text))
@@ -218,8 +220,12 @@ fn unavailable(text: &str) -> Failure {
     Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text)
 }
 
-fn turn(admin: &Admin, caller: &Caller) -> Result<Permit, Failure> {
-    let permit = admin.drains.take(caller.source, 1);
+fn turn(admin: &Admin, caller: &Caller, drained: Resource<'_>) -> Result<Permit, Failure> {
+    let quota = match caller.context.caller.allows(WRITE, drained) {
+        true => &admin.drains,
+        false => &admin.drain_readers,
+    };
+    let permit = quota.take(caller.source, 1);
     permit.map_err(|_| unavailable("too many drains are waiting"))
 }
 

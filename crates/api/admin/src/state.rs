@@ -32,6 +32,8 @@ pub struct Admin {
     pub(crate) feeds: Arc<Quota>,
     /// Limits the open requests about drains.
     pub(crate) drains: Arc<Quota>,
+    /// The same for callers that may only read, so that they cannot keep others from draining.
+    pub(crate) drain_readers: Arc<Quota>,
     /// When the node began to answer clients.
     pub(crate) opened: Instant,
     /// Limits the streams of events.
@@ -55,6 +57,7 @@ impl Admin {
             event_streams: Quota::new(EVENT_STREAMS_MAX, &server.config.source_share),
             feeds: Quota::new(FEEDS_MAX, &server.config.source_share),
             drains: Quota::new(DRAINS_MAX, &server.config.source_share),
+            drain_readers: Quota::new(DRAINS_MAX / 8, &server.config.source_share),
             snapshot_turn: Arc::new(Semaphore::new(1)),
             server,
             naming,

@@ -5,6 +5,7 @@ use crate::extract::Service;
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
+use muster_admin_model::drains::Overrides;
 use muster_admin_model::envelopes::Subscribers;
 use muster_http::endpoint::{Endpoint, READ};
 use muster_http::extract::{Caller, Params};
@@ -53,7 +54,14 @@ async fn list(
         of_members.for_each(|told| told.subscribers.values_mut().for_each(leave_out_details));
     }
     let mut members = released::told(&told);
-    released::add_sites(&mut members, &admin.sites.facts(&Drain { service, addresses }).await);
+    let drain = Drain { service, addresses };
+    if !drain.addresses.is_empty() {
+        released::add_pollers(
+            &mut members,
+            &drain.verdict(&admin.operations, None, Overrides::default()).await?,
+        );
+    }
+    released::add_sites(&mut members, &admin.sites.facts(&drain).await);
     Ok(Json(Subscribers { members }))
 }
 

@@ -9,6 +9,7 @@ use crate::snapshot::is_shown;
 use bytes::Bytes;
 use muster_model::{Action, ServiceKey};
 use muster_naming::Error;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -102,7 +103,15 @@ impl Eureka {
         if shown.is_empty() {
             return Err(unknown(request, &name, Action::Read));
         }
-        self.asked(request);
+        // Such a client delays only the drains of this application.
+        let services: BTreeSet<_> = shown.iter().map(|entry| &entry.service).collect();
+        let (naming, context) = (request.naming, request.context);
+        for list in services
+            .into_iter()
+            .flat_map(|service| naming.snapshot(context, service))
+        {
+            naming.note_poll(context, &list, "Eureka", "");
+        }
         Ok(format.answer(render::application(&name, &shown, format)))
     }
 

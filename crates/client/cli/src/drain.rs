@@ -122,6 +122,7 @@ fn lines(blockers: &[Blocker], lines_max: usize) -> impl Iterator<Item = String>
 fn advice(blocker: &Blocker) -> &'static str {
     match (blocker.kind, blocker.reason, blocker.ends_in_ms) {
         (Kind::Member, Reason::Silent, None) => "; start it, or add --ignore-members if it is down",
+        (Kind::Site, Reason::NotConfirmed, _) => "",
         (Kind::Site, _, None) => "; add --ignore-sites if it is lost",
         _ => "",
     }

@@ -178,7 +178,7 @@ pub(crate) async fn run(
             output.ends_with_reader = true;
             let service = named(&service, Intent::Read).await?;
             note_if_elsewhere(&service, connection, client).await;
-            let watch = client.watch(service, &clusters);
+            let watch = client.watch(service, &clusters).by(muster_sdk::drains::WATCH_APP);
             tokio::select! {
                 ended = watch_forever(watch, output) => ended,
                 () = stop_requested() => Ok(()),

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 /// The time for clients that poll every 30 s and for other sites to confirm, where a drain does not wait without end.
 pub const PATIENCE: Duration = Duration::from_secs(45);
+/// The application name with which `muster instance watch` subscribes.
+pub const WATCH_APP: &str = "muster instance watch";
 /// The most rows of each list in a [`Verdict`].
 const ROWS_MAX: usize = 1_000;
 

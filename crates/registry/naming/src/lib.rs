@@ -90,7 +90,7 @@ pub use name_pattern::{NamePattern, PatternError};
 pub use namespaces::{Namespace, random_namespace_id};
 pub use naming::Naming;
 pub use overview::{Overview, OverviewQuery, ServiceOverview, SubscriptionCounts};
-pub use polls::{POLLS_KEPT, Poller, Pollers};
+pub use polls::{POLL, POLLS_KEPT, Poller, Pollers};
 pub use probes::{FailedProbe, ProbeError, ProbeTargets};
 pub use read_model::Changes;
 pub use service_search::ServiceSearch;

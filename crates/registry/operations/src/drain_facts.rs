@@ -101,6 +101,8 @@ impl Observation {
             clusters: poller.clusters.to_string(),
             agent: poller.agent.to_string(),
             asked_ms_ago: poller.times().map(|at| ms_between(at, self.now)).collect(),
+            since_ms_ago: ms_between(poller.since, self.now),
+            pause_ms: poller.pause.as_millis() as u64,
             ..DrainClient::default()
         }));
 
@@ -132,6 +134,7 @@ impl Observation {
             was_answered: status.answered_ms >= Some(first_ms),
             seen_ms_ago: ms_between(status.last_seen, self.now),
             asked_ms_ago: vec![ms_between(status.asked, self.now)],
+            ..DrainClient::default()
         }
     }
 }

@@ -1,4 +1,4 @@
-// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: e0d6b8aeda5e9a96
+// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: c0e4d58c2a9a8639
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -109,6 +109,11 @@ pub struct DrainClient {
     /// Its last polls, the newest first. On a connection, the start of the subscription.
     #[prost(uint64, repeated, tag = "9")]
     pub asked_ms_ago: ::prost::alloc::vec::Vec<u64>,
+    /// For a client that only polls: when it began to ask regularly, and its longest recent pause. Both can lie before `asked_ms_ago`.
+    #[prost(uint64, tag = "10")]
+    pub since_ms_ago: u64,
+    #[prost(uint64, tag = "11")]
+    pub pause_ms: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SubscriberRecord {

@@ -79,8 +79,8 @@ pub(crate) fn answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<Bytes, Fai
 /// The list for a client that gets no pushes.
 pub(crate) fn polled(call: &Call<'_>, service: &ServiceKey, clusters: &str) -> Result<Arc<ServiceSnapshot>, Failure> {
     let (snapshot, agent) = (call.naming.snapshot(&call.context, service)?, call.agent_text());
-    // These are the commands of operators, which call no instance.
-    if !agent.starts_with("muster-sdk") {
+    // A watch of our library names its application, and subscribes with its next request.
+    if !(agent.starts_with("muster-sdk") && call.form.verbatim("app").is_some()) {
         call.naming.note_poll(&call.context, &snapshot, agent, clusters);
     }
     Ok(snapshot)

@@ -4,7 +4,7 @@
 
 use crate::drain_times::{ANSWER, POLL, RECONNECT};
 use crate::proto::{DrainClient, DrainClientKind as ClientKind, DrainFacts};
-use muster_admin_model::drains::{Blocker, Kind, Reason};
+use muster_admin_model::drains::{Blocker, Kind, Reason, WATCH_APP};
 use muster_model::MemberId;
 use muster_naming::POLLS_KEPT;
 use std::collections::BTreeMap;
@@ -149,7 +149,11 @@ fn subscriber(records: &[Record<'_>], times: Times) -> Standing {
         .iter()
         .min_by_key(|it| it.client.seen_ms_ago)
         .expect("a client has a record");
-    let overdue_in = overdue_after(latest.facts.poll_every_ms).saturating_sub(latest.client.seen_ms_ago);
+    let overdue_in = match latest.client.app.as_str() {
+        // It calls no instance, and people end it without a word.
+        WATCH_APP => 0,
+        _ => overdue_after(latest.facts.poll_every_ms).saturating_sub(latest.client.seen_ms_ago),
+    };
     // One that polls rarely still acknowledges. A lost datagram is repeated after a second.
     latest.not_confirmed(Some(overdue_in.max((3 * ANSWER_MS).saturating_sub(times.changed_ago))))
 }
@@ -167,14 +171,19 @@ fn poller(records: &[Record<'_>], times: Times) -> Option<Standing> {
     asked.truncate(in_a_row.min(POLLS_KEPT));
     let (last, first) = (*asked.first()?, *asked.last()?);
     let longest_gap = asked.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0);
-    let (processes, gone_after) = if first - last >= 2 * ANSWER_MS {
-        (processes(&asked, longest_gap), overdue_after(longest_gap))
+    let since = records.iter().map(|it| it.client.since_ms_ago).fold(first, u64::max);
+    // So many requests have come that the remembered ones may be only a part of a round. Each member sees longer pauses than there are.
+    let is_partial = asked.len() == POLLS_KEPT && first - last < POLL_MS;
+    let pause = records.iter().map(|it| it.client.pause_ms).min().filter(|_| is_partial);
+    let (since, pause) = pause.map_or((first, longest_gap), |pause| (since, pause.max(longest_gap)));
+    let (processes, gone_after) = if since - last >= 2 * ANSWER_MS {
+        (processes(&asked, pause, is_partial), overdue_after(pause))
     } else if times
         .lost_ago
         .is_some_and(|lost_ago| lost_ago <= first.saturating_add(POLL_MS))
     {
         // Its earlier requests may have gone to the member whose records are lost.
-        (1, POLL_MS)
+        (Some(1), POLL_MS)
     } else {
         return None;
     };
@@ -182,29 +191,37 @@ fn poller(records: &[Record<'_>], times: Times) -> Option<Standing> {
         .iter()
         .filter(|ago| (ANSWER_MS..times.changed_ago).contains(ago))
         .count();
-    let all_have_asked = answered > 0 && times.changed_ago >= POLL_MS;
-    if answered >= processes || all_have_asked || first < times.changed_ago {
-        return Some(Standing::Confirmed(processes));
+    let all_have_asked = match processes {
+        Some(count) => answered >= count || first < times.changed_ago || answered > 0 && times.changed_ago >= POLL_MS,
+        None => since < times.changed_ago || last < times.changed_ago && times.changed_ago >= POLL_MS,
+    };
+    if all_have_asked {
+        return Some(Standing::Confirmed(processes.unwrap_or(1)));
     }
-    let record = &records[0];
-    let text = format!("client {} polls, and has not asked again", record.client.address);
-    let awaited = record.awaited(
-        Kind::Poller,
-        Reason::NotAsked,
-        text,
-        Some(gone_after.saturating_sub(last)),
-    );
+    let (record, gone_in) = (&records[0], gone_after.saturating_sub(last));
+    let (text, ms) = match processes {
+        None if gone_in > 0 && times.changed_ago < POLL_MS => (
+            "polls so often that it may be many processes, which have not all asked again",
+            POLL_MS - times.changed_ago,
+        ),
+        _ => ("polls, and has not asked again", gone_in),
+    };
+    let text = format!("client {} {text}", record.client.address);
+    let awaited = record.awaited(Kind::Poller, Reason::NotAsked, text, Some(ms));
     (last.saturating_sub(gone_after) <= times.changed_ago).then_some(awaited)
 }
 
 /// Estimates how many processes share an address. With `n` of them, every `n`th request comes after the same time. Without such a
-/// rhythm, it is the largest number that can have asked twice each.
-fn processes(asked: &[u64], longest_gap: u64) -> usize {
+/// rhythm, it is the largest number that can have asked twice each. `None` if there can be any number, because the requests are only a
+/// part of a round and not those of a steady loop.
+fn processes(asked: &[u64], pause: u64, is_partial: bool) -> Option<usize> {
     let has_rhythm = |count: &usize| {
         let periods = (0..=*count).map(|at| asked[at + count] - asked[at]);
         let (shortest, longest) = (periods.clone().min().unwrap_or(0), periods.max().unwrap_or(0));
         // Timers are a little late, by different times.
-        longest.max(longest_gap) - shortest <= longest / 50
+        longest > 0 && longest.max(pause) - shortest <= longest / 50
     };
-    (1..=(asked.len() - 1) / 2).find(has_rhythm).unwrap_or(asked.len() / 2)
+    let is_steady = pause > 0 && asked.windows(2).all(|pair| pause <= 3 * (pair[1] - pair[0]));
+    let by_rhythm = (1..=(asked.len() - 1) / 2).find(has_rhythm);
+    by_rhythm.or((is_steady || !is_partial).then_some(asked.len() / 2))
 }

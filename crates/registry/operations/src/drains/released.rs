@@ -5,7 +5,7 @@ use crate::drain_times::RECONNECT;
 use crate::proto::{DrainClient, DrainClientKind as Kind, DrainFacts};
 use crate::subscribers::{MemberSubscriptions, whole_ms};
 use muster_admin_model::answers::{LastPush, MemberSubscribers, Subscriber};
-use muster_admin_model::drains::PATIENCE;
+use muster_admin_model::drains::{self, PATIENCE, Verdict};
 use muster_admin_model::sites::SiteDrain;
 use muster_model::MemberId;
 use std::collections::BTreeMap;
@@ -45,6 +45,13 @@ pub fn told(members: &Members) -> Vec<MemberSubscribers> {
         }
     };
     members.iter().map(member).collect()
+}
+
+/// Lets a released command wait for the clients that poll, as it waits for those of Eureka.
+pub fn add_pollers(members: &mut [MemberSubscribers], verdict: &Verdict) {
+    if let Some(member) = members.iter_mut().find(|it| it.error.is_none()) {
+        member.polled |= verdict.blockers.iter().any(|it| it.kind == drains::Kind::Poller);
+    }
 }
 
 /// Adds each site as a subscriber of the first member that has answered.

@@ -4,8 +4,10 @@ use super::verdict::{Facts, Silence, verdict};
 use super::{SiteFacts, SiteState, released};
 use crate::proto::{DrainClient, DrainClientKind as ClientKind, DrainFacts};
 use crate::subscribers::MemberSubscriptions;
-use muster_admin_model::drains::{Kind, Overrides, Reason, Verdict};
+use muster_admin_model::drains::{Kind, Overrides, Reason, Verdict, WATCH_APP};
 use muster_model::MemberId;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use std::time::Duration;
 
 const IGNORING: Overrides = Overrides {
@@ -184,6 +186,51 @@ fn processes_that_poll_from_one_address_must_all_have_asked() {
         .collect();
     assert_eq!(polls(2_000, &asked), (false, 0, 0));
     assert_eq!(polls(3_000, &asked), (true, 3, 0));
+}
+
+/// The record of processes at one address, which ask at these times of each round and have done so for a minute.
+fn crowd(offsets: &[u64], round_ms: u64, now: u64) -> DrainClient {
+    let rounds = (0..=now / round_ms).flat_map(|round| offsets.iter().map(move |offset| round * round_ms + offset));
+    let mut asked: Vec<u64> = rounds.filter_map(|at| now.checked_sub(at)).collect();
+    asked.sort_unstable();
+    DrainClient {
+        since_ms_ago: asked[asked.len() - 1],
+        pause_ms: asked.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap(),
+        ..client(ClientKind::Polls, "h", &asked[..asked.len().min(16)])
+    }
+}
+
+#[test]
+fn any_number_of_processes_at_one_address_has_asked_before_it_is_safe() {
+    for seed in 0..300 {
+        let mut random = StdRng::seed_from_u64(seed);
+        let (count, round_ms) = (random.random_range(9..200), [7_000, 10_000, 30_000][seed as usize % 3]);
+        let offsets: Vec<u64> = match seed % 4 {
+            0 => vec![0; count as usize],
+            1 => (0..count).map(|process| process * round_ms / 2 / count).collect(),
+            _ => (0..count).map(|_| random.random_range(0..round_ms)).collect(),
+        };
+        let changed = 90_000 + random.random_range(0..round_ms);
+        let is_safe = |ago: &u64| outcome(&[member(*ago, &[crowd(&offsets, round_ms, changed + ago)])]).0;
+        let safe_after = (0..=32_000).step_by(500).find(is_safe).expect("it ends within 32 s");
+        let asks_after = |offset: &u64| round_ms - (changed - offset) % round_ms;
+        assert!(offsets.iter().map(asks_after).max() <= Some(safe_after), "seed {seed}");
+    }
+}
+
+#[test]
+fn one_quick_loop_is_not_taken_for_many_processes() {
+    let after = |ago| outcome(&[member(ago, &[crowd(&[0, 90, 220], 300, 60_000)])]).0;
+    assert!(!after(0) && after(1_500));
+}
+
+#[test]
+fn an_interrupted_watch_of_the_command_line_is_named_when_the_repeated_push_is_unanswered() {
+    let watch = DrainClient {
+        app: WATCH_APP.to_owned(),
+        ..udp(2_000)
+    };
+    assert_eq!(outcome(&[member(1_500, &[watch])]), (true, 0, 1));
 }
 
 #[test]
