@@ -32,9 +32,11 @@ const say = (what, isPassing = false) => {
 }
 if (!AbortSignal.any) throw Error('This browser is too old for the script.') // The pages work without it.
 
+let kept = {}
+try { kept = localStorage ?? kept } catch { /* The browser forbids storage. */ }
 // Returns the page with the time zone of this browser, and with differences as it has shown them last.
 function localized(page) {
-  for (const box of page.querySelectorAll('.split')) box.defaultChecked = localStorage.split === 'true'
+  for (const box of page.querySelectorAll('.split')) box.defaultChecked = kept.split === 'true'
   for (const time of page.querySelectorAll('time[datetime]')) {
     const at = new Date(time.dateTime), minutes = -at.getTimezoneOffset(), iso = ms => new Date(ms).toISOString()
     const zone = minutes ? (minutes < 0 ? '-' : '+') + iso(Math.abs(minutes) * 6e4).slice(11, 16) : ''
@@ -192,7 +194,7 @@ addEventListener('input', e => {
   clearTimeout(typing)
   const form = e.target.form
   if (e.target.id === 'all') for (const box of document.querySelectorAll('tbody .pick')) box.checked = e.target.checked
-  if (e.target.matches('.split')) for (const box of document.querySelectorAll('.split')) localStorage.split = box.checked = e.target.checked
+  if (e.target.matches('.split')) for (const box of document.querySelectorAll('.split')) kept.split = box.checked = e.target.checked
   if ('names' in e.target.dataset) { // The id follows the name until somebody types another one.
     const id = form.elements.id, proposed = e.target.value.trim().replaceAll(' ', '-')
     if (!id.value || id.value === id.dataset.proposed) id.value = id.dataset.proposed = /^[\w-]{1,64}$/.test(proposed) ? proposed : ''

@@ -50,6 +50,7 @@ pub enum Command {
         command: Box<ConfigCommand>,
     },
     /// List, create and delete namespaces
+    #[command(alias = "ns")]
     Namespace {
         #[command(flatten)]
         options: Options,

@@ -43,6 +43,7 @@ pub enum ContextCommand {
     /// List the contexts
     List,
     /// Remove a context
+    #[command(alias = "delete")]
     Remove {
         /// The name of the context
         name: String,

@@ -52,6 +52,8 @@ impl Contexts {
     /// Changes the file, unless `change` fails or changes nothing.
     pub(crate) fn update<T>(change: impl FnOnce(&mut Self) -> anyhow::Result<T>) -> anyhow::Result<T> {
         let path = std::env::home_dir().context("there is no home folder")?.join(FILE);
+        // Without a folder that can be written, only a real change fails.
+        let _alone = crate::tokens::lock_beside(&path);
         let mut contexts = Self::read(&path)?;
         let before = serde_json::to_vec(&contexts)?;
         let result = change(&mut contexts)?;

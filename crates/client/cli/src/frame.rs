@@ -3,7 +3,7 @@
 use crate::advice::advice;
 use crate::connection::Connection;
 use crate::namespace_ids;
-use crate::options::{Options, WrongOption};
+use crate::options::Options;
 use crate::output::{self, note};
 use std::process::ExitCode;
 
@@ -45,8 +45,7 @@ async fn connect(options: Options, usage: Usage) -> anyhow::Result<Connection> {
     }
     if let Some(namespace) = namespace {
         let client = connection.client()?;
-        let parsed = namespace_ids::parse(&namespace, &client).await;
-        connection.namespace = parsed.map_err(|error| WrongOption(format!("{error:#}")))?;
+        connection.namespace = namespace_ids::parse(&namespace, &client).await?;
     }
     if let (Usage::Writes | Usage::LogsIn, Some(name)) = (usage, connection.context()) {
         note(format!("using the context {name} ({})", connection.server.join(",")));
@@ -61,7 +60,7 @@ fn exit_code(ended: anyhow::Result<()>, advice: Option<String>) -> ExitCode {
         Err(error) if output::is_broken_pipe(&error) => ExitCode::SUCCESS,
         Err(error) => {
             note(output::sentence(&error) + &advice.map(|advice| format!("; {advice}")).unwrap_or_default());
-            ExitCode::from(if error.is::<WrongOption>() { 2 } else { 1 })
+            ExitCode::FAILURE
         }
     }
 }

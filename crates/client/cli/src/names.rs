@@ -70,12 +70,24 @@ pub(crate) async fn service(
         .into_iter()
         .filter_map(|parts| Some((parts, key(parts).ok()?)))
         .collect();
-    let service = match split.is_empty() {
-        true => whole,
-        false => choose(whole, &split, intent, client).await?,
+    let service = match &split[..] {
+        [] => whole,
+        // Releases have created the service `a/b`, whatever else exists.
+        [(Parts { namespace: None, .. }, other)] if intent == Intent::Create && *other.group() != default_group => {
+            note(format!(
+                "the slash counts as a part of the service's name; to name a group, write {}",
+                unambiguous(other)
+            ));
+            whole
+        }
+        _ => choose(whole, &split, intent, client).await?,
     };
     namespace_ids::check(service.namespace(), intent, connection, client).await?;
     Ok(service)
+}
+
+fn unambiguous(key: &ServiceKey) -> String {
+    format!("{}/{}@@{}", key.namespace(), key.group(), key.name())
 }
 
 /// Decides whether the slashes belong to the name of the service, by what the cluster has. In doubt they do, as in all releases.
@@ -98,7 +110,6 @@ async fn choose(
             found = Some(key);
         }
     }
-    let unambiguous = |key: &ServiceKey| format!("{}/{}@@{}", key.namespace(), key.group(), key.name());
     match (exists(&whole).await?, found) {
         (true, None) => return Ok(whole),
         (true, Some(other)) => {

@@ -7,22 +7,9 @@ use crate::output::{Format, note};
 use clap::Args;
 use muster_model::{GroupName, NamespaceId};
 use std::ffi::OsString;
-use std::fmt;
 use std::path::PathBuf;
 
 pub(crate) const DEFAULT_SERVER: &str = "127.0.0.1:8848";
-
-/// The error about an option that the parser cannot check alone. Like those of the parser, it ends a command with the exit code 2.
-#[derive(Debug)]
-pub(crate) struct WrongOption(pub(crate) String);
-
-impl fmt::Display for WrongOption {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for WrongOption {}
 
 /// The options of all commands.
 #[derive(Clone, Debug, Default, Args)]
@@ -142,7 +129,7 @@ impl Options {
             output: self.output,
         };
         if connection.identity.is_some() && connection.ca.is_none() {
-            return Err(WrongOption("--client-certificate needs --ca".to_owned()).into());
+            anyhow::bail!("--client-certificate needs --ca");
         }
         Ok((connection, self.namespace.or(addresses.namespace).or(context.namespace)))
     }

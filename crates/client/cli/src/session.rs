@@ -30,8 +30,19 @@ pub(crate) async fn login(
             .wall_ms()
             .saturating_add(login.ttl_seconds.saturating_mul(1_000)),
     };
-    connection.add_members(&mut stored).await;
-    let path = tokens::store(&stored).context("cannot store the login")?;
+    // A second user in a context must not change the user of the scripts that name these servers.
+    let user_of = |token: &str| Claims::of(token).map(|claims| claims.sub);
+    let is_other = |held: String| user_of(&held) != user_of(&stored.token);
+    let place = match connection.context() {
+        Some(name) if tokens::find(&connection.server).is_some_and(is_other) => format!("the context {name}"),
+        _ => {
+            connection.add_members(&mut stored).await;
+            tokens::store(&stored)
+                .context("cannot store the login")?
+                .display()
+                .to_string()
+        }
+    };
     let is_person = io::stdin().is_terminal();
     let remembered = Contexts::update(|contexts| remember(contexts, user, &stored.token, connection, is_person));
     let remark = match (remembered, &connection.origin) {
@@ -40,7 +51,7 @@ pub(crate) async fn login(
         (Err(error), _) => Some(format!("no context has this login: {error:#}")),
     };
     let minutes = counted(login.ttl_seconds / 60, "minute");
-    output.done(&format!("logged in for {minutes}; the token is in {}", path.display()))?;
+    output.done(&format!("logged in for {minutes}; the token is in {place}"))?;
     remark.into_iter().for_each(note);
     Ok(())
 }
@@ -116,13 +127,18 @@ pub(crate) async fn logout(connection: &Connection, client: &Client, output: &mu
     };
     let ended = client.logout(&token).await;
     tokens::remove(&token).context("cannot remove the stored login")?;
-    Contexts::update(|contexts| {
-        contexts
-            .all
-            .values_mut()
-            .for_each(|context| drop(context.token.take_if(|held| *held == token)));
-        Ok(())
-    })?;
+    let cleared = Contexts::update(|contexts| {
+        let all = contexts.all.iter_mut();
+        let names = all.filter_map(|(name, it)| it.token.take_if(|held| *held == token).map(|_| name.clone()));
+        Ok(names
+            .filter(|name| Some(&**name) != connection.context())
+            .collect::<Vec<_>>())
+    });
+    match cleared {
+        Ok(others) if others.is_empty() => {}
+        Ok(others) => note(format!("these contexts have had the same login: {}", others.join(", "))),
+        Err(error) => note(format!("a context may still have this login: {error:#}")),
+    }
     const STAYS: &str = "the token is no longer stored, but it stays valid until it expires";
     match ended {
         Ok(()) => {}

@@ -120,14 +120,21 @@ fn write(path: &Path, login: &Login) -> io::Result<()> {
     replace_lines(path, is_replaced, login.lines())
 }
 
+/// Keeps other commands from changing the files in the folder of `path`, until the result is dropped. Creates that folder.
+pub(crate) fn lock_beside(path: &Path) -> io::Result<fs::File> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    let file = fs::File::create(path.with_file_name("lock"))?;
+    // Some network file systems have no locks.
+    let _ = file.lock();
+    Ok(file)
+}
+
 fn replace_lines(
     path: &Path,
     is_replaced: impl Fn(&str) -> bool,
     new: impl IntoIterator<Item = String>,
 ) -> io::Result<()> {
-    if let Some(folder) = path.parent() {
-        fs::create_dir_all(folder)?;
-    }
+    let _alone = lock_beside(path)?;
     let held = match muster_text::read_lines(path) {
         Err(error) if error.is_not_found() => String::new(),
         read => read.map_err(io::Error::other)?,

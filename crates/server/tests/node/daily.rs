@@ -110,6 +110,7 @@ fn commands_follow_the_login_and_the_context_unless_they_name_a_server() {
         (&format!("context add ann --server {b}"), false, "", "exists already"),
         ("login ann --context ann", true, "logged in", "using the context ann"),
         ("whoami", true, "user:nacos", ""),
+        (&format!("whoami --server {a}"), true, "user:nacos", ""),
         ("context use ann", true, "namespace shop", ""),
         ("whoami", true, "user:ann\n", ""),
         (
@@ -289,6 +290,12 @@ fn every_form_of_a_name_leads_to_the_same_service_or_configuration() {
             "public/DEFAULT_GROUP/api/v1",
             "write public/api@@v1",
         ),
+        (
+            "instance register PAY/payments 127.0.0.1:4 --persistent -n dev",
+            true,
+            "dev/DEFAULT_GROUP/PAY/payments",
+            "write dev/PAY@@payments",
+        ),
         ("instance list public/DEFAULT_GROUP/api/v1", true, "127.0.0.1:2", ""),
         (
             "instance register api@@v1 127.0.0.1:3 --persistent",
@@ -303,6 +310,18 @@ fn every_form_of_a_name_leads_to_the_same_service_or_configuration() {
             "for the other service, write public/api@@v1",
         ),
     ]);
+}
+
+#[test]
+fn commands_that_change_contexts_at_the_same_time_lose_nothing() {
+    let user = User::new();
+    std::thread::scope(|scope| {
+        for number in 0..8 {
+            let (user, command) = (&user, format!("context add c{number} --server localhost"));
+            scope.spawn(move || user.expect(&[(&command, true, "added", "")]));
+        }
+    });
+    assert_eq!(user.json("context list").as_array().unwrap().len(), 8);
 }
 
 #[test]

@@ -76,6 +76,8 @@ impl Row {
                     None if self.namespace == "*" => (texts.all_namespaces()),
                     None => (self.namespace),
                 } }
+                // Names can be equal, and a permission that has a name in place of the id must look different.
+                @if let Some(it) = named.filter(|it| it.name != it.id) { code.dim { (format!("{:.8}", it.id)) } " " }
             }
             (word(kinds(texts), &self.kind).unwrap_or_default())
             @if self.group != "*" || self.name != "*" { " " code { (self.group) "/" (self.name) } }
