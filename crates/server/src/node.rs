@@ -14,7 +14,7 @@ use anyhow::Context;
 use muster_auth::Mode;
 use muster_consensus::Role;
 use muster_eureka::{LazyEureka, Server};
-use muster_link::Link;
+use muster_link::{ClientTls, Link};
 use muster_model::MemberId;
 use muster_net::tls::Members;
 use muster_operations::webhook::Webhook;
@@ -158,6 +158,7 @@ struct Node {
     transport: Arc<dyn Transport>,
     deadlines: Deadlines,
     leave_file: PathBuf,
+    client_tls: [ClientTls; 2],
     _peer_threads: Arc<Threads>,
 }
 
@@ -227,6 +228,7 @@ impl Node {
             transport,
             deadlines,
             leave_file,
+            client_tls: settings.tls.demands(),
             _peer_threads: Arc::new(peer_threads),
         };
         node.log_start(settings, &udp);
@@ -329,6 +331,7 @@ impl Node {
             transport: self.transport.clone(),
             eureka: Box::new(move || eureka.peers()),
             network: None,
+            tls: self.client_tls,
             clock: self.clock.clone(),
         }
     }

@@ -331,6 +331,7 @@ async fn every_get_answers_as_described() {
             "oauth_check_token_get",
             "admin_snapshot_save",
             "admin_migration_clients",
+            "admin_migration_difference",
             "v2_balance",
             "v2_keep_connections",
             "v2_move_connection",

@@ -848,6 +848,34 @@ async fn names_and_metadata_of_hostile_clients_are_shown_as_text() {
 }
 
 #[tokio::test]
+async fn copies_of_a_silent_site_are_neither_healthy_nor_editable_and_the_rule_has_fields() {
+    let (rig, mut site) = (Rig::open().await, muster_naming::SiteCopies::new("east"));
+    site.is_silent = true;
+    let copy = instance("10.9.0.1:80", Kind::Ephemeral).copied_from("east");
+    rig.bed.naming.set_sites(vec![site.clone()]);
+    rig.bed
+        .naming
+        .set_site_copies(&site, &service("far"), vec![copy.into()]);
+    let page = get(&rig, "/nacos/ui/service?name=far", "").await.body;
+    assert!(page.contains("east, which does not answer"), "{page}");
+    for text in ["All instances serve", "act=edit", "act=disable", r#"name="act""#] {
+        assert!(!page.contains(text), "{text}: {page}");
+    }
+    let form = "name=far&threshold=0&metadata=a%3Db&sites=failover&sites.minimum=3";
+    assert_eq!(post(&rig, "service", OWN, form).await.status, 303);
+    let metadata = rig.bed.snapshot(&service("far")).settings.metadata.clone();
+    assert_eq!(
+        ["a", "sites", "sites.minimum"].map(|key| metadata.get(key)),
+        ["b", "failover", "3"].map(Some)
+    );
+    let page = get(&rig, "/nacos/ui/service?name=far&tab=settings", "").await.body;
+    assert!(
+        page.contains(r#"value="failover" selected"#) && !page.contains("sites=failover"),
+        "{page}"
+    );
+}
+
+#[tokio::test]
 async fn settings_of_a_service_are_saved_and_wrong_ones_are_explained() {
     let rig = furnished(Rig::open().await).await;
     let saved = post(

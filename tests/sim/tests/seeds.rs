@@ -227,6 +227,19 @@ fn a_link_does_not_end_if_nacos_has_run_unread_before_it_stopped() {
     migrate(2, "failed-and-off");
 }
 
+#[test]
+fn a_backup_with_purged_history_rolls_nothing_back_and_conflicts_stay_named() {
+    migrate(2, "nacos-purged,conflicts,route-fails");
+}
+
+#[test]
+#[ignore = "slow: a further seed"]
+fn instances_without_a_namespace_and_the_end_of_a_beta_release_are_copied() {
+    for seed in [2, 4] {
+        migrate(seed, "empty-namespace,beta-stopped");
+    }
+}
+
 // Two clusters with the same name.
 
 #[test]
@@ -245,6 +258,12 @@ fn clusters_that_got_their_ids_by_an_upgrade_stay_apart() {
 }
 
 // Sites.
+
+#[test]
+#[ignore = "slow: a further seed"]
+fn a_removal_at_the_home_arrives_after_each_fault() {
+    run(0, "sites", &["--episodes", "removal-in-fault"]);
+}
 
 #[test]
 fn no_list_gets_shorter_while_instances_flap_and_the_nodes_of_two_sites_fail() {

@@ -5,7 +5,7 @@ use axum::Json;
 use axum::extract::State;
 use hyper::StatusCode;
 use muster_admin_model::envelopes::{DONE, Done};
-use muster_admin_model::migration::{MigrationPlan, MigrationReport, MovedClients, NacosSource, Side};
+use muster_admin_model::migration::{Difference, MigrationPlan, MigrationReport, MovedClients, NacosSource, Side};
 use muster_auth::{Auth, Mode, Request};
 use muster_http::code::Code;
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Endpoint};
@@ -64,6 +64,15 @@ pub(crate) fn routes() -> Routes<Admin> {
                 .within(WAIT),
         )
         .route(
+            Endpoint::get("/v3/admin/muster/migration/difference", ADMIN_WRITE, difference)
+                .named(
+                    "admin_migration_difference",
+                    "Shows both sides of a conflict or of an undecided difference",
+                )
+                .fails_with(&[409])
+                .within(WAIT),
+        )
+        .route(
             Endpoint::post("/v3/admin/muster/migration/resolve", ADMIN_WRITE, resolve)
                 .named(
                     "admin_migration_resolve",
@@ -113,6 +122,21 @@ async fn status(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<
         }
     }
     Ok(Json(report))
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct DifferenceName {
+    /// the name of a conflict, or of an undecided difference that is no account
+    difference: String,
+}
+
+async fn difference(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(DifferenceName { difference }): Params<DifferenceName>,
+) -> Result<Json<Difference>, Failure> {
+    linking(&admin.auth, &caller, "show difference").await?;
+    admin.link.difference(&difference).await.map(Json).map_err(failure)
 }
 
 #[derive(Deserialize, JsonSchema)]

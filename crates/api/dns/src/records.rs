@@ -115,8 +115,8 @@ fn used(snapshot: &ServiceSnapshot) -> Vec<&Instance> {
         .map(|one| &**one)
         .filter(|one| one.enabled)
         .collect();
-    let (settings, healthy) = (&snapshot.settings, used.iter().filter(|one| one.healthy).count());
-    let is_protected = settings.protect_threshold > 0.0 && settings.protects(healthy, used.len());
+    let settings = &snapshot.settings;
+    let is_protected = settings.protect_threshold > 0.0 && settings.protects_list(used.iter().copied());
     used.retain(|one| (one.healthy || is_protected) && one.weight.get() > 0.0);
     used
 }

@@ -1,6 +1,6 @@
 //! The settings of a service, apart from its instances.
 
-use crate::{ClusterName, Metadata};
+use crate::{ClusterName, Instance, Metadata};
 use std::collections::BTreeMap;
 
 /// The health check for persistent instances. These are the types of Nacos's `HealthChecker` that we support.
@@ -86,6 +86,19 @@ impl ServiceSettings {
     /// healthy instance is protected even at the default threshold 0.
     pub fn protects(&self, healthy: usize, total: usize) -> bool {
         total > 0 && healthy as f32 / total as f32 <= self.protect_threshold
+    }
+
+    /// Whether clients see all instances of this list as healthy. The site is chosen first: a list with instances of another site has
+    /// working ones, and is not protected.
+    pub fn protects_list<'a>(&self, list: impl IntoIterator<Item = &'a Instance>) -> bool {
+        let (mut healthy, mut total) = (0, 0);
+        for instance in list {
+            if instance.site().is_some() {
+                return false;
+            }
+            (healthy, total) = (healthy + usize::from(instance.healthy), total + 1);
+        }
+        self.protects(healthy, total)
     }
 
     /// Returns the health checker of a cluster: TCP if the cluster has no settings.

@@ -1,6 +1,6 @@
 //! The state of a service, such as healthy or degraded.
 
-use crate::{Instance, ServiceSettings, ServiceSnapshot};
+use crate::{Origin, ServiceSettings, ServiceSnapshot};
 use std::fmt;
 
 /// The state of a service. The worst comes first.
@@ -39,12 +39,13 @@ impl ServiceState {
             healthy,
             enabled,
             serving,
+            at_sites,
         } = instances;
         match () {
             () if total == 0 && subscribers > 0 => ServiceState::Missing,
             () if total == 0 => ServiceState::Empty,
             () if serving == 0 => ServiceState::Down,
-            () if healthy < total && settings.protects(healthy, total) => ServiceState::Protected,
+            () if healthy < total && at_sites == 0 && settings.protects(healthy, total) => ServiceState::Protected,
             () if healthy < total => ServiceState::Degraded,
             () if enabled < total => ServiceState::Draining,
             () => ServiceState::Healthy,
@@ -79,17 +80,22 @@ impl fmt::Display for ServiceState {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct InstanceCounts {
     pub total: usize,
+    /// Without the copies from a silent site, whose health is unknown.
     pub healthy: usize,
     pub enabled: usize,
     /// Healthy and enabled.
     pub serving: usize,
+    /// Copies from other sites.
+    pub at_sites: usize,
 }
 
 impl InstanceCounts {
     pub fn of(snapshot: &ServiceSnapshot) -> Self {
         let mut counts = Self::default();
         for instance in &snapshot.instances {
-            let Instance { healthy, enabled, .. } = **instance;
+            let healthy = instance.healthy && !matches!(instance.origin(), Origin::SilentSite(_));
+            let enabled = instance.enabled;
+            counts.at_sites += usize::from(instance.site().is_some());
             counts.total += 1;
             counts.healthy += usize::from(healthy);
             counts.enabled += usize::from(enabled);
@@ -102,7 +108,7 @@ impl InstanceCounts {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Host, InstanceKey, Kind, ServiceKey};
+    use crate::{Host, Instance, InstanceKey, Kind, ServiceKey};
     use std::sync::Arc;
 
     /// Returns the state of a service. Each instance is a pair of healthy and enabled.

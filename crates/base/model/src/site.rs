@@ -1,9 +1,6 @@
-//! Copies of the instances of other sites, and the rule by which a service lists them.
-//!
-//! The attachment of a copy is `@SITE`, a space, and the attachment of its original. Those of clients are JSON objects, so no client
-//! can pose as a copy. A field would take memory in each instance, also without sites.
+//! The rule by which a service lists the instances of other sites.
 
-use crate::{Instance, Kind, Metadata};
+use crate::Instance;
 
 /// Whose instances the clients of a service get.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -40,35 +37,5 @@ impl Instance {
     /// Whether clients send requests to it, apart from the protection threshold.
     pub fn is_usable(&self) -> bool {
         self.enabled && self.healthy && self.weight.get() > 0.0
-    }
-
-    /// Returns it as other sites list it. A copy is ephemeral, so that no export takes it for data of this cluster.
-    #[must_use]
-    pub fn copied_from(self, site: &str) -> Self {
-        let mark = Metadata::from_iter([("site".to_owned(), site.to_owned())]);
-        Self {
-            kind: Kind::Ephemeral,
-            metadata: self.metadata.merged(&mark),
-            edited: None,
-            attachment: Some(format!("@{site} {}", self.original_attachment().unwrap_or_default()).into()),
-            ..self
-        }
-    }
-
-    /// Returns the site where it is registered, unless that is this one.
-    pub fn site(&self) -> Option<&str> {
-        Some(self.origin()?.0)
-    }
-
-    /// Returns the attachment that it was registered with.
-    pub fn original_attachment(&self) -> Option<&str> {
-        match self.origin() {
-            Some((_, attachment)) => Some(attachment).filter(|text| !text.is_empty()),
-            None => self.attachment.as_deref(),
-        }
-    }
-
-    fn origin(&self) -> Option<(&str, &str)> {
-        self.attachment.as_ref()?.strip_prefix('@')?.split_once(' ')
     }
 }

@@ -6,7 +6,7 @@ use crate::servers::{Call, Repeat};
 use bytes::Bytes;
 use hyper::Method;
 use muster_admin_model::migration::{
-    MigrationPlan, MigrationReport, MigrationStatus, MovedClients, NacosSource, Side, Undecided,
+    Conflict, Difference, MigrationPlan, MigrationReport, MigrationStatus, MovedClients, NacosSource, Side, Undecided,
 };
 use serde::de::DeserializeOwned;
 use std::time::Duration;
@@ -42,6 +42,22 @@ impl Client {
             .iter()
             .map(|it| format!("{} {}", it.state, it.name))
             .collect();
+        self.resolve_lines(keep, &lines).await
+    }
+
+    /// Accepts that Nacos has won these [conflicts](MigrationReport::conflicts), so that they are no longer listed.
+    pub async fn accept_migration_conflicts(&self, conflicts: &[&Conflict]) -> Result<(), Error> {
+        let lines: Vec<_> = conflicts.iter().map(|it| format!("{} {}", it.state, it.name)).collect();
+        self.resolve_lines(Side::Nacos, &lines).await
+    }
+
+    /// Returns both sides of the conflict or the undecided difference with this name, with the time and the author of each change.
+    pub async fn migration_difference(&self, name: &str) -> Result<Difference, Error> {
+        self.migration(Method::GET, "/difference", &[("difference", name)])
+            .await
+    }
+
+    async fn resolve_lines(&self, keep: Side, lines: &[String]) -> Result<(), Error> {
         let form = [("keep", keep.as_str()), ("differences", &lines.join("\n"))];
         let done: Result<serde_json::Value, _> = self.migration(Method::POST, "/resolve", &form).await;
         done.map(drop)

@@ -72,6 +72,7 @@ pub enum Kind {
     Dns,
     Subscriber,
     Poller,
+    Nacos,
     #[serde(other)]
     Other,
 }

@@ -127,6 +127,12 @@ pub struct MigrationReport {
     /// The number of people who log in to Nacos through LDAP, and cannot log in to muster because `ldap.url` is not set. The plan names them.
     #[serde(default)]
     pub ldap_users: usize,
+    /// The conflicts that nobody has resolved yet. They are no reason to keep Nacos.
+    #[serde(default)]
+    pub conflicts: Vec<Conflict>,
+    /// The age of the last comparison of all data.
+    #[serde(default)]
+    pub compared_ms_ago: Option<u64>,
 }
 
 impl MigrationReport {
@@ -203,6 +209,77 @@ impl Undecided {
             (Side::Nacos, _, false) => "deleted in muster",
             (Side::Nacos, false, _) => "added in muster",
             (Side::Nacos, ..) => "replaced in muster",
+        }
+    }
+}
+
+/// Both sides have changed a configuration, and the change at Nacos has replaced that in muster.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "MigrationConflict")
+)]
+#[non_exhaustive]
+pub struct Conflict {
+    /// It begins with conflict/. Resolve it as an undecided difference, by keeping Nacos.
+    pub name: String,
+    pub state: String,
+    /// namespace/group/id
+    pub config: String,
+    /// The replaced version in muster's history. It can be a removal.
+    pub lost_version: u64,
+}
+
+impl Conflict {
+    pub fn new(name: String, state: String, config: String, lost_version: u64) -> Self {
+        Self {
+            name,
+            state,
+            config,
+            lost_version,
+        }
+    }
+}
+
+/// Both sides of a conflict, or of an undecided difference.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "MigrationDifference")
+)]
+#[non_exhaustive]
+pub struct Difference {
+    pub muster: SideState,
+    pub nacos: SideState,
+}
+
+impl Difference {
+    pub fn new(muster: SideState, nacos: SideState) -> Self {
+        Self { muster, nacos }
+    }
+}
+
+/// What one side has.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct SideState {
+    /// Absent if this side lacks it.
+    pub text: Option<String>,
+    /// The time of the last change that this side has recorded, by its own clock.
+    pub changed_ms: Option<u64>,
+    /// The user and the address of that change. Empty if unknown.
+    pub author: String,
+}
+
+impl SideState {
+    pub fn new(text: Option<String>, (changed_ms, author): (Option<u64>, String)) -> Self {
+        Self {
+            text,
+            changed_ms,
+            author,
         }
     }
 }

@@ -58,7 +58,7 @@ pub struct SiteStatus {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SiteService {
     pub name: String,
-    /// False if it lists all sites anyway.
+    /// Whether too few of its local instances are usable. False if it lists all sites anyway, or has never run at this site.
     pub has_failed_over: bool,
 }
 

@@ -102,12 +102,8 @@ impl<'a> Clusters<'a> {
 /// clients depend on: disabled instances count, and a service without any healthy instance is protected at the default
 /// threshold 0.
 pub(crate) fn protected(snapshot: &ServiceSnapshot, clusters: &Clusters<'_>) -> bool {
-    let (mut total, mut healthy) = (0, 0);
-    for instance in snapshot.instances.iter().filter(|instance| clusters.admit(instance)) {
-        total += 1;
-        healthy += usize::from(instance.healthy);
-    }
-    snapshot.settings.protects(healthy, total)
+    let all = snapshot.instances.iter().map(|one| &**one);
+    snapshot.settings.protects_list(all.filter(|one| clusters.admit(one)))
 }
 
 /// The rule of Nacos 2: it applies only to services with settings of their own, and disabled instances do not count. A service without
@@ -116,16 +112,10 @@ pub(crate) fn protected_in_nacos_2(snapshot: &ServiceSnapshot, clusters: &Cluste
     if *snapshot.settings == ServiceSettings::default() {
         return false;
     }
-    let (mut total, mut healthy) = (0, 0);
-    for instance in snapshot
-        .instances
-        .iter()
-        .filter(|one| one.enabled && clusters.admit(one))
-    {
-        total += 1;
-        healthy += usize::from(instance.healthy);
-    }
-    snapshot.settings.protects(healthy, total)
+    let all = snapshot.instances.iter().map(|one| &**one);
+    snapshot
+        .settings
+        .protects_list(all.filter(|one| one.enabled && clusters.admit(one)))
 }
 
 struct List<'a> {

@@ -10,7 +10,6 @@ use crate::queue::each;
 use crate::reader::{Connection, HttpCopy};
 use hyper::Method;
 use muster_model::{Instance, InstanceKey, Kind, ServiceKey};
-use muster_naming::CopyOf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -66,7 +65,7 @@ pub(crate) async fn write(link: Connection<'_>, service: &ServiceKey) -> Result<
             reader.with_service(service, |state| state.written.remove(key));
         } else if !old.is_removed {
             let is_back = reader.with_service(service, |state| state.holds.listed().any(|it| it.key == *key));
-            let has_left_muster = CopyOf::instance(&old.instance).is_some();
+            let has_left_muster = old.instance.is_copy();
             if nacos.has_grpc() && new.is_none() && (is_back || has_left_muster) {
                 set_aside(link, service, &old.instance).await?;
             }
@@ -125,8 +124,8 @@ pub(crate) async fn renew(link: Connection<'_>) {
         for written in state.written.values_mut().filter(|written| !written.is_removed) {
             let since = now - written.renewed_at;
             // Only beats of the client are passed on, so that a dead one is noticed at Nacos in time.
-            let has_beaten = CopyOf::instance(&written.instance).is_some()
-                || idle(link, service, &written.instance).is_none_or(|idle| idle < since);
+            let has_beaten =
+                written.instance.is_copy() || idle(link, service, &written.instance).is_none_or(|idle| idle < since);
             if has_beaten && since >= written.instance.timings().interval / 2 {
                 written.renewed_at = now;
                 due.push(beat(link, service.clone(), written.instance.clone()));

@@ -17,6 +17,7 @@ pub(crate) async fn follow(link: Connection<'_>, key: &ConfigKey, doubt: Option<
     for tenant in link.nacos.tenants(key) {
         beta = beta.or(link.nacos.beta(tenant, key).await?);
     }
+    link.reader.with_config(key, |state| state.has_beta = beta.is_some());
     let (parts, context) = (&link.node.parts, link.node.context());
     let stored = StoredBase::read(&parts.persistent, format!("{START}{key}"));
     let digest = beta

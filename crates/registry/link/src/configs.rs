@@ -3,15 +3,16 @@
 use crate::decisions::{Finding, permitted};
 use crate::merge::{Doubt, MergeBase, Step, StoredBase};
 use crate::nacos::configs::md5;
+use crate::nacos::history::History;
 use crate::reader::Connection;
-use crate::{Error, betas, metrics};
+use crate::{Error, betas, conflicts, metrics};
 use muster_admin_model::migration::Side;
 use muster_config::{Entry, Expect, known_format};
 use muster_model::{ConfigDraft, ConfigKey};
 use serde_json::json;
 use std::collections::BTreeSet;
 
-pub(crate) const START: &str = "config/";
+pub(crate) const START: &str = crate::merge::CONFIG;
 pub(crate) const TWO_CONTENTS: &str = "Nacos has one content in the default namespace, and another one under the namespace id `public`, \
     which muster does not keep apart; decide at Nacos: make them equal, delete one, or move it to another namespace";
 /// In this group, Dubbo lists the applications that offer an interface. Each adds itself.
@@ -62,6 +63,7 @@ struct AtNacos<'k> {
     tenant: &'k str,
     draft: ConfigDraft,
     digests: Digests,
+    modified_ms: Option<u64>,
 }
 
 pub(crate) async fn compare(link: Connection<'_>, key: ConfigKey) {
@@ -89,9 +91,14 @@ async fn read<'k>(link: Connection<'_>, key: &'k ConfigKey) -> Result<Vec<AtNaco
     let mut rows = Vec::new();
     for tenant in link.nacos.tenants(key) {
         let draft = link.nacos.config(tenant, key, link.grpc).await?;
-        rows.extend(draft.map(|draft| {
+        rows.extend(draft.map(|(draft, modified_ms)| {
             let digests = Digests::of_draft(&draft);
-            AtNacos { tenant, draft, digests }
+            AtNacos {
+                tenant,
+                draft,
+                digests,
+                modified_ms,
+            }
         }));
     }
     Ok(rows)
@@ -111,7 +118,7 @@ async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, E
     let persistent = &node.parts.persistent;
     let entry = node.parts.configs.query(&node.context(), key).map_err(Error::failed)?;
     let is_restoring = node.is_restoring();
-    let mut stored = StoredBase::read(persistent, format!("{START}{key}"));
+    let stored = StoredBase::read(persistent, format!("{START}{key}"));
     let own = entry.as_ref().map(Digests::of_entry);
     let has_two_contents = matches!(&rows[..], [one, other] if one.digests.content != other.digests.content);
     if has_two_contents {
@@ -131,7 +138,7 @@ async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, E
     }
     let doubt = match step {
         Step::ToNacos | Step::Conflict if is_restoring => Some(Doubt::Restored),
-        Step::ToMuster | Step::Conflict if !history.explains(stored.base.history, base.is_some(), other.is_some()) => {
+        Step::ToMuster | Step::Conflict if !history.explains(&stored.base, other.is_some()) => {
             if nacos.history(key).await? != history {
                 reader.due_configs.add(key.clone(), node.now());
                 return Err(Error::failed("it has just changed at Nacos"));
@@ -143,6 +150,7 @@ async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, E
     let mut next = MergeBase {
         details: other.map(|it| it.details.clone()),
         history: Some(history.last_id()),
+        modified_ms: rows.first().and_then(|row| row.modified_ms),
         ..MergeBase::of(other.map(|it| &*it.content))
     };
     let own_now = || {
@@ -154,19 +162,17 @@ async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, E
         // So that a person sees both questions together. After a failure, this one follows the decision.
         let _ = betas::follow(link, key, doubt).await;
     }
+    if let Some(version) = stored.base.lost_version {
+        conflicts::name(node, key, version, Default::default()).await?;
+    }
     match permitted? {
         Step::Equal if base.as_ref() == other => {
-            next.lost_version = stored.base.lost_version;
             // A restore can bring back rows that Nacos has removed.
             let is_current = stored.base.question.is_some() || other.is_some() && history.last_id() > 0;
             next.history = next.history.filter(|_| is_current).or(stored.base.history);
             next.history = next.history.or(other.map(|_| 0));
         }
-        Step::Equal => {
-            // The link may have been interrupted between replacing that version and storing the merge base.
-            let is_last = |lost: &u64| entry.as_ref().is_none_or(|entry| entry.version == lost + 1);
-            next.lost_version = stored.base.lost_version.filter(is_last);
-        }
+        Step::Equal => {}
         Step::ToNacos => {
             let sent = to_nacos(link, key, entry.as_ref(), &rows).await;
             reader.with_config(key, |state| state.pending.sent(digests[1], &sent));
@@ -174,7 +180,7 @@ async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, E
         }
         step => {
             let draft = rows.first().map(|row| row.draft.clone());
-            next.lost_version = to_muster(link, key, &mut stored, entry, draft, step == Step::Conflict).await?;
+            to_muster(link, key, entry, draft, (step == Step::Conflict).then_some(&history)).await?;
             reader.with_config(key, |state| state.pending.taken());
         }
     }
@@ -226,32 +232,25 @@ async fn to_nacos(
     Ok(())
 }
 
-/// Returns the number of the version that is lost in a conflict.
+/// `conflict` is the history of Nacos, if both sides have changed it.
 async fn to_muster(
     link: Connection<'_>,
     key: &ConfigKey,
-    stored: &mut StoredBase,
     entry: Option<Entry>,
     mut draft: Option<ConfigDraft>,
-    is_conflict: bool,
-) -> Result<Option<u64>, Error> {
+    conflict: Option<&History>,
+) -> Result<(), Error> {
     let (store, context) = (&link.node.parts.configs, link.node.context());
-    let mut lost = entry.as_ref().filter(|_| is_conflict);
-    if key.group.as_str() == DUBBO_MAPPINGS
-        && draft.is_some()
-        && let Some(own) = lost.take()
-    {
-        draft = draft.map(|draft| merged(draft, &own.content));
-    }
-    // It is named before it is replaced, because the connection can end at any time.
-    let version = lost.map(|lost| lost.version);
-    if version.is_some() && version != stored.base.lost_version {
-        metrics::CONFLICTS.inc();
-        tracing::warn!(config = %key, version, "both sides have changed a configuration, and Nacos wins");
-        let (persistent, mut named) = (&link.node.parts.persistent, stored.base.clone());
-        named.lost_version = version;
-        stored.replace(named, persistent, context.deadline).await?;
-        *stored = StoredBase::read(persistent, stored.name.clone());
+    match (conflict, &entry) {
+        (Some(_), Some(own)) if key.group.as_str() == DUBBO_MAPPINGS && draft.is_some() => {
+            draft = draft.map(|draft| merged(draft, &own.content));
+        }
+        // It is named before it is replaced, because the connection can end at any time.
+        (Some(history), _) => {
+            let lost = conflicts::last_write(link.node, key)?.map_or(0, |it| it.version);
+            conflicts::name(link.node, key, lost, history.last_write()).await?;
+        }
+        (None, _) => {}
     }
     let expect = Expect::unchanged(entry.as_ref());
     let written = match &draft {
@@ -260,7 +259,7 @@ async fn to_muster(
     };
     written.map_err(Error::failed)?;
     metrics::written(Side::Muster);
-    Ok(version)
+    Ok(())
 }
 
 /// Returns a list of applications with those of `other` added.

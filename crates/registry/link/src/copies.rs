@@ -2,10 +2,10 @@
 
 use crate::metrics;
 use crate::nacos::instances::NacosInstance;
-use muster_model::{Instance, ServiceKey};
+use muster_model::{Instance, Origin, ServiceKey};
+use muster_naming::Naming;
 use muster_naming::journal::{self, Journal, List};
 pub(crate) use muster_naming::journal::{Cursor, Mirror};
-use muster_naming::{CopyOf, Naming};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -25,12 +25,7 @@ pub(crate) struct ServiceCopies {
 
 impl ServiceCopies {
     pub(crate) fn new(service: &ServiceKey, instances: &[Arc<Instance>]) -> Self {
-        let sent = |it: &Arc<Instance>| {
-            (
-                NacosInstance::of(it),
-                CopyOf::instance(it) == Some(CopyOf::MovingClient),
-            )
-        };
+        let sent = |it: &Arc<Instance>| (NacosInstance::of(it), it.origin() == Origin::Moving);
         Self {
             service: [
                 service.namespace().as_str(),
@@ -45,12 +40,8 @@ impl ServiceCopies {
     pub(crate) fn parse(&self) -> Option<(ServiceKey, Vec<Arc<Instance>>)> {
         let [namespace, group, name] = &self.service;
         let copy = |(listed, moves): &(NacosInstance, bool)| {
-            let of = if *moves {
-                CopyOf::MovingClient
-            } else {
-                CopyOf::Registration
-            };
-            Some(Arc::new(of.copy(&listed.parse().ok()?)))
+            let of = if *moves { Origin::Moving } else { Origin::Nacos };
+            Some(Arc::new(listed.parse().ok()?.with_origin(of)))
         };
         let service = ServiceKey::parse(namespace, group, name).ok()?;
         Some((service, self.instances.iter().filter_map(copy).collect()))
@@ -113,8 +104,8 @@ mod tests {
     use muster_model::Kind;
     use muster_naming::testing::{Testbed, instance, service};
 
-    fn copies(of: CopyOf, count: u16) -> Vec<Arc<Instance>> {
-        let copy = |port| Arc::new(of.copy(&instance(&format!("10.0.0.1:{port}"), Kind::Ephemeral)));
+    fn copies(of: Origin<'_>, count: u16) -> Vec<Arc<Instance>> {
+        let copy = |port| Arc::new(instance(&format!("10.0.0.1:{port}"), Kind::Ephemeral).with_origin(of));
         (1..=count).map(copy).collect()
     }
 
@@ -122,10 +113,10 @@ mod tests {
     async fn a_mirror_confirms_copies_only_when_it_lists_them() {
         let beds = [Testbed::start(), Testbed::start()];
         let [reader, other] = [0, 1].map(|nth| Copies::new(beds[nth].naming.clone()));
-        reader.set(&service("a"), copies(CopyOf::MovingClient, 1));
+        reader.set(&service("a"), copies(Origin::Moving, 1));
         let held = reader.journal.latest();
-        reader.set(&service("large"), copies(CopyOf::Registration, 6_000));
-        reader.set(&service("a"), copies(CopyOf::MovingClient, 2));
+        reader.set(&service("large"), copies(Origin::Nacos, 6_000));
+        reader.set(&service("a"), copies(Origin::Moving, 2));
         let mut mirror = Mirror::default();
         for is_listed in [false, true] {
             let page = reader.page(mirror.cursor);
@@ -140,9 +131,9 @@ mod tests {
         let beds = [Testbed::start(), Testbed::start()];
         let [reader, other] = [0, 1].map(|nth| Copies::new(beds[nth].naming.clone()));
         let listed = |name| beds[1].snapshot(&service(name)).instances.to_vec();
-        other.set(&service("gone"), copies(CopyOf::Registration, 1));
-        reader.set(&service("large"), copies(CopyOf::Registration, 6_000));
-        reader.set(&service("a"), copies(CopyOf::MovingClient, 2));
+        other.set(&service("gone"), copies(Origin::Nacos, 1));
+        reader.set(&service("large"), copies(Origin::Nacos, 6_000));
+        reader.set(&service("a"), copies(Origin::Moving, 2));
         let mut mirror = Mirror::default();
         let mut fetch = || {
             let page = reader.page(mirror.cursor);
@@ -151,7 +142,7 @@ mod tests {
         };
         assert_eq!((fetch(), listed("gone").len()), ((1, false), 1));
         assert_eq!((fetch(), listed("gone").len()), ((1, true), 0));
-        assert_eq!(listed("a"), copies(CopyOf::MovingClient, 2));
+        assert_eq!(listed("a"), copies(Origin::Moving, 2));
         assert_eq!(fetch(), (0, true));
         reader.set(&service("a"), Vec::new());
         assert_eq!((fetch(), listed("a").len(), other.len()), ((1, true), 0, 6_000));

@@ -1,7 +1,6 @@
 //! Which copies muster lists for one service: what Nacos has listed last, and what is held although Nacos does not list it.
 
-use muster_model::{Instance, InstanceKey};
-use muster_naming::CopyOf;
+use muster_model::{Instance, InstanceKey, Origin};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -125,10 +124,10 @@ impl Holds {
 
     /// Returns the copies to list, sorted by key.
     pub(crate) fn copies(&self) -> Vec<Arc<Instance>> {
-        let listed = self.listed.iter().map(|(key, it)| (key, CopyOf::Registration.copy(it)));
+        let listed = self.listed.iter().map(|(key, it)| (key, it.with_origin(Origin::Nacos)));
         let held = self.held.iter().map(|(key, hold)| match hold.reason {
-            Reason::Unconfirmed => (key, CopyOf::Registration.copy(&hold.instance)),
-            Reason::ToMuster | Reason::ToNacos => (key, CopyOf::MovingClient.copy(&hold.instance)),
+            Reason::Unconfirmed => (key, hold.instance.with_origin(Origin::Nacos)),
+            Reason::ToMuster | Reason::ToNacos => (key, hold.instance.with_origin(Origin::Moving)),
         });
         let mut copies = BTreeMap::new();
         copies.extend(listed.chain(held));
@@ -143,8 +142,8 @@ mod tests {
     use muster_naming::testing::instance;
     use muster_runtime::Clock;
 
-    const MOVING: Option<CopyOf> = Some(CopyOf::MovingClient);
-    const LISTED: Option<CopyOf> = Some(CopyOf::Registration);
+    const MOVING: Option<Origin<'static>> = Some(Origin::Moving);
+    const LISTED: Option<Origin<'static>> = Some(Origin::Nacos);
 
     fn one() -> Instance {
         instance("10.0.0.1:80", Kind::Ephemeral)
@@ -157,9 +156,12 @@ mod tests {
         (holds, start)
     }
 
-    fn after(holds: &mut Holds, start: Instant, seconds: u64, is_here: bool) -> Option<CopyOf> {
+    fn after(holds: &mut Holds, start: Instant, seconds: u64, is_here: bool) -> Option<Origin<'static>> {
         holds.settle(start + Duration::from_secs(seconds), |_| is_here);
-        holds.copies().first().and_then(|copy| CopyOf::instance(copy))
+        let copy = holds.copies().pop()?;
+        [Origin::Moving, Origin::Nacos]
+            .into_iter()
+            .find(|origin| *origin == copy.origin())
     }
 
     #[test]

@@ -20,7 +20,9 @@
 mod accounts;
 mod beats;
 mod betas;
+mod blank;
 mod configs;
+mod conflicts;
 mod copies;
 mod decisions;
 mod edits;
@@ -51,4 +53,4 @@ mod stored;
 pub use error::Error;
 pub use link::Link;
 pub use nacos::network::{Channel, Network, Requests};
-pub use node::Parts;
+pub use node::{ClientTls, Parts};

@@ -5,16 +5,16 @@ use crate::peers::{self, PeerRequest, Purpose};
 use crate::reader::Reader;
 use crate::record::{self, Record};
 use crate::roles::Roles;
-use crate::{Error, accounts, decisions, merge, metrics, moves, plan, restores, selection, status};
+use crate::{Error, accounts, conflicts, decisions, merge, metrics, moves, plan, restores, selection, status};
 use bytes::Bytes;
 use muster_admin_model::migration::{
-    MOVED_MAX, MigrationPlan, MigrationReport, MissingKind, MovedClients, NacosSource, RESOLVED_MAX, Side,
+    Difference, MOVED_MAX, MigrationPlan, MigrationReport, MissingKind, MovedClients, NacosSource, RESOLVED_MAX, Side,
 };
 use muster_auth::Request;
+use muster_naming::copying::response;
 use muster_persistent::{Transaction, Write};
 use muster_runtime::{TaskKind, Tasks};
 use muster_transport::HandlerError;
-use serde::Serialize;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::time::timeout;
@@ -40,20 +40,7 @@ impl Link {
             node: Arc::new(Node::new(parts)),
             reader: None.into(),
         });
-        // Weak, because the transport owns its handlers.
-        let weak = Arc::downgrade(&roles);
-        let answering = tasks.clone();
-        let handler = move |_, request| {
-            let (roles, tasks) = (weak.upgrade(), answering.clone());
-            async move {
-                let roles = roles.ok_or(HandlerError::NotReady)?;
-                // The answers can take long, and must not delay the threads for other members.
-                tasks
-                    .within(async move { Box::pin(answer(&roles, request)).await })
-                    .await
-            }
-        };
-        peers::RPC.serve(&*roles.node.parts.transport, handler);
+        roles.node.members().serve(&roles, tasks, answer);
         let running = roles.clone();
         tasks.spawn_until_shutdown("link", TaskKind::Critical, async move { Box::pin(running.run()).await });
         let mut is_loaded = roles.node.is_loaded.subscribe();
@@ -151,7 +138,10 @@ impl Link {
             undecided.extend(accounts::undecided(node, read));
         }
         undecided.retain(|it| given.contains(&(&it.state, &it.name)));
-        if let Some(name) = names.iter().find(|name| undecided.iter().all(|it| it.name != **name)) {
+        let mut seen = conflicts::all(node);
+        seen.retain(|it| keep == Side::Nacos && given.contains(&(&it.state, &it.name)));
+        let is_known = |name: &str| undecided.iter().any(|it| it.name == name) || seen.iter().any(|it| it.name == name);
+        if let Some(name) = names.iter().find(|name| !is_known(name)) {
             return Err(Error::Failed(format!(
                 "{name:?} has changed meanwhile; see `muster migrate status`"
             )));
@@ -159,7 +149,20 @@ impl Link {
         if let Some(at_nacos) = &at_nacos {
             accounts::resolve(node, request, at_nacos, keep, &names).await?;
         }
+        for conflict in &seen {
+            conflicts::forget(node, conflict).await?;
+        }
         decisions::answer(node, keep, &undecided).await
+    }
+
+    /// Returns both sides of a conflict, or of an undecided difference that is no account. It has the contents of configurations.
+    ///
+    /// # Errors
+    /// There is no such difference, or Nacos cannot be read.
+    pub async fn difference(&self, name: &str) -> Result<Difference, Error> {
+        let node = &self.roles()?.node;
+        let source = node.source(stored_record(node).await?.0)?;
+        Box::pin(conflicts::difference(node, &source, name)).await
     }
 
     /// Runs a restore that ends by `deadline`. What it changes is not copied to Nacos until a person says so.
@@ -186,9 +189,9 @@ impl Link {
     /// There is no link, or it does not work.
     pub async fn clients_of(&self, side: Side, service: String) -> Result<Vec<String>, Error> {
         let roles = self.roles()?;
-        match roles.node.reader() {
-            member if member == roles.node.id() => Box::pin(own_clients_of(roles, side, &service)).await,
-            member => peers::ask(&roles.node, member, &PeerRequest::ClientsOf(side, service)).await,
+        match roles.node.members().other_reader() {
+            None => Box::pin(own_clients_of(roles, side, &service)).await,
+            Some(member) => peers::ask(&roles.node, member, &PeerRequest::ClientsOf(side, service)).await,
         }
     }
 
@@ -214,10 +217,10 @@ impl Link {
         };
         let (node, parts) = (&roles.node, &roles.node.parts);
         let is_idle = parts.persistent.value(record::KEY).is_none() && (parts.eureka)().is_empty();
-        match node.reader() {
-            member if member == node.id() || is_idle => Box::pin(own_status(roles, purpose)).await,
-            member if purpose == Purpose::Command => peers::ask(node, member, &PeerRequest::Status).await,
-            member => match peers::ask(node, member, &PeerRequest::StatusFor(purpose)).await {
+        match node.members().other_reader().filter(|_| !is_idle) {
+            None => Box::pin(own_status(roles, purpose)).await,
+            Some(member) if purpose == Purpose::Command => peers::ask(node, member, &PeerRequest::Status).await,
+            Some(member) => match peers::ask(node, member, &PeerRequest::StatusFor(purpose)).await {
                 // Version 0.2.0 knows only this request, whose answer does not tell whether it was safe to stop Nacos.
                 Err(_) => {
                     let mut report: MigrationReport = peers::ask(node, member, &PeerRequest::Status).await?;
@@ -238,9 +241,9 @@ impl Link {
             return Err(Error::Invalid(format!("at most {MOVED_MAX} clients move at once")));
         }
         let roles = self.roles()?;
-        match roles.node.reader() {
-            member if member == roles.node.id() => Box::pin(own_move(roles, to, &ids)).await,
-            member => peers::ask(&roles.node, member, &PeerRequest::Move(to, ids)).await,
+        match roles.node.members().other_reader() {
+            None => Box::pin(own_move(roles, to, &ids)).await,
+            Some(member) => peers::ask(&roles.node, member, &PeerRequest::Move(to, ids)).await,
         }
     }
 
@@ -364,33 +367,28 @@ async fn own_move(roles: &Roles, to: Side, ids: &[String]) -> Result<MovedClient
     }
 }
 
-async fn answer(roles: &Roles, request: PeerRequest) -> Result<Bytes, HandlerError> {
-    fn json(answer: Result<impl Serialize, Error>) -> Result<Bytes, HandlerError> {
-        let json = serde_json::to_vec(&answer);
-        json.map(Bytes::from)
-            .map_err(|error| HandlerError::Failed(error.to_string()))
-    }
-    let node = &roles.node;
+async fn answer(roles: Arc<Roles>, request: PeerRequest) -> Result<Bytes, HandlerError> {
+    let (roles, node) = (&*roles, &roles.node);
     match request {
         // The caller would drop the copies that this node does not know yet.
         PeerRequest::Copies(_) if !*node.is_loaded.borrow() => Err(HandlerError::NotReady),
         PeerRequest::Copies(cursor) => {
             let _ = timeout(COPIES_WAIT, node.copies.journal.changed(cursor)).await;
-            json(Ok(node.copies.page(cursor)))
+            response(Ok::<_, Error>(node.copies.page(cursor)))
         }
         PeerRequest::Fetched(cursor) => {
             let fetched = timeout(FETCHED_WITHIN, node.copies.fetched(cursor)).await;
             let late = |_| Error::failed("no client was asked to move, because a node lacks the copies; try again");
-            json(fetched.map(|()| Vec::<()>::new()).map_err(late))
+            response(fetched.map(|()| Vec::<()>::new()).map_err(late))
         }
-        PeerRequest::Status => json(own_status(roles, Purpose::Command).await),
-        PeerRequest::StatusFor(purpose) => json(own_status(roles, purpose).await),
-        PeerRequest::Move(to, ids) => json(own_move(roles, to, &ids).await),
-        PeerRequest::ClientsOf(side, service) => json(own_clients_of(roles, side, &service).await),
-        PeerRequest::Registering(service) => json(Ok(selection::at_this_node(node, &service))),
-        PeerRequest::Clients => json(Ok(peers::clients(node))),
-        PeerRequest::Published(ids) => json(Ok(peers::published(node, &ids))),
-        PeerRequest::Dismiss(ids) => json(Ok(peers::dismiss(node, &ids).await)),
+        PeerRequest::Status => response(own_status(roles, Purpose::Command).await),
+        PeerRequest::StatusFor(purpose) => response(own_status(roles, purpose).await),
+        PeerRequest::Move(to, ids) => response(own_move(roles, to, &ids).await),
+        PeerRequest::ClientsOf(side, service) => response(own_clients_of(roles, side, &service).await),
+        PeerRequest::Registering(service) => response(Ok::<_, Error>(selection::at_this_node(node, &service))),
+        PeerRequest::Clients => response(Ok::<_, Error>(peers::clients(node))),
+        PeerRequest::Published(ids) => response(Ok::<_, Error>(peers::published(node, &ids))),
+        PeerRequest::Dismiss(ids) => response(Ok::<_, Error>(peers::dismiss(node, &ids).await)),
     }
 }
 

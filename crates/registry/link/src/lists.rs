@@ -34,7 +34,8 @@ pub(crate) fn note_service(
 
 pub(crate) async fn services(link: Connection<'_>, namespaces: &BTreeSet<String>) -> Result<(), Error> {
     let mut refused = BTreeMap::new();
-    for namespace in namespaces {
+    // For the empty id, Nacos would answer with the services of `public`.
+    for namespace in namespaces.iter().filter(|id| !id.is_empty()) {
         for it in link.nacos.services(namespace, true).await? {
             let names = [&**namespace, &it.group_name, &it.service_name];
             let refusal = note_service(link.reader, names, Some(it.fingerprint()));

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 use std::time::Instant;
 
 pub(crate) const PREFIX: &str = "link/common/";
+/// The start of the names of the merge bases of configurations.
+pub(crate) const CONFIG: &str = "config/";
 /// The writes to Nacos that are remembered for one thing until Nacos shows the last of them.
 const SENT_MAX: usize = 16;
 /// With this many merge bases, further removals are not remembered.
@@ -18,7 +20,7 @@ const BASES_MAX: usize = 200_000;
 pub(crate) struct MergeBase {
     /// `None` if neither side had the thing.
     pub(crate) digest: Option<String>,
-    /// The version of a configuration in muster that this state has replaced in a conflict.
+    /// Of a conflict: the version in muster that it has replaced. Up to version 0.3.0, the merge base of the configuration has it.
     pub(crate) lost_version: Option<u64>,
     /// The digest of the details of a configuration, or of the roles of a user.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -26,6 +28,12 @@ pub(crate) struct MergeBase {
     /// The id of the last row in Nacos's history of a configuration, and 0 for an instance. It stays after a removal.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) history: Option<u64>,
+    /// When Nacos has written this configuration, by its own clock.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) modified_ms: Option<u64>,
+    /// Of a conflict: who has made the change at Nacos.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) author: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) question: Option<Question>,
 }
@@ -243,10 +251,11 @@ mod tests {
     }
 
     #[test]
-    fn both_formats_stay_readable() {
+    fn all_formats_stay_readable() {
         let first = r#"{"digest":"a","lost_version":3}"#;
         let second = r#"{"digest":"a","lost_version":null,"details":"d","history":7,"question":{"doubt":"Restored","sides":["b",null],"keep":"nacos"}}"#;
-        for text in [first, second] {
+        let third = r#"{"digest":null,"lost_version":3,"modified_ms":5,"author":"ann"}"#;
+        for text in [first, second, third] {
             let base: MergeBase = serde_json::from_str(text).unwrap();
             assert_eq!(serde_json::to_string(&base).unwrap(), text);
         }

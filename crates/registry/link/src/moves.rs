@@ -7,6 +7,7 @@ use crate::holds::{HOLD, Reason};
 use crate::nacos::Nacos;
 use crate::nacos::clients::Publication;
 use crate::nacos::instances::NacosInstance;
+use crate::node::ClientTls;
 use crate::peers::{self, PeerRequest};
 use crate::queue::each;
 use crate::reader::Reader;
@@ -103,6 +104,17 @@ fn of_connections(reader: &Reader, is_meant: impl Fn(&str) -> bool) -> Vec<Publi
 pub(crate) async fn to_muster(reader: &Reader, ids: &[String]) -> Result<MovedClients, Error> {
     let before = connections(reader).await?;
     let chosen: Vec<_> = before.iter().filter(|(_, client)| ids.contains(&client.id)).collect();
+    if matches!(reader.node.parts.tls[1], ClientTls::Required | ClientTls::Mutual) {
+        for nth in 0..reader.source.record().servers.len() {
+            let all = reader.source.connect(nth).await?.connections_and_tls().await?;
+            if let Some((client, _)) = all.iter().find(|(it, has_tls)| !has_tls && ids.contains(&it.id)) {
+                return Err(Error::Failed(format!(
+                    "no client was asked to move, because muster accepts only TLS, and Nacos reports none for the client at {}; set tls.grpc_plaintext_too",
+                    client.host
+                )));
+            }
+        }
+    }
     let asking: Vec<_> = chosen
         .iter()
         .map(|(nacos, client)| published_by(reader, nacos, client))

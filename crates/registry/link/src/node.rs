@@ -7,9 +7,9 @@ use crate::nacos::network::Network;
 use crate::record::Record;
 use muster_admin_model::migration::EurekaPeer;
 use muster_auth::Auth;
-use muster_membership::View;
-use muster_model::{Instance, Kind, MemberId, ServiceKey, ServiceSnapshot};
-use muster_naming::{Context, CopyOf, Naming};
+use muster_model::{Instance, Kind, Origin, ServiceKey, ServiceSnapshot};
+use muster_naming::copying::Members;
+use muster_naming::{Context, Naming};
 use muster_net::connections::ConnectionList;
 use muster_persistent::Persistent;
 use muster_runtime::Clock;
@@ -27,6 +27,17 @@ const WRITE_WITHIN: Duration = Duration::from_secs(5);
 /// the epoch.
 pub(crate) const RESTORES: &str = "link/restore/";
 
+/// What a listener of this node demands of clients.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum ClientTls {
+    #[default]
+    Off,
+    Optional,
+    Required,
+    /// Clients also need a certificate.
+    Mutual,
+}
+
 /// The parts of a node that the link uses.
 pub struct Parts {
     pub naming: Naming,
@@ -38,6 +49,8 @@ pub struct Parts {
     /// Returns the Eureka servers that the cluster replaces, as this node knows them.
     pub eureka: Box<dyn Fn() -> Vec<EurekaPeer> + Send + Sync>,
     pub clock: Clock,
+    /// Of the listeners for HTTP and for gRPC.
+    pub tls: [ClientTls; 2],
     /// Replaces the network of this machine.
     pub network: Option<Arc<dyn Network>>,
 }
@@ -78,24 +91,12 @@ impl Node {
         Context::unrestricted(self.now(), self.deadline())
     }
 
-    fn view(&self) -> Arc<View> {
-        self.parts.naming.membership().view()
-    }
-
-    pub(crate) fn id(&self) -> MemberId {
-        self.view().local
-    }
-
-    /// The members that serve clients, by id.
-    pub(crate) fn serving(&self) -> Vec<MemberId> {
-        let view = self.view();
-        let serving = view.members.iter().filter(|seen| seen.alive && seen.ready);
-        serving.map(|seen| seen.member.id).collect()
-    }
-
-    /// The member that reads Nacos. A node that is cut off, or starts alone, reads for itself.
-    pub(crate) fn reader(&self) -> MemberId {
-        self.serving().first().copied().unwrap_or(self.id())
+    pub(crate) fn members(&self) -> Members<'_> {
+        Members {
+            naming: &self.parts.naming,
+            transport: &*self.parts.transport,
+            clock: &self.parts.clock,
+        }
     }
 
     pub(crate) fn persistent_instances(&self) -> Vec<(ServiceKey, Arc<Instance>)> {
@@ -118,15 +119,18 @@ impl Node {
 
     /// Whether this node may change what either side stores. The same node replicates with Eureka servers.
     pub(crate) fn may_write(&self) -> bool {
-        let view = self.view();
+        let view = self.parts.naming.membership().view();
         view.quorum && view.is_first_serving()
     }
 }
 
 /// Returns the instances of which Nacos gets a copy: the ephemeral ones of muster's clients, and those of clients that move.
 pub(crate) fn exported(snapshot: &ServiceSnapshot) -> Vec<Arc<Instance>> {
-    let is_exported = |it: &&Arc<Instance>| {
-        it.kind == Kind::Ephemeral && it.site().is_none() && CopyOf::instance(it) != Some(CopyOf::Registration)
-    };
+    let is_exported = |it: &&Arc<Instance>| it.kind == Kind::Ephemeral && is_own(it);
     snapshot.instances.iter().filter(is_exported).cloned().collect()
+}
+
+/// Whether an instance belongs to this cluster, or to a client that moves.
+pub(crate) fn is_own(instance: &Instance) -> bool {
+    matches!(instance.origin(), Origin::Here | Origin::Moving)
 }

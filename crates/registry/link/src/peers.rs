@@ -4,12 +4,12 @@ use crate::Error;
 use crate::copies::{Cursor, ServiceCopies};
 use crate::nacos::clients::app_name;
 use crate::node::Node;
-use bytes::Bytes;
 use futures_util::future::join_all;
 use muster_admin_model::migration::{MigrationClient, Side};
 use muster_model::MemberId;
+use muster_naming::copying::Request;
 use muster_net::connections::ConnectionInfo;
-use muster_transport::{Route, Rpc};
+use muster_transport::Route;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -19,15 +19,6 @@ use tokio::time::{sleep, timeout};
 const REDIRECT_WAIT: Duration = Duration::from_secs(10);
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// Both messages are JSON. The response is a `Result` with an [`Error`]. It stays encoded here, because its type depends on the request.
-pub(crate) const RPC: Rpc<PeerRequest, Bytes> = Rpc {
-    route: Route::Link,
-    encode_request: |request| serde_json::to_vec(request).expect("a request contains no map").into(),
-    decode_request: |body| serde_json::from_slice(&body).map_err(|error| error.to_string()),
-    encode_response: |json| Ok(json.clone()),
-    decode_response: |json, _| Ok(json),
-};
-
 /// Who asks for the status.
 #[derive(Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) enum Purpose {
@@ -36,7 +27,7 @@ pub(crate) enum Purpose {
     Finish,
 }
 
-/// A request to another member.
+/// A request to another member. The response is a `Result` with an [`Error`].
 #[derive(Clone, Deserialize, Serialize)]
 pub(crate) enum PeerRequest {
     /// Waits a moment if nothing has changed.
@@ -56,11 +47,14 @@ pub(crate) enum PeerRequest {
     Registering(String),
 }
 
-impl PeerRequest {
+impl Request for PeerRequest {
+    const ROUTE: Route = Route::Link;
+
     fn timeout(&self) -> Duration {
         Duration::from_secs(match self {
-            PeerRequest::Move(..) | PeerRequest::ClientsOf(..) | PeerRequest::StatusFor(Purpose::Finish) => 90,
-            PeerRequest::Status | PeerRequest::StatusFor(_) => 25,
+            PeerRequest::Move(..) | PeerRequest::ClientsOf(..) => 90,
+            PeerRequest::StatusFor(Purpose::Page) => 25,
+            PeerRequest::Status | PeerRequest::StatusFor(_) => 115,
             PeerRequest::Fetched(_) | PeerRequest::Dismiss(_) => 20,
             PeerRequest::Copies(_) | PeerRequest::Clients | PeerRequest::Published(_) | PeerRequest::Registering(_) => {
                 5
@@ -70,11 +64,7 @@ impl PeerRequest {
 }
 
 pub(crate) async fn ask<T: DeserializeOwned>(node: &Node, member: MemberId, request: &PeerRequest) -> Result<T, Error> {
-    let answer = RPC
-        .call(&*node.parts.transport, member, request, request.timeout())
-        .await;
-    let answer = answer.map_err(|error| Error::Failed(format!("member {} does not answer: {error}", member.0)))?;
-    serde_json::from_slice(&answer).map_err(Error::failed)?
+    node.members().ask(member, request).await.map_err(Error::Failed)?
 }
 
 /// Asks the other members that have clients, and joins their lists. A member that is behind keeps those that cannot move.
@@ -93,7 +83,7 @@ pub(crate) async fn ask_others<T: DeserializeOwned>(node: &Node, request: PeerRe
 }
 
 pub(crate) fn id_of(node: &Node, connection: &ConnectionInfo) -> String {
-    format!("{}/{}", node.id().0, connection.name)
+    format!("{}/{}", node.members().id().0, connection.name)
 }
 
 fn chosen(node: &Node, ids: &[String]) -> Vec<ConnectionInfo> {

@@ -3,12 +3,12 @@
 use crate::merge::StoredBase;
 use crate::nacos::clients::Accounts;
 use crate::nacos::{Catalog, Nacos, Session, Source};
-use crate::node::{Node, exported};
+use crate::node::{ClientTls, Node, exported};
 use crate::record::Record;
 use crate::{Error, accounts, configs, status, stored};
 use muster_admin_model::migration::{MigrationPlan, NacosNamespace};
 use muster_auth::{ADMIN_ROLE, Mode, Request};
-use muster_model::{Instance, ServiceKey};
+use muster_model::{ConfigKey, Instance, ServiceKey};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,6 +18,9 @@ const REFUSALS_MAX: usize = 100;
 /// The time for comparing the passwords of Nacos with its default. One takes 60 ms.
 const PASSWORDS_WITHIN: Duration = Duration::from_secs(5);
 
+/// The groups in which Nacos 3 stores one configuration for each entry of its AI registry.
+const AI_GROUPS: [(&str, &str); 2] = [("mcp-server-versions", "MCP servers"), ("agent", "agents")];
+
 /// Returns the plan, and the accounts of Nacos.
 pub(crate) async fn survey(
     node: &Node,
@@ -26,9 +29,16 @@ pub(crate) async fn survey(
 ) -> Result<(MigrationPlan, Accounts), Error> {
     let record = source.record();
     let nacos = source.connect(0).await?;
+    let mut with_tls = Vec::new();
     for nth in 0..record.servers.len() {
         let server = source.connect(nth).await?;
-        server.connections().await?;
+        with_tls.extend(
+            server
+                .connections_and_tls()
+                .await?
+                .into_iter()
+                .map(|(_, has_tls)| has_tls),
+        );
         if server.has_grpc() {
             Session::open(&server).await?;
         }
@@ -44,11 +54,16 @@ pub(crate) async fn survey(
             "Nacos has {members} servers, and the link knows {named}; name all, so that it can list and move all clients"
         ));
     }
+    plan.notes
+        .extend(tls_notes(node.parts.tls, nacos.url.starts_with("https:"), &with_tls));
     if !nacos.lists_clients() {
         plan.notes.push(
             "Nacos before 2.2 does not list clients that use HTTP; the link sees only their instances".to_owned(),
         );
     }
+    plan.notes.extend(nacos.is_v3().then(|| {
+        "Nacos's AI registry is not moved: clients of its MCP servers, agents and prompts still need Nacos".to_owned()
+    }));
     let (mut namespaces, mut refusals) = (BTreeMap::new(), Vec::new());
     let instances = survey_services(node, &nacos, &mut namespaces, &mut refusals).await?;
     let configs = survey_configs(node, &nacos, &mut namespaces, &mut refusals).await?;
@@ -91,6 +106,56 @@ pub(crate) async fn survey(
     plan.notes.extend(refusals);
     plan.notes.extend(writes(node, is_linked, &configs, &instances));
     Ok((plan, accounts))
+}
+
+/// Names the clients that muster's listeners would refuse. `with_tls` says of each gRPC client of Nacos whether it uses TLS.
+fn tls_notes(muster: [ClientTls; 2], is_https: bool, with_tls: &[bool]) -> Vec<String> {
+    let at_nacos = [
+        ("http", !is_https, is_https),
+        (
+            "grpc",
+            !is_https || with_tls.contains(&false),
+            is_https || with_tls.contains(&true),
+        ),
+    ];
+    let mut notes = Vec::new();
+    for (demand, (port, has_plaintext, has_tls)) in muster.into_iter().zip(at_nacos) {
+        let is_required = matches!(demand, ClientTls::Required | ClientTls::Mutual);
+        let warnings = [
+            (
+                is_required && has_plaintext,
+                format!("without TLS, which muster refuses; set tls.{port}_plaintext_too"),
+            ),
+            (
+                demand == ClientTls::Mutual,
+                "without a certificate of tls.client_authority, which muster refuses".to_owned(),
+            ),
+            (
+                demand == ClientTls::Off && has_tls,
+                "with TLS, which muster does not offer; set tls.certificate, unless a proxy ends TLS".to_owned(),
+            ),
+        ];
+        let warnings = warnings.into_iter().filter(|(applies, _)| *applies);
+        notes.extend(warnings.map(|(_, text)| format!("{port} clients lose their instances if they move {text}")));
+    }
+    notes
+}
+
+/// Reads one configuration as the link would. A proxy or a build of Nacos can lack a route, and then nothing would be copied.
+async fn probe(nacos: &Nacos, key: &ConfigKey) -> Result<(), Error> {
+    let failed = |what: &'static str| {
+        move |error| {
+            Error::Failed(format!(
+                "cannot read {what} of {key}, so nothing can be copied: {error}"
+            ))
+        }
+    };
+    nacos.history(key).await.map_err(failed("the history"))?;
+    for tenant in nacos.tenants(key) {
+        nacos.config(tenant, key, None).await.map_err(failed("the content"))?;
+        nacos.beta(tenant, key).await.map_err(failed("the beta release"))?;
+    }
+    Ok(())
 }
 
 /// The digests of the contents of each configuration at Nacos, by its name.
@@ -142,9 +207,18 @@ async fn survey_services(
     refusals: &mut Vec<String>,
 ) -> Result<BTreeSet<String>, Error> {
     let (mut catalog, mut addresses) = (Catalog::default(), BTreeSet::new());
-    match nacos.names().await? {
-        Some(names) => catalog.namespaces.extend(names.into_keys()),
+    let names = nacos.names().await?;
+    match &names {
+        Some(names) => catalog
+            .namespaces
+            .extend(names.keys().filter(|id| !id.is_empty()).cloned()),
         None => catalog.search(nacos).await?,
+    }
+    for key in BTreeSet::from_iter(catalog.take_blank(names.as_ref())) {
+        refusals.push(format!(
+            "service {}: Nacos has it under the empty namespace id, which muster joins with public",
+            stored::name_of(&key)
+        ));
     }
     catalog
         .namespaces
@@ -200,7 +274,23 @@ async fn survey_configs(
 ) -> Result<Contents, Error> {
     let (store, context, mut names) = (&node.parts.configs, node.context(), Contents::new());
     let limits = store.limits();
-    for row in nacos.configs().await? {
+    let rows = nacos.configs().await?;
+    if let Some(key) = rows.iter().find_map(|row| row.key().ok()) {
+        probe(nacos, &key).await?;
+    }
+    for (group, what) in AI_GROUPS.iter().filter(|_| nacos.is_v3()) {
+        let count = rows
+            .iter()
+            .filter(|row| row.group == *group)
+            .map(|row| row.name())
+            .collect::<BTreeSet<_>>()
+            .len();
+        refusals.splice(
+            0..0,
+            (count > 0).then(|| format!("{what} stay behind at Nacos, because muster has no AI registry: {count}")),
+        );
+    }
+    for row in rows {
         let is_known = names.contains_key(&row.name());
         names.entry(row.name()).or_default().insert(row.md5.clone());
         if is_known {
@@ -298,5 +388,34 @@ fn survey_accounts(node: &Node, request: &Request, token: &str, accounts: &Accou
             "these users exist in muster, and keep the password and the roles that they have there: {}",
             both.join(", ")
         ));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ClientTls::{Mutual, Off, Optional, Required};
+
+    #[test]
+    fn the_plan_warns_of_each_mixture_of_tls_that_loses_clients() {
+        for (muster, is_https, clients, words) in [
+            ([Off, Off], false, &[false][..], &[][..]),
+            ([Optional, Optional], false, &[false, true], &[]),
+            ([Required, Required], true, &[true], &[]),
+            (
+                [Required, Required],
+                false,
+                &[],
+                &["http_plaintext_too", "grpc_plaintext_too"],
+            ),
+            ([Required, Required], true, &[false], &["grpc_plaintext_too"]),
+            ([Required, Mutual], true, &[true], &["client_authority"]),
+            ([Off, Off], false, &[true], &["tls.certificate"]),
+        ] {
+            let notes = super::tls_notes(muster, is_https, clients);
+            assert!(
+                notes.len() == words.len() && notes.iter().zip(words).all(|(note, word)| note.contains(word)),
+                "{notes:?}"
+            );
+        }
     }
 }

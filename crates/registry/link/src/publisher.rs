@@ -1,11 +1,11 @@
 //! Registers copies of muster's instances at Nacos, over gRPC. They leave with their connection, so two nodes register the same ones.
 //! Nacos lists equal instances once.
 
-use crate::Error;
 use crate::nacos::instances::{NacosInstance, is_oversized};
 use crate::nacos::{Caller, Session, Source};
 use crate::node::{Node, exported};
 use crate::queue::Queue;
+use crate::{Error, blank};
 use futures_util::future::join_all;
 use muster_model::{Instance, ServiceKey};
 use parking_lot::Mutex;
@@ -118,12 +118,13 @@ impl Shard {
         let batch = |instances: &[Arc<Instance>]| -> Vec<_> {
             instances.iter().map(|it| NacosInstance::copy(it, link)).collect()
         };
-        let mut outcome = caller.publish(&service, &batch(&instances)).await;
+        let is_blank = blank::is_used(node, &service);
+        let mut outcome = caller.publish(&service, &batch(&instances), is_blank).await;
         let mut refusal = outcome.clone().err();
         // One such instance fails its whole batch.
         if matches!(outcome, Err(Error::Refused { .. })) && instances.iter().any(|it| is_oversized(it)) {
             instances.retain(|it| !is_oversized(it));
-            outcome = caller.publish(&service, &batch(&instances)).await;
+            outcome = caller.publish(&service, &batch(&instances), is_blank).await;
         }
         if matches!(outcome, Err(Error::Refused { status: 400, .. })) && instances.is_empty() {
             (outcome, refusal) = (Ok(()), None);

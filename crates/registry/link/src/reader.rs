@@ -9,8 +9,7 @@ use crate::nacos::{Caller, Nacos, Source};
 use crate::node::Node;
 use crate::queue::Queue;
 use muster_admin_model::migration::{Agreement, MigrationClient};
-use muster_model::{ConfigKey, Instance, InstanceKey, ServiceKey};
-use muster_naming::CopyOf;
+use muster_model::{ConfigKey, Instance, InstanceKey, Origin, ServiceKey};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -20,6 +19,8 @@ use tokio::sync::{Notify, watch};
 /// Two sides that are not equal for this time differ. Before, a change is on its way.
 const DIFFERS_AFTER: Duration = Duration::from_secs(10);
 const COPYING_READ_EVERY: Duration = Duration::from_secs(1);
+/// For edits that are made again, and for running beta releases.
+const WORK_READ_EVERY: Duration = Duration::from_secs(3);
 const DIFFERING_READ_EVERY: Duration = Duration::from_secs(10);
 const UNDECIDED_READ_EVERY: Duration = Duration::from_secs(60);
 /// A Nacos that fails for longer without refusing connections still runs, and may accept changes.
@@ -57,7 +58,7 @@ impl Outcome {
     pub(crate) fn is_due(&self, has_work: bool, now: Instant) -> bool {
         let after = |pause| self.read_at.is_none_or(|at| now >= at + pause);
         match self.state {
-            Agreement::Equal => has_work && after(COPYING_READ_EVERY),
+            Agreement::Equal => has_work && after(WORK_READ_EVERY),
             Agreement::Unread | Agreement::Copying => after(COPYING_READ_EVERY),
             Agreement::Differs if self.is_undecided => after(UNDECIDED_READ_EVERY),
             Agreement::Differs => after(DIFFERING_READ_EVERY),
@@ -137,6 +138,8 @@ pub(crate) struct Service {
     /// Whether its settings were compared since the link has connected.
     pub(crate) are_settings_watched: bool,
     pub(crate) is_subscribed: bool,
+    /// Whether Nacos lists it under the empty namespace id.
+    pub(crate) is_blank: bool,
     pub(crate) fingerprint: Option<u64>,
 }
 
@@ -150,6 +153,8 @@ pub(crate) struct Config {
     pub(crate) is_listened: bool,
     /// Whether its beta release was compared since the link has connected.
     pub(crate) is_beta_watched: bool,
+    /// Nacos does not push the end of a beta release to the link.
+    pub(crate) has_beta: bool,
 }
 
 #[derive(Default)]
@@ -223,8 +228,8 @@ impl Reader {
             let copies = node.copies.journal.list(&key);
             let holds = &mut services.entry(key).or_default().holds;
             for copy in copies {
-                match CopyOf::instance(&copy) {
-                    Some(CopyOf::MovingClient) => holds.hold((*copy).clone(), Reason::ToMuster, now, HOLD),
+                match copy.origin() {
+                    Origin::Moving => holds.hold((*copy).clone(), Reason::ToMuster, now, HOLD),
                     _ => holds.hold((*copy).clone(), Reason::Unconfirmed, now, keep),
                 }
             }

@@ -9,36 +9,34 @@ use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
 
 const LOOK_EVERY: Duration = Duration::from_millis(20);
-/// A pass that is too long to wait for counts for this many times its duration, so that a later request finds it.
-const KEPT_TIMES: u32 = 10;
-/// For a page, each pass counts that long, and at least for this time.
-const PAGE_KEPT_MIN: Duration = Duration::from_secs(30);
+/// A page asks every second, and shows the age of the last pass. That counts for this many times its duration, and at least this long.
+const PAGE_KEPT: (u32, Duration) = (10, Duration::from_secs(30));
 
 /// How long a request waits. A pass that began before it may have to end first.
 fn patience(purpose: Purpose) -> Duration {
-    Duration::from_secs(if purpose == Purpose::Finish { 70 } else { 8 })
+    Duration::from_secs(if purpose == Purpose::Page { 8 } else { 100 })
 }
 
 fn counts(pass: Option<(Instant, Instant)>, asked: Instant, purpose: Purpose) -> bool {
-    pass.is_some_and(|(begun, ended)| {
-        let kept = match ended - begun {
-            took if purpose == Purpose::Page => PAGE_KEPT_MIN.max(took * KEPT_TIMES),
-            took if took > patience(purpose) / 2 => took * KEPT_TIMES,
-            _ => return begun >= asked,
-        };
-        asked < ended + kept
+    pass.is_some_and(|(begun, ended)| match purpose {
+        Purpose::Page => asked < ended + PAGE_KEPT.1.max((ended - begun) * PAGE_KEPT.0),
+        Purpose::Command | Purpose::Finish => begun >= asked,
     })
 }
 
 /// Has everything read again. Returns whether that has ended in time.
 pub(crate) async fn ask(reader: &Reader, purpose: Purpose) -> bool {
-    let (asked, mut passes) = (reader.node.now(), reader.rechecked.subscribe());
+    let (asked, passes) = (reader.node.now(), &reader.rechecked);
     if !counts(*passes.borrow(), asked, purpose) {
         reader.recheck.notify_one();
     }
-    timeout(patience(purpose), passes.wait_for(|pass| counts(*pass, asked, purpose)))
-        .await
-        .is_ok()
+    let can_end = || reader.nacos().is_ok() && reader.health.lock().accounts_failure.is_none();
+    let waiting = async {
+        while !counts(*passes.borrow(), asked, purpose) && can_end() {
+            sleep(LOOK_EVERY).await;
+        }
+    };
+    timeout(patience(purpose), waiting).await.is_ok() && counts(*passes.borrow(), asked, purpose)
 }
 
 /// Does what [`ask`] asks for, until Nacos fails.
@@ -77,14 +75,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pass_counts_for_later_commands_only_if_it_is_too_long_to_wait_for() {
+    fn a_command_gets_only_a_pass_that_began_after_it() {
         let start = muster_runtime::Clock::system().now();
         let at = |seconds| start + Duration::from_secs(seconds);
         for (pass, asked, purpose, is_counted) in [
             ((1, 2), 0, Purpose::Command, true),
             ((1, 2), 2, Purpose::Command, false),
-            ((0, 20), 219, Purpose::Command, true),
-            ((0, 20), 220, Purpose::Command, false),
+            ((0, 20), 219, Purpose::Page, true),
+            ((0, 20), 21, Purpose::Command, false),
             ((0, 20), 21, Purpose::Finish, false),
             ((1, 2), 31, Purpose::Page, true),
         ] {

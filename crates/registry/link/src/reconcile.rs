@@ -6,16 +6,18 @@
 use crate::lists::note_service;
 use crate::merge::{self, StoredBase};
 use crate::nacos::{Catalog, Message, Nacos, Session};
+use crate::node::is_own;
 use crate::publisher::CHANGES_EVERY;
+use crate::queue::Queue;
 use crate::reader::{CONFIGS, Connection, Reader, SERVICES};
 use crate::{Error, accounts, beats, betas, configs, lists, metrics, recheck, restores, services, stored};
 use muster_admin_model::migration::Agreement;
 use muster_model::{ConfigKey, NamespaceId, ServiceKey};
-use muster_naming::CopyOf;
 use muster_persistent::{KeysChanged, config_name};
 use std::collections::{BTreeMap, HashMap};
 use std::convert::Infallible;
-use std::time::Duration;
+use std::hash::Hash;
+use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 const ROUND: Duration = Duration::from_secs(1);
@@ -24,6 +26,8 @@ const HOLDS_EVERY: Duration = Duration::from_millis(250);
 const LIST_ROUNDS: usize = 30;
 /// Nacos 1 has no pushes for the link, so its complete lists are read all the time. They may take this part of it.
 const BUSY_PART: u32 = 10;
+/// What Nacos does not push is read again within this many rounds, unless a round would have more than the second number.
+const READ_AGAIN: (usize, usize) = (100, 10);
 const DENIED_PAUSE: Duration = Duration::from_secs(10);
 
 /// Reads Nacos until it is dropped.
@@ -61,7 +65,7 @@ async fn keep(reader: &Reader) {
             unread += usize::from(service.outcome.state == Agreement::Unread);
         }
         for (key, config) in reader.configs.lock().iter() {
-            if config.outcome.is_due(false, now) {
+            if config.outcome.is_due(config.has_beta, now) {
                 reader.due_configs.add(key.clone(), now);
             }
             differences += usize::from(config.outcome.state == Agreement::Differs);
@@ -148,6 +152,12 @@ async fn watch_services(link: Connection<'_>) -> Result<Infallible, Error> {
             Some(names) => catalog.namespaces = names.keys().cloned().collect(),
             None => catalog.search(nacos).await?,
         }
+        for key in catalog.take_blank(names.as_ref()) {
+            if !reader.with_service(&key, |state| std::mem::replace(&mut state.is_blank, true)) {
+                reader.namespaces.lock().insert(key.namespace().to_string());
+                reader.due_services.add(key, node.now());
+            }
+        }
         reader.namespaces.lock().extend(catalog.namespaces.iter().cloned());
         if round % LIST_ROUNDS == 0 || !nacos.has_grpc() {
             lists::services(link, &catalog.namespaces).await?;
@@ -166,10 +176,7 @@ async fn watch_services(link: Connection<'_>) -> Result<Infallible, Error> {
         }
         reader.health.lock().has_listed[SERVICES] = true;
         // Nacos pushes no change of a health check, so one service after the other is read again.
-        let again = nth_key(&reader.services.lock(), round);
-        again
-            .into_iter()
-            .for_each(|key| reader.due_services.add(key, node.now()));
+        read_again(&reader.services.lock(), &reader.due_services, round, node.now());
         round += 1;
         sleep(pause(link, node.now() - begun)).await;
     }
@@ -193,8 +200,11 @@ async fn note_counted(
     Ok(())
 }
 
-fn nth_key<K: Clone, V>(all: &HashMap<K, V>, round: usize) -> Option<K> {
-    all.keys().nth(round % all.len().max(1)).cloned()
+/// Has the next few of `all` compared.
+fn read_again<K: Clone + Eq + Hash, V>(all: &HashMap<K, V>, due: &Queue<K>, round: usize, now: Instant) {
+    let count = all.len().div_ceil(READ_AGAIN.0).min(READ_AGAIN.1);
+    let next = all.keys().cycle().skip(round * count % all.len().max(1));
+    next.take(count).for_each(|key| due.add(key.clone(), now));
 }
 
 fn pause(link: Connection<'_>, busy: Duration) -> Duration {
@@ -236,10 +246,7 @@ async fn watch_configs(link: Connection<'_>) -> Result<Infallible, Error> {
         }
         reader.health.lock().has_listed[CONFIGS] = true;
         // Nacos pushes a beta release only to its clients.
-        let again = nth_key(&reader.configs.lock(), round);
-        again
-            .into_iter()
-            .for_each(|key| reader.due_configs.add(key, node.now()));
+        read_again(&reader.configs.lock(), &reader.due_configs, round, node.now());
         round += 1;
         sleep(pause(link, node.now() - begun)).await;
     }
@@ -251,11 +258,7 @@ async fn watch_own_services(link: Connection<'_>) -> Result<Infallible, Error> {
     loop {
         for snapshot in changes.take(|| reader.services.lock().keys().cloned().collect()) {
             let key = &snapshot.key;
-            let own = snapshot
-                .instances
-                .iter()
-                .filter(|it| it.site().is_none() && CopyOf::instance(it) != Some(CopyOf::Registration));
-            let own: Vec<_> = own.cloned().collect();
+            let own: Vec<_> = snapshot.instances.iter().filter(|it| is_own(it)).cloned().collect();
             let is_same = reader
                 .services
                 .lock()

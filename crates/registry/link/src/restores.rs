@@ -35,7 +35,7 @@ pub(crate) async fn begin(node: &Node, deadline: Instant) -> Result<Option<Strin
     }
     let left_ms = deadline.saturating_duration_since(node.now()).as_millis() as u64;
     let (key, until_ms) = (
-        format!("{RESTORES}{}", node.id().0),
+        format!("{RESTORES}{}", node.members().id().0),
         node.parts.clock.wall_ms() + left_ms + MARGIN_MS,
     );
     write(node, &key, Some(until_ms.to_string())).await?;

@@ -9,6 +9,7 @@ use crate::reader::Reader;
 use crate::record::{self, Record};
 use crate::{metrics, publisher, reconcile};
 use muster_model::MemberId;
+use muster_naming::copying;
 use muster_persistent::KeysChanged;
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -48,10 +49,18 @@ impl Roles {
             let record = Record::stored(persistent).map(|(record, _)| record);
             node.parts.naming.set_linked(record.is_some());
             match record.map(|record| node.source(record)) {
-                Some(Ok(source)) => tokio::select! {
-                    () = self.follow(&source, &mut keys) => self.stop_reading(),
-                    _ = async { tokio::join!(self.read(&source), self.publish(&source)) } => {}
-                },
+                Some(Ok(source)) => {
+                    let mut copying = Copying {
+                        roles: self,
+                        source: &source,
+                        mirror: Mirror::default(),
+                    };
+                    tokio::select! {
+                        () = self.follow(&source, &mut keys) => {}
+                        () = node.members().follow(&mut copying) => {}
+                        () = self.publish(&source) => {}
+                    }
+                }
                 ended => {
                     if let Some(Err(error)) = ended {
                         tracing::error!(%error, "cannot start the link with Nacos");
@@ -78,44 +87,14 @@ impl Roles {
         }
     }
 
-    fn stop_reading(&self) {
-        *self.reader.lock() = None;
-        metrics::DELAY.set(0.0);
-        metrics::DIFFERENCES.set(0);
-    }
-
-    async fn read(&self, source: &Arc<Source>) {
-        let node = &self.node;
-        loop {
-            let member = node.reader();
-            let replaced = async {
-                while node.reader() == member {
-                    sleep(LOOK_EVERY).await;
-                }
-            };
-            if member == node.id() {
-                let reader = Arc::new(Reader::new(node.clone(), source.clone()));
-                *self.reader.lock() = Some(reader.clone());
-                tokio::select! {
-                    () = replaced => self.stop_reading(),
-                    () = Box::pin(reconcile::run(&reader)) => {}
-                }
-            } else {
-                tokio::select! {
-                    () = replaced => {}
-                    () = mirror(node, member) => {}
-                }
-            }
-        }
-    }
-
     async fn publish(&self, source: &Arc<Source>) {
         let node = &self.node;
         let place = || {
-            node.serving()
+            node.members()
+                .serving()
                 .into_iter()
                 .take(PUBLISHERS)
-                .position(|member| member == node.id())
+                .position(|member| member == node.members().id())
         };
         loop {
             let Some(first) = place() else {
@@ -137,17 +116,43 @@ impl Roles {
     }
 }
 
-async fn mirror(node: &Node, reader: MemberId) {
-    let mut mirror = Mirror::default();
-    loop {
-        match peers::ask::<Page>(node, reader, &PeerRequest::Copies(mirror.cursor)).await {
+/// Gets the copies of Nacos's instances.
+struct Copying<'a> {
+    roles: &'a Roles,
+    source: &'a Arc<Source>,
+    mirror: Mirror,
+}
+
+impl copying::Source for Copying<'_> {
+    /// Only the reader may read Nacos, because it also writes to both sides.
+    async fn mirror(&mut self, reader: MemberId) -> bool {
+        let node = &self.roles.node;
+        match peers::ask::<Page>(node, reader, &PeerRequest::Copies(self.mirror.cursor)).await {
             Ok(page) => {
-                node.copies.apply(&mut mirror, &page);
-                if page.is_last {
-                    node.is_loaded.send_replace(true);
-                }
+                node.copies.apply(&mut self.mirror, &page);
+                node.is_loaded.send_modify(|is_loaded| *is_loaded |= page.is_last);
             }
             Err(_) => sleep(LOOK_EVERY).await,
         }
+        true
+    }
+
+    async fn read(&mut self) {
+        self.mirror = Mirror::default();
+        let reader = Arc::new(Reader::new(self.roles.node.clone(), self.source.clone()));
+        *self.roles.reader.lock() = Some(reader.clone());
+        let _reading = Reading(self.roles);
+        Box::pin(reconcile::run(&reader)).await;
+    }
+}
+
+/// Dropped when this node stops reading Nacos.
+struct Reading<'a>(&'a Roles);
+
+impl Drop for Reading<'_> {
+    fn drop(&mut self) {
+        *self.0.reader.lock() = None;
+        metrics::DELAY.set(0.0);
+        metrics::DIFFERENCES.set(0);
     }
 }

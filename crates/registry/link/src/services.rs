@@ -5,11 +5,10 @@ use crate::edits::{Step, edit_of};
 use crate::merge::StoredBase;
 use crate::nacos::instances::NacosInstance;
 use crate::reader::Connection;
-use crate::{Error, beats, metrics, stored};
+use crate::{Error, beats, blank, metrics, stored};
 use hyper::Method;
 use muster_admin_model::migration::Side;
-use muster_model::{Instance, InstanceKey, Kind, ServiceKey};
-use muster_naming::CopyOf;
+use muster_model::{Instance, InstanceKey, Kind, Origin, ServiceKey};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -65,7 +64,9 @@ async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(b
         unwritten = beats::write(link, service).await.err();
     }
     let read = nacos.service(service).await?;
-    let sorted = sort(link, service, read.as_ref().map_or(&[][..], |read| &read.instances));
+    let mut listed = blank::originals(link, service).await?;
+    listed.extend(read.iter().flat_map(|read| read.instances.iter().cloned()));
+    let sorted = sort(link, service, &listed);
     let NacosInstances {
         mut originals,
         copies,
@@ -95,7 +96,10 @@ async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(b
     reader.with_service(service, |state| state.lack.set(unequal.as_ref()));
     let of_copies = compare_copies(link, service, &copies).await;
     let of_copies = of_copies.map_or_else(Some, |difference| difference.map(Error::Behind));
-    Ok((read.is_some(), unequal.or(unwritten).or(of_copies)))
+    Ok((
+        read.is_some() || reader.with_service(service, |state| state.is_blank),
+        unequal.or(unwritten).or(of_copies),
+    ))
 }
 
 fn sort(link: Connection<'_>, service: &ServiceKey, listed: &[NacosInstance]) -> NacosInstances {
@@ -107,7 +111,7 @@ fn sort(link: Connection<'_>, service: &ServiceKey, listed: &[NacosInstance]) ->
             if persistent.contains(&instance.key) && !written.contains_key(&instance.key) {
                 instance.kind = Kind::Persistent;
             }
-            let checked = naming.check_registration(service, &CopyOf::Registration.copy(&instance));
+            let checked = naming.check_registration(service, &instance.with_origin(Origin::Nacos));
             checked.map_err(|error| format!("muster refuses {}: {error}", instance.key))?;
             Ok(instance)
         });
@@ -180,7 +184,7 @@ async fn compare_copies(
         if listed.is_empty() {
             beats::missing(link, service, key);
         }
-        if CopyOf::instance(original).is_some() || !node.may_write() {
+        if original.is_copy() || !node.may_write() {
             continue;
         }
         let step = reader.with_service(service, |state| {
@@ -216,5 +220,5 @@ async fn compare_copies(
 }
 
 fn is_same(original: &Arc<Instance>, copy: &Instance) -> bool {
-    CopyOf::Registration.copy(original) == CopyOf::Registration.copy(copy)
+    original.with_origin(Origin::Nacos) == copy.with_origin(Origin::Nacos)
 }

@@ -1,17 +1,15 @@
 //! Reports how far the migration is.
 
-use crate::merge::StoredBase;
 use crate::nacos::Source;
 use crate::peers::Purpose;
 use crate::reader::{CONFIGS, Clients, Config, Reader, SERVICES};
-use crate::{Error, accounts, betas, configs, decisions, peers, recheck, stored};
+use crate::{Error, accounts, betas, configs, conflicts, decisions, peers, recheck, stored};
 use futures_util::future::join_all;
 use muster_admin_model::migration::{
-    Agreement, LinkedConfig, LinkedService, MigrationClient, MigrationReport, Missing, MissingKind, NacosLink,
+    Agreement, Conflict, LinkedConfig, LinkedService, MigrationClient, MigrationReport, Missing, MissingKind, NacosLink,
 };
 use muster_model::Kind;
-use muster_naming::CopyOf;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -82,7 +80,10 @@ pub(crate) async fn status(reader: &Reader, purpose: Purpose) -> MigrationReport
 async fn checked_report(reader: &Reader, purpose: Purpose) -> MigrationReport {
     let node = &reader.node;
     let mut kept = reader.clients.lock().await;
-    let at_nacos = match kept.as_ref().filter(|(at, _)| node.now() < *at + CLIENTS_KEPT) {
+    let at_nacos = match kept
+        .as_ref()
+        .filter(|(at, _)| purpose == Purpose::Page && node.now() < *at + CLIENTS_KEPT)
+    {
         Some((_, clients)) => clients.clone(),
         None => {
             // After a failure, the accounts that were read last count.
@@ -111,7 +112,11 @@ fn report(
     is_read: bool,
 ) -> MigrationReport {
     let (node, mut report) = (&reader.node, MigrationReport::default());
-    report.undecided = decisions::undecided(node);
+    (report.undecided, report.conflicts) = (decisions::undecided(node), conflicts::all(node));
+    report.compared_ms_ago = reader
+        .rechecked
+        .borrow()
+        .map(|(begun, _)| (node.now() - begun).as_millis() as u64);
     let undecided_configs = report
         .undecided
         .iter()
@@ -128,7 +133,7 @@ fn report(
         report.ldap_users = accounts::ldap_users(node, accounts).len();
     }
     let is_reachable = reader.health.lock().failure.is_none();
-    let ((services, lacking), mut configs) = (services(reader, is_reachable), configs(reader));
+    let ((services, lacking), mut configs) = (services(reader, is_reachable), configs(reader, &report.conflicts));
     let lacks = |config: &&Config| config.lack.counts(is_reachable);
     let lacking_configs = reader.configs.lock().values().filter(lacks).count();
     let lacking_configs = lacking_configs.max(undecided_configs) + reader.refused[CONFIGS].lock().len();
@@ -178,7 +183,7 @@ fn report(
             .as_ref()
             .map(|it| it.version.to_string())
             .unwrap_or_default(),
-        member: node.id().0,
+        member: node.members().id().0,
         error: error.map(Error::to_string),
         delay_ms,
         missing: missing.map(|(kind, count)| Missing { kind, count }).collect(),
@@ -202,13 +207,7 @@ fn services(reader: &Reader, is_reachable: bool) -> (Vec<LinkedService>, usize) 
     let mut rows: Vec<_> = refused.collect();
     let mut lacking = rows.len();
     for (key, service) in reader.services.lock().iter() {
-        let own = |kind| {
-            service
-                .own
-                .iter()
-                .filter(|it| it.kind == kind && it.site().is_none() && CopyOf::instance(it).is_none())
-                .count()
-        };
+        let own = |kind| service.own.iter().filter(|it| it.kind == kind && !it.is_copy()).count();
         lacking += usize::from(service.lack.counts(is_reachable));
         rows.push(LinkedService {
             name: stored::name_of(key),
@@ -223,7 +222,7 @@ fn services(reader: &Reader, is_reachable: bool) -> (Vec<LinkedService>, usize) 
     (rows, lacking)
 }
 
-fn configs(reader: &Reader) -> Vec<LinkedConfig> {
+fn configs(reader: &Reader, conflicts: &[Conflict]) -> Vec<LinkedConfig> {
     let refused = reader.refused[CONFIGS].lock().clone().into_iter();
     let refused = refused.map(|(name, why)| LinkedConfig {
         name,
@@ -232,16 +231,12 @@ fn configs(reader: &Reader) -> Vec<LinkedConfig> {
         lost_version: None,
     });
     let mut rows: Vec<_> = refused.collect();
-    let persistent = &reader.node.parts.persistent;
-    rows.extend(reader.configs.lock().iter().map(|(key, config)| {
-        LinkedConfig {
-            name: key.to_string(),
-            state: config.outcome.state,
-            note: config.outcome.note.clone(),
-            lost_version: StoredBase::read(persistent, format!("{}{key}", configs::START))
-                .base
-                .lost_version,
-        }
+    let lost: HashMap<_, _> = conflicts.iter().map(|it| (&*it.config, it.lost_version)).collect();
+    rows.extend(reader.configs.lock().iter().map(|(key, config)| LinkedConfig {
+        name: key.to_string(),
+        state: config.outcome.state,
+        note: config.outcome.note.clone(),
+        lost_version: lost.get(&*key.to_string()).copied(),
     }));
     rows.sort_by(|a, b| {
         (a.state, a.lost_version.is_none(), &a.name).cmp(&(b.state, b.lost_version.is_none(), &b.name))

@@ -4,41 +4,9 @@
 //! copy cannot replace a registration, no client can make one, and a beat for a copy finds nothing.
 
 use muster_ephemeral::Ephemeral;
-use muster_model::{Instance, Kind, ServiceKey, ServiceSnapshot};
+use muster_model::{Instance, Origin, ServiceKey, ServiceSnapshot};
 use std::net::IpAddr;
-use std::sync::{Arc, LazyLock};
-
-/// What a copy stands for.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum CopyOf {
-    /// A registration at the other registry.
-    Registration,
-    /// A client that was asked to change sides. Both sides list it until it has registered again.
-    MovingClient,
-}
-
-/// The attachments that mark copies. Those of clients are JSON objects.
-static MARKS: LazyLock<[Arc<str>; 2]> = LazyLock::new(|| ["copy".into(), "moving".into()]);
-
-impl CopyOf {
-    /// Returns `None` for an instance that was registered in this cluster.
-    pub fn instance(instance: &Instance) -> Option<Self> {
-        let attachment = instance.attachment.as_ref()?;
-        [Self::Registration, Self::MovingClient]
-            .into_iter()
-            .find(|kind| MARKS[*kind as usize] == *attachment)
-    }
-
-    /// Returns a copy of `instance`.
-    pub fn copy(self, instance: &Instance) -> Instance {
-        Instance {
-            kind: Kind::Ephemeral,
-            edited: None,
-            attachment: Some(MARKS[self as usize].clone()),
-            ..instance.clone()
-        }
-    }
-}
+use std::sync::Arc;
 
 /// The copies of each service, sorted by key.
 #[derive(Default)]
@@ -88,7 +56,7 @@ impl Copies {
 pub(crate) fn may_beat_from(store: &Ephemeral, list: &ServiceSnapshot, host: IpAddr) -> bool {
     at_host(&list.instances, host).any(|instance| match store.lease(&list.key, &instance.key) {
         Some(lease) => lease.connected_to.is_none(),
-        None => CopyOf::instance(instance) == Some(CopyOf::Registration),
+        None => instance.origin() == Origin::Nacos,
     })
 }
 

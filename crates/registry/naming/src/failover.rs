@@ -3,7 +3,7 @@
 use crate::copies::Copies;
 use crate::journal::List;
 use arc_swap::ArcSwap;
-use muster_model::{Instance, Metadata, ServiceKey, SiteRule};
+use muster_model::{Instance, Metadata, Origin, ServiceKey, SiteRule};
 use parking_lot::Mutex;
 use std::collections::{HashMap, HashSet};
 use std::num::NonZeroUsize;
@@ -20,7 +20,7 @@ const REMEMBERED: Duration = Duration::from_secs(120);
 pub struct SiteCopies {
     pub(crate) name: Arc<str>,
     pub(crate) copies: Arc<Copies>,
-    /// Whether they may be out of date. Then they are the last choice.
+    /// Whether they may be out of date. Then they are listed only if no other instance is usable.
     pub is_silent: bool,
 }
 
@@ -41,6 +41,8 @@ pub enum SiteUse {
     Always,
     /// Too few other instances are usable.
     Needed,
+    /// As [`SiteUse::Needed`], for a service that this node has not seen running at its own site.
+    OnlyThere,
     /// It is not needed any more, and listed until then.
     Ending(Instant),
     /// It is not listed any more, and remembered until then.
@@ -61,11 +63,13 @@ pub(crate) fn parse_minimum(text: &str) -> Option<usize> {
 
 impl Failover {
     /// Returns the copies that a service lists beside its `local` instances. An instance hides those of later sites at its address.
+    /// `was_local` says whether the last list had local instances.
     pub(crate) fn choose(
         &self,
         service: &ServiceKey,
         local: &[Arc<Instance>],
         metadata: &Metadata,
+        was_local: impl Fn() -> bool,
         now: impl FnOnce() -> Instant,
     ) -> List {
         let (sites, mut chosen) = (self.sites.load(), List::new());
@@ -79,6 +83,9 @@ impl Failover {
         let minimum = metadata.get(SiteRule::MINIMUM_KEY).and_then(parse_minimum).unwrap_or(1);
         let mut usable = local.iter().filter(|it| it.is_usable()).count();
         let (mut taken, now) = (HashSet::new(), now());
+        // The usable instances that are known to run.
+        let mut living = usable;
+        let mut was_failed_over = false;
         for site in sites.iter() {
             let copies = site
                 .copies
@@ -92,20 +99,28 @@ impl Failover {
             let is_offered = shown.peek().is_some();
             let is_fresh = is_offered && !site.is_silent;
             let (key, mut uses) = ((service.clone(), site.name.clone()), self.uses.lock());
+            let has_failed_over =
+                |site: &SiteCopies| uses.get(&(service.clone(), site.name.clone())) == Some(&SiteUse::Needed);
+            let has_run_here = || was_local() || was_failed_over || sites.iter().any(has_failed_over);
+            let is_needed = is_offered && usable < minimum && (is_fresh || living == 0);
             let next = match uses.get(&key).copied() {
                 _ if is_fresh && rule == SiteRule::All => SiteUse::Always,
-                _ if is_offered && usable < minimum => SiteUse::Needed,
-                Some(SiteUse::Needed) if is_fresh => SiteUse::Ending(now + RETURN_AFTER),
+                _ if is_needed && local.is_empty() && !has_run_here() => SiteUse::OnlyThere,
+                _ if is_needed => SiteUse::Needed,
+                Some(SiteUse::Needed | SiteUse::OnlyThere) if is_fresh => SiteUse::Ending(now + RETURN_AFTER),
                 Some(SiteUse::Ending(until)) if is_fresh && now < until => SiteUse::Ending(until),
                 None | Some(SiteUse::Ended(_)) => continue,
                 Some(_) => SiteUse::Ended(now + REMEMBERED),
             };
-            uses.insert(key, next);
+            was_failed_over |= uses.insert(key, next) == Some(SiteUse::Needed);
             drop(uses);
             if !matches!(next, SiteUse::Ended(_)) {
                 for copy in shown.filter(|copy| taken.insert(copy.key.clone())) {
-                    chosen.push(copy.clone());
-                    usable += 1;
+                    chosen.push(match site.is_silent {
+                        true => Arc::new(copy.with_origin(Origin::SilentSite(&site.name))),
+                        false => copy.clone(),
+                    });
+                    (usable, living) = (usable + 1, living + usize::from(is_fresh));
                 }
             }
         }

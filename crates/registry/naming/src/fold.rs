@@ -87,20 +87,20 @@ pub(crate) fn kinds(instances: &[Arc<Instance>]) -> (usize, usize) {
 /// Whether the protection threshold shows unhealthy instances as healthy. This is the rule of Nacos 1.4. Nacos 2.x ignores
 /// services without settings, and disabled instances.
 pub(crate) fn masks(instances: &[Arc<Instance>], settings: &ServiceSettings) -> bool {
-    let healthy = instances.iter().filter(|instance| instance.healthy).count();
-    healthy < instances.len() && settings.protects(healthy, instances.len())
+    instances.iter().any(|one| !one.healthy) && settings.protects_list(instances.iter().map(|one| &**one))
 }
 
 /// Whether the protection threshold shows unhealthy instances as healthy although others are healthy, by the rule of Nacos 1.4 or
 /// by that of Nacos 2.x.
 pub(crate) fn masks_some(instances: &[Arc<Instance>], settings: &ServiceSettings) -> bool {
     [false, true].into_iter().any(|ignores_disabled| {
-        let (mut total, mut healthy) = (0, 0);
-        for instance in instances.iter().filter(|one| one.enabled || !ignores_disabled) {
-            total += 1;
-            healthy += usize::from(instance.healthy);
-        }
-        (1..total).contains(&healthy) && settings.protects(healthy, total)
+        let listed = || {
+            instances
+                .iter()
+                .map(|one| &**one)
+                .filter(move |one| one.enabled || !ignores_disabled)
+        };
+        listed().any(|one| one.healthy) && listed().any(|one| !one.healthy) && settings.protects_list(listed())
     })
 }
 

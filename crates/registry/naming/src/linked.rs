@@ -1,8 +1,8 @@
 //! Requests of the link with another registry, and what its copies mean for registrations and edits.
 
-use crate::copies::CopyOf;
+use crate::copies::Copies;
 use crate::{Context, Error, Naming};
-use muster_model::{Editor, Instance, InstanceEdit, InstanceKey, MetadataEdit, ServiceKey};
+use muster_model::{Editor, Instance, InstanceEdit, InstanceKey, MetadataEdit, Origin, ServiceKey};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -19,7 +19,7 @@ fn find<'c>(copies: &'c [Arc<Instance>], key: &InstanceKey) -> Option<&'c Arc<In
 /// Unless the client was asked to move, a new release may have started at the address. Then only what a release hardly changes
 /// counts as an edit: a disabled state, the weight, and additional metadata.
 fn edits(copy: &Instance, registered: &Instance) -> InstanceEdit {
-    let is_same_process = CopyOf::instance(copy) == Some(CopyOf::MovingClient);
+    let is_same_process = copy.origin() == Origin::Moving;
     let only_adds = (registered.metadata.iter()).all(|(key, value)| copy.metadata.get(key) == Some(value));
     InstanceEdit {
         enabled: (is_same_process || !copy.enabled).then_some(copy.enabled),
@@ -39,7 +39,7 @@ impl Naming {
         self.model().is_linked.load(Ordering::Relaxed)
     }
 
-    /// Replaces the copies of a service on this node. Each is a result of [`CopyOf::copy`].
+    /// Replaces the copies of a service on this node. Each has the origin [`Origin::Nacos`] or [`Origin::Moving`].
     pub fn set_copies(&self, service: &ServiceKey, copies: Vec<Arc<Instance>>) {
         self.model().copies.set(service, copies);
         self.model().mark(service, None);
@@ -77,7 +77,7 @@ impl Naming {
     /// # Errors
     /// [`Error::InstanceNotFound`], [`Error::MetadataTooLong`], [`Error::Timings`].
     pub fn take_edit_of_copy(&self, context: &Context, service: &ServiceKey, copy: &Instance) -> Result<(), Error> {
-        self.check_registration(service, &CopyOf::Registration.copy(copy))?;
+        self.check_registration(service, &copy.with_origin(Origin::Nacos))?;
         let edit = InstanceEdit {
             enabled: Some(copy.enabled),
             weight: Some(copy.weight),
@@ -95,31 +95,21 @@ impl Naming {
 
     /// Refuses a change of a copy. Most callers of the instance may still use the other registry, and would not learn of it.
     pub(crate) fn refuse_copy(&self, service: &ServiceKey, key: &InstanceKey) -> Result<(), Error> {
-        let is_copied = (self.model().copies.of(service)).is_some_and(|copies| find(&copies, key).is_some());
-        let is_shown = || {
-            let snapshot = self.model().snapshot(service);
-            let mut listed = snapshot.instances.iter().filter(|instance| instance.key == *key);
-            listed.all(|instance| CopyOf::instance(instance).is_some())
-        };
-        let site = || {
-            let snapshot = self.model().snapshot(service);
-            Some(format!("the site {}", find(&snapshot.instances, key)?.site()?))
-        };
-        let home = match is_copied && is_shown() {
-            true => Some("Nacos".to_owned()),
-            false
-                if self
-                    .model()
-                    .failover
-                    .sites
-                    .load()
-                    .iter()
-                    .any(|it| it.copies.of(service).is_some_and(|all| find(&all, key).is_some())) =>
-            {
-                site()
-            }
-            false => None,
-        };
+        let (model, has) = (self.model(), |copies: &Copies| {
+            copies.of(service).is_some_and(|all| find(&all, key).is_some())
+        });
+        if !has(&model.copies) && !model.failover.sites.load().iter().any(|site| has(&site.copies)) {
+            return Ok(());
+        }
+        let snapshot = model.snapshot(service);
+        let listed = snapshot.instances.iter().filter(|instance| instance.key == *key);
+        let home = listed
+            .min_by_key(|instance| instance.is_copy())
+            .filter(|instance| instance.is_copy());
+        let home = home.map(|copy| {
+            copy.site()
+                .map_or("Nacos".to_owned(), |name| format!("the site {name}"))
+        });
         home.map_or(Ok(()), |home| {
             Err(Error::Copy {
                 service: service.clone(),

@@ -437,11 +437,10 @@ impl ReadModel {
         let ephemeral = self.copies.join(&slot.key, components.ephemeral.instances(&slot.key));
         let mut content = Content::join(ephemeral, record.as_deref());
         let now = || self.hybrid.clock().now();
-        content.add(
-            self.failover
-                .choose(&slot.key, &content.instances, &content.settings.metadata, now),
-        );
         let last = slot.published();
+        let was_local = || last.instances.iter().any(|it| it.site().is_none());
+        let (local, metadata) = (&content.instances, &content.settings.metadata);
+        content.add(self.failover.choose(&slot.key, local, metadata, was_local, now));
         self.keep_if_empty(&slot.key, &mut content, last.exists, folding.trace.is_some());
         let keeps_time = || !self.has_wrong_time(&last, self.hybrid.now_ms());
         if last.revision > 0 && content.is_shown_by(&last) && keeps_time() {

@@ -3,7 +3,7 @@
 use crate::failover::parse_minimum;
 use crate::journal::List;
 use crate::{Error, Naming, SiteCopies, SiteUse};
-use muster_model::{Instance, Metadata, ServiceKey, SiteRule};
+use muster_model::{Instance, Metadata, Origin, ServiceKey, SiteRule};
 use std::sync::Arc;
 
 impl Naming {
@@ -46,17 +46,16 @@ impl Naming {
             .copied()
     }
 
-    /// Whether the copies of this site may be out of date.
-    pub fn is_site_silent(&self, name: &str) -> bool {
-        let sites = self.model().failover.sites.load();
-        sites.iter().any(|site| site.is_silent && *site.name == *name)
+    /// Whether this cluster reads other sites.
+    pub fn has_sites(&self) -> bool {
+        !self.model().failover.sites.load().is_empty()
     }
 
     /// Counts the instances that clients send requests to. Those of a silent site may be gone, and do not count.
     pub fn serving(&self, instances: &[Arc<Instance>]) -> usize {
         let usable = instances.iter().filter(|it| it.is_usable());
         usable
-            .filter(|it| it.site().is_none_or(|site| !self.is_site_silent(site)))
+            .filter(|it| !matches!(it.origin(), Origin::SilentSite(_)))
             .count()
     }
 
@@ -73,7 +72,7 @@ impl Naming {
             || metadata
                 .get(SiteRule::MINIMUM_KEY)
                 .is_some_and(|text| parse_minimum(text).is_none());
-        match is_wrong && !self.model().failover.sites.load().is_empty() {
+        match is_wrong && self.has_sites() {
             true => Err(Error::BadSiteRule),
             false => Ok(()),
         }

@@ -1,7 +1,7 @@
 //! Whether clients use an instance, and why.
 
 use crate::failed_checks::{self, Checks};
-use muster_model::{Edited, HealthChecker, Instance, Kind, ServiceSnapshot};
+use muster_model::{Edited, HealthChecker, Instance, Kind, Origin, ServiceSnapshot};
 use muster_naming::{LeaseStatus, Naming, SiteUse};
 use muster_wire::Protection;
 use std::fmt;
@@ -82,6 +82,8 @@ pub enum Basis {
         used: Option<SiteUse>,
         usable_here: usize,
         is_silent: bool,
+        /// Its cluster name, if that hides it from clients that filter by the cluster names of this site.
+        cluster: Option<String>,
     },
     /// What the client reports.
     Reported {
@@ -111,10 +113,13 @@ pub fn why(
         name,
         used,
         usable_here,
-        is_silent,
+        cluster,
+        ..
     } = &mut basis
     {
-        *is_silent = naming.is_site_silent(name);
+        let mut local = snapshot.instances.iter().filter(|it| it.site().is_none()).peekable();
+        let is_shared = local.peek().is_some() && local.all(|it| it.cluster == instance.cluster);
+        *cluster = (!is_shared).then(|| instance.cluster.to_string());
         *used = naming.site_use(&snapshot.key, name);
         *usable_here = snapshot
             .instances
@@ -141,7 +146,8 @@ pub fn basis(snapshot: &ServiceSnapshot, instance: &Instance, lease: Option<&Lea
             name: name.to_owned(),
             used: None,
             usable_here: 0,
-            is_silent: false,
+            is_silent: matches!(instance.origin(), Origin::SilentSite(_)),
+            cluster: None,
         };
     }
     let healthy = instance.healthy;
@@ -251,6 +257,7 @@ impl fmt::Display for Basis {
                 name,
                 used,
                 usable_here,
+                cluster,
                 ..
             } => {
                 write!(f, "it runs at the site {name}")?;
@@ -260,9 +267,16 @@ impl fmt::Display for Basis {
                         f,
                         ", and the service has failed over with {usable_here} usable instances here"
                     ),
+                    Some(SiteUse::OnlyThere) => write!(f, ", and the service does not run here"),
                     Some(SiteUse::Ending(_)) => write!(f, ", and the failover ends within 10 s"),
                     Some(SiteUse::Ended(_)) | None => Ok(()),
-                }
+                }?;
+                cluster.iter().try_for_each(|name| {
+                    write!(
+                        f,
+                        "; its cluster is {name}, so clients that filter by another cluster name do not get it"
+                    )
+                })
             }
             Basis::Set { healthy: true } => write!(f, "it was set to healthy"),
             Basis::Set { healthy: false } => write!(f, "it was set to unhealthy"),

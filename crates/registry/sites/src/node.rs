@@ -2,7 +2,7 @@
 
 use crate::{Error, Network};
 use muster_auth::Auth;
-use muster_model::MemberId;
+use muster_naming::copying::Members;
 use muster_naming::{Context, Naming};
 use muster_persistent::{Persistent, Transaction};
 use muster_runtime::Clock;
@@ -36,24 +36,12 @@ impl Parts {
         Context::unrestricted(self.now(), self.deadline())
     }
 
-    pub(crate) fn id(&self) -> MemberId {
-        self.naming.membership().view().local
-    }
-
-    pub(crate) fn has_quorum(&self) -> bool {
-        self.naming.membership().view().quorum
-    }
-
-    /// The members that serve clients, by id.
-    pub(crate) fn serving(&self) -> Vec<MemberId> {
-        let view = self.naming.membership().view();
-        let serving = view.members.iter().filter(|seen| seen.alive && seen.ready);
-        serving.map(|seen| seen.member.id).collect()
-    }
-
-    /// The member that reads other sites, unless this one does.
-    pub(crate) fn other_reader(&self) -> Option<MemberId> {
-        self.serving().first().copied().filter(|member| *member != self.id())
+    pub(crate) fn members(&self) -> Members<'_> {
+        Members {
+            naming: &self.naming,
+            transport: &*self.transport,
+            clock: &self.clock,
+        }
     }
 
     /// Waits until this node has all acknowledged writes. Returns the index of the log.

@@ -4,7 +4,7 @@ use md5::{Digest, Md5};
 use muster_admin_model::sites::SiteDrain;
 use muster_model::{ClusterName, ConfigDraft, Host, Instance, InstanceKey, Kind, ServiceKey, Weight};
 use muster_naming::journal::{Cursor, List, Page};
-use muster_persistent::StoredConfig;
+use muster_persistent::{KeyValues, StoredConfig};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -197,6 +197,38 @@ pub(crate) struct Listing {
     pub(crate) is_last: bool,
     /// Whether the home follows some of the pattern itself.
     pub(crate) overlaps: bool,
+    /// The newest removals in the home's history. Only the last page of a request without `since` has them. Version 0.3.0 sends none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) removals: Vec<(String, Removal)>,
+}
+
+/// The record in a history that says that a configuration was removed. A loss of data leaves none.
+#[derive(Clone, Copy, Deserialize, Serialize)]
+pub(crate) struct Removal {
+    pub(crate) revision: u64,
+    pub(crate) age: Duration,
+}
+
+impl Removal {
+    /// Returns the removals of the wanted configurations that have not been written again since.
+    pub(crate) fn all(table: &KeyValues, now_ms: u64, is_wanted: impl Fn(&str) -> bool) -> Vec<(String, Self)> {
+        let removal = |name: &str| {
+            let last = table
+                .config_history(name)
+                .into_iter()
+                .rfind(|it| it.record.gray.is_none())?;
+            let (revision, age) = (
+                last.revision,
+                Duration::from_millis(now_ms.saturating_sub(last.record.modified_ms)),
+            );
+            last.record.removed.then(|| (name.to_owned(), Self { revision, age }))
+        };
+        let names = table.config_names_in_history("").into_iter();
+        names
+            .filter(|name| is_wanted(name) && table.config(name).is_none())
+            .filter_map(removal)
+            .collect()
+    }
 }
 
 /// Identifies a main content with its details.
@@ -315,6 +347,7 @@ mod tests {
         check::<Listing>(&format!(
             r#"{{"position":{position},"heads":[["a",{{"revision":1,"digest":2}}]],"is_last":true,"overlaps":false}}"#
         ));
+        check::<Removal>(r#"{"revision":1,"age":{"secs":2,"nanos":0}}"#);
         check::<Content>(r#"{"text":"t","details":["1","2","3","4","5","6","7","8"]}"#);
     }
 

@@ -2,7 +2,7 @@
 
 use crate::home::feed::{Feed, UNUSED_AFTER};
 use crate::home::{drains, readers};
-use crate::peers::{self, PeerRequest};
+use crate::peers::PeerRequest;
 use crate::reader::site::Site;
 use crate::reader::{follower, instances};
 use crate::records::{SOURCES, Source, Sources};
@@ -12,6 +12,7 @@ use futures_util::future::{AbortHandle, BoxFuture, abortable, join_all};
 use muster_admin_model::sites::{SiteReader, SiteStatus};
 use muster_model::{ConfigKey, Resource, ServiceKey};
 use muster_naming::Context;
+use muster_naming::copying::response;
 use muster_operations::Operations;
 use muster_operations::drains::{Drain, Readers, SiteFacts};
 use muster_runtime::{TaskKind, Tasks};
@@ -56,12 +57,7 @@ impl Sites {
             operations: OnceLock::new(),
             running: Mutex::default(),
         });
-        // Weak, because the transport owns its handlers.
-        let (weak, answering) = (Arc::downgrade(&node), tasks.clone());
-        peers::RPC.serve(&*node.parts.transport, move |_, request| {
-            let (node, tasks) = (weak.upgrade(), answering.clone());
-            async move { tasks.within(node.ok_or(HandlerError::NotReady)?.answer(request)).await }
-        });
+        node.parts.members().serve(&node, tasks, Node::answer);
         metrics::update(&[]);
         node.update(tasks);
         let loading = async {
@@ -109,9 +105,14 @@ impl Sites {
     pub async fn status(&self) -> Result<Vec<SiteStatus>, Error> {
         let Some(node) = &self.0 else { return Ok(Vec::new()) };
         let Sources { all, revision } = Sources::stored(&node.parts)?;
-        match node.parts.other_reader() {
+        match node.parts.members().other_reader() {
             _ if all.is_empty() => Ok(Vec::new()),
-            Some(member) => peers::ask(&node.parts, member, &PeerRequest::Status(revision)).await,
+            Some(member) => node
+                .parts
+                .members()
+                .ask(member, &PeerRequest::Status(revision))
+                .await
+                .map_err(Error::Failed),
             None => node.status(revision).await,
         }
     }
@@ -157,9 +158,9 @@ impl Sites {
             return Vec::new();
         };
         let own = feed.drains.lock().reading(parts.now());
-        let (others, request) = (parts.serving().into_iter(), PeerRequest::Reading);
-        let asked = others.filter(|member| *member != parts.id());
-        let answers = join_all(asked.map(|member| peers::ask::<Vec<u64>>(parts, member, &request))).await;
+        let (others, request) = (parts.members().serving().into_iter(), PeerRequest::Reading);
+        let asked = others.filter(|member| *member != parts.members().id());
+        let answers = join_all(asked.map(|member| parts.members().ask::<Vec<u64>, _>(member, &request))).await;
         let reading: Result<Vec<_>, _> = answers.into_iter().chain([Ok(own)]).collect();
         readers::list(parts, reading.map(|keys| keys.concat()).ok().as_deref())
     }
@@ -266,7 +267,7 @@ impl Node {
     async fn renew_keys(&self, source: &Source) {
         loop {
             self.parts.clock.tick(KEY_CHECKED_EVERY).await;
-            if self.parts.other_reader().is_none()
+            if self.parts.members().other_reader().is_none()
                 && let Err(error) = source.renew_key(&self.parts).await
             {
                 tracing::warn!(site = source.name, %error, "cannot encrypt the password of a site with the new key");
@@ -295,22 +296,18 @@ impl Node {
     }
 
     async fn answer(self: Arc<Self>, request: PeerRequest) -> Result<Bytes, HandlerError> {
-        let json = match request {
-            PeerRequest::Status(revision) => {
-                serde_json::to_vec(&self.status(revision).await.map_err(|_| HandlerError::NotReady)?)
-            }
-            PeerRequest::Drain(drain) => serde_json::to_vec(&drains::report(&self.parts, &self.feed.drains, &drain)),
-            PeerRequest::Reading => serde_json::to_vec(&self.feed.drains.lock().reading(self.parts.now())),
+        match request {
+            PeerRequest::Status(revision) => response(self.status(revision).await.map_err(|_| HandlerError::NotReady)?),
+            PeerRequest::Drain(drain) => response(drains::report(&self.parts, &self.feed.drains, &drain)),
+            PeerRequest::Reading => response(self.feed.drains.lock().reading(self.parts.now())),
             PeerRequest::Copies(key, cursor, age) => {
                 let site = self
                     .sites()
                     .into_iter()
                     .find(|site| site.source.borrow().key == key)
                     .ok_or(HandlerError::NotReady)?;
-                serde_json::to_vec(&instances::copies(&self.parts, &site, cursor, age).await)
+                response(instances::copies(&self.parts, &site, cursor, age).await)
             }
-        };
-        json.map(Bytes::from)
-            .map_err(|error| HandlerError::Failed(error.to_string()))
+        }
     }
 }

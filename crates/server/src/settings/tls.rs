@@ -1,6 +1,7 @@
 //! The settings for TLS.
 
 use super::section::section;
+use muster_link::ClientTls;
 use muster_net::tls::Config;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
@@ -126,6 +127,16 @@ impl TlsSettings {
         let least = |(_, mode, _, plaintext_too)| if plaintext_too { TlsMode::Off } else { mode };
         let [http, grpc] = self.listeners().map(least);
         grpc < http
+    }
+
+    /// What the listeners for HTTP and for gRPC demand of clients.
+    pub fn demands(&self) -> [ClientTls; 2] {
+        self.listeners().map(|(_, mode, _, plaintext_too)| match mode {
+            TlsMode::Off => ClientTls::Off,
+            _ if plaintext_too => ClientTls::Optional,
+            TlsMode::Tls => ClientTls::Required,
+            TlsMode::Mutual => ClientTls::Mutual,
+        })
     }
 
     /// The TLS configuration of the HTTP server. `None` if it does not use TLS.

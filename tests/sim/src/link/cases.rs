@@ -9,7 +9,9 @@ use anyhow::{bail, ensure};
 use futures_util::future::try_join_all;
 use muster_admin_model::migration::{MissingKind, Side};
 use muster_config::{Expect, Gray};
-use muster_model::{ConfigDraft, ConfigKey, MemberId, ServiceSettings};
+use muster_model::{ConfigDraft, ConfigKey, Kind, MemberId, ServiceSettings};
+use muster_naming::testing::{instance, key, service_in};
+use serde_json::json;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -35,8 +37,125 @@ impl Stage {
             "both-edited" => self.edit_beta_and_settings().await,
             "large-restore" => self.restore_many().await,
             "long-restore" => self.ask_during_restore().await,
+            "conflicts" => self.keep_conflicts().await,
+            "beta-stopped" => self.stop_beta_among_many().await,
+            "empty-namespace" => self.register_without_namespace().await,
+            "route-fails" => self.start_without_history().await,
             _ => bail!("there is no such episode"),
         }
+    }
+
+    async fn keep_conflicts(&self) -> anyhow::Result<()> {
+        let (item, link) = (ITEMS[3], &self.own.link);
+        self.write(item, Side::Nacos, Change::Content).await;
+        self.settle_and_decide().await?;
+        for change in [Change::Content, |_| Change::Removal] {
+            self.switch_off().await;
+            self.write(item, Side::Muster, change).await;
+            self.write(item, Side::Nacos, Change::Content).await;
+            *self.remote().weather.lock() = Weather::Calm;
+            self.settle().await?;
+        }
+        self.write(item, Side::Nacos, Change::Content).await;
+        let mut kept = Vec::new();
+        for conflict in self.settle().await?.conflicts {
+            let sides = link.difference(&conflict.name).await?;
+            ensure!(
+                sides.nacos.changed_ms.is_some() && sides.muster.changed_ms.is_some(),
+                "a conflict has times: {sides:?}"
+            );
+            ensure!(
+                sides.nacos.text.is_some() && sides.nacos.text != sides.muster.text,
+                "a conflict has both sides: {sides:?}"
+            );
+            kept.push(sides.muster.text.is_some());
+        }
+        kept.sort_unstable();
+        ensure!(
+            kept == [false, true],
+            "a lost removal and a lost edit stay named: {kept:?}"
+        );
+        self.settle_and_decide().await?;
+        ensure!(link.status().await?.conflicts.is_empty(), "a resolved conflict ends");
+        Ok(())
+    }
+
+    async fn stop_beta_among_many(&self) -> anyhow::Result<()> {
+        let name = |id| {
+            [
+                ("tenant", "dev"),
+                ("group", GROUP),
+                ("dataId", id),
+                ("content", "x"),
+                ("beta", "true"),
+            ]
+        };
+        let ids: Vec<_> = (0..60).map(|number| format!("many-{number}")).collect();
+        for id in &ids {
+            self.remote().ask("POST", "/v1/cs/configs", &name(id)[..4]);
+        }
+        self.write(WITH_BETA, Side::Nacos, Change::Content).await;
+        let key = WITH_BETA.key().expect("a configuration");
+        let betas = || anyhow::Ok(self.own.core.configs.grays(&self.cluster.context(), &key)?.len());
+        for _ in 0..2 {
+            self.publish_beta_at_nacos();
+            self.write(WITH_BETA, Side::Nacos, Change::Content).await;
+            self.settle_and_decide().await?;
+            wait(2).await;
+            ensure!(betas()? == 1, "the beta release is copied");
+            self.remote().ask("DELETE", "/v1/cs/configs", &name(WITH_BETA.id()));
+            wait(4).await;
+            ensure!(betas()? == 0, "the end of a beta release arrives within seconds");
+        }
+        Ok(())
+    }
+
+    /// As nacos-sdk-python 2 does.
+    async fn register_without_namespace(&self) -> anyhow::Result<()> {
+        let (nacos, naming) = (&self.remote().nacos, &self.own.core.naming);
+        let (id, service) = (
+            nacos.lock().connect("127.3.0.2", "python"),
+            service_in("public", GROUP, "py"),
+        );
+        let own = json!({"ip": "127.3.0.2", "port": 80, "weight": 1, "healthy": true, "enabled": true, "clusterName": "DEFAULT"});
+        let body =
+            json!({"namespace": "", "groupName": GROUP, "serviceName": "py", "instance": own, "subscribe": true});
+        nacos.lock().grpc(&id, "InstanceRequest", &body);
+        wait(3).await;
+        let listed = || anyhow::Ok(naming.snapshot(&self.cluster.context(), &service)?.instances.len());
+        ensure!(listed()? == 1, "an instance without a namespace is copied");
+        naming
+            .register(
+                &self.cluster.context(),
+                &service,
+                instance("127.3.0.3:80", Kind::Ephemeral),
+            )
+            .await?;
+        wait(3).await;
+        let (_, seen) = nacos.lock().grpc(&id, "SubscribeServiceRequest", &body);
+        ensure!(
+            seen.contains("127.3.0.3") && listed()? == 2,
+            "its callers get the instances of muster: {seen}"
+        );
+        nacos.lock().disconnect(&id);
+        naming
+            .deregister(&self.cluster.context(), &service, &key("127.3.0.3:80"), Kind::Ephemeral)
+            .await?;
+        wait(3).await;
+        ensure!(listed()? == 0, "its copy leaves with it");
+        Ok(())
+    }
+
+    async fn start_without_history(&self) -> anyhow::Result<()> {
+        self.write(ITEMS[3], Side::Nacos, Change::Content).await;
+        *self.remote().weather.lock() = Weather::FailingWith("/history");
+        let error = self.own.link.start(source(), &self.request()).await.err();
+        *self.remote().weather.lock() = Weather::Calm;
+        ensure!(
+            error.is_some_and(|it| it.to_string().contains("the history")),
+            "a link that cannot copy does not start"
+        );
+        Ok(())
     }
 
     pub(super) async fn switch_off(&self) {

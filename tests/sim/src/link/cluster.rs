@@ -64,6 +64,7 @@ impl Cluster {
             transport,
             eureka: Box::new(Vec::new),
             clock: self.clock.clone(),
+            tls: Default::default(),
             network: Some(Arc::new(Wire(self.remote.clone()))),
         };
         let link = Link::open(parts, &tasks).await;

@@ -3,7 +3,7 @@
 use super::clients::{GROUP, Place};
 use super::items::{self, Change, ITEMS};
 use super::stage::Stage;
-use super::wire::Weather;
+use super::wire::{Weather, source};
 use anyhow::{Context, ensure};
 use muster_admin_model::migration::Side;
 use muster_model::MemberId;
@@ -15,7 +15,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::sleep;
 
-pub const EPISODES: [&str; 11] = [
+pub const EPISODES: [&str; 12] = [
     "busy",
     "slow",
     "failing",
@@ -25,6 +25,7 @@ pub const EPISODES: [&str; 11] = [
     "nacos-restarted",
     "nacos-restored",
     "nacos-emptied",
+    "nacos-purged",
     "muster-restored",
     "there-and-back",
 ];
@@ -55,6 +56,7 @@ impl Stage {
                 self.write_for(5).await;
             }
             "nacos-restored" | "nacos-emptied" => self.restore_nacos(episode == "nacos-emptied").await?,
+            "nacos-purged" => self.restore_purged_rows().await?,
             "muster-restored" => self.restore_muster().await?,
             "there-and-back" => self.move_there_and_back().await?,
             case => self.play_case(case).await?,
@@ -126,6 +128,33 @@ impl Stage {
         }
         if self.below(2) == 0 {
             self.restart_nacos(data).await;
+        }
+        self.check_untouched(Side::Muster, &before).await
+    }
+
+    /// The backup has rows of the history that Nacos had removed before the link began.
+    async fn restore_purged_rows(&self) -> anyhow::Result<()> {
+        let (item, link) = (ITEMS[3], &self.own.link);
+        self.muster_lists.store(false, Ordering::Relaxed);
+        self.nacos_lists.store(false, Ordering::Relaxed);
+        link.finish(true).await?;
+        self.write(item, Side::Nacos, Change::Content).await;
+        if self.below(2) == 0 {
+            self.remote().nacos.lock().database.purge_history();
+            self.write(item, Side::Nacos, Change::Content).await;
+        }
+        let backup = self.remote().nacos.lock().database.clone();
+        wait(1).await;
+        self.write(item, Side::Nacos, Change::Content).await;
+        self.remote().nacos.lock().database.purge_history();
+        link.start(source(), &self.request()).await?;
+        self.settle_and_decide().await?;
+        wait(3).await;
+        self.muster_lists.store(true, Ordering::Relaxed);
+        let before = self.values(Side::Muster);
+        self.remote().nacos.lock().database = backup;
+        if self.below(2) == 0 {
+            self.write(item, Side::Nacos, Change::Content).await;
         }
         self.check_untouched(Side::Muster, &before).await
     }

@@ -7,11 +7,10 @@ use super::wire::Remote;
 use anyhow::{Context as _, anyhow, bail, ensure};
 use muster_admin_model::migration::{Agreement, MigrationReport, Side};
 use muster_auth::Request;
-use muster_model::Caller;
+use muster_model::{Caller, ConfigKey};
 use muster_naming::testing::service_in;
 use muster_persistent::KeysChanged;
 use parking_lot::Mutex;
-use serde_json::Value;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -126,19 +125,17 @@ impl Stage {
         let mut keys = core.persistent.watch_keys();
         loop {
             let _: Result<KeysChanged, _> = keys.recv().await;
-            for (item, key) in ITEMS.into_iter().filter_map(|item| Some((item, item.key()?))) {
-                let base = core.persistent.value(&format!("link/common/{}", item.name()));
-                let base: Value = base
-                    .and_then(|it| serde_json::from_slice(&it.value).ok())
-                    .unwrap_or_default();
-                if let Some(number) = base["lost_version"].as_u64() {
-                    let version = core.configs.version(&self.cluster.context(), &key, number)?;
-                    self.remote()
-                        .ledger
-                        .lock()
-                        .named
-                        .insert(items::value_of(&version.entry));
-                }
+            for (name, _) in core.persistent.values("link/common/conflict/") {
+                let (name, number) = name["link/common/conflict/".len()..]
+                    .split_once(' ')
+                    .context("a version")?;
+                let key = ConfigKey::from_name(name).context("a configuration")?;
+                let version = core.configs.version(&self.cluster.context(), &key, number.parse()?)?;
+                self.remote()
+                    .ledger
+                    .lock()
+                    .named
+                    .insert(items::value_of(&version.entry));
             }
         }
     }
@@ -262,6 +259,10 @@ impl Stage {
                 .resolve(keep, &[(&undecided.state, &undecided.name)], &self.request())
                 .await;
             resolved.context("a decision is carried out")?;
+        }
+        let conflicts: Vec<_> = report.conflicts.iter().map(|it| (&*it.state, &*it.name)).collect();
+        if !conflicts.is_empty() {
+            self.own.link.resolve(Side::Nacos, &conflicts, &self.request()).await?;
         }
         for side in [Side::Muster, Side::Nacos] {
             let values = self.values(side);

@@ -4,7 +4,7 @@ use super::cluster::{EAST, NORTH, WEST, WEST_CONTENT_BYTES_MAX, Weather, places}
 use super::stage::{CONFIGS, PATTERN, Stage, config, content, grant, new_site, seconds, within};
 use anyhow::{Result, bail, ensure};
 use muster_admin_model::sites::NewSite;
-use muster_model::ConfigKey;
+use muster_model::{ConfigKey, MemberId};
 use std::fmt::Display;
 
 fn refused<T>(answer: Result<T, impl Display>, text: &str) -> Result<()> {
@@ -51,6 +51,52 @@ impl Stage {
         within(1, async || self.configs_agree()).await?;
         for id in CONFIGS {
             self.publish(EAST, &config(id)).await?;
+        }
+        Ok(())
+    }
+
+    /// Each fault begins at a random moment around two removals, and a write follows them. The copies leave once it has ended.
+    pub(super) async fn removal_in_fault(&self) -> Result<()> {
+        let (ids, network) = (["gone-1", "gone-2"], &self.clusters.networks[WEST]);
+        for fault in ["no majority", "home node", "reader", "cut"] {
+            for id in ids {
+                self.publish(EAST, &config(id)).await?;
+            }
+            self.follow(WEST, EAST).await?;
+            let removing = async {
+                seconds(1).await;
+                for id in ids {
+                    self.remove(id).await?;
+                }
+                self.publish(EAST, &config("a")).await
+            };
+            let place = (if fault == "reader" { WEST } else { EAST }, 1);
+            let delay = if fault == "home node" { 2 } else { self.below(4) };
+            let failing = async {
+                seconds(delay).await;
+                match fault {
+                    "no majority" => (1..=3).for_each(|id| network.isolate(MemberId(id))),
+                    "cut" => self.set_weather(Weather::Cut),
+                    _ => self.clusters.kill(place).await,
+                }
+                seconds(if fault == "no majority" { 30 } else { 5 }).await;
+                network.heal();
+                self.set_weather(Weather::Calm);
+                if ["home node", "reader"].contains(&fault) {
+                    self.clusters.start(place).await;
+                }
+            };
+            tokio::join!(removing, failing).0?;
+            within(30, async || {
+                let left = ids.map(|id| content(&self.at(WEST), id));
+                ensure!(left == [None; 2], "copies stay after the fault {fault:?}");
+                ensure!(
+                    self.problems(WEST).await?.is_empty(),
+                    "a problem stays after the fault {fault:?}"
+                );
+                Ok(())
+            })
+            .await?;
         }
         Ok(())
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// `long-cut` takes an hour, and runs only by name.
-pub const EPISODES: [&str; 21] = [
+pub const EPISODES: [&str; 22] = [
     "flapping",
     "node-killed",
     "inner-cut",
@@ -27,6 +27,7 @@ pub const EPISODES: [&str; 21] = [
     "drain-callers",
     "drain-faults",
     "mass-removal",
+    "removal-in-fault",
     "many-configs",
     "home-restored",
     "home-emptied",
@@ -56,6 +57,7 @@ impl Stage {
             "drain-callers" => self.drain_callers(false).await,
             "drain-faults" => self.drain_callers(true).await,
             "mass-removal" => self.mass_removal().await,
+            "removal-in-fault" => self.removal_in_fault().await,
             "home-restored" => self.home_restored().await,
             "home-emptied" => self.home_emptied().await,
             "mistakes" => self.mistakes().await,

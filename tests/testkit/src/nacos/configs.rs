@@ -52,6 +52,9 @@ pub struct Database {
     betas: BTreeMap<ConfigKey, Value>,
     /// The position of a row is its id.
     history: Vec<(ConfigKey, Value)>,
+    /// The rows that Nacos has removed for their age.
+    purged: usize,
+    pub(super) now_ms: u64,
     pub(super) changed: BTreeSet<ConfigKey>,
 }
 
@@ -68,13 +71,31 @@ impl Database {
             configs: BTreeMap::new(),
             betas: BTreeMap::new(),
             history: Vec::new(),
+            purged: 0,
+            now_ms: 0,
             changed: BTreeSet::new(),
         }
+    }
+
+    /// Removes all rows of the history, as Nacos does after 30 days.
+    pub fn purge_history(&mut self) {
+        self.purged = self.history.len();
     }
 
     /// `operation` is `I`, `U` or `D`.
     fn record(&mut self, release: Release, key: &ConfigKey, operation: &str, is_gray: bool) {
         let mut row = json!({"id": (self.history.len() + 1).to_string(), "opType": format!("{operation:<10}")});
+        let (seconds, ms) = (self.now_ms / 1_000, self.now_ms % 1_000);
+        let time = format!(
+            "1970-01-01T{:02}:{:02}:{:02}.{ms:03}+00:00",
+            seconds / 3_600,
+            seconds / 60 % 60,
+            seconds % 60
+        );
+        match release.is_v3() {
+            true => row["modifyTime"] = self.now_ms.into(),
+            false => row["lastModifiedTime"] = time.into(),
+        }
         if release.is_from([2, 5, 0]) {
             row["publishType"] = if is_gray { "gray" } else { "formal" }.into();
         } else if is_gray {
@@ -92,7 +113,7 @@ impl Database {
     ) {
         let old = self.configs.get(&key).cloned().unwrap_or_default();
         let mut row = key.json(release);
-        row["content"] = content.into();
+        (row["content"], row["modifyTime"]) = (content.into(), self.now_ms.into());
         for (given, shown) in DETAILS {
             row[shown] = detail(given).map_or(old[shown].clone(), Value::from);
         }
@@ -149,7 +170,7 @@ impl Database {
         let data = |data: Value| (200, json!({"data": data}).to_string());
         Some(match method {
             "GET" if path.starts_with("history") => {
-                let rows = self.history.iter().rev().filter(|(of, _)| *of == key);
+                let rows = self.history[self.purged..].iter().rev().filter(|(of, _)| *of == key);
                 release.answer(form.page(rows.map(|(_, row)| row.clone()).collect()))
             }
             "GET" if form.get("search") == "blur" => release.answer(form.page(self.list(release))),

@@ -40,6 +40,7 @@ pub struct FakeNacos {
     naming: Naming,
     connections: BTreeMap<String, Connection>,
     connected: u64,
+    now_ms: u64,
 }
 
 impl FakeNacos {
@@ -52,6 +53,7 @@ impl FakeNacos {
             naming: Naming::new(release),
             connections: BTreeMap::new(),
             connected: 0,
+            now_ms: 0,
         }
     }
 
@@ -82,11 +84,13 @@ impl FakeNacos {
     /// Lets instances without beats, edits without a client, and empty services expire.
     pub fn advance(&mut self, now_ms: u64) {
         self.naming.advance(now_ms);
+        self.now_ms = now_ms;
         self.push();
     }
 
     /// Answers a request. `target` is the path below `/nacos`, with all parameters as its query.
     pub fn http(&mut self, method: &str, target: &str, headers: &[(&str, &str)]) -> Answer {
+        self.database.now_ms = self.now_ms;
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let header = |name: &str| headers.iter().find(|it| it.0.eq_ignore_ascii_case(name)).map(|it| it.1);
         let (mut form, release) = (Form::parse(query), self.release);
@@ -188,6 +192,7 @@ impl FakeNacos {
 
     /// Answers a request over a connection. A refusal has its code, or 503 for the code 500, and its message.
     pub fn grpc(&mut self, id: &str, kind: &str, body: &Value) -> Answer {
+        self.database.now_ms = self.now_ms;
         let Some(connection) = self.connections.get_mut(id) else {
             return (301, "Connection is unregistered.".to_owned());
         };
@@ -211,6 +216,15 @@ impl FakeNacos {
                 if let Err(refusal) = self.database.publish_over_grpc(self.release, body) {
                     return refusal;
                 }
+            }
+            // Only this shows the instances under the empty namespace id.
+            "SubscribeServiceRequest" if service.0.is_empty() => {
+                let hosts = self.naming.instances(&service);
+                switch(&mut connection.services, service, body["subscribe"] == true);
+                return (
+                    200,
+                    json!({"resultCode": 200, "serviceInfo": {"hosts": hosts}}).to_string(),
+                );
             }
             "SubscribeServiceRequest" => switch(&mut connection.services, service, body["subscribe"] == true),
             "InstanceRequest" => self.naming.publish(id, service, vec![body["instance"].clone()], false),

@@ -153,7 +153,7 @@ impl Naming {
             .collect()
     }
 
-    fn instances(&self, service: &Service) -> Vec<Value> {
+    pub(super) fn instances(&self, service: &Service) -> Vec<Value> {
         let published = self.published.iter().filter(|(key, _)| key.0 == *service);
         let persistent = self.data.persistent.iter().filter(|(key, _)| key.0 == *service);
         let mut listed = Vec::new();

@@ -14,7 +14,17 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
 /// Fields whose values depend on the time, the machine or the health checks of a real server.
-const VARYING: [&str; 7] = ["address", "healthy", "id", "password", "requestId", "valid", "version"];
+const VARYING: [&str; 9] = [
+    "address",
+    "healthy",
+    "id",
+    "lastModifiedTime",
+    "modifyTime",
+    "password",
+    "requestId",
+    "valid",
+    "version",
+];
 
 fn file(version: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("nacos/{version}.txt"))

@@ -159,6 +159,7 @@ fn rows(texts: Texts, title: &str, blockers: &[Blocker]) -> Markup {
 
 fn reason(texts: Texts, blocker: &Blocker) -> &str {
     match (blocker.kind, blocker.reason) {
+        (Kind::Nacos, _) => texts.nacos_unasked(),
         (Kind::Site, Reason::Left) => texts.site_clients_left(),
         (Kind::Site, _) => texts.site_unconfirmed(),
         (_, Reason::Silent) => texts.does_not_answer(),

@@ -21,7 +21,7 @@ use muster_http::reply::Reply;
 use muster_model::ServiceKey;
 use muster_operations::failed_checks;
 use muster_operations::recent_changes::{CHANGES_MAX, Query};
-use muster_operations::why::Why;
+use muster_operations::why::{Basis, Why};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -139,6 +139,7 @@ impl WhyPage {
 
     fn instance(&self, texts: Texts, instance: &InstanceRow, why: &Why) -> Markup {
         let (tone, shape) = match why {
+            Why::Healthy(Basis::Site { is_silent: true, .. }) => ("warn", "degraded"),
             Why::Healthy(_) => ("well", "healthy"),
             Why::Protected { .. } => ("warn", "protected"),
             Why::Unhealthy(_) => ("ill", "down"),
@@ -170,7 +171,6 @@ fn capitalized(mut sentence: String) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use muster_operations::why::Basis;
 
     #[test]
     fn a_sentence_begins_with_a_capital_letter_in_english() {

@@ -22,6 +22,7 @@ texts! {
     instances_at_eureka "Instances at Eureka" "Eureka 侧实例"
     clients_at_nacos "Clients at Nacos" "Nacos 侧客户端"
     connections_at_muster "gRPC clients at muster" "muster 侧 gRPC 客户端"
+    nacos_unasked "The subscribers at the linked Nacos were not asked." "未询问已同步的 Nacos 上的订阅者。"
     link_delay "Delay" "同步延迟"
     client_library "Library" "客户端版本"
     client_hosts "Hosts" "主机"
@@ -38,6 +39,8 @@ sentences! {
     linked_with(version: &str, servers: &str, member: u64) "Nacos {version} at {servers}, read by node {member}" "Nacos {version}（{servers}），由节点 {member} 读取"
     lost_version(version: u64) "Both sides have changed it. Version {version} of muster is in the history." "两侧同时修改了该配置，muster 的版本 {version} 已保留在历史版本中。"
     undecided(count: usize) "Differences that wait for a decision: {count}. muster migrate status lists them, and muster migrate resolve ends them." "等待人工决定的差异：{count} 项。可用 muster migrate status 查看，用 muster migrate resolve 处理。"
+    compared_ago(seconds: u64) "All data was compared {seconds} s ago. muster migrate finish compares it again." "全部数据于 {seconds} 秒前完成比对。muster migrate finish 会再次比对。"
+    link_conflicts(count: usize) "Conflicts that Nacos has won: {count}. muster migrate diff shows them, and muster migrate resolve ends them." "以 Nacos 为准的冲突：{count} 项。可用 muster migrate diff 查看，用 muster migrate resolve 确认。"
     ldap_users(count: usize) "People who log in to Nacos through LDAP cannot log in to muster without the setting ldap.url: {count}. muster migrate plan names them." "有 {count} 人通过 LDAP 登录 Nacos，未设置 ldap.url 时他们无法登录 muster。可用 muster migrate plan 查看名单。"
     further_rows(count: usize) "{count} more; muster migrate status --output json lists all." "另有 {count} 项，可用 muster migrate status --output json 查看全部。"
 }

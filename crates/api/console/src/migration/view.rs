@@ -79,6 +79,8 @@ fn nacos(texts: Texts, link: &NacosLink, report: &MigrationReport) -> Markup {
             @if report.accounts() > 0 { p { (texts.missing_accounts()) ": " (grouped(report.accounts())) } }
             @if !report.undecided.is_empty() { p { (texts.undecided(report.undecided.len())) } }
         } }
+        @if let Some(ms) = report.compared_ms_ago.filter(|_| link.missing.is_empty()) { p.sum.dim { (texts.compared_ago(ms / 1_000)) } }
+        @if !report.conflicts.is_empty() { p.note.warn { (texts.link_conflicts(report.conflicts.len())) } }
         @if report.ldap_users > 0 { p.note.warn { (texts.ldap_users(report.ldap_users)) } }
         dl.card.figures {
             div { dt { (texts.instances_at_nacos()) } dd { (grouped(at_nacos)) } }

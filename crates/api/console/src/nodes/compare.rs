@@ -175,7 +175,7 @@ fn cell(texts: Texts, listed: Option<Listing>) -> Markup {
     let Some(Listing { healthy, enabled }) = listed else {
         return html! { span.ill { (texts.not_listed()) } };
     };
-    let (tone, shape, word) = state_of(texts, healthy, enabled);
+    let (tone, shape, word) = state_of(texts, Some(healthy), enabled);
     html! { span.(tone) { (icon(shape, 12)) " " (word) } }
 }
 

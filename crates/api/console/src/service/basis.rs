@@ -45,13 +45,23 @@ pub(crate) fn in_chinese(basis: &Basis) -> String {
             name,
             used,
             usable_here,
+            cluster,
             ..
-        } => match used {
-            Some(SiteUse::Always) => format!("它运行在站点 {name}，该服务列出所有站点的实例"),
-            Some(SiteUse::Needed) => format!("它运行在站点 {name}，本站点有 {usable_here} 个可用实例，服务已故障转移"),
-            Some(SiteUse::Ending(_)) => format!("它运行在站点 {name}，故障转移将在 10 秒内结束"),
-            Some(SiteUse::Ended(_)) | None => format!("它运行在站点 {name}"),
-        },
+        } => {
+            let filtered = cluster
+                .as_ref()
+                .map(|name| format!("；它属于集群 {name}，按其他集群名过滤的客户端看不到它"));
+            let text = match used {
+                Some(SiteUse::Always) => format!("它运行在站点 {name}，该服务列出所有站点的实例"),
+                Some(SiteUse::Needed) => {
+                    format!("它运行在站点 {name}，本站点有 {usable_here} 个可用实例，服务已故障转移")
+                }
+                Some(SiteUse::OnlyThere) => format!("它运行在站点 {name}，该服务未在本站点运行"),
+                Some(SiteUse::Ending(_)) => format!("它运行在站点 {name}，故障转移将在 10 秒内结束"),
+                Some(SiteUse::Ended(_)) | None => format!("它运行在站点 {name}"),
+            };
+            text + &filtered.unwrap_or_default()
+        }
         Basis::Reported { healthy: true } => "其客户端报告为健康".to_owned(),
         Basis::Reported { healthy: false } => "其客户端报告为不健康".to_owned(),
     }
@@ -66,6 +76,11 @@ pub(crate) fn short(basis: &Basis, texts: Texts) -> String {
         Basis::NoAnswer(member) => texts.no_answer_at(member),
         Basis::LastBeat { seconds } => texts.beat_was(&time_ago(texts, seconds)),
         Basis::NoBeats { seconds, .. } | Basis::Held { seconds, .. } => texts.silent_for(&time_span(texts, seconds)),
+        Basis::Site {
+            ref name,
+            is_silent: true,
+            ..
+        } => texts.at_silent_site(name),
         Basis::Site { ref name, .. } => texts.at_site(name),
         Basis::Reported { .. } => texts.reported().to_owned(),
     }

@@ -20,7 +20,8 @@ use hyper::StatusCode;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{
-    Access, Action, HealthChecker, Instance, Metadata, Resource, ServiceKey, ServiceSnapshot, ServiceState,
+    Access, Action, HealthChecker, Instance, Metadata, Origin, Resource, ServiceKey, ServiceSnapshot, ServiceState,
+    SiteRule,
 };
 use muster_naming::{LeaseStatus, ServiceOverview};
 use muster_operations::failed_checks::Checks;
@@ -32,6 +33,8 @@ use serde::Deserialize;
 
 /// The changes on the page of a service without instances.
 const LEFT_SHOWN: usize = 10;
+/// The metadata of a service that has fields of its own in a cluster with sites.
+const SITE_KEYS: [&str; 2] = [SiteRule::KEY, SiteRule::MINIMUM_KEY];
 
 /// A service with its subscribers on all members.
 pub(crate) struct ServiceSummary {
@@ -123,15 +126,23 @@ async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
                     push: delivery(member, report, info),
                     client: info.agent.to_string(),
                     clusters: key.clusters.to_string(),
+                    is_filtered_out: is_filtered_out(snapshot, &key.clusters.to_string()),
                     is_connected: info.connected,
                     newest_ms: report.head.newest_ms,
                 })
                 .collect();
         }
         Tab::Changes => view.changes = Some(list(call, recent_changes::Query::of(&key), SHOWN).await?),
-        Tab::Settings => view.settings = settings(snapshot),
+        Tab::Settings => view.settings = settings(snapshot, call.naming.has_sites()),
     }
     Ok(view)
+}
+
+/// Whether a subscriber of these clusters gets no usable instance, although there are some. Other sites often have other cluster names.
+fn is_filtered_out(snapshot: &ServiceSnapshot, clusters: &str) -> bool {
+    let mut usable = snapshot.instances.iter().filter(|it| it.is_usable()).peekable();
+    let is_asked = |name: &str| clusters.split(',').any(|asked| asked == name);
+    !clusters.is_empty() && usable.peek().is_some() && !usable.any(|it| is_asked(it.cluster.as_str()))
 }
 
 /// Whether the address contains the text, the metadata has such a pair, or the instance is in this state.
@@ -149,7 +160,7 @@ fn is_found(instance: &Instance, search: &str) -> bool {
 
 /// The protocol with which an ephemeral instance was registered. `None` for persistent ones.
 fn registered_by(call: &Visit, instance: &Instance, lease: Option<&LeaseStatus>) -> Option<&'static str> {
-    if muster_naming::CopyOf::instance(instance).is_some() {
+    if matches!(instance.origin(), Origin::Nacos | Origin::Moving) {
         return Some("Nacos");
     }
     (call.registered_by)(instance).or_else(|| {
@@ -165,7 +176,8 @@ pub(crate) fn instance_row(instance: &Instance) -> InstanceRow {
         weight: instance.weight.get(),
         kind: instance.kind,
         registered_by: None,
-        healthy: instance.healthy,
+        is_copy: instance.is_copy(),
+        healthy: Some(instance.healthy).filter(|_| !matches!(instance.origin(), Origin::SilentSite(_))),
         enabled: instance.enabled,
         metadata: pairs(&instance.metadata),
         edited: instance
@@ -193,16 +205,20 @@ pub(crate) fn pairs(metadata: &Metadata) -> Vec<(String, String)> {
     pairs.collect()
 }
 
-fn settings(snapshot: &ServiceSnapshot) -> SettingsView {
+fn settings(snapshot: &ServiceSnapshot, has_sites: bool) -> SettingsView {
     let check = |checker: &HealthChecker| match checker {
         HealthChecker::Tcp => "TCP".to_owned(),
         HealthChecker::Http { path, .. } => format!("HTTP {path}"),
         HealthChecker::None => "–".to_owned(),
     };
     let clusters = snapshot.clusters().into_iter();
+    let mut metadata = pairs(&snapshot.settings.metadata);
+    metadata.retain(|(key, _)| !(has_sites && SITE_KEYS.contains(&&**key)));
+    let site_value = |key| snapshot.settings.metadata.get(key).unwrap_or_default().to_owned();
     SettingsView {
+        sites: has_sites.then(|| SITE_KEYS.map(site_value)),
         protect_threshold: snapshot.settings.protect_threshold.to_string(),
-        metadata: pairs(&snapshot.settings.metadata),
+        metadata,
         clusters: clusters
             .map(|(name, of)| (name.to_string(), check(&of.checker)))
             .collect(),
@@ -247,6 +263,12 @@ async fn save_settings(call: &Visit) -> Result<(), Failure> {
     settings.protect_threshold = protect_threshold;
     if let Some(metadata) = metadata(&call.form)? {
         settings.metadata = metadata;
+    }
+    for key in SITE_KEYS {
+        if let Some(value) = call.form.verbatim(key).filter(|value| !value.is_empty()) {
+            let field = Metadata::from_iter([(key.to_owned(), value.to_owned())]);
+            settings.metadata = settings.metadata.merged(&field);
+        }
     }
     Ok(call.naming.update_service(&call.context, &key, settings).await?)
 }

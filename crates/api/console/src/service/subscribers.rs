@@ -14,6 +14,8 @@ pub(crate) struct SubscriberRow {
     pub client: String,
     /// The clusters that it asks for. Empty for all.
     pub clusters: String,
+    /// Whether these clusters have none of the usable instances.
+    pub is_filtered_out: bool,
     /// Whether it gets lists over its gRPC connection. Others get datagrams.
     pub is_connected: bool,
     /// The time of the newest list. 0 if there has been none.
@@ -33,6 +35,7 @@ impl SubscriberRow {
                 td.wide { (push.member) " " small { (if self.is_connected { "gRPC" } else { "UDP" }) } }
                 td {
                     (push.delivery.render(texts))
+                    @if self.is_filtered_out { p.reason.warn { (texts.filter_hides_all()) } }
                     @if is_behind { " " small title=(texts.behind_is()) { (age(texts, self.newest_ms, now_ms)) } }
                 }
             }

@@ -14,7 +14,7 @@ use crate::html::{Texts, bars};
 use crate::instances::target::{BatchAction, Target};
 use crate::services::view::{Cause, ServiceRow};
 use maud::{Markup, html};
-use muster_model::{GroupName, Kind, ServiceKey, ServiceState};
+use muster_model::{GroupName, Kind, ServiceKey, ServiceState, SiteRule};
 use muster_operations::why::Basis;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -53,7 +53,10 @@ pub(crate) struct InstanceRow {
     pub kind: Kind,
     /// The protocol with which it was registered, if that is known.
     pub registered_by: Option<&'static str>,
-    pub healthy: bool,
+    /// A copy is changed at its origin.
+    pub is_copy: bool,
+    /// `None` for a copy from a silent site.
+    pub healthy: Option<bool>,
     pub enabled: bool,
     pub metadata: Vec<(String, String)>,
     /// Who has changed it since its client registered it, and when.
@@ -69,6 +72,8 @@ pub(crate) struct InstanceRow {
 pub(crate) struct SettingsView {
     pub protect_threshold: String,
     pub metadata: Vec<(String, String)>,
+    /// The rule for other sites and its minimum, which `metadata` lacks then. `None` in a cluster without sites.
+    pub sites: Option<[String; 2]>,
     /// The name of each cluster, and how its persistent instances are checked.
     pub clusters: Vec<(String, String)>,
 }
@@ -76,7 +81,7 @@ pub(crate) struct SettingsView {
 impl SettingsView {
     /// What a change of the settings depends on. The form carries it, so that nobody overwrites what they have not seen.
     pub(crate) fn basis(&self) -> String {
-        bars::short_id('b', &(&self.protect_threshold, &self.metadata))
+        bars::short_id('b', &(&self.protect_threshold, &self.metadata, &self.sites))
     }
 }
 
@@ -218,6 +223,7 @@ impl ServicePage {
                 @if let Some(changes) = changes { h2.part { (texts.changes()) } (changes.render(texts, false, texts.no_changes())) }
             };
         }
+        let has_choice = self.may_write && self.instances.iter().any(|row| !row.is_copy);
         html! {
             @if self.service.instances.total > 10 || !self.search.is_empty() {
                 form #find .find.inner role="search" action="service" {
@@ -230,7 +236,7 @@ impl ServicePage {
                 table.fit {
                     thead { tr {
                         th.state scope="col" {
-                            @if self.may_write { input #all .pick type="checkbox" aria-label=(texts.choose_all()); }
+                            @if has_choice { input #all .pick type="checkbox" aria-label=(texts.choose_all()); }
                             (texts.state())
                         }
                         th.address scope="col" { (texts.address()) }
@@ -245,7 +251,7 @@ impl ServicePage {
                 }
                 (self.foot(texts, self.instances.len()))
             }
-            @if self.may_write {
+            @if has_choice {
                 form #chosen .many.card action="instances" {
                     (key_fields(&self.service.key))
                     (texts.chosen())
@@ -262,7 +268,7 @@ impl ServicePage {
         html! {
             tr id=(id) .is-off[!row.enabled] {
                 td.state.(tone) {
-                    @if self.may_write {
+                    @if self.may_write && !row.is_copy {
                         input.pick type="checkbox" form="chosen" name="address" value=(row.address)
                             aria-label=(texts.choose(&row.address));
                     }
@@ -284,7 +290,7 @@ impl ServicePage {
                     @match row.changed_ms { Some(at_ms) => (age(texts, at_ms, self.now_ms)), None => (texts.no_details()) }
                 }
                 td.wide.meta { (pairs(&row.metadata, PAIRS_SHOWN)) }
-                @if self.may_write { td.acts-column { (self.acts(texts, row, &id)) } }
+                @if self.may_write { td.acts-column { @if !row.is_copy { (self.acts(texts, row, &id)) } } }
             }
         }
     }
@@ -354,6 +360,7 @@ impl ServicePage {
                         input type="number" name="threshold" min="0" max="1" step="any" required value=(threshold);
                         small { (texts.threshold_is()) }
                     }
+                    @if let Some(values) = &settings.sites { (site_fields(texts, values)) }
                     (metadata::field(texts, typed.unwrap_or(&metadata::as_text(&settings.metadata))))
                     @if !settings.clusters.is_empty() {
                         div { b { (texts.health_check()) }
@@ -367,7 +374,9 @@ impl ServicePage {
                     }
                     @if self.may_write {
                         div.acts {
-                            a.btn.ill href=(link_about("delete-service", &self.service.key, &[])) data-dialog { (texts.delete_service()) "…" }
+                            @if self.service.instances.at_sites == 0 {
+                                a.btn.ill href=(link_about("delete-service", &self.service.key, &[])) data-dialog { (texts.delete_service()) "…" }
+                            }
                             button.main { (texts.save()) }
                         }
                     }
@@ -377,13 +386,36 @@ impl ServicePage {
     }
 }
 
+fn site_fields(texts: Texts, [rule, minimum]: &[String; 2]) -> Markup {
+    let choices = [
+        ("", texts.site_rule_default()),
+        (SiteRule::Failover.as_str(), texts.site_rule_failover()),
+        (SiteRule::All.as_str(), texts.site_rule_all()),
+        (SiteRule::Local.as_str(), texts.site_rule_local()),
+    ];
+    html! {
+        label { b { (texts.site_rule()) } select name=(SiteRule::KEY) {
+            @for (value, text) in choices { option value=(value) selected[value == rule] { (text) } }
+        } }
+        label { b { (texts.site_minimum()) }
+            input type="number" name=(SiteRule::MINIMUM_KEY) min="1" value=(minimum);
+            small { (texts.site_minimum_is()) }
+        }
+    }
+}
+
 /// The colour, the icon and the name of the state of an instance.
-pub(crate) fn state_of(texts: Texts, healthy: bool, enabled: bool) -> (&'static str, &'static str, &'static str) {
+pub(crate) fn state_of(
+    texts: Texts,
+    healthy: Option<bool>,
+    enabled: bool,
+) -> (&'static str, &'static str, &'static str) {
     match (healthy, enabled) {
-        (true, true) => ("well", "healthy", texts.healthy()),
-        (true, false) => ("off", "draining", texts.disabled()),
-        (false, true) => ("ill", "down", texts.unhealthy()),
-        (false, false) => ("ill", "down", texts.unhealthy_disabled()),
+        (None, _) => ("warn", "degraded", texts.health_unknown()),
+        (Some(true), true) => ("well", "healthy", texts.healthy()),
+        (Some(true), false) => ("off", "draining", texts.disabled()),
+        (Some(false), true) => ("ill", "down", texts.unhealthy()),
+        (Some(false), false) => ("ill", "down", texts.unhealthy_disabled()),
     }
 }
 

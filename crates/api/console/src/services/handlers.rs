@@ -13,7 +13,7 @@ use muster_http::endpoint::WRITE;
 use muster_http::extract::RawParams;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{Instance, NamespaceId, Resource, ServiceKey, ServiceOrder, ServiceState};
+use muster_model::{Instance, NamespaceId, Origin, Resource, ServiceKey, ServiceOrder, ServiceState};
 use muster_naming::{Overview, OverviewQuery, ServiceOverview, ServiceSearch, SubscriptionCounts};
 use muster_operations::subscriber_counts;
 use muster_wire::Refusal;
@@ -200,6 +200,10 @@ fn cause(service: &ServiceOverview) -> Cause {
         let found = service.snapshot.instances.iter().filter(move |instance| is(instance));
         found.map(|instance| instance.key.to_string())
     };
+    let mut origins = service.snapshot.instances.iter().map(|it| it.origin());
+    if let Some(Origin::SilentSite(site)) = origins.find(|it| matches!(it, Origin::SilentSite(_))) {
+        return Cause::UsesSilentSite(site.to_owned());
+    }
     let counts = service.instances;
     match (counts.total - counts.healthy, counts.total - counts.enabled) {
         (0, 0) => service

@@ -82,6 +82,7 @@ pub(crate) enum Cause {
     Nothing,
     /// It lists instances of this site.
     UsesSite(String),
+    UsesSilentSite(String),
     /// A service of this name exists in another group or namespace.
     InGroup(String),
     InNamespace(String),
@@ -290,7 +291,7 @@ impl ServiceRow {
             Cause::InGroup(group) => link("service", &parameters_of([namespace, group, name])),
             Cause::InNamespace(namespace) => link("services", &[("ns", namespace), ("q", name)]),
             Cause::Unhealthy(address) | Cause::Disabled(address) => link_about("why", service, &[("address", address)]),
-            Cause::UsesSite(_) => link_about("service", service, &[]),
+            Cause::UsesSite(_) | Cause::UsesSilentSite(_) => link_about("service", service, &[]),
             Cause::SomeUnhealthy(_) => link_about("service", service, &[("q", "is:unhealthy")]),
             Cause::SomeDisabled(_) => link_about("service", service, &[("q", "is:disabled")]),
         })
@@ -333,6 +334,7 @@ impl Cause {
     fn text(&self, texts: Texts) -> String {
         match self {
             Cause::UsesSite(site) => texts.uses_site(site),
+            Cause::UsesSilentSite(site) => texts.uses_silent_site(site),
             Cause::Nothing => String::new(),
             Cause::InGroup(group) => texts.other_group(group),
             Cause::InNamespace(namespace) => texts.other_namespace(namespace),

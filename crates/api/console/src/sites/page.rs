@@ -59,7 +59,7 @@ fn site(texts: Texts, site: &SiteStatus) -> Markup {
             p.first { b { (texts.services_using_site()) } }
             ul.card.facts.first { @for service in &site.used_by { li {
                 b.long { (service.name) }
-                @if service.has_failed_over { span.warn { (texts.failed_over()) } } @else { span { (texts.lists_all_sites()) } }
+                @if service.has_failed_over { span.warn { (texts.failed_over()) } } @else { span { (texts.uses_its_instances()) } }
             } } }
         }
         @if !configs.patterns.is_empty() {

@@ -1,5 +1,6 @@
 //! The command line of `muster migrate`.
 
+use crate::config::MaskArgs;
 use clap::{Args, Subcommand, ValueEnum};
 
 #[derive(Clone, Debug, Subcommand)]
@@ -20,6 +21,13 @@ pub enum MigrateCommand {
         #[arg(long)]
         all: bool,
     },
+    /// Show the time, the author and the difference of what waits for a decision, and of conflicts
+    Diff {
+        /// Names from `status`, or their first parts [default: all]
+        names: Vec<String>,
+        #[command(flatten)]
+        masking: MaskArgs,
+    },
     /// End the differences that wait for a decision, for example after a restore on one side
     Resolve {
         /// The side that is right
@@ -30,6 +38,8 @@ pub enum MigrateCommand {
         /// Do not ask
         #[arg(long)]
         yes: bool,
+        #[command(flatten)]
+        masking: MaskArgs,
     },
     /// Give the link another password for Nacos, or another user
     Login {

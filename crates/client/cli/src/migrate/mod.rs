@@ -20,7 +20,13 @@ pub(crate) async fn run(command: MigrateCommand, client: &Client, output: &mut O
             let report = client.migration_report().await?;
             output.show(&report, |report, output| print::status(report, all, output))
         }
-        MigrateCommand::Resolve { keep, names, yes } => resolve::run(keep, &names, yes, client, output).await,
+        MigrateCommand::Diff { names, masking } => resolve::diff(&names, masking, client, output).await,
+        MigrateCommand::Resolve {
+            keep,
+            names,
+            yes,
+            masking,
+        } => resolve::run(keep, &names, yes, masking, client, output).await,
         MigrateCommand::Login { user } => {
             client
                 .change_migration_login(&user, &start::password_of(&user)?)
@@ -30,7 +36,14 @@ pub(crate) async fn run(command: MigrateCommand, client: &Client, output: &mut O
         MigrateCommand::Move { clients, force } => moves::run(Side::Muster, &clients, force, client, output).await,
         MigrateCommand::Back(clients) => moves::run(Side::Nacos, &clients, false, client, output).await,
         MigrateCommand::Finish { force } => {
+            // They end with the link.
+            let conflicts = client.migration_report().await.map(|report| report.conflicts);
             client.finish_migration(force).await?;
+            conflicts
+                .iter()
+                .flatten()
+                .map(print::conflict)
+                .for_each(crate::output::note);
             output.done("the link is removed")
         }
     }

@@ -3,7 +3,7 @@
 use crate::output::{Output, Table, counted, or_dash};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use muster_sdk::migration::{
-    Agreement, EurekaPeer, MigrationClient, MigrationPlan, MigrationReport, NacosLink, Side, Undecided,
+    Agreement, Conflict, EurekaPeer, MigrationClient, MigrationPlan, MigrationReport, NacosLink, Side, Undecided,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -136,7 +136,15 @@ fn undecided(all: &[Undecided], output: &mut Output) -> anyhow::Result<()> {
     output.line(
         "The link leaves these alone until you say which side is right: muster migrate resolve --keep SIDE [NAME]...",
     )?;
+    output.line("`muster migrate diff` shows the time, the author and the difference of each")?;
     Ok(output.line("")?)
+}
+
+pub(super) fn conflict(it: &Conflict) -> String {
+    format!(
+        "conflict/{}: both sides changed it, and Nacos has won; muster's version {} is in the history",
+        it.config, it.lost_version
+    )
 }
 
 pub(super) fn status(report: &MigrationReport, all: bool, output: &mut Output) -> anyhow::Result<()> {
@@ -171,6 +179,13 @@ pub(super) fn status(report: &MigrationReport, all: bool, output: &mut Output) -
     let (mut rest, asked) = (link.clone(), report.undecided.iter());
     let asked: BTreeSet<_> = asked.filter_map(|it| it.name.strip_prefix("config/")).collect();
     rest.configs.retain(|it| all || !asked.contains(&*it.name));
+    if !report.conflicts.is_empty() {
+        rest.configs.iter_mut().for_each(|it| it.lost_version = None);
+        report.conflicts.iter().try_for_each(|it| output.line(&conflict(it)))?;
+        output
+            .line("`muster migrate diff` shows them, and `muster migrate resolve --keep nacos conflict` ends them")?;
+        output.line("")?;
+    }
     differences(&rest, all, output)?;
     if !report.undecided.is_empty() {
         undecided(&report.undecided, output)?;

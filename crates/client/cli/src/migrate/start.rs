@@ -61,6 +61,16 @@ pub(super) async fn start(
         .filter(|note| !shown.contains(note))
         .for_each(output::note);
     let link = copied(client).await?;
+    // The operator knows what the plan has named, and `status` asks for decisions.
+    let rows = link.services.iter().map(|it| (&it.name, &it.note, it.state));
+    let mut rows = rows.chain(link.configs.iter().map(|it| (&it.name, &it.note, it.state)));
+    let failure = rows.find_map(|(name, note, state)| {
+        let is_known = plan.notes.iter().any(|it| it.contains(name)) || note.as_ref()?.contains("migrate resolve");
+        (state == Agreement::Differs && !is_known).then_some((name, note.as_ref()?))
+    });
+    if let Some((name, why)) = failure.filter(|_| lacks_data(&link)) {
+        bail!("the link exists and keeps trying, but has not copied {name}: {why}; see `muster migrate status`");
+    }
     output.show(&link, |link, output| {
         print::differences(link, false, output)?;
         let (version, services, configs) = (&link.version, link.services.len(), link.configs.len());
@@ -72,6 +82,12 @@ pub(super) async fn start(
     })
 }
 
+fn lacks_data(link: &NacosLink) -> bool {
+    link.missing
+        .iter()
+        .any(|it| matches!(it.kind, MissingKind::Services | MissingKind::Configs))
+}
+
 /// Waits until the link has compared everything once.
 async fn copied(client: &Client) -> anyhow::Result<NacosLink> {
     let (bar, mut stalled, mut reason) = (print::progress("copying", 0), 0, String::new());
@@ -80,7 +96,15 @@ async fn copied(client: &Client) -> anyhow::Result<NacosLink> {
         // The member that reads Nacos may not know the link yet.
         match client.migration_status().await.map(|status| status.nacos) {
             Ok(Some(link)) if link.error.is_none() && link.missing.iter().all(|it| it.kind != MissingKind::Unread) => {
-                return Ok(link);
+                // A first failure looks like a change that is on its way.
+                let mut states = link
+                    .services
+                    .iter()
+                    .map(|it| it.state)
+                    .chain(link.configs.iter().map(|it| it.state));
+                if !lacks_data(&link) || states.all(|it| it != Agreement::Copying) || stalled > STALLED_MAX / 4 {
+                    return Ok(link);
+                }
             }
             Ok(Some(link)) => {
                 let states = link

@@ -158,8 +158,9 @@ impl CatalogRow {
     pub fn new(snapshot: &ServiceSnapshot) -> Self {
         let total = snapshot.instances.len();
         let healthy = snapshot.instances.iter().filter(|instance| instance.healthy).count();
-        // In Nacos the ratio of an empty service is NaN, so the flag is false.
-        let triggered = total > 0 && healthy as f32 / total as f32 <= snapshot.settings.protect_threshold;
+        let triggered = snapshot
+            .settings
+            .protects_list(snapshot.instances.iter().map(|one| &**one));
         Self {
             name: snapshot.key.name().to_string(),
             group_name: snapshot.key.group().to_string(),

@@ -3,7 +3,8 @@
 use super::server::Nacos;
 use crate::Error;
 use crate::queue::each;
-use std::collections::{BTreeSet, HashMap};
+use muster_model::ServiceKey;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// A new client is asked in this many rounds in a row, because it registers a moment after it has connected.
 const NEW_ROUNDS: u64 = 10;
@@ -17,9 +18,22 @@ pub(crate) struct Catalog {
     /// The last round in which each client is asked as a new one.
     clients: HashMap<String, u64>,
     round: u64,
+    /// The services under the empty namespace id that the search has found.
+    blank: Vec<ServiceKey>,
 }
 
 impl Catalog {
+    /// Returns services under the empty namespace id: those in `names`, and those that were found since the last call.
+    pub(crate) fn take_blank(&mut self, names: Option<&BTreeMap<String, Vec<String>>>) -> Vec<ServiceKey> {
+        let named = names
+            .and_then(|names| names.get(""))
+            .into_iter()
+            .flatten()
+            .filter_map(|name| name.split_once("@@"));
+        let named = named.filter_map(|(group, name)| ServiceKey::parse("public", group, name).ok());
+        named.chain(self.blank.drain(..)).collect()
+    }
+
     /// Looks for further namespaces of Nacos 3.
     pub(crate) async fn search(&mut self, nacos: &Nacos) -> Result<(), Error> {
         self.namespaces.insert("public".to_owned());
@@ -38,10 +52,11 @@ impl Catalog {
             .filter(|(at, id)| is_asked(*at, id))
             .map(|(_, id)| id)
             .collect();
-        let asking: Vec<_> = asked.iter().map(|id| nacos.published_by(id)).collect();
+        let asking: Vec<_> = asked.iter().map(|id| nacos.publications(id)).collect();
         let answers = each(asking).await;
         for (id, published) in asked.into_iter().zip(answers) {
-            for (service, _) in published? {
+            for ((service, _), is_blank) in published? {
+                self.blank.extend(is_blank.then(|| service.clone()));
                 self.namespaces.insert(service.namespace().to_string());
                 self.clients.insert(id.clone(), 0);
             }

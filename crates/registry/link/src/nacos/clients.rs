@@ -30,6 +30,16 @@ pub(crate) fn app_name(app: &str) -> String {
 impl Nacos {
     /// Returns the gRPC connections to this server, except those of links.
     pub(crate) async fn connections(&self) -> Result<Vec<MigrationClient>, Error> {
+        Ok(self
+            .connections_and_tls()
+            .await?
+            .into_iter()
+            .map(|(it, _)| it)
+            .collect())
+    }
+
+    /// As [`Nacos::connections`]. Each says whether Nacos or the client reports that it uses TLS.
+    pub(crate) async fn connections_and_tls(&self) -> Result<Vec<(MigrationClient, bool)>, Error> {
         if !self.has_grpc() {
             return Ok(Vec::new());
         }
@@ -39,12 +49,18 @@ impl Nacos {
             let meta = &connection["metaInfo"];
             let names = [&meta["appName"], &meta["labels"]["AppName"]].map(|name| app_name(text(name)));
             let app = names.into_iter().find(|name| !name.is_empty()).unwrap_or_default();
-            (meta["labels"]["source"] != "cluster" && app != APP).then(|| MigrationClient {
-                id,
-                host: text(&meta["clientIp"]).to_owned(),
-                app,
-                library: text(&meta["version"]).to_owned(),
-                is_connection: true,
+            let has_tls = meta["tlsProtected"] == true || meta["labels"]["tls.enable"] == "true";
+            (meta["labels"]["source"] != "cluster" && app != APP).then(|| {
+                (
+                    MigrationClient {
+                        id,
+                        host: text(&meta["clientIp"]).to_owned(),
+                        app,
+                        library: text(&meta["version"]).to_owned(),
+                        is_connection: true,
+                    },
+                    has_tls,
+                )
             })
         };
         Ok(all.into_iter().filter_map(client).collect())
@@ -79,16 +95,25 @@ impl Nacos {
     }
 
     pub(crate) async fn published_by(&self, id: &str) -> Result<Vec<Publication>, Error> {
+        Ok(self.publications(id).await?.into_iter().map(|(it, _)| it).collect())
+    }
+
+    /// As [`Nacos::published_by`]. Each says whether it is under the empty namespace id.
+    pub(super) async fn publications(&self, id: &str) -> Result<Vec<(Publication, bool)>, Error> {
         let path = self.path("/v2/ns/client/publish/list", "/v3/admin/ns/client/publish/list");
         let rows: Option<Vec<Value>> = found(self.data(path, &[("clientId", id)]).await)?;
         let published = |row: &Value| {
             let either = |old: &str, new: &str| row.get(old).unwrap_or(&row[new]);
             let (namespace, group) = (either("namespace", "namespaceId"), either("group", "groupName"));
-            let service = ServiceKey::parse(text(namespace), text(group), text(&row["serviceName"]));
+            let id = Some(text(namespace)).filter(|id| !id.is_empty()).unwrap_or("public");
+            let service = ServiceKey::parse(id, text(group), text(&row["serviceName"]));
             let instance = either("registeredInstance", "publisherInfo");
             let port = instance["port"].as_u64().and_then(|port| port.try_into().ok());
             let address = instance["ip"].as_str().and_then(|ip| Host::parse(ip).ok()).zip(port);
-            Some((service.ok()?, address.map(|(host, port)| InstanceKey::new(host, port))))
+            Some((
+                (service.ok()?, address.map(|(host, port)| InstanceKey::new(host, port))),
+                text(namespace).is_empty(),
+            ))
         };
         Ok(rows.iter().flatten().filter_map(published).collect())
     }

@@ -35,7 +35,7 @@ pub(crate) struct Row {
     #[serde(alias = "namespaceId")]
     tenant: Option<String>,
     #[serde(alias = "groupName")]
-    group: String,
+    pub(crate) group: String,
     data_id: String,
     pub(crate) md5: Option<String>,
     #[serde(rename = "content")]
@@ -178,20 +178,23 @@ impl Nacos {
         Ok(rows)
     }
 
-    /// Reads a configuration from Nacos's database. An encrypted one is returned as clients get it.
+    /// Reads a configuration from Nacos's database. Returns it with the time of its last write. An encrypted one is returned as clients get it.
     pub(crate) async fn config(
         &self,
         tenant: &str,
         key: &ConfigKey,
         grpc: Option<&Caller>,
-    ) -> Result<Option<ConfigDraft>, Error> {
+    ) -> Result<Option<(ConfigDraft, Option<u64>)>, Error> {
         let mut form = self.config_key(tenant, key);
         form.push(("show", "all".to_owned()));
         let path = self.path("/v1/cs/configs", "/v3/admin/cs/config");
         let json = found(self.get::<Value>(path, &borrowed(&form)).await)?;
         // A server that takes `public` for the empty tenant answers with that one.
         let is_asked = |json: &Value| json.is_object() && (self.is_v3() || text(&json["tenant"]) == tenant);
-        let Some(mut draft) = json.filter(is_asked).as_ref().map(draft) else {
+        let Some((mut draft, at_ms)) = json
+            .filter(is_asked)
+            .map(|json| (draft(&json), json["modifyTime"].as_u64()))
+        else {
             return Ok(None);
         };
         if let Some(grpc) = grpc.filter(|_| key.id.as_str().starts_with(ENCRYPTED)) {
@@ -200,7 +203,7 @@ impl Nacos {
             draft.content = text(&json["content"]).to_owned();
             draft.data_key = Some(text(&json["encryptedDataKey"]).to_owned());
         }
-        Ok(Some(draft))
+        Ok(Some((draft, at_ms)))
     }
 
     /// Returns the beta release of a configuration, with the addresses of its clients.

@@ -3,7 +3,8 @@
 use super::instances::borrowed;
 use super::server::{Nacos, Page, text};
 use crate::Error;
-use muster_model::ConfigKey;
+use crate::merge::MergeBase;
+use muster_model::{ConfigKey, parse_date_time};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -16,6 +17,8 @@ pub(crate) struct History {
     /// By their ids, each with `I`, `U` or `D`. Later rows have higher ids.
     rows: BTreeMap<u64, char>,
     has_more: bool,
+    /// The time of each row by Nacos's clock, and its author.
+    writes: BTreeMap<u64, (Option<u64>, String)>,
 }
 
 impl History {
@@ -24,14 +27,27 @@ impl History {
         self.rows.keys().next_back().copied().unwrap_or_default()
     }
 
-    /// Whether it leads from the row `known` to now. The others say whether the configuration existed then, and does now.
-    pub(crate) fn explains(&self, known: Option<u64>, existed: bool, exists: bool) -> bool {
+    /// The time and the author of the last write.
+    pub(crate) fn last_write(&self) -> (Option<u64>, String) {
+        self.writes.values().next_back().cloned().unwrap_or_default()
+    }
+
+    /// Whether it leads from `base` to now. `exists` says whether Nacos has the configuration now.
+    pub(crate) fn explains(&self, base: &MergeBase, exists: bool) -> bool {
+        let (known, existed) = (base.history, base.digest.is_some());
+        // A backup can have rows that Nacos had removed before the link saw them.
+        let has_older = self
+            .writes
+            .values()
+            .any(|(at_ms, _)| at_ms.is_some() && *at_ms < base.modified_ms);
         let is_removed = self.rows.values().next_back() == Some(&'D');
         let follows = |known| match self.rows.first_key_value() {
             _ if self.last_id() <= known => false,
-            _ if known == 0 || self.rows.contains_key(&known) => true,
+            _ if self.rows.contains_key(&known) => true,
             // The database was restored or emptied, and somebody has written since.
-            Some((first, operation)) => *first > known && (self.has_more || !existed || *operation != 'I'),
+            Some((first, operation)) => {
+                *first > known && !has_older && (self.has_more || !existed || *operation != 'I')
+            }
             None => false,
         };
         (exists || is_removed) && known.is_none_or(follows)
@@ -47,11 +63,17 @@ impl Nacos {
             let mut form = borrowed(&names);
             form.extend([("search", "accurate"), ("pageNo", "1"), ("pageSize", &size)]);
             let page: Page<Value> = self.get(path, &form).await?;
-            let row = |row: &Value| {
-                let id = row["id"].as_u64().or_else(|| text(&row["id"]).parse().ok())?;
-                Some((id, text(&row["opType"]).chars().next()?)).filter(|_| row["publishType"] != "gray")
-            };
-            history.rows.extend(page.page_items.iter().filter_map(row));
+            for row in page.page_items.iter().filter(|row| row["publishType"] != "gray") {
+                let id = row["id"].as_u64().or_else(|| text(&row["id"]).parse().ok());
+                if let Some((id, operation)) = id.zip(text(&row["opType"]).chars().next()) {
+                    let at_ms = row["modifyTime"]
+                        .as_u64()
+                        .or(parse_date_time(text(&row["lastModifiedTime"])));
+                    let author = format!("{} {}", text(&row["srcUser"]), text(&row["srcIp"]));
+                    history.rows.insert(id, operation);
+                    history.writes.insert(id, (at_ms, author.trim().to_owned()));
+                }
+            }
             history.has_more |= page.total_count > ROWS;
         }
         Ok(history)
@@ -77,11 +99,36 @@ mod tests {
             (&[(9, 'I')], true, false, "a publication into an emptied database"),
             (&[(8, 'U'), (9, 'U')], false, false, "a removal with SQL"),
         ] {
-            let history = History {
-                rows: rows.iter().copied().collect(),
-                has_more: false,
-            };
-            assert_eq!(history.explains(Some(8), true, exists), is_explained, "{case}");
+            assert_eq!(explains(rows, 8, exists), is_explained, "{case}");
         }
+    }
+
+    #[test]
+    fn rows_that_a_backup_brings_back_after_a_purge_explain_nothing() {
+        for (rows, is_explained) in [
+            (&[(9, 'U')][..], true),
+            (&[(5, 'U')], false),
+            (&[(5, 'U'), (9, 'U')], false),
+            (&[(9, 'I')], false),
+        ] {
+            assert_eq!(explains(rows, 0, true), is_explained, "{rows:?}");
+        }
+    }
+
+    /// The time of a row is its id, and the merge base was written at the time 8.
+    fn explains(rows: &[(u64, char)], known: u64, exists: bool) -> bool {
+        let history = History {
+            rows: rows.iter().copied().collect(),
+            has_more: false,
+            writes: rows.iter().map(|(id, _)| (*id, (Some(*id), String::new()))).collect(),
+        };
+        history.explains(
+            &MergeBase {
+                history: Some(known),
+                modified_ms: Some(8),
+                ..MergeBase::of(Some("a"))
+            },
+            exists,
+        )
     }
 }

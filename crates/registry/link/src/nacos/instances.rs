@@ -193,13 +193,32 @@ fn request(service: &ServiceKey) -> Value {
 }
 
 impl Caller {
-    /// Replaces what this connection registers for a service.
-    pub(crate) async fn publish(&self, service: &ServiceKey, instances: &[NacosInstance]) -> Result<(), Error> {
+    /// Replaces what this connection registers for a service, with `is_blank` also under the empty namespace id.
+    pub(crate) async fn publish(
+        &self,
+        service: &ServiceKey,
+        instances: &[NacosInstance],
+        is_blank: bool,
+    ) -> Result<(), Error> {
         let mut body = request(service);
         (body["type"], body["instances"]) = ("batchRegisterInstance".into(), json!(instances));
         self.call("BatchInstanceRequest", &body).await?;
+        if is_blank {
+            body["namespace"] = "".into();
+            self.call("BatchInstanceRequest", &body).await?;
+        }
         metrics::written(Side::Nacos);
         Ok(())
+    }
+
+    /// Subscribes to a service under the empty namespace id, and returns its instances there.
+    pub(crate) async fn blank_instances(&self, service: &ServiceKey) -> Result<Vec<NacosInstance>, Error> {
+        let mut body = request(service);
+        (body["namespace"], body["subscribe"], body["clusters"]) = ("".into(), true.into(), "".into());
+        let answer = self.call("SubscribeServiceRequest", &body).await?;
+        let mut answer: Value = serde_json::from_slice(&answer).map_err(Error::failed)?;
+        let hosts = answer.pointer_mut("/serviceInfo/hosts").map(Value::take);
+        serde_json::from_value(hosts.unwrap_or_default()).map_err(Error::failed)
     }
 
     pub(crate) async fn subscribe(&self, service: &ServiceKey, is_on: bool) -> Result<(), Error> {

@@ -188,6 +188,13 @@ impl Source {
         }
         let request = request.body(Full::from(body)).map_err(Error::failed)?;
         match self.network.fetch(request).await {
+            Ok((400, body))
+                if String::from_utf8_lossy(&body).contains("TLS") && url.starts_with("http:") && body.len() < 100 =>
+            {
+                Err(Error::Unreachable(format!(
+                    "{url} accepts only TLS: write its address as https://host:port"
+                )))
+            }
             Ok((link::MISDIRECTED, _)) => Err(Error::IsMuster(url.to_owned())),
             Ok(answer) => Ok(answer),
             Err(reason) => Err(Error::no_connection(url, &reason)),

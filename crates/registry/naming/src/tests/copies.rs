@@ -2,8 +2,8 @@
 
 use super::{listed, metadata};
 use crate::testing::{Testbed, instance, key, service};
-use crate::{Beat, BeatAnswer, CopyOf, Ending, Error};
-use muster_model::{ConnectionId, Instance, InstanceEdit, Kind};
+use crate::{Beat, BeatAnswer, Ending, Error};
+use muster_model::{ConnectionId, Instance, InstanceEdit, Kind, Origin};
 use muster_push::Snapshots;
 use std::sync::Arc;
 
@@ -14,8 +14,9 @@ fn original() -> Instance {
     instance(ADDRESS, Kind::Ephemeral)
 }
 
-fn copy(bed: &Testbed, of: CopyOf, instance: &Instance) {
-    bed.naming.set_copies(&service("a"), vec![Arc::new(of.copy(instance))]);
+fn copy(bed: &Testbed, of: Origin<'_>, instance: &Instance) {
+    bed.naming
+        .set_copies(&service("a"), vec![Arc::new(instance.with_origin(of))]);
 }
 
 fn publish(bed: &Testbed, instance: Instance) {
@@ -38,7 +39,7 @@ async fn a_copy_neither_hides_nor_removes_a_living_original() {
         enabled: false,
         ..original()
     };
-    copy(&bed, CopyOf::Registration, &disabled);
+    copy(&bed, Origin::Nacos, &disabled);
     assert_eq!(*shown(&bed), original());
     bed.naming.set_copies(&service("a"), Vec::new());
     assert_eq!(*shown(&bed), original());
@@ -48,11 +49,11 @@ async fn a_copy_neither_hides_nor_removes_a_living_original() {
 async fn a_copy_is_listed_as_soon_as_its_original_leaves_or_falls_silent() {
     let bed = Testbed::start();
     publish(&bed, original());
-    copy(&bed, CopyOf::MovingClient, &original());
+    copy(&bed, Origin::Moving, &original());
     bed.naming.set_answering(CLIENT, false).await;
     assert!(shown(&bed).healthy);
     bed.naming.connection_ended(CLIENT, Ending::Closed);
-    assert_eq!(CopyOf::instance(&shown(&bed)), Some(CopyOf::MovingClient));
+    assert_eq!(shown(&bed).origin(), Origin::Moving);
     bed.naming.set_copies(&service("a"), Vec::new());
     assert_eq!(listed(&bed, &service("a")), [""; 0]);
 }
@@ -60,7 +61,7 @@ async fn a_copy_is_listed_as_soon_as_its_original_leaves_or_falls_silent() {
 #[tokio::test]
 async fn a_beat_for_a_copy_tells_the_client_to_register() {
     let bed = Testbed::start();
-    copy(&bed, CopyOf::Registration, &original());
+    copy(&bed, Origin::Nacos, &original());
     let answer = bed
         .naming
         .beat(&bed.context(), &service("a"), Beat::Light(key(ADDRESS)));
@@ -74,7 +75,7 @@ async fn a_client_that_arrives_stays_disabled_until_an_operator_resets_it() {
         enabled: false,
         ..original()
     };
-    copy(&bed, CopyOf::Registration, &disabled);
+    copy(&bed, Origin::Nacos, &disabled);
     publish(&bed, original());
     bed.naming.set_copies(&service("a"), Vec::new());
     publish(&bed, original());
@@ -95,7 +96,7 @@ async fn other_metadata_of_a_copy_is_an_edit_only_if_the_client_was_asked_to_mov
         metadata: metadata(&[("version", version)]),
         ..original()
     };
-    for (of, version) in [(CopyOf::Registration, "2"), (CopyOf::MovingClient, "1")] {
+    for (of, version) in [(Origin::Nacos, "2"), (Origin::Moving, "1")] {
         let bed = Testbed::start();
         copy(&bed, of, &release("1"));
         bed.naming
@@ -109,7 +110,7 @@ async fn other_metadata_of_a_copy_is_an_edit_only_if_the_client_was_asked_to_mov
 #[tokio::test]
 async fn operators_cannot_change_a_copy() {
     let bed = Testbed::start();
-    copy(&bed, CopyOf::Registration, &original());
+    copy(&bed, Origin::Nacos, &original());
     let (naming, context, a, key) = (&bed.naming, bed.context(), service("a"), key(ADDRESS));
     let edit = InstanceEdit::default;
     for answer in [
@@ -124,7 +125,7 @@ async fn operators_cannot_change_a_copy() {
 #[tokio::test]
 async fn only_during_a_link_a_host_with_beats_or_with_a_copy_can_change_sides() {
     let bed = Testbed::start();
-    copy(&bed, CopyOf::Registration, &original());
+    copy(&bed, Origin::Nacos, &original());
     for address in ["10.0.0.3:80", "[::1]:80"] {
         bed.register(&bed.context(), &service("a"), address, Kind::Ephemeral)
             .await;

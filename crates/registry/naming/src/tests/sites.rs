@@ -1,8 +1,8 @@
 //! Which instances of other sites a service lists.
 
-use crate::testing::{Testbed, instance, service};
-use crate::{Error, InstanceSelection, SiteCopies};
-use muster_model::{InstanceEdit, Kind, ServiceSettings};
+use crate::testing::{Testbed, instance, key, service};
+use crate::{Error, InstanceSelection, ServiceOverview, SiteCopies, SiteUse};
+use muster_model::{Instance, InstanceEdit, Kind, ServiceSettings, ServiceState};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -60,6 +60,8 @@ async fn the_copies_of_a_silent_site_are_listed_but_do_not_count_as_serving() {
         bed.naming.set_sites(vec![site.clone()]);
         assert_eq!(listed(&bed), "a1");
         assert_eq!(bed.naming.serving(&bed.snapshot(&service("s")).instances), serving);
+        let state = ServiceOverview::new(bed.snapshot(&service("s")), 0).state;
+        assert_eq!(state, [ServiceState::Down, ServiceState::Healthy][serving]);
     }
 }
 
@@ -88,4 +90,81 @@ async fn an_edit_of_all_instances_leaves_those_of_other_sites_alone() {
             .await;
         assert_eq!((edited.unwrap().len(), &*listed(&bed)), (1, "1 a2"));
     }
+}
+
+/// Gives the bed the site `a`, with the ports 8 and 9.
+fn add_site(bed: &Testbed, is_silent: bool) {
+    let mut site = SiteCopies::new("a");
+    site.is_silent = is_silent;
+    let copies = ["h:8", "h:9"].map(|address| Arc::new(instance(address, Kind::Ephemeral).copied_from("a")));
+    bed.naming.set_site_copies(&site, &service("s"), copies.to_vec());
+    bed.naming.set_sites(vec![site]);
+}
+
+async fn remove_local(bed: &Testbed) {
+    let (context, service, key) = (bed.context(), service("s"), key("h:1"));
+    bed.naming
+        .deregister(&context, &service, &key, Kind::Ephemeral)
+        .await
+        .unwrap();
+}
+
+#[tokio::test]
+async fn a_silent_site_is_listed_only_if_nothing_else_is_usable() {
+    let bed = Testbed::start();
+    bed.register(&bed.context(), &service("s"), "h:1", Kind::Ephemeral)
+        .await;
+    set(&bed, "sites.minimum", "3").await.unwrap();
+    for (is_silent, expected) in [(false, "1 a8 a9"), (true, "1")] {
+        add_site(&bed, is_silent);
+        assert_eq!(listed(&bed), expected);
+    }
+    remove_local(&bed).await;
+    assert_eq!(listed(&bed), "a8 a9");
+}
+
+#[tokio::test]
+async fn the_protection_threshold_revives_no_dead_instance_after_a_failover() {
+    let (bed, service) = (Testbed::start(), service("s"));
+    for address in ["h:1", "h:2"] {
+        let dead = Instance {
+            healthy: false,
+            ..instance(address, Kind::Persistent)
+        };
+        bed.naming.register(&bed.context(), &service, dead).await.unwrap();
+    }
+    let settings = ServiceSettings {
+        protect_threshold: 0.5,
+        ..ServiceSettings::default()
+    };
+    bed.naming
+        .update_service(&bed.context(), &service, settings)
+        .await
+        .unwrap();
+    let is_protected = || {
+        let list = bed.snapshot(&service);
+        list.settings.protects_list(list.instances.iter().map(|it| &**it))
+    };
+    assert!(is_protected());
+    add_site(&bed, false);
+    assert_eq!((&*listed(&bed), is_protected()), ("1 2 a8 a9", false));
+    assert_eq!(
+        ServiceOverview::new(bed.snapshot(&service), 0).state,
+        ServiceState::Degraded
+    );
+}
+
+#[tokio::test]
+async fn only_a_service_that_has_run_here_fails_over() {
+    let bed = Testbed::start();
+    add_site(&bed, false);
+    let used = || bed.naming.site_use(&service("s"), "a");
+    assert_eq!(used(), Some(SiteUse::OnlyThere));
+    bed.register(&bed.context(), &service("s"), "h:1", Kind::Ephemeral)
+        .await;
+    assert!(matches!(used(), Some(SiteUse::Ending(_))));
+    remove_local(&bed).await;
+    assert_eq!(used(), Some(SiteUse::Needed));
+    add_site(&bed, true);
+    assert_eq!(used(), Some(SiteUse::Needed));
 }

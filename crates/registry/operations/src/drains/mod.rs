@@ -16,7 +16,7 @@ use crate::operations::Operations;
 use crate::subscribers::{Query, by_member};
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use muster_admin_model::drains::{Overrides, Verdict};
+use muster_admin_model::drains::{Blocker, Kind, Overrides, Reason, Verdict};
 use muster_model::{InstanceKey, ServiceKey};
 use muster_naming::Error;
 use std::time::{Duration, Instant};
@@ -69,11 +69,18 @@ impl Drain {
             (id, facts.map_err(|error| Silence { error, down_ms }))
         });
         let members = members.collect();
+        // Nacos gets no copies of the instances of other sites.
+        let is_linked = naming.is_linked() && sites.is_some();
         let sites = match sites {
             Some(sites) => sites.facts(self).await,
             None => Vec::new(),
         };
-        Ok(verdict::verdict(&Facts { members, sites }, overrides))
+        let mut verdict = verdict::verdict(&Facts { members, sites }, overrides);
+        verdict.unconfirmed.extend(is_linked.then(|| {
+            let text = "the subscribers at the linked Nacos were not asked".to_owned();
+            Blocker::new(Kind::Nacos, Reason::ClientsUnknown, "Nacos", text)
+        }));
+        Ok(verdict)
     }
 }
 

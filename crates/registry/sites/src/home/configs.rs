@@ -1,12 +1,13 @@
 //! The configurations in the feed. Each answer has all writes that were acknowledged before its request.
 
-use crate::protocol::{Content, Head, Listing, PATTERNS_MAX, Position, WAIT, digest};
+use crate::protocol::{Content, Head, Listing, PATTERNS_MAX, Position, Removal, WAIT, digest};
 use crate::{Error, Parts};
 use muster_config::{ConfigPattern, Follow};
 use muster_model::{ConfigKey, Resource};
 use muster_naming::Context;
 use muster_persistent::{KeysChanged, config_name};
 use muster_runtime::long_work;
+use std::cmp::Reverse;
 
 const HEADS_MAX: usize = 5_000;
 /// The size after which an answer takes no further content.
@@ -78,6 +79,7 @@ async fn look(
         heads: Vec::new(),
         is_last: true,
         overlaps: !follows.is_empty(),
+        removals: Vec::new(),
     };
     if let Some(position) = since.filter(|since| (since.index, since.scope) == (index, scope)) {
         return Ok(Listing { position, ..listing });
@@ -85,11 +87,10 @@ async fn look(
     if !parts.naming.visible(&context).shows(Resource::Anything) {
         return Ok(listing);
     }
+    let is_listed =
+        |name: &str| patterns.iter().any(|it| it.matches(name)) && is_shown(parts, &context, &follows, name);
     long_work(|| {
-        for (name, revision) in table.config_revisions() {
-            if !patterns.iter().any(|pattern| pattern.matches(name)) || !is_shown(parts, &context, &follows, name) {
-                continue;
-            }
+        for (name, revision) in table.config_revisions().filter(|(name, _)| is_listed(name)) {
             listing.position.count += 1;
             if name > after && since.is_none_or(|since| revision > since.index) {
                 listing.is_last = listing.heads.len() < HEADS_MAX;
@@ -99,6 +100,11 @@ async fn look(
                         .extend(table.config(name).map(|stored| (name.to_owned(), Head::of(&stored))));
                 }
             }
+        }
+        if since.is_none() && listing.is_last {
+            listing.removals = Removal::all(&table, parts.clock.wall_ms(), is_listed);
+            listing.removals.sort_by_key(|(_, removal)| Reverse(removal.revision));
+            listing.removals.truncate(HEADS_MAX);
         }
     });
     Ok(listing)

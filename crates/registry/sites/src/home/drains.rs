@@ -2,13 +2,12 @@
 
 use super::readers;
 use crate::Parts;
-use crate::peers::{self, PeerRequest};
+use crate::peers::PeerRequest;
 use crate::protocol::{DRAINS_MAX, Drain, LIST_BYTES_MAX, Name, SILENT_AFTER};
 use futures_util::future::join_all;
 use muster_admin_model::drains::PATIENCE;
 use muster_admin_model::sites::SiteDrain;
 use muster_model::{Resource, ServiceKey, ServiceSnapshot};
-use muster_naming::CopyOf;
 use muster_naming::journal::{List, bytes_of};
 use muster_operations::drain_times::RECONNECT;
 use muster_operations::drains::{SiteFacts, SiteState};
@@ -25,10 +24,7 @@ const NOTE_CHARS_MAX: usize = 200;
 
 /// Returns what other sites get of a service: the usable originals.
 pub(super) fn exported(snapshot: &ServiceSnapshot) -> List {
-    let originals = snapshot
-        .instances
-        .iter()
-        .filter(|it| it.is_usable() && it.site().is_none() && CopyOf::instance(it).is_none());
+    let originals = snapshot.instances.iter().filter(|it| it.is_usable() && !it.is_copy());
     let mut bytes = 0;
     originals
         .take_while(|it| {
@@ -216,8 +212,12 @@ pub(crate) async fn facts(
         addresses: addresses.iter().cloned().collect(),
     };
     let (own, request) = (report(parts, drains, &drain), PeerRequest::Drain(drain));
-    let others = parts.serving().into_iter().filter(|member| *member != parts.id());
-    let others = join_all(others.map(|member| peers::ask::<Option<Report>>(parts, member, &request))).await;
+    let others = parts
+        .members()
+        .serving()
+        .into_iter()
+        .filter(|member| *member != parts.members().id());
+    let others = join_all(others.map(|member| parts.members().ask::<Option<Report>, _>(member, &request))).await;
     let reports: Option<Vec<_>> = others.into_iter().flatten().chain([own]).collect();
     let asked_ago = reports.iter().flatten().map(|it| it.age).max().unwrap_or_default();
     let facts = |(key, reader): (u64, crate::records::Reader)| {

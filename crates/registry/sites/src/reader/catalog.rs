@@ -2,7 +2,7 @@
 
 use super::remote::Remote;
 use crate::Error;
-use crate::protocol::{Answer, Content, Head, Listing, Position, Query};
+use crate::protocol::{Answer, Content, Head, Listing, Position, Query, Removal};
 use muster_config::ConfigPattern;
 use muster_model::ConfigKey;
 use std::collections::BTreeMap;
@@ -17,6 +17,7 @@ pub(crate) struct Catalog {
     /// It has at least the writes up to here.
     pub(crate) position: Position,
     pub(crate) heads: BTreeMap<String, Head>,
+    pub(crate) removals: BTreeMap<String, Removal>,
     pub(crate) overlaps: bool,
 }
 
@@ -38,21 +39,19 @@ impl Remote<'_> {
                 since,
                 after: after.clone(),
             };
-            let Answer {
-                site: home,
-                body:
-                    Listing {
-                        position,
-                        heads,
-                        is_last,
-                        overlaps,
-                    },
-                ..
-            } = self.ask(&query).await?;
+            let Answer::<Listing> { site: home, body, .. } = self.ask(&query).await?;
+            let Listing {
+                position,
+                heads,
+                is_last,
+                overlaps,
+                removals,
+            } = body;
             let mut catalog = read.unwrap_or(Catalog {
                 home,
                 position,
                 heads: BTreeMap::new(),
+                removals: BTreeMap::new(),
                 overlaps,
             });
             if (catalog.home, catalog.position.scope) != (home, position.scope) || heads.is_empty() && !is_last {
@@ -70,6 +69,7 @@ impl Remote<'_> {
                 return Err(Error::Failed(format!("more than {CONFIGS_MAX} configurations match")));
             }
             if is_last {
+                catalog.removals.extend(removals);
                 return Ok(catalog);
             }
             read = Some(catalog);

@@ -1,12 +1,13 @@
 //! Copies the followed configurations of one site into the Raft group of this one.
 //!
-//! A copy is replaced only by a write that the home has made since, and removed only if this node has seen the home remove it, and
-//! few others. Every other difference stays until a person runs `muster site follow` again (G17).
+//! A copy changes only by a write or a removal that the home has recorded since, and not by many removals at once (`rules`). Every other
+//! difference stays until a person runs `muster site follow` again (G17).
 
 use super::catalog::Catalog;
 use super::remote::Remote;
+use super::rules::{self, REMOVALS_WITHIN, State, Step};
 use super::site::Site;
-use crate::protocol::{Head, SILENT_AFTER};
+use crate::protocol::{Head, Removal, SILENT_AFTER};
 use crate::records::{self, Progress, SOURCES, Source};
 use crate::{Error, Parts};
 use futures_util::future::join_all;
@@ -23,19 +24,14 @@ const LOOK_EVERY: Duration = Duration::from_millis(250);
 const PAUSE: Duration = Duration::from_millis(100);
 /// How often all copies are compared with the catalog, and refused ones are tried again.
 const COMPARE_EVERY: Duration = Duration::from_secs(30);
-/// Removals wait until there was none for this time, because a script removes one after the other.
-const REMOVED_AFTER: Duration = Duration::from_secs(3);
-/// The removals of this time count together.
-const REMOVALS_WITHIN: Duration = Duration::from_secs(600);
-const REMOVALS_MAX: usize = 20;
 
 pub(crate) const NOT_COMPARED: &str = "they are still being compared and copied";
 
 /// Why a copy differs.
 enum Held {
-    Missing,
-    Removed,
-    Older,
+    Undecided(&'static str),
+    /// The home has just removed it.
+    Removed(Removal),
     Refused(String),
 }
 
@@ -54,10 +50,6 @@ struct Follower<'a> {
     due: BTreeSet<String>,
     compared: Option<Instant>,
     held: BTreeMap<String, Held>,
-    /// What the home has removed, with the revision of the copy, and when it last did so.
-    removed: (BTreeMap<String, u64>, Instant),
-    /// How many it has removed lately, and since when.
-    removals: (usize, Instant),
 }
 
 /// Never returns.
@@ -65,7 +57,7 @@ pub(crate) async fn run(parts: &Parts, site: &Site, source: &Source) {
     let role = || {
         (
             parts.persistent.value(SOURCES).map(|it| it.revision),
-            parts.other_reader().is_none(),
+            parts.members().other_reader().is_none(),
         )
     };
     loop {
@@ -81,7 +73,7 @@ pub(crate) async fn run(parts: &Parts, site: &Site, source: &Source) {
         let follows: Vec<_> = own
             .filter_map(|follow| records::read(parts, &follow.key()).map(|progress| (follow, progress)))
             .collect();
-        let (now, works) = (parts.now(), is_reader && !follows.is_empty());
+        let works = is_reader && !follows.is_empty();
         let mut follower = Follower {
             parts,
             site,
@@ -94,8 +86,6 @@ pub(crate) async fn run(parts: &Parts, site: &Site, source: &Source) {
             due: BTreeSet::new(),
             compared: None,
             held: BTreeMap::new(),
-            removed: (BTreeMap::new(), now),
-            removals: (0, now),
         };
         follower.report(works.then(|| NOT_COMPARED.to_owned()));
         tokio::select! {
@@ -117,14 +107,14 @@ impl Follower<'_> {
     async fn step(&mut self) -> Result<(), Error> {
         // Before the home is read, so that a node which was paused cannot remove what another reader has copied since.
         let before = self.parts.persistent.table();
-        let catalog = self.read(&before).await?;
-        let (read, applied) = (self.parts.now(), self.apply(&catalog).await);
+        let catalog = self.read().await?;
+        let (read, applied) = (self.parts.now(), self.apply(&catalog, &before).await);
         self.known = Some((catalog, read));
         applied
     }
 
     /// Returns all that the home has now.
-    async fn read(&mut self, table: &KeyValues) -> Result<Catalog, Error> {
+    async fn read(&mut self) -> Result<Catalog, Error> {
         // After any failure, the home may have restarted with other data.
         let is_fresh = |remote: &Remote<'_>, read: Instant| {
             remote.failed_at < Some(read) && self.parts.now() < read + SILENT_AFTER
@@ -148,31 +138,18 @@ impl Follower<'_> {
                 self.due.extend(news.heads.keys().cloned());
                 known.heads.extend(news.heads);
                 news.heads = std::mem::take(&mut known.heads);
+                news.removals = std::mem::take(&mut known.removals);
+                news.removals
+                    .values_mut()
+                    .for_each(|it| it.age += self.parts.now() - *read);
                 return Ok(news);
             }
         }
-        let all = self.remote.catalog(&self.patterns, None).await?;
-        match self
-            .known
-            .take()
-            .filter(|(known, read)| is_fresh(&self.remote, *read) && continues(known, &all))
-        {
-            Some((known, _)) => {
-                for name in known.heads.into_keys().filter(|name| !all.heads.contains_key(name)) {
-                    self.removed
-                        .0
-                        .extend(table.config(&name).map(|copy| (name, copy.revision)));
-                    self.removed.1 = self.parts.now();
-                }
-            }
-            None => self.removed.0.clear(),
-        }
-        self.compared = None;
-        Ok(all)
+        (self.known, self.compared) = (None, None);
+        self.remote.catalog(&self.patterns, None).await
     }
 
-    async fn apply(&mut self, catalog: &Catalog) -> Result<(), Error> {
-        self.remove(catalog).await?;
+    async fn apply(&mut self, catalog: &Catalog, before: &KeyValues) -> Result<(), Error> {
         if self.compared.is_none_or(|then| self.parts.now() > then + COMPARE_EVERY) {
             self.compared = Some(self.parts.now());
             let table = self.parts.persistent.table();
@@ -191,8 +168,9 @@ impl Follower<'_> {
             let mut wanted: Vec<_> = self.due.iter().cloned().collect();
             muster_runtime::long_work(|| wanted.retain(|name| self.compare(catalog, &table, name)));
             self.copy(catalog, &table, &wanted).await?;
+            self.remove(catalog, before).await?;
             self.advance(catalog).await?;
-            self.due.clear();
+            self.due = self.removed().into_iter().map(|(name, _)| name).collect();
         }
         match self.follows.iter().find(|(_, progress)| progress.home != catalog.home) {
             Some((Follow { site, pattern }, _)) => Err(Error::Failed(format!(
@@ -218,20 +196,30 @@ impl Follower<'_> {
     /// Returns whether to copy it.
     fn compare(&mut self, catalog: &Catalog, table: &KeyValues, name: &str) -> bool {
         self.held.remove(name);
-        let Some(Progress { seen, refused, .. }) = self.progress(catalog, name) else {
+        let Some(progress) = self.progress(catalog, name) else {
             return false;
         };
-        let held = match (table.config(name).as_ref().map(Head::of), catalog.heads.get(name)) {
-            (None, None) => return false,
-            (Some(own), Some(head)) if own.digest == head.digest => return false,
-            (_, Some(head)) if head.revision > *seen || refused.get(name) == Some(&head.revision) => return true,
-            // A new permission shows old writes. With a history here, it is one that was removed since.
-            (None, Some(_)) if table.config_history(name).is_empty() => return true,
-            (_, Some(_)) => Held::Older,
-            (Some(_), None) if self.removed.0.contains_key(name) => Held::Removed,
-            (Some(_), None) => Held::Missing,
+        let removal = catalog.removals.get(name).copied();
+        let home = catalog
+            .heads
+            .get(name)
+            .copied()
+            .map(State::Present)
+            .or(removal.map(State::Removed));
+        let own = table.config(name).as_ref().map(Head::of);
+        let held = match rules::compare(
+            name,
+            own,
+            table.has_history(name),
+            home.unwrap_or(State::Unknown),
+            progress,
+        ) {
+            Step::Copy => return true,
+            Step::Equal => None,
+            Step::Remove => removal.map(Held::Removed),
+            Step::Hold(reason) => Some(Held::Undecided(reason)),
         };
-        self.held.insert(name.to_owned(), held);
+        self.held.extend(held.map(|held| (name.to_owned(), held)));
         false
     }
 
@@ -273,18 +261,22 @@ impl Follower<'_> {
     async fn advance(&mut self, catalog: &Catalog) -> Result<(), Error> {
         let (mut follows, mut writes) = (self.follows.clone(), Vec::new());
         for (follow, progress) in follows.iter_mut().filter(|(_, progress)| progress.home == catalog.home) {
-            let heads = self
-                .due
-                .iter()
-                .filter(|name| follow.pattern.matches(name))
-                .filter_map(|name| catalog.heads.get(name));
+            let names = self.due.iter().filter(|name| follow.pattern.matches(name));
+            let written = names.clone().filter_map(|name| Some(catalog.heads.get(name)?.revision));
+            let removed = names.filter_map(|name| Some(catalog.removals.get(name)?.revision));
             let newest = match progress.seen {
                 // The operator has not agreed to earlier writes that only a new permission shows.
                 0 => Some(catalog.position.index),
-                _ => heads.map(|head| head.revision).max(),
+                _ => written.chain(removed).max(),
             };
             // If its log has got shorter, the next writes have numbers that were seen before.
             let seen = newest.unwrap_or(0).max(progress.seen).min(catalog.position.index);
+            // A removal that waits must still count as new, also for the next reader.
+            let waiting = self
+                .removed()
+                .into_iter()
+                .filter(|(name, _)| follow.pattern.matches(name));
+            let seen = waiting.fold(seen, |seen, (_, it)| seen.min(it.revision - 1));
             let refused = self
                 .held
                 .iter()
@@ -305,37 +297,48 @@ impl Follower<'_> {
         Ok(())
     }
 
-    async fn remove(&mut self, catalog: &Catalog) -> Result<(), Error> {
-        let now = self.parts.now();
-        self.removed.0.retain(|name, _| !catalog.heads.contains_key(name));
-        if self.removed.0.is_empty() || now < self.removed.1 + REMOVED_AFTER {
+    /// The copies whose removal is not decided yet.
+    fn removed(&self) -> Vec<(String, Removal)> {
+        let removed = self.held.iter().filter_map(|(name, held)| match held {
+            Held::Removed(removal) => Some((name.clone(), *removal)),
+            _ => None,
+        });
+        removed.collect()
+    }
+
+    async fn remove(&mut self, catalog: &Catalog, before: &KeyValues) -> Result<(), Error> {
+        let removed = self.removed();
+        let Some(newest_age) = removed.iter().map(|(_, it)| it.age).min() else {
             return Ok(());
-        }
-        if now > self.removals.1 + REMOVALS_WITHIN || self.removals.0 == 0 {
-            self.removals = (0, now);
-        }
-        let removed = std::mem::take(&mut self.removed.0);
-        self.due.extend(removed.keys().cloned());
-        self.removals.0 += removed.len();
+        };
+        let (table, is_recent) = (self.parts.persistent.table(), |it: &Removal| it.age < REMOVALS_WITHIN);
+        let is_followed = |name: &str| self.patterns.iter().any(|it| it.matches(name));
+        // Those that are carried out since the last command count, and those that wait for a person.
+        let done = Removal::all(&table, self.parts.clock.wall_ms(), is_followed).into_iter();
+        let done = done.filter(|(_, it)| is_recent(it) && Some(it.revision) > self.commanded);
+        let held = self.held.iter().filter(|(name, held)| {
+            matches!(held, Held::Undecided(_)) && catalog.removals.get(*name).is_some_and(is_recent)
+        });
         let hit = self
             .patterns
             .iter()
-            .filter(|it| removed.keys().any(|name| it.matches(name)));
+            .filter(|it| removed.iter().any(|(name, _)| it.matches(name)));
         let left = hit.map(|it| catalog.heads.keys().filter(|name| it.matches(name)).count());
-        if self.removals.0 > left.fold(REMOVALS_MAX, usize::min) {
-            tracing::warn!(
-                site = self.site.name,
-                count = removed.len(),
-                "the home has removed many configurations; their copies stay"
-            );
-            return Ok(());
-        }
-        for (name, revision) in removed {
-            if let Some(key) = self.progress(catalog, &name).and(ConfigKey::from_name(&name)) {
+        let step = rules::removals(
+            removed.len() + done.count() + held.count(),
+            left.min().unwrap_or(0),
+            newest_age,
+        );
+        for (name, _) in removed {
+            if let Some(Step::Hold(reason)) = step {
+                self.held.insert(name, Held::Undecided(reason));
+            } else if let (Some(_), Some(key), Some(own)) = (&step, ConfigKey::from_name(&name), before.config(&name)) {
+                let (context, expect) = (self.parts.context(), Expect::Revision(own.revision));
                 self.store
-                    .remove_if(&self.parts.context(), &key, Expect::Revision(revision))
+                    .remove_if(&context, &key, expect)
                     .await
                     .map_err(Error::failed)?;
+                self.held.remove(&name);
             }
         }
         Ok(())
@@ -345,9 +348,8 @@ impl Follower<'_> {
         let row = |(name, held): (&String, &Held)| HeldConfig {
             name: name.clone(),
             reason: match held {
-                Held::Missing => "the home lacks it, or its user may not read it".to_owned(),
-                Held::Removed => "the home has just removed it".to_owned(),
-                Held::Older => "the home has another state, which may be older".to_owned(),
+                Held::Undecided(reason) => (*reason).to_owned(),
+                Held::Removed(_) => "the home has just removed it".to_owned(),
                 Held::Refused(why) => format!("this site refuses it: {why}"),
             },
         };

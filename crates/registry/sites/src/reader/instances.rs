@@ -4,11 +4,12 @@
 use super::confirmations::{Answers, answer};
 use super::remote::Remote;
 use super::site::Site;
-use crate::peers::{self, PeerRequest};
+use crate::peers::PeerRequest;
 use crate::protocol::{Answer, Drain, Instances, LIST_BYTES_MAX, Query, ServiceList};
 use crate::records::Source;
 use crate::{Error, Parts};
 use muster_model::{MemberId, ServiceKey};
+use muster_naming::copying;
 use muster_naming::journal::{Cursor, Journal, List, Mirror, Page, bytes_of};
 use muster_operations::Operations;
 use serde::{Deserialize, Serialize};
@@ -79,6 +80,8 @@ pub(crate) async fn copies(parts: &Parts, site: &Site, cursor: Cursor, theirs: O
 struct Reader<'a> {
     parts: &'a Parts,
     site: &'a Site,
+    key: u64,
+    operations: &'a OnceLock<Weak<Operations>>,
     remote: Remote<'a>,
     begun: Instant,
     /// Its cursor belongs to the node that has sent the last page, at either site. Any other node starts from the beginning.
@@ -99,6 +102,8 @@ pub(crate) async fn run(parts: &Parts, site: &Site, source: &Source, operations:
     let mut reader = Reader {
         parts,
         site,
+        key: source.key,
+        operations,
         remote: Remote::new(parts, source),
         begun: parts.now(),
         mirror: Mirror::default(),
@@ -108,30 +113,44 @@ pub(crate) async fn run(parts: &Parts, site: &Site, source: &Source, operations:
         refused: HashSet::new(),
         drains: Vec::new(),
     };
-    reader.load(source.key).await;
-    loop {
-        if reader.reread_at.take_if(|time| *time <= parts.now()).is_some() {
-            reader.mirror = Mirror::default();
+    reader.load().await;
+    parts.members().follow(&mut reader).await;
+}
+
+impl copying::Source for Reader<'_> {
+    async fn mirror(&mut self, member: MemberId) -> bool {
+        let age = |reader: &Self| {
+            reader
+                .site
+                .silence(reader.parts.now())
+                .unwrap_or(reader.parts.now() - reader.begun)
+        };
+        let goes_on = match self.fetch(member).await {
+            Ok((Some(is_last), is_current)) => return is_current || !is_last,
+            Ok((None, is_current)) => is_current,
+            Err(_) => age(self) < STALE_AFTER,
+        };
+        if goes_on {
+            sleep(RETRY_AFTER).await;
         }
-        if let Some(member) = parts.other_reader()
-            && reader.mirror(member, source.key).await
-        {
-            continue;
-        }
-        if let Err(error) = reader.read(operations).await {
-            if site.is_expired(reader.begun, parts.now()) && site.journal.size().services > 0 {
-                site.journal.clear();
-                reader.mirror = Mirror::default();
+        goes_on
+    }
+
+    async fn read(&mut self) {
+        if let Err(error) = self.read_page().await {
+            if self.site.is_expired(self.begun, self.parts.now()) && self.site.journal.size().services > 0 {
+                self.site.journal.clear();
+                self.mirror = Mirror::default();
             }
-            reader.note(&error);
-            sleep(reader.remote.pause(&error)).await;
+            self.note(&error);
+            sleep(self.remote.pause(&error)).await;
         }
     }
 }
 
 impl Reader<'_> {
     /// Fetches the copies of any member that has some. A node that has just started does not know yet which members serve.
-    async fn load(&mut self, key: u64) {
+    async fn load(&mut self) {
         let view = self.parts.naming.membership().view();
         let mut others: Vec<_> = view
             .members
@@ -141,35 +160,25 @@ impl Reader<'_> {
         others.sort_by_key(|seen| (!seen.alive, !seen.ready));
         for seen in others {
             while self.site.silence(self.parts.now()).is_none()
-                && matches!(self.fetch(seen.member.id, key).await, Ok((Some(false), _)))
+                && matches!(self.fetch(seen.member.id).await, Ok((Some(false), _)))
             {}
         }
         self.site.is_loaded.send_replace(true);
     }
 
-    /// Returns whether to go on with this member.
-    async fn mirror(&mut self, member: MemberId, key: u64) -> bool {
-        let goes_on = match self.fetch(member, key).await {
-            Ok((Some(is_last), is_current)) => return is_current || !is_last,
-            Ok((None, is_current)) => is_current,
-            Err(_) => {
-                self.site
-                    .silence(self.parts.now())
-                    .unwrap_or(self.parts.now() - self.begun)
-                    < STALE_AFTER
-            }
-        };
-        if goes_on {
-            sleep(RETRY_AFTER).await;
+    /// Returns the cursor for the next request.
+    fn cursor(&mut self) -> Cursor {
+        if self.reread_at.take_if(|time| *time <= self.parts.now()).is_some() {
+            self.mirror = Mirror::default();
         }
-        goes_on
+        self.mirror.cursor
     }
 
     /// Fetches a page from another member. Returns whether it is the last one, if there is any, and whether the member is current.
-    async fn fetch(&mut self, member: MemberId, key: u64) -> Result<(Option<bool>, bool), Error> {
+    async fn fetch(&mut self, member: MemberId) -> Result<(Option<bool>, bool), String> {
         let (parts, site) = (self.parts, self.site);
-        let request = PeerRequest::Copies(key, self.mirror.cursor, site.silence(parts.now()));
-        let (Copies { page, is_current, home }, now) = (peers::ask(parts, member, &request).await?, parts.now());
+        let request = PeerRequest::Copies(self.key, self.cursor(), site.silence(parts.now()));
+        let (Copies { page, is_current, home }, now) = (parts.members().ask(member, &request).await?, parts.now());
         let Some((page, age)) = page else {
             return Ok((None, is_current));
         };
@@ -185,13 +194,13 @@ impl Reader<'_> {
     }
 
     /// Fetches a page from the site.
-    async fn read(&mut self, operations: &OnceLock<Weak<Operations>>) -> Result<(), Error> {
-        let Answers { results, notes } = match operations.get().and_then(Weak::upgrade) {
+    async fn read_page(&mut self) -> Result<(), Error> {
+        let Answers { results, notes } = match self.operations.get().and_then(Weak::upgrade) {
             Some(operations) => answer(self.parts, self.site, &operations, &std::mem::take(&mut self.drains)).await,
             None => Answers::default(),
         };
         let query = Query::Instances {
-            cursor: self.mirror.cursor,
+            cursor: self.cursor(),
             is_complete: self.is_complete && self.site.home.lock().1 <= self.parts.now(),
             drains: results,
             notes,

@@ -5,4 +5,5 @@ mod confirmations;
 pub(crate) mod follower;
 pub(crate) mod instances;
 pub(crate) mod remote;
+mod rules;
 pub(crate) mod site;

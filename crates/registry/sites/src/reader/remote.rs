@@ -95,7 +95,7 @@ impl<'a> Remote<'a> {
             format: FORMAT,
             site: records::own_id(parts).await?,
             key: self.source.key,
-            has_quorum: parts.has_quorum(),
+            has_quorum: parts.members().has_quorum(),
             takes_minority: parts.now() < self.takes_minority_until,
             query,
         };
@@ -112,6 +112,9 @@ impl<'a> Remote<'a> {
             }
             200 => Err(Error::Failed(format!(
                 "{server} has another format of the feed: upgrade the older site"
+            ))),
+            400 if body.starts_with(b"this port speaks TLS") => Err(Error::Invalid(format!(
+                "{server} accepts only TLS: write its address as https://host:port"
             ))),
             400 => Err(Error::Invalid(format!(
                 "{server} refuses the request{}",

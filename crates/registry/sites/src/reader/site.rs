@@ -68,10 +68,10 @@ impl Site {
 
     pub(crate) fn status(&self, parts: &Parts) -> SiteStatus {
         let mut used = parts.naming.services_using(&self.copies);
-        used.sort_by_cached_key(|(service, how)| (*how == SiteUse::Always, service.clone()));
+        used.sort_by_cached_key(|(service, how)| (*how != SiteUse::Needed, service.clone()));
         let rows = used.iter().take(ROWS_MAX).map(|(service, how)| SiteService {
             name: service.to_string(),
-            has_failed_over: *how != SiteUse::Always,
+            has_failed_over: *how == SiteUse::Needed,
         });
         let (source, size) = (self.source.borrow().clone(), self.journal.size());
         let (silence, is_silent) = (self.silence(parts.now()), self.is_silent(parts.now()));
@@ -89,7 +89,7 @@ impl Site {
             name: source.name,
             servers: source.servers,
             user: source.login.map(|(user, _)| user),
-            member: parts.id().0,
+            member: parts.members().id().0,
             is_connected: !is_silent && !state.has_new_source && state.error.is_none(),
             silent_ms: silence.map(|time| time.as_millis() as u64),
             delay_ms: state.round_trip.as_millis() as u64,
