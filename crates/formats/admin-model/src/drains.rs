@@ -74,6 +74,7 @@ pub enum Kind {
     Dns,
     Subscriber,
     Poller,
+    Nacos,
     #[serde(other)]
     Other,
 }
