@@ -18,6 +18,7 @@ pub mod core;
 pub mod dev;
 pub mod doctor;
 mod encryption;
+mod first_admin;
 pub mod help;
 mod key_file;
 mod limits;

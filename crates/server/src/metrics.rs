@@ -66,6 +66,7 @@ pub(crate) fn register() {
     }
     muster_consensus::metrics::register();
     muster_dns::metrics::register();
+    muster_pods::metrics::register();
 }
 
 /// Returns what the console shows about the backups of this node. `None` if they are off.

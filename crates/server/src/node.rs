@@ -9,7 +9,7 @@ use crate::listeners::Listeners;
 use crate::settings::Settings;
 use crate::shutdown::{Deadlines, Parts, run_steps, steps};
 use crate::sink_router::SinkRouter;
-use crate::{limits, metrics, systemd};
+use crate::{first_admin, limits, metrics, systemd};
 use anyhow::Context;
 use muster_auth::Mode;
 use muster_consensus::Role;
@@ -18,6 +18,7 @@ use muster_link::Link;
 use muster_model::MemberId;
 use muster_net::tls::Members;
 use muster_operations::webhook::Webhook;
+use muster_pods::Follower;
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks, Threads};
 use muster_sites::{Network, Sites};
 use muster_transport::Transport;
@@ -158,6 +159,9 @@ struct Node {
     transport: Arc<dyn Transport>,
     deadlines: Deadlines,
     leave_file: PathBuf,
+    /// `None` if the lists do not follow pods.
+    pods: Option<Follower>,
+    first_password: Option<String>,
     _peer_threads: Arc<Threads>,
 }
 
@@ -173,6 +177,9 @@ impl Node {
         let folder = encryption::check(settings).await?;
         let (eureka_servers, webhook) = (settings.eureka_servers()?, settings.webhook()?);
         let to_sites = Arc::new(settings.sites.client()?);
+        let pods = settings.pods.config()?;
+        let password_file = settings.access.first_admin_password_file.as_deref();
+        let first_password = password_file.map(first_admin::read_password).transpose()?;
         backup::read_key(settings.backup.key_file.as_deref())?;
         let limits = limits::raise_open_files(limits::ConnectionLimits {
             http: settings.http.connections_max,
@@ -219,6 +226,7 @@ impl Node {
         let starting = apis::starting(listeners.collector.is_some());
         listeners.http.load(core.naming.clone(), starting);
         udp.receive_acks(core.push.clone(), &tasks);
+        let pods = pods.map(|config| Follower::start(config, core.naming.clone(), clock.clone(), &tasks));
         let node = Self {
             clock,
             tasks,
@@ -227,6 +235,8 @@ impl Node {
             transport,
             deadlines,
             leave_file,
+            pods,
+            first_password,
             _peer_threads: Arc::new(peer_threads),
         };
         node.log_start(settings, &udp);
@@ -266,6 +276,9 @@ impl Node {
             let loaded = core.loaded(leader_wait).await;
             let link = Link::open(self.link_parts(eureka.clone()), tasks).await;
             let sites = Sites::open(core.site_parts(self.transport.clone(), to_sites), tasks).await;
+            if let Some(pods) = &self.pods {
+                pods.first_lists().await;
+            }
             (loaded, Arc::new(link), Arc::new(sites))
         };
         let (loaded, link, sites) = tokio::select! {
@@ -314,7 +327,13 @@ impl Node {
             let saving = backups.run(core.clone(), self.clock.clone());
             tasks.spawn_until_shutdown("backups", TaskKind::Contained, saving);
         }
-        let offering = async move { auth.offer_bootstrap_token().await };
+        let (password, clock) = (self.first_password.clone(), self.clock.clone());
+        let offering = async move {
+            if let Some(password) = password {
+                first_admin::create(&auth, &password, &clock).await;
+            }
+            auth.offer_bootstrap_token().await;
+        };
         tasks.spawn_until_shutdown("bootstrap token", TaskKind::Contained, offering);
     }
 

@@ -3,7 +3,7 @@
 use crate::failure::{DIALECT, ErrorBody};
 use crate::state::Admin;
 use crate::{
-    access, changes, cluster, configs, drains, edits, events, instance, migration, node, relay, services, sites,
+    access, changes, cluster, configs, drains, edits, events, instance, migration, node, pods, relay, services, sites,
     snapshot, subscribers,
 };
 use muster_admin_model::answers::Readiness;
@@ -27,6 +27,7 @@ pub fn apis(state: Option<&Arc<Admin>>) -> Vec<Api> {
         .merge(services::routes())
         .merge(edits::routes())
         .merge(instance::routes())
+        .merge(pods::routes())
         .merge(subscribers::routes())
         .merge(changes::routes())
         .merge(events::routes())

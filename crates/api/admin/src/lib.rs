@@ -15,6 +15,7 @@ mod failure;
 mod instance;
 mod migration;
 mod node;
+mod pods;
 mod relay;
 mod services;
 mod sites;

@@ -16,6 +16,7 @@ use muster_http::failure::Failure;
 use muster_http::routes::Routes;
 use muster_model::{Edited, Instance, Kind, Metadata, NamespaceId, ServiceKey, ServiceSnapshot};
 use muster_naming::ServiceFilter;
+use muster_naming::withheld::as_stored;
 use muster_wire::{Checker, Protection, Refusal};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -119,7 +120,10 @@ fn service_row(snapshot: &ServiceSnapshot) -> ServiceSummary {
 
 /// When operators disabled the first of the instances that are still disabled. A later edit of that instance counts instead.
 fn disabled_since_ms(snapshot: &ServiceSnapshot) -> Option<u64> {
-    let disabled = snapshot.instances.iter().filter(|instance| !instance.enabled);
+    let disabled = snapshot
+        .instances
+        .iter()
+        .filter(|instance| !as_stored(instance).enabled);
     let edits = disabled.filter_map(|instance| instance.edited.as_deref());
     let by_operators = edits.filter(|edited| edited.registered.enabled);
     by_operators.map(|edited| edited.by.at_ms).min()
@@ -173,7 +177,7 @@ async fn detail(
         protection: protection(&snapshot),
         metadata: pairs(&snapshot.settings.metadata),
         clusters: clusters.collect(),
-        instances: instance_rows(&snapshot),
+        instances: snapshot.instances.iter().map(|one| exported_row(one)).collect(),
         subscribers: admin.naming.push().reach(&key, 0).subscribers as u64,
     }))
 }
@@ -187,6 +191,14 @@ async fn instances(
     freshness.catch_up(&admin.naming, &caller).await?;
     let instances = instance_rows(&*admin.naming.snapshot(&caller, &key)?);
     Ok(Json(Instances { instances }))
+}
+
+/// `muster export` saves the persistent instances of a service's details, so these must not depend on pods.
+fn exported_row(instance: &Instance) -> InstanceDetail {
+    match instance.kind {
+        Kind::Persistent => instance_row(&as_stored(instance)),
+        Kind::Ephemeral => instance_row(instance),
+    }
 }
 
 fn instance_rows(snapshot: &ServiceSnapshot) -> Vec<InstanceDetail> {

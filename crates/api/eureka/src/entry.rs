@@ -5,6 +5,7 @@ use crate::details::{DURATION_S, Details, INTERVAL_S, Port, Texts};
 use crate::status::Status;
 use crate::tree::Node;
 use muster_model::{Instance, ServiceKey};
+use muster_naming::withheld;
 use std::sync::Arc;
 
 /// Metadata with this start is meant for Nacos's clients.
@@ -45,7 +46,10 @@ pub(crate) struct Entry {
     /// The name of the service in upper case.
     pub(crate) app: Arc<str>,
     pub(crate) service: ServiceKey,
+    /// As it is stored, because Eureka's writes and overridden statuses are derived from it.
     pub(crate) instance: Arc<Instance>,
+    /// Whether its pod takes no calls.
+    pub(crate) is_withheld: bool,
     pub(crate) details: Details,
     /// Whether an Eureka client has registered it at this site.
     pub(crate) is_own: bool,
@@ -68,12 +72,16 @@ pub(crate) type Filter<'a> = &'a dyn Fn(&Entry) -> bool;
 
 impl Entry {
     pub(crate) fn new(app: &Arc<str>, service: &ServiceKey, instance: &Arc<Instance>, now_ms: u64) -> Self {
+        let is_withheld = withheld::reason(instance).is_some();
+        let stored = is_withheld.then(|| Arc::new(withheld::as_stored(instance).into_owned()));
+        let instance = stored.as_ref().unwrap_or(instance);
         let own = instance.original_attachment().and_then(Details::parse);
         let is_spare = |own: &Details| instance.key.port == 0 && instance.key == address::spare(&own.id);
         let mut entry = Self {
             app: app.clone(),
             service: service.clone(),
             instance: instance.clone(),
+            is_withheld,
             is_own: own.is_some(),
             is_standby: own.as_ref().is_some_and(is_spare),
             is_closed: false,
@@ -116,7 +124,7 @@ impl Entry {
         };
         match (enabled, said) {
             (true, _) if !self.is_usable => Status::Down,
-            (true, _) if !has_weight => Status::OutOfService,
+            (true, _) if !has_weight || self.is_withheld => Status::OutOfService,
             (true, _) => Status::Up,
             (false, Status::Up) => Status::OutOfService,
             (false, said) => said,
@@ -137,7 +145,7 @@ impl Entry {
     /// Whether an operator has stopped the calls to this address with another protocol, which knows no ids. That holds for all ids at it.
     pub(crate) fn closes_address(&self) -> bool {
         let is_disabled = !self.instance.enabled && self.details.resulting_status() == Status::Up;
-        !self.is_standby && (is_disabled || self.instance.weight.get() == 0.0)
+        !self.is_standby && (is_disabled || self.is_withheld || self.instance.weight.get() == 0.0)
     }
 
     /// Whether one of the names in a list of virtual hosts is `name`.

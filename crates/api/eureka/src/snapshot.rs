@@ -9,6 +9,7 @@ use crate::rendered::ListCache;
 use crate::service_names::app_name;
 use crate::status::{Counts, Status};
 use muster_model::{Instance, InstanceKey, Kind, ServiceKey, ServiceSnapshot};
+use muster_naming::withheld;
 use muster_wire::Protection;
 use rpds::RedBlackTreeMapSync;
 use std::collections::{HashMap, HashSet};
@@ -169,7 +170,8 @@ fn replaced(name: &Arc<str>, before: &[Arc<Entry>], list: &ServiceSnapshot) -> A
     let is_usable = |instance: &Instance| instance.healthy || is_protected;
     let is_same = |entry: &Entry, instance: &Arc<Instance>| {
         entry.is_usable == is_usable(instance)
-            && (Arc::ptr_eq(&entry.instance, instance) || entry.instance == *instance)
+            && entry.is_withheld == withheld::reason(instance).is_some()
+            && (Arc::ptr_eq(&entry.instance, instance) || *entry.instance == *withheld::as_stored(instance))
     };
     let entry = |instance: &Arc<Instance>| match known.get(&(&instance.key, instance.kind)) {
         Some(entry) if is_same(entry, instance) => (*entry).clone(),

@@ -14,7 +14,19 @@ use tokio_rustls::rustls::crypto::ring;
 /// # Errors
 /// A file cannot be read or has the wrong content.
 pub fn client_config(authority: Option<&Path>, identity: Option<(&Path, &Path)>) -> Result<ClientConfig, Error> {
-    let read = |path: &Path| std::fs::read(path).map_err(|error| Error::new(path, error));
+    client_config_with(authority, identity, |path| std::fs::read(path))
+}
+
+/// As [`client_config`], for contents that need not be in files. `read` returns the content of each name.
+///
+/// # Errors
+/// `read` fails, or a content is wrong.
+pub fn client_config_with(
+    authority: Option<&Path>,
+    identity: Option<(&Path, &Path)>,
+    read: impl Fn(&Path) -> std::io::Result<Vec<u8>>,
+) -> Result<ClientConfig, Error> {
+    let read = |path: &Path| read(path).map_err(|error| Error::new(path, error));
     let trusted = authority.map(|path| {
         let certificates = certificates(path, &read(path)?)?;
         let roots = authorities(path, &certificates)?;

@@ -13,6 +13,6 @@ mod files;
 mod verifier;
 
 pub use chain::{chain_of, ends_at};
-pub use client::client_config;
+pub use client::{client_config, client_config_with};
 pub use explain::explain;
 pub use files::{Error, authorities, certificates, private_key};

@@ -22,9 +22,13 @@ impl Client {
     /// # Errors
     /// A file cannot be read or has the wrong content.
     pub fn new(options: Options<'_>) -> Result<Self, muster_certificates::Error> {
-        let connector = Connector::new(options)?;
+        Connector::new(options).map(Self::with_connector)
+    }
+
+    /// Returns a client that opens its connections with `connector`.
+    pub fn with_connector(connector: Connector) -> Self {
         let pool = legacy::Client::builder(TokioExecutor::new()).build(connector.clone());
-        Ok(Self { connector, pool })
+        Self { connector, pool }
     }
 
     /// Sends a request, with those of [`Connector::headers`] that it does not have. The caller limits the time for the answer and its size.

@@ -9,7 +9,7 @@ use hyper_util::client::legacy::connect::proxy::Tunnel;
 use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
 use hyper_util::client::proxy::matcher::Intercept;
 use hyper_util::rt::TokioIo;
-use muster_certificates::{client_config, explain};
+use muster_certificates::{client_config_with, explain};
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -71,7 +71,18 @@ impl Connector {
     /// # Errors
     /// A file cannot be read or has the wrong content.
     pub fn new(options: Options<'_>) -> Result<Self, muster_certificates::Error> {
-        let mut tls = client_config(options.authority, options.identity)?;
+        Self::reading(options, |path| std::fs::read(path))
+    }
+
+    /// As [`Connector::new`], for certificates and keys that need not be in files. `read` returns the content of each name in `options`.
+    ///
+    /// # Errors
+    /// `read` fails, or a content is wrong.
+    pub fn reading(
+        options: Options<'_>,
+        read: impl Fn(&Path) -> std::io::Result<Vec<u8>>,
+    ) -> Result<Self, muster_certificates::Error> {
+        let mut tls = client_config_with(options.authority, options.identity, read)?;
         tls.alpn_protocols = vec![b"http/1.1".to_vec()];
         Ok(Self {
             tls: Arc::new(tls),

@@ -1,5 +1,5 @@
-//! The client for outgoing HTTP requests. A node uses it to fetch the keys of token issuers, and to call the webhook, trace collectors and
-//! Eureka servers. The command line and the SDK use it, too.
+//! The client for outgoing HTTP requests. A node uses it to fetch the keys of token issuers, and to call the webhook, trace collectors,
+//! Eureka servers and Kubernetes. The command line and the SDK use it, too.
 //!
 //! - It trusts the certificate authorities in a given file. Without a file, it trusts those of this machine, which `SSL_CERT_FILE` and
 //!   `SSL_CERT_DIR` can replace.

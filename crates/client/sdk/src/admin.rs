@@ -84,6 +84,14 @@ impl Client {
         self.get(CLUSTER, &[]).await?.json()
     }
 
+    /// Returns how the lists of the server that answers follow the pods of Kubernetes.
+    ///
+    /// # Errors
+    /// [`Error`]. A server before version 0.4.0 answers with status 404.
+    pub async fn pods(&self) -> Result<crate::pods::PodsStatus, Error> {
+        self.get("/v3/admin/muster/pods", &[]).await?.json()
+    }
+
     /// Returns the version of the server that answers. Any user may ask.
     ///
     /// # Errors

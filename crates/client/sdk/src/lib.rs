@@ -133,7 +133,7 @@ pub use muster_sdk_macros::service_client;
 pub use traces::{Traces, TracesBuilder};
 
 pub use discovery::{ConfigWatch, Configs, Drained, Instance, Naming, NamingBuilder, Registration, Service};
-pub use muster_admin_model::{Confirmations, answers, configs, drains, migration, sites};
+pub use muster_admin_model::{Confirmations, answers, configs, drains, migration, pods, sites};
 pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};
 

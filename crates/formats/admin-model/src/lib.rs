@@ -10,6 +10,7 @@ mod confirmations;
 pub mod drains;
 pub mod envelopes;
 pub mod migration;
+pub mod pods;
 pub mod sites;
 mod spread;
 

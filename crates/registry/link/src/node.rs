@@ -128,5 +128,13 @@ pub(crate) fn exported(snapshot: &ServiceSnapshot) -> Vec<Arc<Instance>> {
     let is_exported = |it: &&Arc<Instance>| {
         it.kind == Kind::Ephemeral && it.site().is_none() && CopyOf::instance(it) != Some(CopyOf::Registration)
     };
-    snapshot.instances.iter().filter(is_exported).cloned().collect()
+    // A disabled copy could come back as the edit of an operator.
+    let is_offered = |it: &&Arc<Instance>| muster_naming::withheld::reason(it).is_none();
+    snapshot
+        .instances
+        .iter()
+        .filter(is_exported)
+        .filter(is_offered)
+        .cloned()
+        .collect()
 }

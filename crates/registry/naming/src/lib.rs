@@ -49,6 +49,8 @@ mod namespaces;
 mod naming;
 mod overview;
 mod persistent_changes;
+mod pod_gate;
+mod pods;
 mod polls;
 mod probes;
 mod proto;
@@ -69,6 +71,7 @@ pub mod testing;
 #[cfg(test)]
 mod tests;
 mod withdrawals;
+pub mod withheld;
 
 pub use answers::{Counts, Page, Readiness, ServiceFilter};
 pub use batch::InstanceSelection;
@@ -90,6 +93,7 @@ pub use name_pattern::{NamePattern, PatternError};
 pub use namespaces::{Namespace, random_namespace_id};
 pub use naming::Naming;
 pub use overview::{Overview, OverviewQuery, ServiceOverview, SubscriptionCounts};
+pub use pod_gate::{PodEffect, PodState, PodVerdict, PodWatches, Pods, is_by_pod};
 pub use polls::{POLLS_KEPT, Poller, Pollers};
 pub use probes::{FailedProbe, ProbeError, ProbeTargets};
 pub use read_model::Changes;

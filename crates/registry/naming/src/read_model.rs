@@ -12,12 +12,15 @@ use crate::fold::{self, Content};
 use crate::listing::Listing;
 use crate::metrics;
 use crate::persistent_changes::PersistentChanges;
+use crate::pod_gate::PodGate;
 use crate::polls::Polls;
 use crate::slot::{FoldGuard, MarkOutcome, Slot};
 use crate::summaries::Summaries;
 use crate::withdrawals::Withdrawals;
 use crate::{Components, Config, Error};
-use muster_model::{ChangeId, ChangeSink, InstanceChange, Renders, ServiceKey, ServiceSnapshot, Stamp, Trace};
+use muster_model::{
+    ChangeId, ChangeSink, InstanceChange, InstanceEvent, Renders, ServiceKey, ServiceSnapshot, Stamp, Trace,
+};
 use muster_push::Snapshots;
 use muster_runtime::{HybridClock, long_work};
 use parking_lot::Mutex;
@@ -60,6 +63,7 @@ impl Changes {
             events: Arc::default(),
             withdrawals: Withdrawals::default(),
             polls: Polls::default(),
+            pods: OnceLock::new(),
         }))
     }
 }
@@ -75,6 +79,12 @@ impl ChangeSink for Changes {
 
     fn instance_changed(&self, change: &InstanceChange) {
         self.0.remember(change);
+        if let (Some(gate), InstanceEvent::Joined) = (self.0.pods.get(), change.event)
+            && let Some(address) = change.instance.host.ip().map(|it| it.to_canonical())
+            && gate.pods.registered(address)
+        {
+            self.0.mark_at(address);
+        }
     }
 
     fn masks_some(&self, service: &ServiceKey) -> bool {
@@ -154,6 +164,8 @@ pub(crate) struct ReadModel {
     pub(crate) events: Arc<ServiceEvents>,
     pub(crate) withdrawals: Withdrawals,
     pub(crate) polls: Polls,
+    /// Empty unless the lists follow pods.
+    pub(crate) pods: OnceLock<PodGate>,
 }
 
 impl ReadModel {
@@ -210,6 +222,13 @@ impl ReadModel {
         self.mark_slot(service, trace);
         if let Some(components) = self.components.get() {
             components.push.changed(service);
+        }
+    }
+
+    /// Marks the services that have an instance at the address of a pod.
+    pub(crate) fn mark_at(&self, address: IpAddr) {
+        for service in self.pods.get().iter().flat_map(|gate| gate.services_at(address)) {
+            self.mark(&service, None);
         }
     }
 
@@ -436,6 +455,10 @@ impl ReadModel {
         let record = components.persistent.service(&slot.key);
         let ephemeral = self.copies.join(&slot.key, components.ephemeral.instances(&slot.key));
         let mut content = Content::join(ephemeral, record.as_deref());
+        if let Some(gate) = self.pods.get() {
+            let changes = gate.apply(&slot.key, &mut content.instances, self.hybrid.now_ms());
+            changes.iter().for_each(|change| self.remember(change));
+        }
         let now = || self.hybrid.clock().now();
         content.add(
             self.failover

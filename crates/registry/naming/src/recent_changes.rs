@@ -1,5 +1,7 @@
 //! The latest changes of instances, and who has asked for them.
 
+use crate::pod_gate::is_by_pod;
+use crate::withheld::as_stored;
 use crate::{ChangeRequest, Context, Naming, RecentChanges};
 use muster_model::{ChangeCause, ChangeId, InstanceChange, InstanceKey, Kind, ServiceSnapshot};
 
@@ -22,6 +24,9 @@ impl Naming {
     /// The history cannot answer this. If an instance changes and changes back before a node learns of it, the history of that
     /// node has no entry.
     pub fn contains_change(&self, list: &ServiceSnapshot, instance: &InstanceKey, change: ChangeId) -> bool {
+        if is_by_pod(change) {
+            return !self.recent_changes(1, |it| it.id == change).changes.is_empty();
+        }
         let service = &list.key;
         let (kind, is_known, stored) = match change {
             ChangeId::Raft { index } => {
@@ -37,7 +42,8 @@ impl Naming {
         };
         // A store has a change a moment before the list.
         let mut listed = list.instances.iter();
-        is_known && listed.find(|one| one.kind == kind && one.key == *instance) == stored.as_ref()
+        let listed = listed.find(|one| one.kind == kind && one.key == *instance);
+        is_known && listed.map(|one| as_stored(one)).as_deref() == stored.as_deref()
     }
 
     /// Remembers which request has made these changes. A request that changes nothing costs nothing.

@@ -149,7 +149,12 @@ impl Change {
             name: change.service.name().to_string(),
             address: change.instance.to_string(),
             event: change.event.as_str().to_owned(),
-            cause: cause.as_str().to_owned(),
+            cause: if muster_naming::is_by_pod(change.id) {
+                "pod"
+            } else {
+                cause.as_str()
+            }
+            .to_owned(),
             by: principal.map(|name| name.to_string()).or_else(|| source.clone()),
             source,
             values: change.replaced.as_deref().map_or_else(Vec::new, ChangedValue::all),

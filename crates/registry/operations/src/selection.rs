@@ -2,6 +2,7 @@
 
 use crate::error::Error;
 use muster_model::{Instance, InstanceEdit, InstanceKey, ServiceKey, ServiceSnapshot};
+use muster_naming::withheld;
 use muster_naming::{Context, InstanceSelection, Naming};
 use muster_wire::{Refusal, parse_host};
 use std::collections::BTreeSet;
@@ -61,7 +62,14 @@ pub fn preview(
     edit: &InstanceEdit,
 ) -> Result<Vec<Arc<Instance>>, muster_naming::Error> {
     let edited = |instance: &Arc<Instance>| match selection.contains(instance) {
-        true => naming.edited(instance, edit).map(Arc::new),
+        true => naming.edited(&withheld::as_stored(instance), edit).map(|edited| {
+            let reason = withheld::reason(instance).filter(|_| edited.enabled);
+            Arc::new(
+                reason
+                    .map(|reason| withheld::withhold(&edited, reason))
+                    .unwrap_or(edited),
+            )
+        }),
         false => Ok(instance.clone()),
     };
     before.instances.iter().map(edited).collect()

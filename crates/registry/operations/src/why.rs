@@ -2,7 +2,7 @@
 
 use crate::failed_checks::{self, Checks};
 use muster_model::{Edited, HealthChecker, Instance, Kind, ServiceSnapshot};
-use muster_naming::{LeaseStatus, Naming, SiteUse};
+use muster_naming::{LeaseStatus, Naming, PodEffect, PodVerdict, SiteUse, withheld};
 use muster_wire::Protection;
 use std::fmt;
 
@@ -11,6 +11,8 @@ use std::fmt;
 pub enum Why {
     /// By this operator, or by the client itself.
     Disabled(Option<String>),
+    /// Its pod takes no calls. If it is listed nevertheless, the second value says whether clients use it.
+    Pod(PodVerdict, Option<Box<Why>>),
     /// Its weight is 0.
     NoWeight(Option<String>),
     Healthy(Basis),
@@ -25,13 +27,17 @@ pub enum Why {
 
 impl Why {
     pub fn is_used(&self) -> bool {
-        matches!(self, Why::Healthy(_) | Why::Protected { .. })
+        match self {
+            Why::Pod(_, listed) => listed.as_ref().is_some_and(|why| why.is_used()),
+            _ => matches!(self, Why::Healthy(_) | Why::Protected { .. }),
+        }
     }
 
     /// The reason as a word, for programs.
     pub fn as_str(&self) -> &'static str {
         match self {
             Why::Disabled(_) => "disabled",
+            Why::Pod(_, listed) => listed.as_ref().map_or("pod", |why| why.as_str()),
             Why::NoWeight(_) => "weight",
             Why::Healthy(_) => "healthy",
             Why::Unhealthy(_) => "unhealthy",
@@ -91,6 +97,21 @@ pub enum Basis {
 
 /// Whether clients send requests to an instance, and why.
 pub fn why(
+    naming: &Naming,
+    snapshot: &ServiceSnapshot,
+    instance: &Instance,
+    lease: Option<&LeaseStatus>,
+    checks: &Checks,
+) -> Why {
+    let apart = || apart_from_pod(naming, snapshot, &withheld::as_stored(instance), lease, checks);
+    match naming.pod_verdict(&snapshot.key, instance) {
+        Some(verdict) if verdict.effect == PodEffect::Withheld => Why::Pod(verdict, None),
+        Some(verdict) => Why::Pod(verdict, Some(Box::new(apart()))),
+        None => apart(),
+    }
+}
+
+fn apart_from_pod(
     naming: &Naming,
     snapshot: &ServiceSnapshot,
     instance: &Instance,
@@ -197,6 +218,11 @@ impl fmt::Display for Why {
         match self {
             Why::Disabled(Some(operator)) => write!(f, "clients do not see it: {operator} has disabled it"),
             Why::Disabled(None) => write!(f, "clients do not see it: its client has registered it as disabled"),
+            Why::Pod(verdict, None) => write!(f, "clients do not see it: its {verdict}"),
+            Why::Pod(verdict, Some(why)) if verdict.effect == PodEffect::Kept => {
+                write!(f, "{why}; its {verdict}, but the service has no other usable instance")
+            }
+            Why::Pod(verdict, Some(why)) => write!(f, "{why}; pods.mode on would withhold it, because its {verdict}"),
             Why::NoWeight(operator) => {
                 let who = operator.as_deref().unwrap_or("its client");
                 write!(f, "clients send it no requests: {who} has set its weight to 0")

@@ -7,6 +7,7 @@ mod disabled;
 mod folder;
 mod ldap;
 mod nodes;
+mod pods;
 mod restores;
 mod switches;
 

@@ -1,6 +1,6 @@
 //! Examines a running cluster. Every member is asked, because each one knows best about itself.
 
-use super::{backups, disabled, ldap, restores, switches};
+use super::{backups, disabled, ldap, pods, restores, switches};
 use muster_cli::{Connection, ask_members};
 use muster_runtime::Clock;
 use muster_sdk::Client;
@@ -88,6 +88,8 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
         // Through a proxy, only the member that answers is examined.
         clients.push((local, client.clone()));
     }
+    let (pod_problems, pod_notes) = pods::examine(&clients).await;
+    found.extend(pod_problems);
     let (ldap_problems, ldap_note) = ldap::examine(clients).await;
     found.extend(ldap_problems);
     match client.sites().await {
@@ -113,6 +115,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let mut notes = backups::notes(metrics, now_ms / 1_000);
     notes.extend(has_two_voters.then(|| "with two members, writes stop if either fails: add a third".to_owned()));
     notes.extend(ldap_note);
+    notes.extend(pod_notes);
     notes.extend(keys);
     notes.extend(highest.and_then(muster_cli::explain_level));
     Ok((found, Some(notes.join("\n")).filter(|notes| !notes.is_empty())))

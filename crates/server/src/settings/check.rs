@@ -80,6 +80,7 @@ impl Settings {
         wrong.extend(self.backup.check(&self.data_dir));
         wrong.extend(self.dns.check());
         wrong.extend(self.ldap.check());
+        wrong.extend(self.pods.check());
         wrong.extend(self.tls.check());
         wrong.extend(self.check_peer());
         wrong

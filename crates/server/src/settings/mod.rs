@@ -16,6 +16,7 @@ mod member_list;
 mod parts;
 mod peer;
 mod peer_port;
+mod pods;
 mod print;
 mod section;
 mod sites;

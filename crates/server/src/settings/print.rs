@@ -7,6 +7,7 @@ use super::issuers::IssuerSettings;
 use super::layers::Layers;
 use super::ldap::LdapSettings;
 use super::peer::PeerSettings;
+use super::pods::PodsSettings;
 use super::section::Field;
 use super::sites::SitesSettings;
 use super::tls::TlsSettings;
@@ -39,6 +40,7 @@ fn sections() -> Vec<(&'static str, &'static [&'static str], &'static [Field])> 
         "membership": MembershipSettings,
         "push": PushSettings,
         "naming": NamingSettings,
+        "pods": PodsSettings,
         "config_store": ConfigStoreSettings,
         "backup": BackupSettings,
         "collector": CollectorSettings,

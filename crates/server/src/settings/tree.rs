@@ -7,6 +7,7 @@ use super::issuers::IssuerSettings;
 use super::ldap::LdapSettings;
 use super::member_list::MemberList;
 use super::peer::PeerSettings;
+use super::pods::PodsSettings;
 use super::section::section;
 use super::sites::SitesSettings;
 use super::tls::TlsSettings;
@@ -97,6 +98,7 @@ section! {
         membership: MembershipSettings = MembershipSettings::default(),
         push: PushSettings = PushSettings::default(),
         naming: NamingSettings = NamingSettings::default(),
+        pods: PodsSettings = PodsSettings::default(),
         config_store: ConfigStoreSettings = ConfigStoreSettings::default(),
         backup: BackupSettings = BackupSettings::default(),
         collector: CollectorSettings = CollectorSettings::default(),
@@ -218,6 +220,9 @@ section! {
         /// Other servers whose tokens are accepted (OpenID Connect), each as a section `[[access.issuers]]`. Use the same on all
         /// nodes.
         issuers: Vec<IssuerSettings> = Vec::new(),
+        /// A file with the password of the first administrator, `nacos`. If the cluster has no users, the node creates this one. A later
+        /// change of the file changes no password.
+        first_admin_password_file: Option<PathBuf> = None,
         /// A file to which the events of `muster audit` are written, as lines of JSON. Repeated refusals get few lines.
         audit_file: Option<PathBuf> = None,
     }

@@ -262,6 +262,7 @@ impl Texts {
             ("lease", _) => ("no beats", "没有心跳"),
             ("connection", _) => ("connection ended", "连接断开"),
             ("health_check", _) => ("health check", "健康检查"),
+            ("pod", _) => ("pod", "Pod"),
             _ => (cause, cause),
         };
         match self {

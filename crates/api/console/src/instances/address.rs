@@ -11,7 +11,7 @@ use crate::request::frame::frame;
 use crate::request::visit::{Visit, may, page};
 use crate::service::handlers::instance_row;
 use crate::service::key::{group_note, link_about, service_link};
-use crate::service::view::{InstanceRow, PAIRS_SHOWN, folded_columns, pairs, state_of};
+use crate::service::view::{InstanceRow, PAIRS_SHOWN, folded_columns, pairs};
 use maud::{Markup, html};
 use muster_http::endpoint::{READ, WRITE};
 use muster_http::failure::Failure;
@@ -159,10 +159,10 @@ impl AddressPage {
 }
 
 fn instance(texts: Texts, service: &ServiceKey, row: &InstanceRow) -> Markup {
-    let (tone, shape, word) = state_of(texts, row.healthy, row.enabled);
+    let (tone, shape, word) = row.state(texts);
 
     html! {
-        tr id=(bars::short_id('a', &(service, &row.address, row.kind))) .is-off[!row.enabled] {
+        tr id=(bars::short_id('a', &(service, &row.address, row.kind))) .is-off[!row.enabled || row.withheld.is_some()] {
             td.state.(tone) { (icon(shape, 14)) i { (word) } }
             th scope="row" { a.name href=(service_link(service)) { (service.name()) } (group_note(service)) (folded_columns(texts, row)) }
             td.mid { (service.namespace()) }

@@ -19,6 +19,7 @@ use maud::{Markup, html};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::ServiceKey;
+use muster_naming::{PodEffect, PodState};
 use muster_operations::failed_checks;
 use muster_operations::recent_changes::{CHANGES_MAX, Query};
 use muster_operations::why::Why;
@@ -85,6 +86,19 @@ fn in_chinese(why: &Why) -> String {
     match why {
         Why::Disabled(Some(operator)) => format!("客户端看不到它：{operator} 已将其下线"),
         Why::Disabled(None) => "客户端看不到它：它注册时即为下线状态".to_owned(),
+        Why::Pod(verdict, listed) => {
+            let state = match verdict.state {
+                PodState::NotReady => "未就绪",
+                PodState::Terminating => "正在终止",
+                PodState::Gone => "已不存在",
+            };
+            let pod = format!("其 Pod {} {state}", verdict.pod);
+            match listed.as_deref().map(in_chinese) {
+                None => format!("客户端看不到它：{pod}"),
+                Some(why) if verdict.effect == PodEffect::Kept => format!("{why}；{pod}，但该服务没有其他可用实例"),
+                Some(why) => format!("{why}；{pod}，pods.mode 为 on 时它会被摘除"),
+            }
+        }
         Why::NoWeight(operator) => {
             let who = operator.as_deref().unwrap_or("其客户端");
             format!("客户端不会向它发送请求：{who} 已将权重设为 0")
@@ -140,9 +154,9 @@ impl WhyPage {
     fn instance(&self, texts: Texts, instance: &InstanceRow, why: &Why) -> Markup {
         let (tone, shape) = match why {
             Why::Healthy(_) => ("well", "healthy"),
-            Why::Protected { .. } => ("warn", "protected"),
+            Why::Protected { .. } | Why::Pod(_, Some(_)) => ("warn", "protected"),
             Why::Unhealthy(_) => ("ill", "down"),
-            Why::Disabled(_) | Why::NoWeight(_) => ("off", "draining"),
+            Why::Disabled(_) | Why::NoWeight(_) | Why::Pod(_, None) => ("off", "draining"),
         };
         html! {
             p.sum { span.badge.(tone) { (icon(shape, 14)) } span { (capitalized(sentence(why, texts))) (texts.full_stop()) } }

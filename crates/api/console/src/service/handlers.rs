@@ -159,7 +159,10 @@ fn registered_by(call: &Visit, instance: &Instance, lease: Option<&LeaseStatus>)
 }
 
 pub(crate) fn instance_row(instance: &Instance) -> InstanceRow {
+    let withheld = muster_naming::withheld::reason(instance).map(str::to_owned);
+    let instance = &*muster_naming::withheld::as_stored(instance);
     InstanceRow {
+        withheld,
         address: instance.key.to_string(),
         cluster: instance.cluster.to_string(),
         weight: instance.weight.get(),

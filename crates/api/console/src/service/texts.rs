@@ -11,6 +11,7 @@ texts! {
     healthy "healthy" "健康"
     unhealthy "unhealthy" "不健康"
     disabled "disabled" "已下线"
+    withheld "withheld" "已摘除"
     unhealthy_disabled "unhealthy, disabled" "不健康，已下线"
     changed_is "When it was registered or edited, or when its health has changed" "注册、修改或健康状态变化的时间"
     not_checked "no health check" "无健康检查"

@@ -55,6 +55,8 @@ pub(crate) struct InstanceRow {
     pub registered_by: Option<&'static str>,
     pub healthy: bool,
     pub enabled: bool,
+    /// Why clients do not get it although it is enabled. The text names its pod.
+    pub withheld: Option<String>,
     pub metadata: Vec<(String, String)>,
     /// Who has changed it since its client registered it, and when.
     pub edited: Option<(String, u64)>,
@@ -62,6 +64,16 @@ pub(crate) struct InstanceRow {
     pub lives_by: Option<Basis>,
     /// When it was registered or edited, or when its health has changed. Only known of ephemeral instances.
     pub changed_ms: Option<u64>,
+}
+
+impl InstanceRow {
+    /// As [`state_of`].
+    pub(crate) fn state(&self, texts: Texts) -> (&'static str, &'static str, &'static str) {
+        match self.withheld {
+            Some(_) => ("off", "draining", texts.withheld()),
+            None => state_of(texts, self.healthy, self.enabled),
+        }
+    }
 }
 
 /// The settings of a service as texts.
@@ -256,11 +268,11 @@ impl ServicePage {
     }
 
     fn instance(&self, texts: Texts, row: &InstanceRow) -> Markup {
-        let (tone, shape, word) = state_of(texts, row.healthy, row.enabled);
+        let (tone, shape, word) = row.state(texts);
         let id = bars::short_id('i', &(&row.address, row.kind));
         let why = link_about("why", &self.service.key, &[("address", &row.address)]);
         html! {
-            tr id=(id) .is-off[!row.enabled] {
+            tr id=(id) .is-off[!row.enabled || row.withheld.is_some()] {
                 td.state.(tone) {
                     @if self.may_write {
                         input.pick type="checkbox" form="chosen" name="address" value=(row.address)
@@ -269,6 +281,7 @@ impl ServicePage {
                     (icon(shape, 14)) i { (word) }
                 }
                 th.address scope="row" { a.name id={ "w" (id) } href=(why) { (row.address) }
+                    @if let Some(reason) = &row.withheld { small { (reason) } }
                     @if let Some((who, at_ms)) = &row.edited {
                         small { (texts.edited_by(who)) " · " (age(texts, *at_ms, self.now_ms)) }
                     }

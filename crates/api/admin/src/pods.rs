@@ -1,0 +1,56 @@
+//! How the lists of this node follow the pods of Kubernetes.
+
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
+use muster_admin_model::pods::{PodInstance, PodsStatus};
+use muster_http::endpoint::{Endpoint, READ};
+use muster_http::extract::Caller;
+use muster_http::failure::Failure;
+use muster_http::routes::Routes;
+use muster_model::Resource;
+use muster_naming::PodEffect;
+use muster_operations::selection::FOUND_MAX;
+use std::sync::Arc;
+
+pub(crate) fn routes() -> Routes<Admin> {
+    Routes::new().route(
+        Endpoint::get("/v3/admin/muster/pods", READ, status)
+            .named("admin_pods", "Lists the instances whose pods take no calls")
+            .expensive(),
+    )
+}
+
+async fn status(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<PodsStatus>, Failure> {
+    admin.naming.check_read(&caller, Resource::Anything)?;
+    let mut status = PodsStatus::default();
+    let Some(watches) = admin.naming.pod_watches() else {
+        status.mode = "off".to_owned();
+        return Ok(Json(status));
+    };
+    status.mode = if watches.only_observes { "observe" } else { "on" }.to_owned();
+    (status.pods, status.problems) = (watches.pods as u64, watches.problems);
+    let (visible, mut found) = (admin.naming.visible(&caller), Vec::new());
+    admin.naming.visit_pod_verdicts(|service, key, verdict| {
+        found.extend(
+            visible
+                .contains(service)
+                .then(|| (service.clone(), key.clone(), verdict.clone())),
+        );
+    });
+    // Those that are kept need attention, so they are cut last.
+    found.sort_by_cached_key(|(service, key, it)| (it.effect != PodEffect::Kept, service.to_string(), key.clone()));
+    status.cut = found.len() > FOUND_MAX;
+    for (service, key, verdict) in found.into_iter().take(FOUND_MAX) {
+        let mut row = PodInstance::default();
+        row.namespace = service.namespace().to_string();
+        row.group = service.group().to_string();
+        row.name = service.name().to_string();
+        row.address = key.to_string();
+        row.pod = verdict.pod.to_string();
+        row.state = verdict.state.as_str().to_owned();
+        row.effect = verdict.effect.as_str().to_owned();
+        status.instances.push(row);
+    }
+    Ok(Json(status))
+}

@@ -1,0 +1,211 @@
+//! Withholds instances from lists because of their pods (docs/adr/036-pods.md). The rule is in `muster_pods`.
+
+use crate::withheld::withhold;
+use muster_model::{ChangeCause, ChangeId, Instance, InstanceChange, InstanceEvent, InstanceKey};
+use muster_model::{Kind, MemberId, ServiceKey, Stamp};
+use parking_lot::Mutex;
+use std::collections::HashMap;
+use std::fmt;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::net::IpAddr;
+use std::sync::Arc;
+
+/// No member has made the changes that pods cause. They have this origin.
+pub(crate) const ORIGIN: MemberId = MemberId(u32::MAX as u64);
+
+/// What this node knows about pods. No method may call [`Naming`](crate::Naming).
+pub trait Pods: Send + Sync + 'static {
+    /// Judges the instances of one service. Returns the positions of those whose pods take no calls, in ascending order.
+    fn judge(&self, instances: &[Arc<Instance>]) -> Vec<(usize, PodVerdict)>;
+
+    /// Notes a new registration at an address. Returns whether that changes the verdicts there.
+    fn registered(&self, address: IpAddr) -> bool;
+
+    fn status(&self) -> PodWatches;
+}
+
+/// The state of the watches of this node.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct PodWatches {
+    pub only_observes: bool,
+    pub pods: usize,
+    /// A sentence for each watch that fails.
+    pub problems: Vec<String>,
+}
+
+/// Why a pod takes no calls.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum PodState {
+    NotReady,
+    Terminating,
+    Gone,
+}
+
+impl PodState {
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::NotReady => "not ready",
+            Self::Terminating => "terminating",
+            Self::Gone => "gone",
+        }
+    }
+}
+
+/// What follows for an instance.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum PodEffect {
+    Withheld,
+    /// It would be withheld, but the node only observes.
+    Observed,
+    /// It stays listed, because the service has no other usable instance.
+    Kept,
+}
+
+impl PodEffect {
+    pub const ALL: [Self; 3] = [Self::Withheld, Self::Observed, Self::Kept];
+
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Withheld => "withheld",
+            Self::Observed => "observed",
+            Self::Kept => "kept",
+        }
+    }
+}
+
+/// The pod of an instance takes no calls.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct PodVerdict {
+    /// `NAMESPACE/NAME`.
+    pub pod: Arc<str>,
+    pub state: PodState,
+    pub effect: PodEffect,
+    /// Identifies this period of the state. It is the same on all members.
+    pub period: u64,
+}
+
+impl fmt::Display for PodVerdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "pod {} is {}", self.pod, self.state.as_str())
+    }
+}
+
+/// Sorted by address and kind, as a list is.
+pub(crate) type Verdicts = Vec<((InstanceKey, Kind), PodVerdict)>;
+
+pub(crate) fn find<'a>(verdicts: &'a Verdicts, instance: &Instance) -> Option<&'a PodVerdict> {
+    let at = verdicts.binary_search_by(|((key, kind), _)| (key, *kind).cmp(&(&instance.key, instance.kind)));
+    at.ok().map(|at| &verdicts[at].1)
+}
+
+#[derive(Default)]
+struct Index {
+    /// The sorted addresses of each service.
+    addresses: HashMap<ServiceKey, Vec<IpAddr>>,
+    services: HashMap<IpAddr, Vec<ServiceKey>>,
+}
+
+impl Index {
+    fn set(&mut self, service: &ServiceKey, addresses: Vec<IpAddr>) {
+        let before = self.addresses.remove(service).unwrap_or_default();
+        for left in before.iter().filter(|it| addresses.binary_search(it).is_err()) {
+            let services = self.services.entry(*left).or_default();
+            services.retain(|it| it != service);
+            if services.is_empty() {
+                self.services.remove(left);
+            }
+        }
+        for new in addresses.iter().filter(|it| before.binary_search(it).is_err()) {
+            self.services.entry(*new).or_default().push(service.clone());
+        }
+        if !addresses.is_empty() {
+            self.addresses.insert(service.clone(), addresses);
+        }
+    }
+}
+
+pub(crate) struct PodGate {
+    pub(crate) pods: Arc<dyn Pods>,
+    index: Mutex<Index>,
+    /// As of the last fold of each service.
+    pub(crate) verdicts: Mutex<HashMap<ServiceKey, Arc<Verdicts>>>,
+}
+
+impl PodGate {
+    pub(crate) fn new(pods: Arc<dyn Pods>) -> Self {
+        Self {
+            pods,
+            index: Mutex::default(),
+            verdicts: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn services_at(&self, address: IpAddr) -> Vec<ServiceKey> {
+        self.index.lock().services.get(&address).cloned().unwrap_or_default()
+    }
+
+    /// Withholds instances of the next list of a service. Returns what has changed for clients since the last list.
+    pub(crate) fn apply(&self, service: &ServiceKey, list: &mut [Arc<Instance>], now_ms: u64) -> Vec<InstanceChange> {
+        let addresses = list.iter().filter_map(|it| Some(it.key.host.ip()?.to_canonical()));
+        let mut addresses: Vec<_> = addresses.collect();
+        addresses.sort_unstable();
+        addresses.dedup();
+        // The index comes first. Then a pod that changes after the judgement marks this service again.
+        self.index.lock().set(service, addresses);
+        let named = |(at, verdict): (usize, PodVerdict)| ((list[at].key.clone(), list[at].kind), verdict);
+        let after: Arc<Verdicts> = Arc::new(self.pods.judge(list).into_iter().map(named).collect());
+        let before = match after.is_empty() {
+            true => self.verdicts.lock().remove(service),
+            false => self.verdicts.lock().insert(service.clone(), after.clone()),
+        };
+        let (before, mut changes) = (before.unwrap_or_default(), Vec::new());
+        for instance in list.iter_mut().filter(|it| it.enabled) {
+            let withholds = |verdict: &&PodVerdict| verdict.effect == PodEffect::Withheld;
+            let [old, new] = [&before, &after].map(|verdicts| find(verdicts, instance).filter(withholds));
+            match (old, new) {
+                (None, Some(new)) => changes.push(change(service, instance, new, true, now_ms)),
+                (Some(old), None) => changes.push(change(service, instance, old, false, now_ms)),
+                _ => {}
+            }
+            if let Some(new) = new {
+                *instance = Arc::new(withhold(instance, &new.to_string()));
+            }
+        }
+        changes
+    }
+}
+
+/// Each member makes this change by itself. The id is the same on all of them, so that operators see it once.
+fn change(service: &ServiceKey, of: &Instance, verdict: &PodVerdict, withholds: bool, now_ms: u64) -> InstanceChange {
+    let identity = (
+        service.to_string(),
+        &of.key,
+        of.kind,
+        &verdict.pod,
+        verdict.period,
+        withholds,
+    );
+    let stamp = Stamp(BuildHasherDefault::<DefaultHasher>::default().hash_one(identity));
+    let (event, editor) = match withholds {
+        true => (
+            InstanceEvent::Disabled,
+            format!("{} ({})", verdict.pod, verdict.state.as_str()).into(),
+        ),
+        false => (InstanceEvent::Enabled, verdict.pod.clone()),
+    };
+    InstanceChange {
+        id: ChangeId::Ephemeral { stamp, origin: ORIGIN },
+        stamp: Stamp::from_millis(now_ms),
+        service: service.clone(),
+        instance: of.key.clone(),
+        event,
+        cause: ChangeCause::HealthCheck,
+        editor: Some(editor),
+        replaced: None,
+    }
+}
+
+/// Whether a pod has caused a change.
+pub fn is_by_pod(change: ChangeId) -> bool {
+    matches!(change, ChangeId::Ephemeral { origin: ORIGIN, .. })
+}

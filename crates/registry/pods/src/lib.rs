@@ -1,0 +1,27 @@
+//! Lets the lists of a node follow the pods of Kubernetes (docs/kubernetes.md, docs/adr/036-pods.md).
+//!
+//! ```text
+//! API server ──list, watch──> Pod ──> Table ──changed addresses──> naming marks their services
+//! naming makes a list ──> judge(Table, instances) ──> the instances to withhold
+//! ```
+//!
+//! Each node watches for itself, and writes neither to Kubernetes nor to a store. [`Table`] and [`judge`] are pure.
+//!
+//! Guarantees (G19):
+//! - An instance is withheld while its pod is not ready or is terminating.
+//! - A fault of Kubernetes empties no list: see [`judge`] and [`Trust`].
+//! - A change of a pod that changes no verdict causes no push.
+
+mod access;
+mod api;
+mod follower;
+pub mod metrics;
+mod pod;
+mod rule;
+mod table;
+
+pub use access::Access;
+pub use follower::{Config, Follower};
+pub use pod::{Pod, PodObject};
+pub use rule::judge;
+pub use table::{Table, Trust};

@@ -1,0 +1,154 @@
+//! The watched pods by address. Each method that changes the table returns the addresses whose instances must be judged again.
+
+use crate::pod::Pod;
+use muster_naming::PodState;
+use std::collections::{HashMap, HashSet};
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// How long the instances of a pod that is gone are withheld. A node that starts does not know such pods, so the time has a limit.
+const GONE_FOR: Duration = Duration::from_secs(600);
+/// The most pods that are remembered after they have gone.
+const GONE_MAX: usize = 50_000;
+
+/// How far the pods of a watch can be believed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Trust {
+    Current,
+    /// The last request has failed. No service loses its last instances.
+    Interrupted,
+    /// There has been no contact for long. Nothing is withheld.
+    Stale,
+}
+
+struct Watch {
+    trust: Trust,
+    pods: HashMap<u64, Arc<Pod>>,
+}
+
+/// Watches have the numbers from 0.
+pub struct Table {
+    watches: Vec<Watch>,
+    /// With the number of the watch. An address has several pods if it is reused before the first one's end is reported.
+    by_address: HashMap<IpAddr, Vec<(usize, Arc<Pod>)>>,
+    gone: HashMap<IpAddr, (usize, Arc<Pod>, Instant)>,
+}
+
+impl Table {
+    pub fn new(watches: usize) -> Self {
+        let watch = |_| Watch {
+            trust: Trust::Stale,
+            pods: HashMap::new(),
+        };
+        Self {
+            watches: (0..watches).map(watch).collect(),
+            by_address: HashMap::new(),
+            gone: HashMap::new(),
+        }
+    }
+
+    pub fn pods(&self) -> usize {
+        self.watches.iter().map(|watch| watch.pods.len()).sum()
+    }
+
+    /// Returns the pod that has an address, or has had it last.
+    pub(crate) fn at(&self, address: IpAddr) -> Option<(&Pod, Trust)> {
+        let rank =
+            |(_, pod): &&(usize, Arc<Pod>)| (pod.state != Some(PodState::Terminating), pod.created_seconds, pod.id);
+        let (watch, pod) = match self.by_address.get(&address) {
+            Some(pods) => pods.iter().max_by_key(rank).map(|(watch, pod)| (watch, pod))?,
+            None => self.gone.get(&address).map(|(watch, pod, _)| (watch, pod))?,
+        };
+        Some((pod, self.watches[*watch].trust))
+    }
+
+    /// Applies an event. `pod` is `None` if the pod with this id is deleted or finished.
+    pub fn set(&mut self, watch: usize, id: u64, pod: Option<Pod>, now: Instant) -> Vec<IpAddr> {
+        if self.watches[watch].pods.get(&id).map(|it| &**it) == pod.as_ref() {
+            return Vec::new();
+        }
+        let old = self.remove(watch, id);
+        let mut changed: Vec<_> = old.iter().flat_map(|old| old.addresses.iter().copied()).collect();
+        match (pod.map(Arc::new), old) {
+            (Some(pod), _) => {
+                for address in &pod.addresses {
+                    self.gone.remove(address);
+                    let pods = self.by_address.entry(*address).or_insert_with(|| Vec::with_capacity(1));
+                    pods.push((watch, pod.clone()));
+                    changed.push(*address);
+                }
+                self.watches[watch].pods.insert(id, pod);
+            }
+            (None, Some(old)) => self.note_gone(watch, &old, now),
+            (None, None) => {}
+        }
+        changed.dedup();
+        changed
+    }
+
+    fn remove(&mut self, watch: usize, id: u64) -> Option<Arc<Pod>> {
+        let old = self.watches[watch].pods.remove(&id)?;
+        for address in &old.addresses {
+            let pods = self.by_address.entry(*address).or_default();
+            pods.retain(|(_, pod)| !Arc::ptr_eq(pod, &old));
+            if pods.is_empty() {
+                self.by_address.remove(address);
+            }
+        }
+        Some(old)
+    }
+
+    fn note_gone(&mut self, watch: usize, old: &Pod, now: Instant) {
+        let pod = Arc::new(Pod {
+            state: Some(PodState::Gone),
+            ..old.clone()
+        });
+        for address in &old.addresses {
+            if !self.by_address.contains_key(address) && self.gone.len() < GONE_MAX {
+                self.gone.insert(*address, (watch, pod.clone(), now + GONE_FOR));
+            }
+        }
+    }
+
+    /// Replaces all pods of a watch by a new list.
+    ///
+    /// A missing pod is gone only if it was terminating. Otherwise it is forgotten, because the API server may have lost its data.
+    pub fn replace(&mut self, watch: usize, pods: Vec<Pod>, now: Instant) -> Vec<IpAddr> {
+        let listed: HashSet<u64> = pods.iter().map(|pod| pod.id).collect();
+        let known = self.watches[watch].pods.keys();
+        let missing: Vec<u64> = known.filter(|id| !listed.contains(id)).copied().collect();
+        let mut changed = Vec::new();
+        for id in missing {
+            let Some(old) = self.remove(watch, id) else { continue };
+            if old.state == Some(PodState::Terminating) {
+                self.note_gone(watch, &old, now);
+            }
+            changed.extend(&old.addresses);
+        }
+        for pod in pods {
+            changed.extend(self.set(watch, pod.id, Some(pod), now));
+        }
+        changed
+    }
+
+    pub fn set_trust(&mut self, watch: usize, trust: Trust) -> Vec<IpAddr> {
+        if std::mem::replace(&mut self.watches[watch].trust, trust) == trust {
+            return Vec::new();
+        }
+        let idle = self.watches[watch].pods.values().filter(|pod| pod.state.is_some());
+        let addresses = idle.flat_map(|pod| pod.addresses.iter());
+        addresses.chain(self.gone.keys()).copied().collect()
+    }
+
+    /// Forgets the pod that is gone from an address, because something new has registered there. Returns whether there was one.
+    pub fn forget_gone(&mut self, address: IpAddr) -> bool {
+        self.gone.remove(&address).is_some()
+    }
+
+    /// Forgets the pods that have been gone for long.
+    pub fn expire(&mut self, now: Instant) -> Vec<IpAddr> {
+        let expired = self.gone.extract_if(|_, (.., until)| *until <= now);
+        expired.map(|(address, _)| address).collect()
+    }
+}
