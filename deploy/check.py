@@ -40,6 +40,24 @@ pod:
 storage: { size: 20Gi, class: fast }
 serviceMonitor: { enabled: true, labels: { release: prometheus, app: other }, endpoint: { interval: 15s, port: http } }
 """
+# Uses the options for access from outside, for further files, and for an installation without a person.
+MORE_OPTIONS = """
+image: registry.example:5000/muster:old
+imageTag: new
+scaling: false
+adminSecret: muster-admin
+generateSecrets: true
+pods: { mode: on, namespaces: [shop, bank] }
+service: { type: NodePort, annotations: { a: b } }
+ingress: { enabled: true, host: registry.example, className: nginx, tlsSecret: registry-tls }
+settings: { MUSTER_DNS__LISTEN: "0.0.0.0:8600", MUSTER_EUREKA__LISTEN: "[::]:8761", MUSTER_COLLECTOR__GRPC_LISTEN: "0.0.0.0:11800" }
+extraEnv: [{ name: MUSTER_LOG__FORMAT, value: text }]
+extraVolumes: [{ name: ldap, secret: { secretName: ldap } }]
+extraVolumeMounts: [{ name: ldap, mountPath: /etc/muster/ldap }]
+podLabels: { team: platform, app: other }
+podAnnotations: { prometheus.io/scrape: "false" }
+resources: { limits: { memory: 128Mi } }
+"""
 
 
 class StrictLoader(yaml.SafeLoader):
@@ -71,7 +89,7 @@ def run(*command, text=None):
 def check_settings(manifest):
     """Checks that the nodes get the settings of `ALL_OPTIONS`. Helm 4 refuses two variables with the same name."""
     [node] = objects(manifest)["StatefulSet", "muster"]["spec"]["template"]["spec"]["containers"]
-    settings = [(variable["name"], variable["value"]) for variable in node["env"]]
+    settings = [(variable["name"], variable.get("value")) for variable in node["env"]]
     keys = dict.fromkeys(["MUSTER_STORAGE__KEY_FILE", "MUSTER_BACKUP__KEY_FILE"], "/etc/muster/storage/storage.key")
     for name, value in {"MUSTER_LOG__FORMAT": "text", "MUSTER_EPHEMERAL__INSTANCES_MAX": "1000000", **keys}.items():
         if [given for key, given in settings if key == name] != [value]:
@@ -86,6 +104,32 @@ def check_pod(manifest: str) -> None:
     security = kept | {"runAsUser": 1000670000, "runAsNonRoot": False}
     if found != (["nodeAffinity", "podAntiAffinity"], ["cluster-key", "tls", "storage-key", "backups", "scratch"], security):
         sys.exit(f"the chart does not merge the value pod: {found}")
+
+
+def check_more_options(manifest: str) -> None:
+    """Checks the objects that the chart creates with `MORE_OPTIONS`."""
+    found = objects(manifest)
+    template = found["StatefulSet", "muster"]["spec"]["template"]
+    [node] = template["spec"]["containers"]
+    ports = found["Service", "muster"]["spec"]["ports"]
+    allowed = {port["port"] for port in found["NetworkPolicy", "muster"]["spec"]["ingress"][0]["ports"]}
+    values = [variable["value"] for variable in node["env"] if variable["name"].startswith(("MUSTER_LOG", "MUSTER_PODS"))]
+    roles = [item["metadata"].get("namespace") for item in yaml.safe_load_all(manifest) if item and item["kind"] == "Role"]
+    for got, expected in [
+        (node["image"], "registry.example:5000/muster:new"),
+        ([port["port"] for port in ports], [8848, 9848, 8600, 8600, 8761, 11800]),
+        ([port["nodePort"] for port in ports[:2]], [30848, 31848]),
+        ({port["targetPort"] for port in ports} - (allowed & {port["name"] for port in node["ports"]}), set()),
+        (values, ["on", "shop,bank", "text"]),
+        ([[it["name"] for it in listed] for listed in (node["volumeMounts"][1:], template["spec"]["volumes"])], [["cluster-key", "admin", "ldap"]] * 2),
+        (template["metadata"]["labels"], {"app": "muster", "team": "platform"}),
+        (template["metadata"]["annotations"]["prometheus.io/scrape"], "false"),
+        (node["resources"], {"limits": {"memory": "128Mi"}}),
+        (("ServiceAccount", template["spec"]["serviceAccountName"]) in found, True),
+        (set(roles), {"shop", "bank", None}),
+    ]:
+        if got != expected:
+            sys.exit(f"with more options, the chart creates {got} instead of {expected}")
 
 
 def check_subchart() -> None:
@@ -121,8 +165,8 @@ def check_scaling(manifest):
             if leave.exists() != leaves:
                 sys.exit(f"with {spec}, {pod} {'does not leave' if leaves else 'leaves'} the cluster")
             leave.unlink(missing_ok=True)
-        started = run_in("muster-3", node["command"] + node["args"], MUSTER_MEMBERS="1@a:1")
-        if started != "server --id 4 true 1@a:1,4@muster-3.muster-peers:8848\n":
+        started = run_in("muster-3", node["command"] + node["args"], MUSTER_MEMBERS="1@a:1", NODE_NAMESPACE="shop")
+        if started != "server --id 4 true 1@a:1,4@muster-3.muster-peers.shop.svc:8848\n":
             sys.exit(f"muster-3 starts muster {started}")
 
 
@@ -165,6 +209,8 @@ def main():
         manifests.append(run("helm", "template", "muster", CHART, "--values", "-", text=ALL_OPTIONS))
         check_settings(manifests[-1])
         check_pod(manifests[-1])
+        manifests.append(run("helm", "template", "muster", CHART, "--values", "-", text=MORE_OPTIONS))
+        check_more_options(manifests[-1])
         check_subchart()
     else:
         print("skipped: the templates of the chart, because helm is not installed")

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
-"""check_kubernetes.py PROGRAM: installs the Helm chart in a real Kubernetes, and changes the number of nodes there.
+"""check_kubernetes.py PROGRAM: installs the Helm chart in a real Kubernetes, upgrades it, uses it from a pod, and changes the number of nodes.
 
 Kubernetes runs on this machine, in namespaces that end with the command. This needs root, micromamba, target/tools/debian,
 and the Debian packages buildah, containerd, containernetworking-plugins, dnsmasq-base, python3-yaml and runc. The programs of
 Kubernetes come from conda-forge, and are installed to target/tools/kubernetes (800 MB). `.ci/run --full kubernetes` prepares and runs this.
+With --install instead of PROGRAM, it only installs them.
 """
 
+import base64
 import json
 import os
 import shutil
@@ -96,6 +98,35 @@ spec:
     required:
       nodeSelectorTerms: [{{ matchExpressions: [{{ key: kubernetes.io/hostname, operator: In, values: [machine] }}] }}]
 ---
+"""
+
+# The last release, whose chart is upgraded.
+RELEASE = "6573792d"
+# The address of the cluster in other namespaces.
+ADDRESS = "muster.default.svc"
+# A pod that keeps itself registered with the command line. It is ready while a file exists.
+APPLICATION = f"""
+apiVersion: v1
+kind: Pod
+metadata: {{ name: orders, namespace: shop }}
+spec:
+  enableServiceLinks: false
+  containers:
+    - name: orders
+      image: localhost/muster
+      imagePullPolicy: Never
+      command: [sh, -c, "exec muster instance register orders $POD_IP:80"]
+      env:
+        - {{ name: POD_IP, valueFrom: {{ fieldRef: {{ fieldPath: status.podIP }} }} }}
+        - {{ name: MUSTER_SERVER, value: "https://{ADDRESS}:8848" }}
+        - {{ name: MUSTER_CA, value: /login/ca.crt }}
+        - {{ name: MUSTER_USERNAME, value: nacos }}
+        - {{ name: MUSTER_PASSWORD, valueFrom: {{ secretKeyRef: {{ name: login, key: password }} }} }}
+      volumeMounts: [{{ name: login, mountPath: /login }}]
+      readinessProbe: {{ exec: {{ command: [test, -e, /tmp/ready] }}, periodSeconds: 2, timeoutSeconds: 10 }}
+      lifecycle: {{ preStop: {{ sleep: {{ seconds: 100 }} }} }}
+  terminationGracePeriodSeconds: 110
+  volumes: [{{ name: login, secret: {{ secretName: login }} }}]
 """
 
 # The names and addresses of all pods, as in /etc/hosts.
@@ -194,7 +225,7 @@ def start_names():
     """Starts a name server for the pods, which reads a file that a loop writes. CoreDNS is in none of the package sources."""
     Path("names").mkdir()
     Path("names/api").write_text(f"{API} kubernetes.default.svc\n")
-    listen = [f"--listen-address={HOST}", "--bind-interfaces", "--no-resolv", "--no-hosts", f"--hostsdir={Path.cwd()}/names"]
+    listen = ["--local=/cluster.local/", f"--listen-address={HOST}", "--bind-interfaces", "--no-resolv", "--no-hosts", f"--hostsdir={Path.cwd()}/names"]
     server = start("names", "dnsmasq", "--keep-in-foreground", "--user=root", "--pid-file=", *listen)
     # dnsmasq forgets addresses that have left the file only when it receives SIGHUP.
     loop = f"""while sleep 0.2; do
@@ -217,8 +248,20 @@ def write_images(program):
         run(*buildah, "push", "--quiet", name, f"docker-archive:{name}.tar:localhost/{name}:latest")
 
 
+def in_application(*command, text=None):
+    return run("kubectl", "exec", "-i", "--namespace=shop", "orders", "--", *command, text=text)
+
+
 def muster(*command, text=None):
-    return run("kubectl", "exec", "-i", "muster-0", "--", "muster", *command, text=text)
+    return in_application("muster", *command, text=text)
+
+
+def secret(name, key):
+    return base64.b64decode(json.loads(run("kubectl", "get", "secret", name, "--output=json"))["data"][key]).decode()
+
+
+def rolled_out():
+    run("kubectl", "rollout", "status", "statefulset/muster", f"--timeout={3 * SECONDS_MAX}s")
 
 
 def expect_members(ids):
@@ -232,6 +275,65 @@ def expect_members(ids):
     print(f"ok: {len(ids)} nodes", flush=True)
 
 
+def check_upgrade():
+    """Installs the chart of the last release, stores data, and upgrades it. Returns the arguments for further upgrades."""
+    key = ["create", "secret", "generic", "muster-cluster-key", "--from-file=cluster.key=/dev/stdin"]
+    run("kubectl", *key, text=(cluster_key := run("./muster", "key", "new")))
+    values = ["--set", "image=localhost/muster,storage.class=local"]
+    # Without a login, because the upgrade shall create the administrator.
+    run("helm", "install", "muster", "deploy/helm/muster", *values, "--set", "access=open")
+    rolled_out()
+    publish = ["curl", "-fsS", "http://127.0.0.1:8848/nacos/v1/cs/configs", "-d", "dataId=kept&group=DEFAULT_GROUP&content=old"]
+    run("kubectl", "exec", "muster-0", "--", *publish)
+    print("ok: the chart of the last release", flush=True)
+    run("kubectl", "create", "namespace", "shop")
+    new = ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-CA", "ca.crt", "-CAkey", "ca.key", "-subj", "/CN=muster"]
+    names = f"subjectAltName=DNS:{ADDRESS},DNS:*.muster-peers.default.svc"
+    openssl(*new, "-keyout", "tls.key", "-out", "tls.crt", "-addext", names, "-addext", "basicConstraints=CA:FALSE")
+    run("kubectl", "create", "secret", "tls", "muster-tls", "--cert=tls.crt", "--key=tls.key")
+    more = "generateSecrets=true,adminSecret=muster-admin,tlsSecret=muster-tls,service.type=NodePort,pods.mode=on,pods.namespaces={shop}"
+    chart = ["muster", CHART, *values, "--set", more, "--set", "resources.requests.cpu=10m"]
+    run("helm", "upgrade", *chart)
+    rolled_out()
+    if secret("muster-cluster-key", "cluster.key") != cluster_key:
+        sys.exit("the chart has replaced the key")
+    print("ok: the upgrade", flush=True)
+    return chart
+
+
+def check_application():
+    """Uses the cluster from a pod in another namespace, with TLS and the generated password."""
+    address = run("kubectl", "get", "service", "muster", "--output=jsonpath={.spec.clusterIP}")
+    Path("names/service").write_text(f"{address} {ADDRESS}.cluster.local\n")
+    login = ["--from-file=ca.crt", "--from-file=password=/dev/stdin"]
+    run("kubectl", "create", "secret", "generic", "login", "--namespace=shop", *login, text=secret("muster-admin", "password"))
+    run("kubectl", "apply", "-f", "-", text=APPLICATION)
+    until("the application runs", lambda: succeeds("kubectl", "exec", "--namespace=shop", "orders", "--", "muster", "cluster", "status"))
+    if muster("config", "get", "kept").strip() != "old":
+        sys.exit("the upgrade has lost a configuration")
+    curl = ["curl", "-fsS", "--cacert", "/login/ca.crt"]
+    servers = [f"muster-{number}.muster-peers.default.svc:8848" for number in range(3)]
+    until(f"the servers are {servers}", lambda: in_application(*curl, f"https://{ADDRESS}:8848/nacos/serverlist").split() == servers)
+    in_application(*curl, f"https://{servers[2]}/health/ready")
+    run("curl", "-fsS", "--noproxy", "*", "--cacert", "ca.crt", "--resolve", f"{ADDRESS}:30848:{HOST}", f"https://{ADDRESS}:30848/health/ready")
+    own = in_application("printenv", "POD_IP").strip()
+    until("the application registers", lambda: succeeds("kubectl", "exec", "--namespace=shop", "orders", "--", "muster", "service", "show", "orders"))
+
+    def expect(text):
+        until(text, lambda: text in muster("instance", "why", "orders", f"{own}:80"))
+
+    expect("its pod shop/orders is not ready")
+    in_application("touch", "/tmp/ready")
+    expect("clients use it")
+    run("kubectl", "delete", "pod", "--namespace=shop", "orders", "--wait=false")
+    expect("its pod shop/orders is terminating")
+    # The further checks need a pod that stays.
+    run("kubectl", "delete", "pod", "--namespace=shop", "orders", "--force")
+    run("kubectl", "apply", "-f", "-", text=APPLICATION)
+    until("the application runs", lambda: succeeds("kubectl", "exec", "--namespace=shop", "orders", "--", "touch", "/tmp/ready"))
+    print("ok: an application", flush=True)
+
+
 def check(folder):
     start_kubernetes(folder)
     for name in IMAGES:
@@ -240,15 +342,8 @@ def check(folder):
     for disk in disks:
         disk.mkdir()
     run("kubectl", "apply", "-f", "-", text="".join(DISK.format(number=number, path=path) for number, path in enumerate(disks)))
-    # As in "Install the nodes in Kubernetes" of docs/install.md.
-    key = ["create", "secret", "generic", "muster-cluster-key", "--from-file=cluster.key=/dev/stdin"]
-    run("kubectl", *key, text=run("./muster", "key", "new"))
-    chart = ["muster", CHART, "--set", "image=localhost/muster,storage.class=local"]
-    ready = ["kubectl", "rollout", "status", "statefulset/muster", f"--timeout={SECONDS_MAX}s"]
-    run("helm", "install", *chart)
-    run(*ready)
-    muster("user", "first-admin", text="a long password\n")
-    muster("login", "nacos", text="a long password\n")
+    chart = check_upgrade()
+    check_application()
     expect_members([1, 2, 3])
     run("helm", "upgrade", *chart, "--set", "nodes=5")
     expect_members([1, 2, 3, 4, 5])
@@ -258,7 +353,7 @@ def check(folder):
     run("kubectl", "scale", "statefulset/muster", "--replicas=5")
     expect_members([1, 2, 3, 4, 5])
     run("kubectl", "rollout", "restart", "statefulset/muster")
-    run(*ready)
+    rolled_out()
     expect_members([1, 2, 3, 4, 5])
     run("kubectl", "scale", "statefulset/muster", "--replicas=1")
     expect_members([1])
@@ -275,14 +370,18 @@ def main():
         run("ip", "address", "add", f"{HOST}/24", "dev", "pods")
         run("ip", "link", "set", "pods", "up")
         return check(Path.cwd())
-    program = Path(sys.argv[1]).resolve()
     if not INSTALLED.exists():
         shutil.rmtree(TOOLS, ignore_errors=True)
         run("micromamba", "create", "--quiet", "--yes", "--prefix", TOOLS, "--channel", "conda-forge", *PROGRAMS)
         INSTALLED.touch()
+    if sys.argv[1] == "--install":
+        return
+    program = Path(sys.argv[1]).resolve()
     with tempfile.TemporaryDirectory(prefix="kubernetes-", dir=TARGET) as folder:
         os.chdir(folder)
         run("strip", "-o", "muster", program)
+        run("git", "-C", TARGET.parent, "archive", f"--output={folder}/release.tar", RELEASE, "deploy/helm")
+        run("tar", "--extract", "--file=release.tar")
         write_images(Path("muster"))
         namespaces = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
         failed = subprocess.run([*namespaces, sys.executable, __file__, "--inside"]).returncode

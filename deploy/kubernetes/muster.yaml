@@ -28,8 +28,8 @@ spec:
   selector: { app: muster }
   ports:
     - { name: http, port: 8848, targetPort: http }
-    # gRPC clients add 1000 to the port 8848.
-    - { name: grpc, port: 9848, targetPort: grpc }
+    # gRPC clients add 1000 to the port 8848. A node knows a client by its connection, so a service mesh must not treat it as HTTP/2.
+    - { name: grpc, port: 9848, targetPort: grpc, appProtocol: tcp }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -134,13 +134,19 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: { app: muster }
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app: muster }
       containers:
         - name: muster
           image: muster
           imagePullPolicy: IfNotPresent
           command: ["/bin/sh", "-c"]
-          # A node that kubectl has added is not in the list of members, and appends itself. A new node joins the running cluster. exec
-          # replaces the shell, so that the node receives SIGTERM.
+          # A node that kubectl has added is not in the list of members, and appends itself. A new node joins the running cluster. The names
+          # get the namespace, so that they resolve in all others. exec replaces the shell, so that the node receives SIGTERM.
           args:
             - |
               id=$(( ${HOSTNAME##*-} + 1 ))
@@ -148,12 +154,14 @@ spec:
                 *",$id@"*) ;;
                 *) MUSTER_MEMBERS=$MUSTER_MEMBERS,$id@$HOSTNAME.muster-peers:8848 ;;
               esac
+              MUSTER_MEMBERS=$(echo "$MUSTER_MEMBERS" | sed "s/\.muster-peers:/.muster-peers.$NODE_NAMESPACE.svc:/g")
               case $MUSTER_MEMBERS in
                 *,*) export MUSTER_JOIN=true ;;
               esac
               exec muster server --id "$id"
           env:
-            # Clients have to log in. "Install the nodes in Kubernetes" in docs/install.md shows how to create the first administrator.
+            - { name: NODE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            # Clients have to log in. docs/kubernetes.md shows how to create the first administrator.
             # For a running fleet, begin with the value observe.
             - { name: MUSTER_ACCESS__MODE, value: enforced }
             - { name: MUSTER_DATA_DIR, value: /var/lib/muster }
@@ -198,6 +206,8 @@ spec:
           readinessProbe:
             httpGet: { path: /health/ready, port: http }
             periodSeconds: 2
+          resources:
+            requests: { cpu: 100m, memory: 256Mi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -127,6 +127,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "another site is not copied; run muster site status"
+      - alert: MusterPodsStale
+        expr: muster_pods_watch_age_seconds > 45
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot watch pods, so it withholds no instance; run muster doctor"
+      - alert: MusterPodsKept
+        expr: max without (instance, effect) (muster_pods_instances{effect="kept"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "a service has only instances whose pods take no calls; run muster doctor"
       # The age alone is no fault: a node writes no backup while nothing changes.
       - alert: MusterBackupFails
         expr: muster_backup_failing > 0 or (muster_backup_interval_seconds > 0 and muster_backup_newest_seconds == 0)

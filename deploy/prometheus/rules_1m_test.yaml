@@ -32,6 +32,8 @@ tests:
       - { series: 'muster_tls_certificate_end_seconds', values: 100000x30 }
       - { series: 'muster_link_differences', values: 1x30 }
       - { series: 'muster_site_problems', values: 1x30 }
+      - { series: 'muster_pods_watch_age_seconds', values: 100x30 }
+      - { series: 'muster_pods_instances{effect="kept"}', values: 1x30 }
       - { series: 'muster_backup_failing', values: 1x30 }
       - { series: 'muster_panics_total', values: 0+1x30 }
     promql_expr_test:
@@ -59,6 +61,8 @@ tests:
           - { labels: '{alertname="MusterCertificateEnds"}', value: 1 }
           - { labels: '{alertname="MusterLinkFails"}', value: 1 }
           - { labels: '{alertname="MusterSiteFails"}', value: 1 }
+          - { labels: '{alertname="MusterPodsStale"}', value: 1 }
+          - { labels: '{alertname="MusterPodsKept"}', value: 1 }
           - { labels: '{alertname="MusterBackupFails"}', value: 1 }
           - { labels: '{alertname="MusterRestoreUnfinished"}', value: 1 }
           - { labels: '{alertname="MusterPanic"}', value: 1 }

@@ -417,3 +417,28 @@ tests:
           - exp_labels: { severity: warning, job: interrupted }
             exp_annotations:
               summary: "a restore was interrupted, so the cluster may have only a part of its data; run muster doctor"
+
+  - name: a stale watch of pods is named, and so is a service without a ready pod
+    interval: 1m
+    input_series:
+      - series: muster_pods_watch_age_seconds{job="registry", instance="stale"}
+        values: 0+60x10
+      - series: muster_pods_watch_age_seconds{job="registry", instance="well"}
+        values: 15x10
+      - series: muster_pods_instances{job="registry", instance="well", effect="kept"}
+        values: 2x10
+      - series: muster_pods_instances{job="other", instance="a", effect="withheld"}
+        values: 2x10
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: MusterPodsStale
+        exp_alerts:
+          - exp_labels: { severity: warning, job: registry, instance: stale }
+            exp_annotations:
+              summary: "stale cannot watch pods, so it withholds no instance; run muster doctor"
+      - eval_time: 8m
+        alertname: MusterPodsKept
+        exp_alerts:
+          - exp_labels: { severity: warning, job: registry }
+            exp_annotations:
+              summary: "a service has only instances whose pods take no calls; run muster doctor"

@@ -3,3 +3,4 @@ name: muster
 description: A cluster of muster, a service registry for clients of Nacos and Eureka
 type: application
 version: 0.4.0
+appVersion: 0.4.0

@@ -18,10 +18,43 @@ scaling: true
 
 # The image that deploy/Dockerfile builds.
 image: muster
+# If set, it replaces the tag in `image`.
+imageTag: ""
 imagePullPolicy: IfNotPresent
 
 # The secret with the shared key of the nodes, in the file cluster.key.
 clusterKeySecret: muster-cluster-key
+
+# A secret with the file password. If the cluster has no users, the nodes create the administrator `nacos` with it.
+adminSecret: ""
+
+# Lets a job create the secrets clusterKeySecret and adminSecret with random contents, unless they exist. It is a hook, which Argo CD
+# runs, too. `helm uninstall` keeps the secrets, as it keeps the disks.
+generateSecrets: false
+
+# Lists that follow pods: "off", observe or "on". See docs/kubernetes.md. The chart lets the nodes list and watch the pods of these
+# namespaces, which must exist. Empty: of all namespaces.
+pods:
+  mode: "off"
+  namespaces: []
+
+# The address of the cluster for applications.
+service:
+  # ClusterIP, NodePort or LoadBalancer.
+  type: ClusterIP
+  annotations: {}
+  # The port for HTTP on each machine. The one for gRPC is 1000 higher, where clients expect it. Empty: 30848 for the type NodePort, and
+  # any ports for LoadBalancer.
+  nodePort: null
+  loadBalancerSourceRanges: []
+
+# The console and the HTTP APIs under a host name. gRPC clients use the Service, because an Ingress does not keep their connections apart.
+ingress:
+  enabled: false
+  className: ""
+  host: ""
+  tlsSecret: ""
+  annotations: {}
 
 # A secret of type kubernetes.io/tls. Clients must use TLS if it is set. If you also set MUSTER_TLS__CLIENT_AUTHORITY below, set
 # MUSTER_TLS__HTTP to tls, because the probes of Kubernetes have no client certificate.
@@ -41,10 +74,22 @@ access: enforced
 # More settings, as environment variables. docs/config.md describes them. Write "off" in quotes, because YAML reads off as false. For
 # example:
 #   MUSTER_NAMING__METADATA_CHARS_MAX: 4096
+# The Service and the NetworkPolicy get the ports of MUSTER_DNS__LISTEN, MUSTER_EUREKA__LISTEN and MUSTER_COLLECTOR__GRPC_LISTEN.
 settings: {}
 
-# CPU and memory of each node, in the format of Kubernetes. docs/performance.md shows how much a node needs.
+# More variables, volumes and mounts of the nodes, and more labels and annotations of their pods, in the formats of Kubernetes.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+podLabels: {}
+podAnnotations: {}
+
+# CPU and memory of each node, in the format of Kubernetes. docs/performance.md shows how much a node needs. Empty: requests
+# of 100m and 256Mi, and no limits.
 resources: {}
+
+# Prefer machines in different zones. topologySpreadConstraints in `pod` replace this.
+spreadOverZones: true
 
 # More fields of the pods, such as imagePullSecrets, nodeSelector, affinity and securityContext. They are merged with those of the chart:
 # lists are appended, and null removes a field.

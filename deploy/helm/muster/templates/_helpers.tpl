@@ -32,3 +32,29 @@ name of the release keep it, because their disks and addresses depend on it.
     {{- end }}
   {{- end }}
 {{- end }}
+
+{{/* The image, with the value imageTag. */}}
+{{- define "muster.image" }}
+  {{- if .Values.imageTag }}
+    {{- regexReplaceAll "(:[^:/@]+)?(@.*)?$" .Values.image "" }}:{{ .Values.imageTag }}
+  {{- else }}
+    {{- .Values.image }}
+  {{- end }}
+{{- end }}
+
+{{/* observe, on, or nothing. YAML reads on and off without quotes as true and false. `helm upgrade --reuse-values` can lack the value. */}}
+{{- define "muster.podsMode" }}
+  {{- get (dict "observe" "observe" "on" "on" "true" "on") (toString (.Values.pods).mode) }}
+{{- end }}
+
+{{/* The ports of the listeners that the value `settings` turns on, as a list under the key `ports`. */}}
+{{- define "muster.optionalPorts" }}
+ports:
+  {{- $dns := list "MUSTER_DNS__LISTEN" }}
+  {{- range list (concat $dns (list "dns" "UDP")) (concat $dns (list "dns-tcp" "TCP")) (list "MUSTER_EUREKA__LISTEN" "eureka" "TCP") (list "MUSTER_COLLECTOR__GRPC_LISTEN" "collector" "TCP") }}
+    {{- $listener := . }}
+    {{- with get ($.Values.settings | default dict) (first .) }}
+  - { name: {{ index $listener 1 }}, port: {{ toString . | splitList ":" | last }}, protocol: {{ last $listener }} }
+    {{- end }}
+  {{- end }}
+{{- end }}

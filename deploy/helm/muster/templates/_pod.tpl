@@ -5,7 +5,7 @@
 {{- $https := .https }}
 # Otherwise Kubernetes sets variables such as MUSTER_PORT, and muster refuses to start because of an unknown setting.
 enableServiceLinks: false
-{{- if .Values.scaling }}
+{{- if or .Values.scaling (include "muster.podsMode" .) }}
 serviceAccountName: {{ $name }}
 {{- else }}
 automountServiceAccountToken: false
@@ -27,13 +27,21 @@ affinity:
           topologyKey: kubernetes.io/hostname
           labelSelector:
             matchLabels: { app: {{ $name }} }
+{{- if and .Values.spreadOverZones (not (.Values.pod).topologySpreadConstraints) }}
+topologySpreadConstraints:
+  - maxSkew: 1
+    topologyKey: topology.kubernetes.io/zone
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector:
+      matchLabels: { app: {{ $name }} }
+{{- end }}
 containers:
   - name: muster
-    image: {{ .Values.image }}
+    image: {{ include "muster.image" . }}
     imagePullPolicy: {{ .Values.imagePullPolicy }}
     command: ["/bin/sh", "-c"]
-    # A node that kubectl has added is not in the list of members, and appends itself. A new node joins the running cluster. exec
-    # replaces the shell, so that the node receives SIGTERM.
+    # A node that kubectl has added is not in the list of members, and appends itself. A new node joins the running cluster. The names
+    # get the namespace, so that they resolve in all others. exec replaces the shell, so that the node receives SIGTERM.
     args:
       - |
         id=$(( ${HOSTNAME##*-} + 1 ))
@@ -41,6 +49,7 @@ containers:
           *",$id@"*) ;;
           *) MUSTER_MEMBERS=$MUSTER_MEMBERS,$id@$HOSTNAME.{{ $name }}-peers:8848 ;;
         esac
+        MUSTER_MEMBERS=$(echo "$MUSTER_MEMBERS" | sed "s/\.{{ $name }}-peers:/.{{ $name }}-peers.$NODE_NAMESPACE.svc:/g")
         {{- if .Values.scaling }}
         case $MUSTER_MEMBERS in
           *,*) export MUSTER_JOIN=true ;;
@@ -48,9 +57,13 @@ containers:
         {{- end }}
         exec muster server --id "$id"
     env:
+      - { name: NODE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
       {{- range $key, $value := $settings }}
       {{- /* Helm reads numbers as floating-point numbers, and `quote` writes 4000000 as "4e+06". */}}
       - { name: {{ $key }}, value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }} }
+      {{- end }}
+      {{- range .Values.extraEnv }}
+      - {{ toJson . }}
       {{- end }}
     envFrom:
       - configMapRef: { name: {{ $name }}-members }
@@ -78,6 +91,9 @@ containers:
       - { name: grpc, containerPort: 9848 }
       - { name: peers, containerPort: 9849 }
       - { name: push, containerPort: 8848, protocol: UDP }
+      {{- range (include "muster.optionalPorts" . | fromYaml).ports }}
+      - { name: {{ .name }}, containerPort: {{ .port }}, protocol: {{ .protocol }} }
+      {{- end }}
     livenessProbe:
       httpGet: { path: /health/live, port: http{{ if $https }}, scheme: HTTPS{{ end }} }
       periodSeconds: 5
@@ -85,10 +101,9 @@ containers:
     readinessProbe:
       httpGet: { path: /health/ready, port: http{{ if $https }}, scheme: HTTPS{{ end }} }
       periodSeconds: 2
-    {{- with .Values.resources }}
+    {{- /* Not in values.yaml, where Helm would merge the requests with limits that can be lower. */}}
     resources:
-      {{- toYaml . | nindent 6 }}
-    {{- end }}
+      {{- .Values.resources | default (dict "requests" (dict "cpu" "100m" "memory" "256Mi")) | toYaml | nindent 6 }}
     securityContext:
       allowPrivilegeEscalation: false
       readOnlyRootFilesystem: true
@@ -105,6 +120,12 @@ containers:
       {{- if .Values.backupClaim }}
       - { name: backups, mountPath: /var/backups/muster }
       {{- end }}
+      {{- if .Values.adminSecret }}
+      - { name: admin, mountPath: /etc/muster/admin, readOnly: true }
+      {{- end }}
+      {{- range .Values.extraVolumeMounts }}
+      - {{ toJson . }}
+      {{- end }}
 volumes:
   # The shared key of the nodes. A changed secret is used within two minutes, without a restart.
   - name: cluster-key
@@ -120,5 +141,12 @@ volumes:
   {{- with .Values.backupClaim }}
   - name: backups
     persistentVolumeClaim: { claimName: {{ . }} }
+  {{- end }}
+  {{- with .Values.adminSecret }}
+  - name: admin
+    secret: { secretName: {{ . }}, defaultMode: 0440 }
+  {{- end }}
+  {{- range .Values.extraVolumes }}
+  - {{ toJson . }}
   {{- end }}
 {{- end }}

@@ -13,6 +13,9 @@ spec:
         - { port: http, protocol: TCP }
         - { port: grpc, protocol: TCP }
         - { port: push, protocol: UDP }
+        {{- range (include "muster.optionalPorts" . | fromYaml).ports }}
+        - { port: {{ .name }}, protocol: {{ .protocol }} }
+        {{- end }}
     # Only other nodes can connect to the port for members.
     - from:
         - podSelector:

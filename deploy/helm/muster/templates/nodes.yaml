@@ -23,11 +23,27 @@
     {{- $_ := set $settings "MUSTER_BACKUP__KEY_FILE" . }}
   {{- end }}
 {{- end }}
+{{- if .Values.adminSecret }}
+  {{- $_ := set $settings "MUSTER_ACCESS__FIRST_ADMIN_PASSWORD_FILE" "/etc/muster/admin/password" }}
+{{- end }}
+{{- with include "muster.podsMode" . }}
+  {{- $_ := set $settings "MUSTER_PODS__MODE" . }}
+  {{- with $.Values.pods.namespaces }}
+    {{- $_ := set $settings "MUSTER_PODS__NAMESPACES" (join "," .) }}
+  {{- end }}
+{{- end }}
 {{- /* Helm 4 refuses two variables with the same name, so these values replace those above. */}}
 {{- range $key, $value := .Values.settings }}
   {{- $_ := set $settings $key $value }}
 {{- end }}
+{{- range .Values.extraEnv }}
+  {{- $_ := unset $settings .name }}
+{{- end }}
+{{- $annotations := dict "prometheus.io/scrape" "true" "prometheus.io/port" "8848" "prometheus.io/path" "/metrics" }}
 {{- $https := and .Values.tlsSecret (ne (get $settings "MUSTER_TLS__HTTP" | toString | lower) "off") }}
+{{- if $https }}
+  {{- $_ := set $annotations "prometheus.io/scheme" "https" }}
+{{- end }}
 {{- $pod := include "muster.pod" (dict "Values" .Values "name" $name "settings" $settings "https" $https) | fromYaml }}
 {{- with $pod.Error }}
   {{- fail . }}
@@ -55,15 +71,11 @@ spec:
     matchLabels: { app: {{ $name }} }
   template:
     metadata:
-      labels: { app: {{ $name }} }
+      labels:
+        {{- merge (dict "app" $name) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       # Prometheus needs a login for /metrics: set basic_auth in its scrape configuration.
       annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "8848"
-        prometheus.io/path: /metrics
-        {{- if $https }}
-        prometheus.io/scheme: https
-        {{- end }}
+        {{- mergeOverwrite $annotations (.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
     spec:
       {{- toYaml $pod | nindent 6 }}
   volumeClaimTemplates:

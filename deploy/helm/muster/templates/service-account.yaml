@@ -1,11 +1,13 @@
 {{- $name := include "muster.name" . }}
-{{- if .Values.scaling }}
-# Lets the pods read how many of them there should be, see preStop in _pod.tpl.
+{{- if or .Values.scaling (include "muster.podsMode" .) }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
+{{- end }}
+{{- if .Values.scaling }}
 ---
+# Lets the pods read how many of them there should be, see preStop in _pod.tpl.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
