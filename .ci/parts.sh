@@ -169,6 +169,12 @@ part_kubernetes() {
   step kubernetes python3 deploy/check_kubernetes.py "$muster"
 }
 
+part_pods() {
+  build
+  step languages install_java_and_go
+  step pods tests/pods/run.sh "$muster"
+}
+
 part_systems() {
   step languages install_java_and_go
   step systems tests/systems/run.sh

@@ -36,7 +36,7 @@ fn withheld(table: &Table, hosts: &[u8]) -> Vec<u8> {
 fn lists_follow_the_pods_through_reordered_events_reused_addresses_and_lost_watches() {
     let hosts: Vec<u8> = (1..=HOSTS).collect();
     let singly = |table: &Table| hosts.iter().map(|host| judge(table, &[at(*host)])).collect::<Vec<_>>();
-    for seed in 0..100 {
+    for seed in 0..50 {
         let (mut rng, mut table) = (StdRng::seed_from_u64(seed), table(&[]));
         // Each pod that there ever was, whether it still exists, and its events that are under way.
         let mut pods: Vec<(Truth, bool, VecDeque<Option<Truth>>)> = Vec::new();

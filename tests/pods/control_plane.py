@@ -1,0 +1,118 @@
+"""A real API server with etcd. There is no kubelet: the tests write the status of pods."""
+
+import base64
+import contextlib
+import http.client
+import json
+import os
+import ssl
+import subprocess
+import time
+from typing import Any
+
+from testkit import Case, call, eventually, node_arguments
+
+MUSTER = os.environ["MUSTER"]
+PODS = "/api/v1/namespaces/shop/pods"
+ROLES = "/apis/rbac.authorization.k8s.io/v1/clusterroles"
+
+
+def timestamp(seconds_ago: int = 0) -> str:
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - seconds_ago))
+
+
+class KubernetesCase(Case):
+    def setUp(self) -> None:
+        super().setUp()
+        key = ["-newkey", "rsa:2048", "-nodes", "-keyout", "api.key", "-out", "api.crt"]
+        names = ["-subj", "/CN=api", "-addext", "subjectAltName=IP:127.0.0.1"]
+        subprocess.run(["openssl", "req", "-x509", *key, *names], cwd=self.folder, check=True, capture_output=True)
+        (self.folder / "tokens.csv").write_text("admin-token,admin,1,system:masters\nmuster-token,muster,2\n")
+        self.tls = ssl.create_default_context(cafile=self.folder / "api.crt")
+        authority = base64.b64encode((self.folder / "api.crt").read_bytes()).decode()
+        kubeconfig = {
+            "current-context": "test",
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "muster"}}],
+            "clusters": [{"name": "test", "cluster": {"server": "https://127.0.0.1:6443", "certificate-authority-data": authority}}],
+            "users": [{"name": "muster", "user": {"token": "muster-token"}}],
+        }
+        (self.folder / "kubeconfig").write_text(json.dumps(kubeconfig))
+        self.etcd = self.start("etcd", "etcd", "--data-dir=etcd", "--unsafe-no-fsync")
+        self.start_api()
+        self.api("POST", "/api/v1/namespaces", {"metadata": {"name": "shop"}})
+        self.allow("list", "watch")
+        role = {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "muster"}
+        binding = {"metadata": {"name": "muster"}, "roleRef": role, "subjects": [{"kind": "User", "name": "muster"}]}
+        self.api("POST", ROLES.replace("roles", "rolebindings"), binding)
+
+    def start_api(self) -> None:
+        flags = {
+            "etcd-servers": "http://127.0.0.1:2379",
+            "advertise-address": "10.244.0.1",
+            "service-cluster-ip-range": "10.96.0.0/24",
+            "tls-cert-file": "api.crt",
+            "tls-private-key-file": "api.key",
+            "token-auth-file": "tokens.csv",
+            "service-account-key-file": "api.key",
+            "service-account-signing-key-file": "api.key",
+            "service-account-issuer": "https://kubernetes.default.svc",
+            "authorization-mode": "RBAC",
+            "disable-admission-plugins": "ServiceAccount",
+        }
+        self.server = self.start("api", "kube-apiserver", *(f"--{name}={value}" for name, value in flags.items()))
+
+        def is_ready() -> bool:
+            with contextlib.suppress(OSError):
+                return bool(self.api("GET", "/readyz"))
+            return False
+
+        eventually("the API server is ready", is_ready, within_s=300, pause_s=1)
+
+    def api(self, method: str, path: str, body: object = None) -> Any:
+        kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", 6443, context=self.tls, timeout=60)) as connection:
+            headers = {"Authorization": "Bearer admin-token", "Content-Type": kind}
+            connection.request(method, path, json.dumps(body) if body else None, headers)
+            response = connection.getresponse()
+            text = response.read().decode()
+        if response.status >= 300:
+            raise OSError(f"{method} {path}: {text}")
+        return json.loads(text) if text.startswith("{") else text
+
+    def allow(self, *verbs: str) -> None:
+        """Sets what the nodes may do with pods."""
+        rules = [{"apiGroups": [""], "resources": ["pods"], "verbs": verbs}]
+        self.api("PUT", f"{ROLES}/muster", {"metadata": {"name": "muster"}, "rules": rules})
+
+    def create_pod(self, name: str, ip: str, **spec: object) -> None:
+        """Creates a pod that is not ready yet."""
+        spec |= {"nodeName": "machine", "containers": [{"name": "app", "image": "app"}]}
+        self.api("POST", PODS, {"metadata": {"name": name}, "spec": spec})
+        started = timestamp(seconds_ago=60)
+        status = {"phase": "Running", "startTime": started, "podIP": ip, "podIPs": [{"ip": ip}]}
+        conditions = [{"type": "Ready", "status": "False", "lastTransitionTime": started}]
+        self.api("PATCH", f"{PODS}/{name}/status", {"status": status | {"conditions": conditions}})
+
+    def set_ready(self, name: str, is_ready: bool = True) -> None:
+        conditions = [{"type": "Ready", "status": str(is_ready), "lastTransitionTime": timestamp()}]
+        self.api("PATCH", f"{PODS}/{name}/status", {"status": {"conditions": conditions}})
+
+    def delete_pod(self, name: str, grace_seconds: int = 30) -> None:
+        """With a grace period, the pod stays as terminating."""
+        self.api("DELETE", f"{PODS}/{name}?gracePeriodSeconds={grace_seconds}")
+
+    def start_node(self, address: str, mode: str, members: list[str], *settings: str) -> subprocess.Popen[bytes]:
+        given = [f"pods.mode={mode}", "pods.kubeconfig=kubeconfig", *settings]
+        name = address.replace(":", "-")
+        return self.start(name, MUSTER, *node_arguments(address, name, given, members))
+
+    def start_cluster(self, *modes: str) -> list[str]:
+        """Starts a node for each mode, and returns their addresses."""
+        members = [f"127.0.0.1:{self.port + 10 * number}" for number in range(len(modes))]
+        self.nodes = [self.start_node(address, mode, members) for address, mode in zip(members, modes, strict=True)]
+        self.ready(*members)
+        return members
+
+    def listed(self, node: str, service: str = "orders") -> list[str]:
+        """Returns the hosts that a client gets."""
+        return sorted(host["ip"] for host in json.loads(call(node, f"/nacos/v1/ns/instance/list?serviceName={service}"))["hosts"])

@@ -1,0 +1,170 @@
+"""Lists follow the pods of a real API server, and survive its faults."""
+
+import base64
+import json
+import re
+import signal
+import subprocess
+import time
+import urllib.parse
+from pathlib import Path
+
+from control_plane import MUSTER, PODS, KubernetesCase
+from testkit import LONG_LEASE, call, kill, send
+
+A, B, MACHINE, OUTSIDE = "10.244.0.2", "10.244.0.3", "10.244.0.9", "10.244.1.1"
+
+
+class Watch(KubernetesCase):
+    def register(self, ip: str, service: str = "orders") -> None:
+        query = urllib.parse.urlencode({"serviceName": service, "ip": ip, "port": 80, "metadata": json.dumps(LONG_LEASE)})
+        call(self.address, f"/nacos/v1/ns/instance?{query}", "POST")
+
+    def muster(self, *command: str, node: str | None = None) -> str:
+        words = [MUSTER, *command, "--server", node or self.address]
+        return subprocess.run(words, env=self.environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False).stdout
+
+    def metric(self, name: str) -> float:
+        return float(re.findall(f"^{re.escape(name)} (.*)", call(self.address, "/metrics"), re.MULTILINE)[0])
+
+    def doctor_says(self, text: str) -> None:
+        self.until(text, lambda: text if text in (said := self.muster("doctor")) else said)
+
+    def test_lists_follow_readiness_termination_and_reused_addresses(self) -> None:
+        first, second, observer = self.start_cluster("on", "on", "observe")
+
+        def expect(*hosts: str) -> None:
+            self.until([list(hosts)] * 2, lambda: [self.listed(first), self.listed(second)])
+
+        self.create_pod("a", A)
+        self.create_pod("b", B)
+        self.create_pod("agent", MACHINE, hostNetwork=True)
+        self.set_ready("b")
+        for ip in (A, B):
+            self.register(ip)
+        for ip in (MACHINE, OUTSIDE):
+            self.register(ip, "others")
+        expect(B)
+        self.until([A, B], lambda: self.listed(observer))
+        self.assertEqual(self.listed(first, "others"), [MACHINE, OUTSIDE])
+        self.assertIn("<status>OUT_OF_SERVICE</status>", call(first, "/eureka/apps/ORDERS"))
+        self.assertIn(A, call(first, "/nacos/prometheus"))
+        why = ("instance", "why", "orders", f"{A}:80")
+        self.assertIn("clients do not see it: its pod shop/a is not ready", self.muster(*why))
+        self.assertIn("would withhold it, because its pod shop/a is not ready", self.muster(*why, node=observer))
+        for page in ("service?name=orders", f"why?name=orders&address={A}:80"):
+            self.assertIn("pod shop/a is not ready", call(first, f"/nacos/ui/{page}&namespace=public&group=DEFAULT_GROUP"))
+        self.doctor_says(f"{A}:80 of public/DEFAULT_GROUP/orders is withheld: pod shop/a is not ready")
+        changes = json.loads(call(first, "/nacos/v3/admin/muster/changes"))["changes"]
+        self.assertEqual([(it["event"], it["by"]) for it in changes if it["cause"] == "pod"], [("disabled", "shop/a (not ready)")])
+
+        # An operator's edit outlasts the pod's state.
+        edit = f"/nacos/v3/admin/muster/instances?serviceName=orders&addresses={A}:80&enabled="
+        call(first, f"{edit}false", "PUT")
+        self.set_ready("a")
+        self.set_ready("b", False)
+        self.doctor_says(f"{B}:80 of public/DEFAULT_GROUP/orders stays listed")
+        expect(B)
+        call(first, f"{edit}true", "PUT")
+        expect(A)
+        self.set_ready("b")
+        expect(A, B)
+
+        # A terminating pod that registers again, and a successor at its address.
+        self.delete_pod("a")
+        expect(B)
+        self.register(A)
+        expect(B)
+        self.create_pod("c", A)
+        self.set_ready("c")
+        self.delete_pod("a", 0)
+        self.delete_pod("b", 0)
+        expect(A)
+        self.assertIn("pod shop/b is gone", self.muster("instance", "why", "orders", f"{B}:80"))
+
+    def test_a_sick_control_plane_empties_no_list_and_stops_no_node(self) -> None:
+        self.create_pod("a", A)
+        self.create_pod("b", B)
+        self.set_ready("b")
+        self.start_cluster("on")
+        for ip in (A, B):
+            self.register(ip)
+
+        def expect(*hosts: str) -> None:
+            def listed() -> list[str]:
+                self.assertIn(B, found := self.listed(self.address))
+                return found
+
+            self.until(list(hosts), listed)
+
+        expect(B)
+        self.allow("list")
+        self.doctor_says("status 403: give muster's account the permissions list and watch")
+        self.allow("list", "watch")
+        self.doctor_says("no problem found")
+
+        # The API server answers watches from its cache while etcd hangs.
+        self.etcd.send_signal(signal.SIGSTOP)
+        expect(A, B)
+        self.doctor_says("none of their instances is withheld")
+        self.until(True, lambda: self.metric("muster_pods_watch_age_seconds") >= 45)
+        self.etcd.send_signal(signal.SIGCONT)
+        expect(B)
+
+        self.server.send_signal(signal.SIGSTOP)
+        self.nodes[0].terminate()
+        self.nodes[0].wait()
+        self.start_cluster("on")
+        for ip in (A, B):
+            self.register(ip)
+        expect(A, B)
+        # The new server has none of the earlier history.
+        kill(self.server)
+        self.doctor_says("refused")
+        self.start_api()
+        expect(B)
+        self.set_ready("a")
+        expect(A, B)
+
+    def test_20000_pods_take_at_most_20_mib_and_irrelevant_updates_change_no_list(self) -> None:
+        self.create_pod("a", A)
+        pod = self.api("GET", f"{PODS}/a")
+        del pod["metadata"]["resourceVersion"]
+        pod["spec"]["containers"][0]["env"] = [{"name": "PADDING", "value": "x" * 2_000}]
+
+        # Directly into etcd, which is a hundred times faster.
+        def put(number: int) -> object:
+            name, ip = f"orders-7d9c6b5f4d-{number:05}", f"10.245.{number // 250}.{number % 250}"
+            pod["metadata"] |= {"name": name, "uid": f"uid-{number}"}
+            pod["status"] |= {"podIP": ip, "podIPs": [{"ip": ip}]}
+            key, value = (base64.b64encode(text.encode()).decode() for text in (f"/registry/pods/shop/{name}", json.dumps(pod)))
+            return {"request_put": {"key": key, "value": value}}
+
+        def resident_mib() -> float:
+            return int(re.findall(r"RssAnon:\s*(\d+)", Path(f"/proc/{self.nodes[0].pid}/status").read_text())[0]) / 1024
+
+        self.start_cluster("off")
+        without = resident_mib()
+        kill(self.nodes[0])
+        for first in range(0, 20_000, 100):
+            body = json.dumps({"success": [put(number) for number in range(first, first + 100)]})
+            self.assertEqual(send(2379, "POST", "/v3/kv/txn", body=body).status, 200)
+        self.start_cluster("on")
+        while self.metric("muster_pods_watched") < 20_001:
+            self.assertLess(self.metric("muster_pods_watch_age_seconds"), 600, self.logs())
+            time.sleep(1)
+        self.until(True, lambda: resident_mib() - without <= 20)
+        print(f"20,000 pods take {resident_mib() - without:.1f} MiB")
+
+        def revision() -> int:
+            return int(json.loads(call(self.address, "/nacos/v3/admin/muster/service?serviceName=orders"))["revision"])
+
+        self.register(A)
+        self.until([], lambda: self.listed(self.address))
+        before = revision()
+        for number in range(20):
+            self.api("PATCH", f"{PODS}/a", {"metadata": {"labels": {"number": str(number)}}})
+            revision()
+        self.set_ready("a")
+        self.until([A], lambda: self.listed(self.address))
+        self.assertEqual(revision(), before + 1)
