@@ -208,7 +208,8 @@ def start_kubernetes(folder):
     controllers = ["--service-account-private-key-file=pods.key", "--root-ca-file=ca.crt", "--leader-elect=false"]
     start("controllers", "kube-controller-manager", *own, *controllers)
     start("scheduler", "kube-scheduler", *own, "--leader-elect=false")
-    start("proxy", "kube-proxy", *own, "--hostname-override=machine")
+    # Otherwise it ends, because a network namespace may not change the machine's limit of connections.
+    start("proxy", "kube-proxy", *own, "--hostname-override=machine", "--conntrack-max-per-core=0")
     Path("cni").mkdir()
     Path("cni/pods.conflist").write_text(json.dumps(NETWORK))
     Path("containerd.toml").write_text(CONTAINERD.format(folder=folder))

@@ -153,7 +153,7 @@ class Watch(KubernetesCase):
         while self.metric("muster_pods_watched") < 20_001:
             self.assertLess(self.metric("muster_pods_watch_age_seconds"), 600, self.logs())
             time.sleep(1)
-        self.until(True, lambda: resident_mib() - without <= 20)
+        self.until(20, lambda: max(20, resident_mib() - without))
         print(f"20,000 pods take {resident_mib() - without:.1f} MiB")
 
         def revision() -> int:
