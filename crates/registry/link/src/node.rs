@@ -127,7 +127,15 @@ impl Node {
 /// Returns the instances of which Nacos gets a copy: the ephemeral ones of muster's clients, and those of clients that move.
 pub(crate) fn exported(snapshot: &ServiceSnapshot) -> Vec<Arc<Instance>> {
     let is_exported = |it: &&Arc<Instance>| it.kind == Kind::Ephemeral && is_own(it);
-    snapshot.instances.iter().filter(is_exported).cloned().collect()
+    // A disabled copy could come back as the edit of an operator.
+    let is_offered = |it: &&Arc<Instance>| muster_naming::withheld::reason(it).is_none();
+    snapshot
+        .instances
+        .iter()
+        .filter(is_exported)
+        .filter(is_offered)
+        .cloned()
+        .collect()
 }
 
 /// Whether an instance belongs to this cluster, or to a client that moves.

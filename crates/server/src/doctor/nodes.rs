@@ -1,6 +1,6 @@
 //! Examines a running cluster. Every member is asked, because each one knows best about itself.
 
-use super::{backups, disabled, ldap, restores, switches};
+use super::{backups, disabled, ldap, pods, restores, switches};
 use muster_cli::{Connection, ask_members};
 use muster_runtime::Clock;
 use muster_sdk::Client;
@@ -81,6 +81,16 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let answering = nodes
         .iter()
         .filter(|node| node.report().is_some_and(|told| told.status.ready));
+    let mut direct: Vec<_> = answering
+        .clone()
+        .filter_map(|node| Some((node.id, node.client.clone()?)))
+        .collect();
+    if direct.is_empty() && ready.is_some() {
+        // Through a proxy, only the pods of the member that answers are examined.
+        direct.push((local, client.clone()));
+    }
+    let (pod_problems, pod_notes) = pods::examine(&direct).await;
+    found.extend(pod_problems);
     let clients = answering.map(|node| (node.id, node.client.as_ref().unwrap_or(&client).clone()));
     let (ldap_problems, ldap_note) = ldap::examine(clients.collect()).await;
     found.extend(ldap_problems);
@@ -107,6 +117,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let mut notes = backups::notes(metrics, now_ms / 1_000);
     notes.extend(has_two_voters.then(|| "with two members, writes stop if either fails: add a third".to_owned()));
     notes.extend(ldap_note);
+    notes.extend(pod_notes);
     notes.extend(keys);
     notes.extend(highest.and_then(muster_cli::explain_level));
     Ok((found, Some(notes.join("\n")).filter(|notes| !notes.is_empty())))
