@@ -69,7 +69,16 @@ NETWORK = {
     ],
 }
 
+KERNEL_DEFAULTS = {
+    "vm/overcommit_memory": 1,
+    "vm/panic_on_oom": 0,
+    "kernel/panic": 10,
+    "kernel/panic_on_oops": 1,
+    "kernel/keys/root_maxkeys": 1_000_000,
+    "kernel/keys/root_maxbytes": 25_000_000,
+}
 KUBELET = {
+    "protectKernelDefaults": True,
     "apiVersion": "kubelet.config.k8s.io/v1beta1",
     "kind": "KubeletConfiguration",
     "authentication": {"anonymous": {"enabled": False}, "webhook": {"enabled": False}, "x509": {"clientCAFile": "ca.crt"}},
@@ -365,6 +374,11 @@ def main():
     if sys.argv[1] == "--inside":
         os.environ["PATH"] += f":{TOOLS}/bin"
         run("mount", "-t", "tmpfs", "tmpfs", "/run")
+        # A kubelet sets these for the whole machine, unless it finds these values. Only this mount namespace sees them.
+        for name, value in KERNEL_DEFAULTS.items():
+            shown = Path("/run", name.replace("/", "."))
+            shown.write_text(f"{value}\n")
+            run("mount", "--bind", shown, f"/proc/sys/{name}")
         run("sysctl", "-q", "net.ipv4.ip_forward=1")
         run("ip", "link", "set", "lo", "up")
         run("ip", "link", "add", "pods", "type", "bridge")

@@ -143,6 +143,9 @@ class Watch(KubernetesCase):
         def resident_mib() -> float:
             return int(re.findall(r"RssAnon:\s*(\d+)", Path(f"/proc/{self.nodes[0].pid}/status").read_text())[0]) / 1024
 
+        # Both measured nodes start from a data folder that was left by a kill.
+        self.start_cluster("off")
+        kill(self.nodes[0])
         self.start_cluster("off")
         without = resident_mib()
         kill(self.nodes[0])

@@ -45,14 +45,14 @@ impl Directory {
     /// # Errors
     /// No server answers. The error has the reason for each one.
     pub async fn connect(&self) -> Result<Connection<'_>, Error> {
+        let refusal = self.refusal.lock().clone();
+        if let Some((_, error)) = refusal.filter(|(at, _)| at.elapsed() < WRONG_PASSWORD_PAUSE) {
+            return Err(error);
+        }
         let mut order: Vec<_> = (0..self.config.servers.len()).collect();
         order.sort_by_cached_key(|index| self.has_failed[*index].load(Ordering::Relaxed));
         let mut reasons = Vec::new();
         for index in order {
-            let refusal = self.refusal.lock().clone();
-            if let Some((_, error)) = refusal.filter(|(at, _)| at.elapsed() < WRONG_PASSWORD_PAUSE) {
-                return Err(error);
-            }
             match self.open(index).await {
                 Ok(connection) => return Ok(connection),
                 Err(error) => reasons.push(format!("{}: {error}", self.config.servers[index])),

@@ -142,7 +142,11 @@ fn report(verdict: &Verdict, addresses: &str, output: &mut Output) -> anyhow::Re
             Kind::Member => format!("member {}", it.name),
             _ => it.name.clone(),
         };
-        let left: BTreeSet<_> = unconfirmed.iter().map(name).collect();
+        let left: BTreeSet<_> = unconfirmed
+            .iter()
+            .filter(|it| it.kind != Kind::Nacos)
+            .map(name)
+            .collect();
         return output.json(
             &json!({ "safe_to_stop": true, "subscribers": confirmed, "left": left, "unconfirmed": unconfirmed }),
         );

@@ -32,7 +32,10 @@ pub(crate) async fn login(
     };
     // A second user in a context must not change the user of the scripts that name these servers.
     let user_of = |token: &str| Claims::of(token).map(|claims| claims.sub);
-    let is_other = |held: String| user_of(&held) != user_of(&stored.token);
+    let is_other = |held: String| {
+        let valid = Claims::of(&held).filter(|claims| claims.ends_ms() > Clock::system().wall_ms());
+        valid.is_some_and(|claims| Some(claims.sub) != user_of(&stored.token))
+    };
     let place = match connection.context() {
         Some(name) if tokens::find(&connection.server).is_some_and(is_other) => format!("the context {name}"),
         _ => {

@@ -211,7 +211,7 @@ fn status(sites: &[SiteStatus], output: &mut Output) -> anyhow::Result<()> {
             let how = if service.has_failed_over {
                 "has failed over to"
             } else {
-                "uses instances of"
+                "also lists"
             };
             output.line(&format!("{} {how} {name}", service.name))?;
         }

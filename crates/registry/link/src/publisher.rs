@@ -98,8 +98,15 @@ impl Shard {
             self.changed.add(service, node.now());
         }
         let retrying = async {
+            let mut blank = std::collections::HashSet::new();
             loop {
                 sleep(RETRY_EVERY).await;
+                // Clients without a namespace can appear after the last change of a service.
+                for service in self.services() {
+                    if blank::is_used(node, &service) && blank.insert(service.clone()) {
+                        self.changed.add(service, node.now());
+                    }
+                }
                 let failed = std::mem::take(&mut *self.failed.lock());
                 failed
                     .into_iter()

@@ -366,7 +366,7 @@ impl Naming {
         let is_by_operator = edit.attachment.is_none() || edit.enabled.is_some();
         let edit = InstanceEdit {
             by: Some(self.editor(context)),
-            ..edit
+            ..crate::withheld::without_echo(edit)
         };
         if kind == Kind::Persistent && edit.healthy.is_some() {
             self.refuse_if_checked(service, &known)?;

@@ -3,7 +3,7 @@
 //! The stores never have this form. Code that writes what it has read from a list, or that asks what operators have set, calls
 //! [`as_stored`] first.
 
-use muster_model::{Instance, Metadata};
+use muster_model::{Instance, InstanceEdit, Metadata, MetadataEdit};
 use std::borrow::Cow;
 
 const KEY: &str = "muster.withheld";
@@ -40,4 +40,15 @@ pub fn as_stored(instance: &Instance) -> Cow<'_, Instance> {
             ..instance.clone()
         }),
     }
+}
+
+/// Removes from an edit what its caller has copied from a withheld instance. Otherwise that would outlast the state of the pod.
+pub(crate) fn without_echo(mut edit: InstanceEdit) -> InstanceEdit {
+    if let Some(MetadataEdit::Replace(pairs) | MetadataEdit::Merge(pairs)) = &mut edit.metadata
+        && pairs.get(KEY).is_some()
+    {
+        *pairs = pairs.without_keys_of(&mark(""));
+        edit.enabled = edit.enabled.filter(|enabled| *enabled);
+    }
+    edit
 }

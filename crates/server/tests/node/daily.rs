@@ -162,13 +162,13 @@ fn commands_follow_the_login_and_the_context_unless_they_name_a_server() {
 }
 
 #[test]
-fn a_wrong_option_ends_with_the_exit_code_2() {
+fn a_wrong_option_ends_with_the_exit_code_1() {
     let node = Process::start(&[]);
     for options in ["--namespace a/b", "--client-certificate a --client-key b"] {
         let mut command = muster();
         command.args(["service", "list", "--server", node.http.as_str()]);
         let ended = command.args(options.split(' ')).output().unwrap();
-        assert_eq!(ended.status.code(), Some(2), "{options}");
+        assert_eq!(ended.status.code(), Some(1), "{options}");
     }
 }
 

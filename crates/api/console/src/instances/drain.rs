@@ -41,7 +41,9 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let (mut drains, mut services, mut is_enabled) = (Vec::new(), Vec::new(), false);
     for Selection { service, addresses } in chosen {
         let instances = &call.naming.snapshot(&call.context, &service)?.instances;
-        is_enabled |= instances.iter().any(|it| it.enabled && addresses.contains(&it.key));
+        is_enabled |= instances
+            .iter()
+            .any(|it| muster_naming::withheld::as_stored(it).enabled && addresses.contains(&it.key));
         services.push(Serving {
             service: service.clone(),
             now: call.naming.serving(instances),

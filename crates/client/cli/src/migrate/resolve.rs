@@ -87,7 +87,12 @@ pub(super) async fn diff(
     let (report, mut all) = (client.migration_report().await?, Vec::new());
     let (undecided, conflicts) = select(&report, names)?;
     for name in comparable(&undecided, &conflicts) {
-        all.push(show(name, masking, client, output).await?);
+        match show(name, masking, client, output).await {
+            Ok(one) => all.push(one),
+            // The history may have dropped the version of an old conflict.
+            Err(error) if names.is_empty() => crate::output::note(format!("cannot show {name}: {error}")),
+            Err(error) => return Err(error),
+        }
     }
     output.show(&all, |all, output| {
         if all.is_empty() {

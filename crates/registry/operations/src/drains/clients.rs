@@ -174,10 +174,15 @@ fn poller(records: &[Record<'_>], times: Times) -> Option<Standing> {
     let since = records.iter().map(|it| it.client.since_ms_ago).fold(first, u64::max);
     // So many requests have come that the remembered ones may be only a part of a round. Each member sees longer pauses than there are.
     let is_partial = asked.len() == POLLS_KEPT && first - last < POLL_MS;
-    let pause = records.iter().map(|it| it.client.pause_ms).min().filter(|_| is_partial);
+    let pauses = records.iter().map(|it| it.client.pause_ms).filter(|ms| *ms > 0);
+    let pause = is_partial.then(|| pauses.min().unwrap_or(0));
     let (since, pause) = pause.map_or((first, longest_gap), |pause| (since, pause.max(longest_gap)));
     let (processes, gone_after) = if since - last >= 2 * ANSWER_MS {
-        (processes(&asked, pause, is_partial), overdue_after(pause))
+        match processes(&asked, pause, is_partial) {
+            // The next pause of a crowd can be longer than any before.
+            None => (None, overdue_after(pause).max(POLL_MS)),
+            count => (count, overdue_after(pause)),
+        }
     } else if times
         .lost_ago
         .is_some_and(|lost_ago| lost_ago <= first.saturating_add(POLL_MS))
@@ -223,5 +228,12 @@ fn processes(asked: &[u64], pause: u64, is_partial: bool) -> Option<usize> {
     };
     let is_steady = pause > 0 && asked.windows(2).all(|pair| pause <= 3 * (pair[1] - pair[0]));
     let by_rhythm = (1..=(asked.len() - 1) / 2).find(has_rhythm);
-    by_rhythm.or((is_steady || !is_partial).then_some(asked.len() / 2))
+    // If earlier requests are forgotten, each one of the last round can be that of another process.
+    let in_round = asked.iter().filter(|ago| **ago - asked[0] < POLL_MS).count();
+    let most = if asked.len() == POLLS_KEPT && !is_partial {
+        in_round
+    } else {
+        0
+    };
+    by_rhythm.or((is_steady || !is_partial).then_some(most.max(asked.len() / 2)))
 }

@@ -3,7 +3,7 @@
 use crate::{Truth, now, ready, starting};
 use muster_model::{Instance, Kind};
 use muster_naming::testing::instance;
-use muster_naming::{CopyOf, PodEffect, PodState};
+use muster_naming::{PodEffect, PodState};
 use muster_pods::{Table, Trust, judge};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -110,7 +110,10 @@ fn instances_without_a_followed_pod_are_never_withheld() {
     (exempt.is_exempt, shared.has_host_network) = (true, true);
     let table = table(&[exempt, shared, starting(4)]);
     assert_eq!(withheld(&table, &[1, 2, 3, 4]), [4]);
-    assert_eq!(judge(&table, &[Arc::new(CopyOf::Registration.copy(&at(4)))]), []);
+    assert_eq!(
+        judge(&table, &[Arc::new(at(4).with_origin(muster_model::Origin::Nacos))]),
+        []
+    );
     let other_spelling = Arc::new(instance("[fd00:0::4]:80", Kind::Ephemeral));
     assert_eq!(judge(&table, &[other_spelling]).len(), 1);
 }

@@ -68,10 +68,11 @@ impl Site {
 
     pub(crate) fn status(&self, parts: &Parts) -> SiteStatus {
         let mut used = parts.naming.services_using(&self.copies);
-        used.sort_by_cached_key(|(service, how)| (*how != SiteUse::Needed, service.clone()));
+        let has_failed_over = |how: &SiteUse| matches!(how, SiteUse::Needed | SiteUse::Ending(_));
+        used.sort_by_cached_key(|(service, how)| (!has_failed_over(how), service.clone()));
         let rows = used.iter().take(ROWS_MAX).map(|(service, how)| SiteService {
             name: service.to_string(),
-            has_failed_over: *how == SiteUse::Needed,
+            has_failed_over: has_failed_over(how),
         });
         let (source, size) = (self.source.borrow().clone(), self.journal.size());
         let (silence, is_silent) = (self.silence(parts.now()), self.is_silent(parts.now()));
