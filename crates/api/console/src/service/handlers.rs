@@ -126,7 +126,7 @@ async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
                     push: delivery(member, report, info),
                     client: info.agent.to_string(),
                     clusters: key.clusters.to_string(),
-                    is_filtered_out: is_filtered_out(snapshot, &key.clusters.to_string()),
+                    is_filtered_out: is_filtered_out(snapshot, &key.clusters),
                     is_connected: info.connected,
                     newest_ms: report.head.newest_ms,
                 })
