@@ -70,19 +70,20 @@ async fn an_instance_cannot_be_stopped_before_eureka_clients_had_time_to_ask_aga
 
 #[tokio::test]
 async fn a_eureka_client_of_one_application_delays_no_other_drain() {
-    let rig = Rig::open().await;
-    rig.register("a", "10.0.0.7:80", Kind::Ephemeral).await;
-    rig.register("b", "10.0.0.8:80", Kind::Ephemeral).await;
+    let (one, _two) = two_members().await;
+    one.register("a", "10.0.0.7:80", Kind::Ephemeral).await;
+    one.register("b", "10.0.0.8:80", Kind::Ephemeral).await;
     for pause_ms in [1_100, 0] {
-        assert_eq!(ask(&rig, "GET", "/apps/A", "", "").await.status, 200);
+        assert_eq!(ask(&one, "GET", "/apps/A", "", "").await.status, 200);
         tokio::time::sleep(std::time::Duration::from_millis(pause_ms)).await;
     }
-    let drain = async |address| {
-        rig.call("PUT", &format!("{DRAIN}?addresses={address}&timeout=20"))
-            .await
-    };
-    assert_eq!(drain("10.0.0.7:80").await.json()["unconfirmed"][0]["detail"], "Eureka");
-    assert_eq!(drain("10.0.0.8:80").await.json()["unconfirmed"], serde_json::json!([]));
+    for (address, named) in [("10.0.0.7:80", Some("Eureka")), ("10.0.0.8:80", None)] {
+        let answer = one
+            .call("PUT", &format!("{DRAIN}?addresses={address}&timeout=20"))
+            .await;
+        assert_eq!(answer.status, 200, "{}", answer.body);
+        assert_eq!(answer.json()["unconfirmed"][0]["detail"].as_str(), named);
+    }
 }
 
 #[tokio::test]
@@ -231,12 +232,10 @@ async fn a_client_that_polls_another_member_is_waited_for_and_one_request_is_not
     }
     let list = "/v1/ns/instance/list?serviceName=svc";
     two.call_as("curl/8", "GET", list).await;
-    let pollers = ["Nacos-Python-Client:v1.0.0", "muster-sdk:v0.3.0"];
     for pause_ms in [1_100, 0] {
-        for agent in pollers {
-            two.call_as(agent, "GET", list).await;
-        }
-        two.call_as("muster-sdk:v0.4.0", "GET", &format!("{list}&app=")).await;
+        two.call_as("muster-sdk:v0.4.0", "GET", list).await;
+        // The first request of a watch.
+        two.call_as("muster-sdk:v0.3.0", "GET", &format!("{list}&app=")).await;
         tokio::time::sleep(std::time::Duration::from_millis(pause_ms)).await;
     }
     for rig in [&one, &two] {
@@ -256,5 +255,5 @@ async fn a_client_that_polls_another_member_is_waited_for_and_one_request_is_not
         .iter()
         .map(|it| &it["detail"])
         .collect();
-    assert_eq!(named, pollers, "{verdict}");
+    assert_eq!(named, ["muster-sdk:v0.4.0"], "{verdict}");
 }

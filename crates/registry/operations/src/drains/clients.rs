@@ -221,7 +221,10 @@ fn poller(records: &[Record<'_>], times: Times) -> Option<Standing> {
 /// part of a round and not those of a steady loop.
 fn processes(asked: &[u64], pause: u64, is_partial: bool) -> Option<usize> {
     let has_rhythm = |count: &usize| {
-        let periods = (0..=*count).map(|at| asked[at + count] - asked[at]);
+        // Among the requests of a crowd, a few periods can be equal by chance.
+        let may_be_chance = is_partial || asked.len() == POLLS_KEPT && *count > 1;
+        let checked = if may_be_chance { asked.len() - count } else { count + 1 };
+        let periods = (0..checked).map(|at| asked[at + count] - asked[at]);
         let (shortest, longest) = (periods.clone().min().unwrap_or(0), periods.max().unwrap_or(0));
         // Timers are a little late, by different times.
         longest > 0 && longest.max(pause) - shortest <= longest / 50
