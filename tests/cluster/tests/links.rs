@@ -263,14 +263,18 @@ async fn one_misses_writes(cluster: &mut Cluster) -> anyhow::Result<(u64, u64)> 
 /// The lists of such a node may be old. It says so, and refuses strong reads.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_finds_no_leader_opens_with_what_is_on_its_disk_and_says_so() {
-    let (mut cluster, _hosts) = cluster_on_hosts(5).await;
+    let (mut cluster, hosts) = cluster_on_hosts(5).await;
     let (leader, late) = one_misses_writes(&mut cluster).await.unwrap();
     // No instance sends beats.
     let living = Spec::ephemeral("living", "10.2.0.2", 1).with_lease_ms(5_000, 120_000, 180_000);
     cluster.v1(leader).register(&living).await.unwrap().ok().unwrap();
     cluster.converged(SOON).await.unwrap();
-    // One member stays, from which it gets the ephemeral instances. Three of five would elect a leader, also with a cut between two.
-    for node in cluster.running().into_iter().skip(1) {
+    // Two followers stay, from which it gets the ephemeral instances. They do not reach each other, so neither can be elected.
+    // On a busy machine, the first leader may have handed over.
+    let leader = cluster.leader(SOON).await.unwrap();
+    let followers: Vec<_> = cluster.running().into_iter().filter(|id| *id != leader).collect();
+    hosts.cut(followers[0] as u8, followers[1] as u8).unwrap();
+    for node in [followers[2], leader] {
         cluster.kill(node).await.unwrap();
     }
     let started = Instant::now();
@@ -303,6 +307,7 @@ async fn a_node_that_finds_no_leader_opens_with_what_is_on_its_disk_and_says_so(
     });
     kept.await.unwrap();
 
+    hosts.heal().unwrap();
     cluster.start_all().await.unwrap();
     cluster.leader(SOON).await.unwrap();
     cluster.converged(SOON).await.unwrap();
