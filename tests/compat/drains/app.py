@@ -20,8 +20,9 @@ def main() -> None:
     for line in sys.stdin:
         service = line.split()[1]
         client.subscribe(SubscribeListener(lambda *_: None, "none"), service_name=service)
-        threading.Thread(target=look, args=(client, service), daemon=True).start()
+        # Before the thread prints, or the two lines could mix.
         print("done", flush=True)
+        threading.Thread(target=look, args=(client, service), daemon=True).start()
 
 
 main()
