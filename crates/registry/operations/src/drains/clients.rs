@@ -150,7 +150,7 @@ fn subscriber(records: &[Record<'_>], times: Times) -> Standing {
         .min_by_key(|it| it.client.seen_ms_ago)
         .expect("a client has a record");
     let overdue_in = match latest.client.app.as_str() {
-        // It calls no instance, and people end it without a word.
+        // `muster instance watch` sends no requests to instances, and does not unsubscribe when it is interrupted.
         WATCH_APP => 0,
         _ => overdue_after(latest.facts.poll_every_ms).saturating_sub(latest.client.seen_ms_ago),
     };
@@ -179,7 +179,7 @@ fn poller(records: &[Record<'_>], times: Times) -> Option<Standing> {
     let (since, pause) = pause.map_or((first, longest_gap), |pause| (since, pause.max(longest_gap)));
     let (processes, gone_after) = if since - last >= 2 * ANSWER_MS {
         match processes(&asked, pause, is_partial) {
-            // The next pause of a crowd can be longer than any before.
+            // With many processes at one address, the next pause can be longer than any before.
             None => (None, overdue_after(pause).max(POLL_MS)),
             count => (count, overdue_after(pause)),
         }
@@ -221,7 +221,7 @@ fn poller(records: &[Record<'_>], times: Times) -> Option<Standing> {
 /// part of a round and not those of a steady loop.
 fn processes(asked: &[u64], pause: u64, is_partial: bool) -> Option<usize> {
     let has_rhythm = |count: &usize| {
-        // Among the requests of a crowd, a few periods can be equal by chance.
+        // Among the requests of many processes, a few periods can be equal by chance.
         let may_be_chance = is_partial || asked.len() == POLLS_KEPT && *count > 1;
         let checked = if may_be_chance { asked.len() - count } else { count + 1 };
         let periods = (0..checked).map(|at| asked[at + count] - asked[at]);
