@@ -324,3 +324,55 @@ async fn after_one_flipped_bit_a_node_votes_only_when_it_has_all_writes_again() 
     nothing_lost(&cluster, "kept", &acknowledged).await.unwrap();
     cluster.converged(SOON).await.unwrap();
 }
+
+/// A majority runs, but only its damaged member has had the last writes. The lists of the other one are old.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_finds_no_leader_opens_with_what_is_on_its_disk_and_says_so() {
+    let mut cluster = cluster(3).await.unwrap();
+    let leader = cluster.leader(SOON).await.unwrap();
+    let followers: Vec<_> = cluster.ids().into_iter().filter(|id| *id != leader).collect();
+    let (late, victim) = (followers[0], followers[1]);
+    // No instance sends beats.
+    let living = Spec::ephemeral("living", "10.2.0.2", 1).with_lease_ms(5_000, 120_000, 180_000);
+    let early = Spec::persistent("kept", "10.2.0.1", 1);
+    for spec in [&living, &early] {
+        cluster.v1(late).register(spec).await.unwrap().ok().unwrap();
+    }
+    cluster.converged(SOON).await.unwrap();
+    cluster.stop(late).await.unwrap();
+    let addresses = [leader, victim].map(|node| cluster.address(node));
+    let writer = Writer::start(cluster.http(), &addresses, "kept", 8);
+    written(&writer, 200).await.unwrap();
+    let (acknowledged, ..) = writer.stop().await;
+    cluster.kill_all().await.unwrap();
+    flip_bit_in_log(&cluster, victim);
+    cluster.start(victim).unwrap();
+    let started = tokio::time::Instant::now();
+    cluster.restart(late).await.unwrap();
+    assert!(
+        started.elapsed() >= Duration::from_secs(10),
+        "it did not wait for a leader"
+    );
+
+    assert_eq!(cluster.v1(late).list("living").await.unwrap().all.len(), 1);
+    assert_eq!(has_leader(&cluster, late).await, Some(false));
+    let (http, address) = (cluster.http(), cluster.address(late));
+    let parameters = [("serviceName", "kept"), ("consistency", "strong")];
+    let strong = http.get(&address, "/nacos/v3/admin/muster/service", &parameters);
+    let strong = strong.await.unwrap();
+    assert!(strong.status == 503 && strong.body.contains("no_leader"), "{strong:?}");
+    let kept = always(Duration::from_secs(2), "it lists what it has", || async {
+        let listed = cluster.v1(late).list("kept").await?.all;
+        ensure!(listed == [early.address()].into(), "{listed:?}");
+        Ok(())
+    });
+    kept.await.unwrap();
+
+    cluster.start(leader).unwrap();
+    for node in cluster.ids() {
+        cluster.ready(node).await.unwrap();
+    }
+    cluster.voters(SOON).await.unwrap();
+    cluster.converged(SOON).await.unwrap();
+    nothing_lost(&cluster, "kept", &acknowledged).await.unwrap();
+}

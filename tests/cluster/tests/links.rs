@@ -260,63 +260,6 @@ async fn one_misses_writes(cluster: &mut Cluster) -> anyhow::Result<(u64, u64)> 
     Ok((leader, late))
 }
 
-/// The lists of such a node may be old. It says so, and refuses strong reads.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_finds_no_leader_opens_with_what_is_on_its_disk_and_says_so() {
-    let (mut cluster, hosts) = cluster_on_hosts(5).await;
-    let (leader, late) = one_misses_writes(&mut cluster).await.unwrap();
-    // No instance sends beats.
-    let living = Spec::ephemeral("living", "10.2.0.2", 1).with_lease_ms(5_000, 120_000, 180_000);
-    cluster.v1(leader).register(&living).await.unwrap().ok().unwrap();
-    cluster.converged(SOON).await.unwrap();
-    // Two followers stay, from which it gets the ephemeral instances. They do not reach each other, so neither can be elected.
-    // On a busy machine, the first leader may have handed over.
-    let leader = cluster.leader(SOON).await.unwrap();
-    let followers: Vec<_> = cluster.running().into_iter().filter(|id| *id != leader).collect();
-    hosts.cut(followers[0] as u8, followers[1] as u8).unwrap();
-    for node in [followers[2], leader] {
-        cluster.kill(node).await.unwrap();
-    }
-    let started = Instant::now();
-    cluster.restart(late).await.unwrap();
-    assert!(
-        started.elapsed() >= Duration::from_secs(10),
-        "it did not wait for a leader"
-    );
-
-    let known = |upto| ports(1, upto).map(|spec| spec.address()).collect::<BTreeSet<_>>();
-    // It may know that the last write is committed, but not have it on its disk, which can take 20 ms longer.
-    let listed = cluster.v1(late).list("kept").await.unwrap().all;
-    assert!(listed == known(10) || listed == known(9), "{listed:?}");
-    assert_eq!(cluster.v1(late).list("living").await.unwrap().all.len(), 1);
-    let (http, address) = (cluster.http(), cluster.address(late));
-    let ready = http.get(&address, "/health/ready", &[]).await.unwrap().json().unwrap();
-    assert_eq!(
-        (&ready["ready"], &ready["has_leader"]),
-        (&Value::Bool(true), &Value::Bool(false)),
-        "{ready}"
-    );
-    let parameters = [("serviceName", "kept"), ("consistency", "strong")];
-    let strong = http.get(&address, "/nacos/v3/admin/muster/service", &parameters);
-    let strong = strong.await.unwrap();
-    assert!(strong.status == 503 && strong.body.contains("no_leader"), "{strong:?}");
-    let kept = always(Duration::from_secs(2), "it keeps listing them", || async {
-        let now = cluster.v1(late).list("kept").await?.all;
-        ensure!(now == listed, "{now:?}");
-        Ok(())
-    });
-    kept.await.unwrap();
-
-    hosts.heal().unwrap();
-    cluster.start_all().await.unwrap();
-    cluster.leader(SOON).await.unwrap();
-    cluster.converged(SOON).await.unwrap();
-    all_stay_ready(&cluster).await.unwrap();
-    for id in cluster.ids() {
-        assert_eq!(cluster.v1(id).list("kept").await.unwrap().all, known(20), "node {id}");
-    }
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_starts_cut_off_from_a_working_leader_never_serves_its_old_lists() {
     let (mut cluster, hosts) = cluster_on_hosts(3).await;
