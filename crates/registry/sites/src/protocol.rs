@@ -198,8 +198,8 @@ pub(crate) struct Listing {
     /// Whether the home follows some of the pattern itself.
     pub(crate) overlaps: bool,
     /// The newest removals in the home's history. Only the last page of a request without `since` has them. Version 0.3.0 sends none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) removals: Vec<(String, Removal)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) removals: Option<Vec<(String, Removal)>>,
 }
 
 /// The record in a history that says that a configuration was removed. A loss of data leaves none.

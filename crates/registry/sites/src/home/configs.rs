@@ -79,7 +79,7 @@ async fn look(
         heads: Vec::new(),
         is_last: true,
         overlaps: !follows.is_empty(),
-        removals: Vec::new(),
+        removals: since.is_none().then(Vec::new),
     };
     if let Some(position) = since.filter(|since| (since.index, since.scope) == (index, scope)) {
         return Ok(Listing { position, ..listing });
@@ -102,9 +102,10 @@ async fn look(
             }
         }
         if since.is_none() && listing.is_last {
-            listing.removals = Removal::all(&table, parts.clock.wall_ms(), is_listed);
-            listing.removals.sort_by_key(|(_, removal)| Reverse(removal.revision));
-            listing.removals.truncate(HEADS_MAX);
+            let mut removals = Removal::all(&table, parts.clock.wall_ms(), is_listed);
+            removals.sort_by_key(|(_, removal)| Reverse(removal.revision));
+            removals.truncate(HEADS_MAX);
+            listing.removals = Some(removals);
         }
     });
     Ok(listing)

@@ -126,6 +126,8 @@ impl Follower<'_> {
             && is_fresh(&self.remote, *read)
         {
             let mut news = self.remote.catalog(&self.patterns, Some(known.position)).await?;
+            let waited = self.parts.now() - *read;
+            known.removals.values_mut().for_each(|it| it.age += waited);
             let added = news
                 .heads
                 .keys()
@@ -139,14 +141,20 @@ impl Follower<'_> {
                 known.heads.extend(news.heads);
                 news.heads = std::mem::take(&mut known.heads);
                 news.removals = std::mem::take(&mut known.removals);
-                news.removals
-                    .values_mut()
-                    .for_each(|it| it.age += self.parts.now() - *read);
                 return Ok(news);
             }
         }
-        (self.known, self.compared) = (None, None);
-        self.remote.catalog(&self.patterns, None).await
+        self.compared = None;
+        let known = self.known.take();
+        let mut all = self.remote.catalog(&self.patterns, None).await?;
+        if let Some((known, read)) = known
+            && !all.has_records
+            && is_fresh(&self.remote, read)
+            && continues(&known, &all)
+        {
+            all.infer_removals(known);
+        }
+        Ok(all)
     }
 
     async fn apply(&mut self, catalog: &Catalog, before: &KeyValues) -> Result<(), Error> {

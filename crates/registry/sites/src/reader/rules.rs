@@ -29,6 +29,7 @@ pub(super) enum Step {
 }
 
 const MISSING: &str = "the home lacks it, or its user may not read it";
+const MANY: &str = "the home has deleted it, together with too many others";
 const OLDER: &str = "the home has another state, which may be older";
 
 /// Only a write that the home has made since `progress` changes a copy. `has_history` says whether this site has ever had it.
@@ -50,7 +51,7 @@ pub(super) fn compare(name: &str, own: Option<Head>, has_history: bool, home: St
 /// Decides about `count` recent removals together, after which a pattern still matches `left`. `None` while more may follow.
 pub(super) fn removals(count: usize, left: usize, newest_age: Duration) -> Option<Step> {
     match count > left.min(REMOVALS_MAX) {
-        true => Some(Step::Hold(MISSING)),
+        true => Some(Step::Hold(MANY)),
         false => (newest_age >= REMOVED_AFTER).then_some(Step::Remove),
     }
 }
