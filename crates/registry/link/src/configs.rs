@@ -15,6 +15,7 @@ use std::collections::BTreeSet;
 pub(crate) const START: &str = crate::merge::CONFIG;
 pub(crate) const TWO_CONTENTS: &str = "Nacos has one content in the default namespace, and another one under the namespace id `public`, \
     which muster does not keep apart; decide at Nacos: make them equal, delete one, or move it to another namespace";
+pub(crate) const LISTED_WITHOUT_CONTENT: &str = "Nacos lists it, but answers that it does not exist";
 /// In this group, Dubbo lists the applications that offer an interface. Each adds itself.
 const DUBBO_MAPPINGS: &str = "mapping";
 
@@ -119,6 +120,10 @@ async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, E
     let entry = node.parts.configs.query(&node.context(), key).map_err(Error::failed)?;
     let is_restoring = node.is_restoring();
     let stored = StoredBase::read(persistent, format!("{START}{key}"));
+    // With a merge base, the history tells whether it was removed.
+    if rows.is_empty() && stored.base.digest.is_none() && reader.with_config(key, |state| state.is_listed) {
+        return Err(Error::failed(LISTED_WITHOUT_CONTENT));
+    }
     let own = entry.as_ref().map(Digests::of_entry);
     let has_two_contents = matches!(&rows[..], [one, other] if one.digests.content != other.digests.content);
     if has_two_contents {

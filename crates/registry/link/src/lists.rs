@@ -62,6 +62,7 @@ pub(crate) async fn configs(link: Connection<'_>) -> Result<(), Error> {
         configs.entry(key.clone()).or_default();
     }
     for (key, config) in configs.iter_mut() {
+        config.is_listed = listed.contains_key(key);
         let is_known = |md5s: &Vec<_>| md5s.iter().all(|md5| *md5 == config.md5);
         if !listed.get(key).map_or(config.md5.is_none(), is_known) {
             config.lack.is_announced = true;

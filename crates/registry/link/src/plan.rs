@@ -151,11 +151,13 @@ async fn probe(nacos: &Nacos, key: &ConfigKey) -> Result<(), Error> {
         }
     };
     nacos.history(key).await.map_err(failed("the history"))?;
+    let mut content = None;
     for tenant in nacos.tenants(key) {
-        nacos.config(tenant, key, None).await.map_err(failed("the content"))?;
+        content = content.or(nacos.config(tenant, key, None).await.map_err(failed("the content"))?);
         nacos.beta(tenant, key).await.map_err(failed("the beta release"))?;
     }
-    Ok(())
+    let missing = || failed("the content")(Error::failed(configs::LISTED_WITHOUT_CONTENT));
+    content.map(drop).ok_or_else(missing)
 }
 
 /// The digests of the contents of each configuration at Nacos, by its name.

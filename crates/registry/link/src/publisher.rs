@@ -44,7 +44,7 @@ pub(crate) async fn run(node: &Node, source: &Arc<Source>, first: usize) {
     }
     let shards: Vec<Shard> = (0..CONNECTIONS).map(|_| Shard::default()).collect();
     let publishing: Vec<_> = shards.iter().map(|shard| shard.run(node, source, nth)).collect();
-    tokio::join!(follow(node, &shards), join_all(publishing));
+    tokio::join!(follow(node, &shards), follow_blank(node, &shards), join_all(publishing));
 }
 
 async fn follow(node: &Node, shards: &[Shard]) {
@@ -64,6 +64,21 @@ async fn follow(node: &Node, shards: &[Shard]) {
             }
         }
         sleep(CHANGES_EVERY).await;
+    }
+}
+
+/// Publishes a service again if clients without a namespace appear after its last change.
+async fn follow_blank(node: &Node, shards: &[Shard]) {
+    let mut known = HashSet::new();
+    loop {
+        let used = blank::used(node);
+        for service in used.difference(&known) {
+            if let Some(shard) = shards.iter().find(|it| it.wanted.lock().contains_key(service)) {
+                shard.changed.add(service.clone(), node.now());
+            }
+        }
+        known = used;
+        sleep(RETRY_EVERY).await;
     }
 }
 
@@ -98,15 +113,8 @@ impl Shard {
             self.changed.add(service, node.now());
         }
         let retrying = async {
-            let mut blank = std::collections::HashSet::new();
             loop {
                 sleep(RETRY_EVERY).await;
-                // Clients without a namespace can appear after the last change of a service.
-                for service in self.services() {
-                    if blank::is_used(node, &service) && blank.insert(service.clone()) {
-                        self.changed.add(service, node.now());
-                    }
-                }
                 let failed = std::mem::take(&mut *self.failed.lock());
                 failed
                     .into_iter()

@@ -138,8 +138,8 @@ pub(crate) struct Service {
     /// Whether its settings were compared since the link has connected.
     pub(crate) are_settings_watched: bool,
     pub(crate) is_subscribed: bool,
-    /// Whether Nacos lists it under the empty namespace id.
-    pub(crate) is_blank: bool,
+    /// When Nacos has last named it under the empty namespace id.
+    pub(crate) blank_at: Option<Instant>,
     pub(crate) fingerprint: Option<u64>,
 }
 
@@ -150,6 +150,8 @@ pub(crate) struct Config {
     pub(crate) pending: PendingWrites,
     /// At Nacos.
     pub(crate) md5: Option<String>,
+    /// Whether the last list of Nacos has it.
+    pub(crate) is_listed: bool,
     pub(crate) is_listened: bool,
     /// Whether its beta release was compared since the link has connected.
     pub(crate) is_beta_watched: bool,

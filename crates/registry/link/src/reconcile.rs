@@ -10,7 +10,7 @@ use crate::node::is_own;
 use crate::publisher::CHANGES_EVERY;
 use crate::queue::Queue;
 use crate::reader::{CONFIGS, Connection, Reader, SERVICES};
-use crate::{Error, accounts, beats, betas, configs, lists, metrics, recheck, restores, services, stored};
+use crate::{Error, accounts, beats, betas, blank, configs, lists, metrics, recheck, restores, services, stored};
 use muster_admin_model::migration::Agreement;
 use muster_model::{ConfigKey, NamespaceId, ServiceKey};
 use muster_persistent::{KeysChanged, config_name};
@@ -153,7 +153,9 @@ async fn watch_services(link: Connection<'_>) -> Result<Infallible, Error> {
             None => catalog.search(nacos).await?,
         }
         for key in catalog.take_blank(names.as_ref()) {
-            if !reader.with_service(&key, |state| std::mem::replace(&mut state.is_blank, true)) {
+            let is_new = !blank::is_named(link, &key);
+            reader.with_service(&key, |state| state.blank_at = Some(node.now()));
+            if is_new {
                 reader.namespaces.lock().insert(key.namespace().to_string());
                 reader.due_services.add(key, node.now());
             }

@@ -65,6 +65,7 @@ async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(b
     }
     let read = nacos.service(service).await?;
     let mut listed = blank::originals(link, service).await?;
+    let exists = read.is_some() || !listed.is_empty() || blank::is_named(link, service);
     listed.extend(read.iter().flat_map(|read| read.instances.iter().cloned()));
     let sorted = sort(link, service, &listed);
     let NacosInstances {
@@ -96,10 +97,7 @@ async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(b
     reader.with_service(service, |state| state.lack.set(unequal.as_ref()));
     let of_copies = compare_copies(link, service, &copies).await;
     let of_copies = of_copies.map_or_else(Some, |difference| difference.map(Error::Behind));
-    Ok((
-        read.is_some() || reader.with_service(service, |state| state.is_blank),
-        unequal.or(unwritten).or(of_copies),
-    ))
+    Ok((exists, unequal.or(unwritten).or(of_copies)))
 }
 
 fn sort(link: Connection<'_>, service: &ServiceKey, listed: &[NacosInstance]) -> NacosInstances {

@@ -293,7 +293,7 @@ impl fmt::Display for Basis {
                         f,
                         ", and the service has failed over with {usable_here} usable instances here"
                     ),
-                    Some(SiteUse::OnlyThere) => write!(f, ", and the service does not run here"),
+                    Some(SiteUse::OnlyThere) => write!(f, ", and the service has no instance at this site"),
                     Some(SiteUse::Ending(_)) => write!(f, ", and the failover ends within 10 s"),
                     Some(SiteUse::Ended(_)) | None => Ok(()),
                 }?;

@@ -148,13 +148,18 @@ impl Stage {
 
     async fn start_without_history(&self) -> anyhow::Result<()> {
         self.write(ITEMS[3], Side::Nacos, Change::Content).await;
-        *self.remote().weather.lock() = Weather::FailingWith("/history");
-        let error = self.own.link.start(source(), &self.request()).await.err();
-        *self.remote().weather.lock() = Weather::Calm;
-        ensure!(
-            error.is_some_and(|it| it.to_string().contains("the history")),
-            "a link that cannot copy does not start"
-        );
+        for (weather, named) in [
+            (Weather::FailingWith("/history"), "the history"),
+            (Weather::Lacking("show=all"), "the content"),
+        ] {
+            *self.remote().weather.lock() = weather;
+            let error = self.own.link.start(source(), &self.request()).await.err();
+            *self.remote().weather.lock() = Weather::Calm;
+            ensure!(
+                error.as_ref().is_some_and(|it| it.to_string().contains(named)),
+                "a link that cannot read {named} does not start: {error:?}"
+            );
+        }
         Ok(())
     }
 

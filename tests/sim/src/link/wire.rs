@@ -31,6 +31,8 @@ pub(super) enum Weather {
     Off,
     /// HTTP requests with this in their path or parameters get 503.
     FailingWith(&'static str),
+    /// HTTP requests with this in their parameters get 404, with a text that could be one of Nacos.
+    Lacking(&'static str),
 }
 
 pub(super) fn source() -> NacosSource {
@@ -105,6 +107,9 @@ impl Network for Wire {
                 if matches!(*self.0.weather.lock(), Weather::FailingWith(part) if path.contains(part) || query.contains(part))
                 {
                     return (503, "overloaded".to_owned());
+                }
+                if matches!(*self.0.weather.lock(), Weather::Lacking(part) if query.contains(part)) {
+                    return (404, "not found".to_owned());
                 }
                 self.0.ledger.lock().passed(path, query, head.method == Method::GET);
                 self.0

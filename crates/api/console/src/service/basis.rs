@@ -56,7 +56,7 @@ pub(crate) fn in_chinese(basis: &Basis) -> String {
                 Some(SiteUse::Needed) => {
                     format!("它运行在站点 {name}，本站点有 {usable_here} 个可用实例，服务已故障转移")
                 }
-                Some(SiteUse::OnlyThere) => format!("它运行在站点 {name}，该服务未在本站点运行"),
+                Some(SiteUse::OnlyThere) => format!("它运行在站点 {name}，本站点没有该服务的实例"),
                 Some(SiteUse::Ending(_)) => format!("它运行在站点 {name}，故障转移将在 10 秒内结束"),
                 Some(SiteUse::Ended(_)) | None => format!("它运行在站点 {name}"),
             };

@@ -65,7 +65,8 @@ pub(super) async fn start(
     let rows = link.services.iter().map(|it| (&it.name, &it.note, it.state));
     let mut rows = rows.chain(link.configs.iter().map(|it| (&it.name, &it.note, it.state)));
     let failure = rows.find_map(|(name, note, state)| {
-        let is_known = plan.notes.iter().any(|it| it.contains(name)) || note.as_ref()?.contains("migrate resolve");
+        let subject = format!(" {name}: ");
+        let is_known = plan.notes.iter().any(|it| it.contains(&subject)) || note.as_ref()?.contains("migrate resolve");
         (state == Agreement::Differs && !is_known).then_some((name, note.as_ref()?))
     });
     if let Some((name, why)) = failure.filter(|_| lacks_data(&link)) {
