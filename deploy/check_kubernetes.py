@@ -84,6 +84,9 @@ KUBELET = {
     "authentication": {"anonymous": {"enabled": False}, "webhook": {"enabled": False}, "x509": {"clientCAFile": "ca.crt"}},
     "authorization": {"mode": "AlwaysAllow"},
     "cgroupDriver": "cgroupfs",
+    # Otherwise it creates cgroups with limits for the whole machine.
+    "cgroupsPerQOS": False,
+    "enforceNodeAllocatable": [],
     "failSwapOn": False,
     "clusterDomain": "cluster.local",
     "clusterDNS": [HOST],
@@ -370,6 +373,12 @@ def check(folder):
     print(muster("doctor"))
 
 
+def container_cgroups() -> set[Path]:
+    """Returns the cgroups that containerd has created for Kubernetes."""
+    root = Path("/sys/fs/cgroup")
+    return {path.resolve() for top in [*root.glob("k8s.io"), *root.glob("*/k8s.io")] for path in top.glob("**/")}
+
+
 def main():
     if sys.argv[1] == "--inside":
         os.environ["PATH"] += f":{TOOLS}/bin"
@@ -399,7 +408,11 @@ def main():
         run("tar", "--extract", "--file=release.tar")
         write_images(Path("muster"))
         namespaces = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
+        earlier = container_cgroups()
         failed = subprocess.run([*namespaces, sys.executable, __file__, "--inside"]).returncode
+        # The containers have ended with the namespace, but their empty cgroups have not.
+        for cgroup in sorted(container_cgroups() - earlier, reverse=True):
+            cgroup.rmdir()
     sys.exit(failed)
 
 
