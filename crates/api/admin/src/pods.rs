@@ -8,7 +8,7 @@ use muster_http::endpoint::{Endpoint, READ};
 use muster_http::extract::Caller;
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
-use muster_model::Resource;
+use muster_model::{Resource, ServiceKey};
 use muster_naming::PodEffect;
 use muster_operations::selection::FOUND_MAX;
 use std::sync::Arc;
@@ -23,20 +23,22 @@ pub(crate) fn routes() -> Routes<Admin> {
 
 async fn status(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<PodsStatus>, Failure> {
     admin.naming.check_read(&caller, Resource::Anything)?;
+    let visible = admin.naming.visible(&caller);
+    Ok(Json(own_status(&admin, |service| visible.contains(service))))
+}
+
+/// Names only the instances of the services for which `is_shown` holds.
+pub(crate) fn own_status(admin: &Admin, is_shown: impl Fn(&ServiceKey) -> bool) -> PodsStatus {
     let mut status = PodsStatus::default();
     let Some(watches) = admin.naming.pod_watches() else {
         status.mode = "off".to_owned();
-        return Ok(Json(status));
+        return status;
     };
     status.mode = if watches.only_observes { "observe" } else { "on" }.to_owned();
     (status.pods, status.problems) = (watches.pods as u64, watches.problems);
-    let (visible, mut found) = (admin.naming.visible(&caller), Vec::new());
+    let mut found = Vec::new();
     admin.naming.visit_pod_verdicts(|service, key, verdict| {
-        found.extend(
-            visible
-                .contains(service)
-                .then(|| (service.clone(), key.clone(), verdict.clone())),
-        );
+        found.extend(is_shown(service).then(|| (service.clone(), key.clone(), verdict.clone())));
     });
     // Those that are kept need attention, so they are cut last.
     found.sort_by_cached_key(|(service, key, it)| (it.effect != PodEffect::Kept, service.to_string(), key.clone()));
@@ -52,5 +54,5 @@ async fn status(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<
         row.effect = verdict.effect.as_str().to_owned();
         status.instances.push(row);
     }
-    Ok(Json(status))
+    status
 }

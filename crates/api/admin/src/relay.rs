@@ -13,13 +13,14 @@ use bytes::Bytes;
 use hyper::StatusCode;
 use muster_admin_model::answers::{LdapServer, MemberReport};
 use muster_admin_model::envelopes::{AccessEvents, LdapServers};
+use muster_admin_model::pods::PodsStatus;
 use muster_http::accounts::HASHING;
 use muster_http::code::Code;
 use muster_http::endpoint::{ADMIN_READ, Endpoint};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
-use muster_model::MemberId;
+use muster_model::{MemberId, ServiceKey};
 use muster_naming::Context;
 use muster_operations::ask_members::answering;
 use muster_transport::grpc::BODY_BYTES_MAX;
@@ -68,6 +69,15 @@ pub(crate) fn routes() -> Routes<Admin> {
                 .fails_with(&[409])
                 .within(HASHING),
         )
+        .route(
+            Endpoint::get("/v3/admin/muster/member/pods", ADMIN_READ, pods)
+                .named(
+                    "admin_member_pods",
+                    "Lists the instances whose pods take no calls, as any member sees them",
+                )
+                .fails_with(&[409])
+                .within(WITHIN),
+        )
 }
 
 /// What one member asks another. Both directions are JSON, and the answers are those of the admin API.
@@ -77,6 +87,7 @@ enum Query {
     Report,
     Events(Filter),
     Ldap,
+    Pods,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -107,6 +118,19 @@ async fn ldap(
     Params(target): Params<MemberParams>,
 ) -> Result<Json<LdapServers>, Failure> {
     ask(&admin, target, Query::Ldap).await
+}
+
+async fn pods(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(target): Params<MemberParams>,
+) -> Result<Json<PodsStatus>, Failure> {
+    let mut status: Json<PodsStatus> = ask(&admin, target, Query::Pods).await?;
+    let visible = admin.naming.visible(&caller);
+    status
+        .instances
+        .retain(|it| ServiceKey::parse(&it.namespace, &it.group, &it.name).is_ok_and(|key| visible.contains(&key)));
+    Ok(status)
 }
 
 async fn ask<T: DeserializeOwned>(admin: &Admin, target: MemberParams, query: Query) -> Result<Json<T>, Failure> {
@@ -161,6 +185,7 @@ async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
             let servers = checked.map(|(url, problem)| LdapServer::new(url, problem)).collect();
             to_json(&LdapServers { servers })
         }
+        Query::Pods => to_json(&crate::pods::own_status(admin, |_| true)),
         Query::Report => {
             let now = admin.server.clock.now();
             let context = Context::unrestricted(now, now + admin.server.config.write_timeout.min(WRITE_WAIT));

@@ -92,6 +92,15 @@ impl Client {
         self.get("/v3/admin/muster/pods", &[]).await?.json()
     }
 
+    /// As [`Client::pods`], for any member. It needs the permission to read the admin API.
+    ///
+    /// # Errors
+    /// [`Error`]. A server before version 0.4.0 answers with status 404.
+    pub async fn pods_of(&self, member: u64) -> Result<crate::pods::PodsStatus, Error> {
+        let parameters = [("member", member.to_string())];
+        self.get("/v3/admin/muster/member/pods", &parameters).await?.json()
+    }
+
     /// Returns the version of the server that answers. Any user may ask.
     ///
     /// # Errors

@@ -32,9 +32,10 @@ impl Naming {
         context: &Context,
         connection: ConnectionId,
         service: &ServiceKey,
-        instances: Vec<Instance>,
+        mut instances: Vec<Instance>,
     ) -> Result<(), Error> {
-        for instance in &instances {
+        for instance in &mut instances {
+            crate::withheld::remove_echo(instance);
             self.config().check_instance(instance)?;
         }
         // An empty list is always accepted, even if the service has persistent instances by now.

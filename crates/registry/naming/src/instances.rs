@@ -250,8 +250,9 @@ impl Naming {
         &self,
         context: &Context,
         service: &ServiceKey,
-        instance: Instance,
+        mut instance: Instance,
     ) -> Result<Option<ChangeId>, Error> {
+        crate::withheld::remove_echo(&mut instance);
         self.config().check_instance(&instance)?;
         match instance.kind {
             Kind::Ephemeral => self.register_ephemeral(context, service, instance),

@@ -42,6 +42,13 @@ pub fn as_stored(instance: &Instance) -> Cow<'_, Instance> {
     }
 }
 
+/// Removes from a registration what its caller has copied from a withheld instance.
+pub(crate) fn remove_echo(instance: &mut Instance) {
+    if let Cow::Owned(stored) = as_stored(instance) {
+        *instance = stored;
+    }
+}
+
 /// Removes from an edit what its caller has copied from a withheld instance. Otherwise that would outlast the state of the pod.
 pub(crate) fn without_echo(mut edit: InstanceEdit) -> InstanceEdit {
     if let Some(MetadataEdit::Replace(pairs) | MetadataEdit::Merge(pairs)) = &mut edit.metadata

@@ -15,7 +15,7 @@ use std::time::Duration;
 /// Kubernetes supports 150,000.
 pub(crate) const PODS_MAX: usize = 200_000;
 /// A page is in memory as a whole, and a pod has about 10 kB.
-const PAGE_PODS: &str = "200";
+const PAGE_PODS: &str = "100";
 const PAGE_BYTES_MAX: usize = 64 << 20;
 /// etcd stores 1.5 MB at most.
 const EVENT_BYTES_MAX: usize = 8 << 20;

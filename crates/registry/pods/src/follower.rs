@@ -93,7 +93,7 @@ impl Pods for Shared {
     }
 
     fn registered(&self, address: IpAddr) -> bool {
-        self.table.write().forget_gone(address)
+        self.table.write().registered(address)
     }
 
     fn status(&self) -> PodWatches {

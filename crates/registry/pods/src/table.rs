@@ -25,6 +25,8 @@ pub enum Trust {
 struct Watch {
     trust: Trust,
     pods: HashMap<u64, Arc<Pod>>,
+    /// The pods whose address may belong to something else by now. Their end withholds nothing.
+    succeeded: HashSet<u64>,
 }
 
 /// Watches have the numbers from 0.
@@ -40,6 +42,7 @@ impl Table {
         let watch = |_| Watch {
             trust: Trust::Stale,
             pods: HashMap::new(),
+            succeeded: HashSet::new(),
         };
         Self {
             watches: (0..watches).map(watch).collect(),
@@ -100,6 +103,9 @@ impl Table {
     }
 
     fn note_gone(&mut self, watch: usize, old: &Pod, now: Instant) {
+        if self.watches[watch].succeeded.remove(&old.id) {
+            return;
+        }
         let pod = Arc::new(Pod {
             state: Some(PodState::Gone),
             ..old.clone()
@@ -126,6 +132,7 @@ impl Table {
             }
             changed.extend(&old.addresses);
         }
+        self.watches[watch].succeeded.retain(|id| listed.contains(id));
         for pod in pods {
             changed.extend(self.set(watch, pod.id, Some(pod), now));
         }
@@ -141,8 +148,15 @@ impl Table {
         addresses.chain(self.gone.keys()).copied().collect()
     }
 
-    /// Forgets the pod that is gone from an address, because something new has registered there. Returns whether there was one.
-    pub fn forget_gone(&mut self, address: IpAddr) -> bool {
+    /// Notes a new registration, which the end of an earlier pod at that address must not withhold. Returns whether one has so far.
+    pub fn registered(&mut self, address: IpAddr) -> bool {
+        for (watch, pod) in self.by_address.get(&address).into_iter().flatten() {
+            let watch = &mut self.watches[*watch];
+            // Its end can be reported after its successor has registered.
+            if pod.state == Some(PodState::Terminating) || watch.trust != Trust::Current {
+                watch.succeeded.insert(pod.id);
+            }
+        }
         self.gone.remove(&address).is_some()
     }
 

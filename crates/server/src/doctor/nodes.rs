@@ -81,18 +81,12 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let answering = nodes
         .iter()
         .filter(|node| node.report().is_some_and(|told| told.status.ready));
-    let mut direct: Vec<_> = answering
-        .clone()
-        .filter_map(|node| Some((node.id, node.client.clone()?)))
+    let clients: Vec<_> = answering
+        .map(|node| (node.id, node.client.as_ref().unwrap_or(&client).clone()))
         .collect();
-    if direct.is_empty() && ready.is_some() {
-        // Through a proxy, only the pods of the member that answers are examined.
-        direct.push((local, client.clone()));
-    }
-    let (pod_problems, pod_notes) = pods::examine(&direct).await;
+    let (pod_problems, pod_notes) = pods::examine(&clients).await;
     found.extend(pod_problems);
-    let clients = answering.map(|node| (node.id, node.client.as_ref().unwrap_or(&client).clone()));
-    let (ldap_problems, ldap_note) = ldap::examine(clients.collect()).await;
+    let (ldap_problems, ldap_note) = ldap::examine(clients).await;
     found.extend(ldap_problems);
     match client.sites().await {
         Ok(sites) => found.extend(sites.iter().flat_map(muster_sdk::sites::SiteStatus::problems)),

@@ -9,7 +9,7 @@ const NAMED_MAX: usize = 20;
 
 /// Returns the problems and the notes.
 pub(super) async fn examine(members: &[(u64, Client)]) -> (Vec<String>, Vec<String>) {
-    let answers = join_all(members.iter().map(|(_, client)| client.pods())).await;
+    let answers = join_all(members.iter().map(|(id, client)| client.pods_of(*id))).await;
     let (mut problems, mut watching, mut modes) = (Vec::new(), Vec::<PodsStatus>::new(), Vec::new());
     for ((id, _), answer) in members.iter().zip(answers) {
         match answer {

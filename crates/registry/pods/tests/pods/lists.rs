@@ -1,7 +1,7 @@
 //! The rule in the lists of `naming`.
 
 use crate::{Truth, ready, starting};
-use muster_model::{Instance, InstanceEdit, InstanceEvent, Kind};
+use muster_model::{Instance, InstanceEdit, InstanceEvent, Kind, MetadataEdit};
 use muster_naming::testing::{Testbed, key, service};
 use muster_naming::{PodVerdict, PodWatches, Pods, withheld};
 use muster_pods::{Table, Trust, judge};
@@ -19,7 +19,7 @@ impl Pods for Known {
     }
 
     fn registered(&self, address: IpAddr) -> bool {
-        self.0.lock().forget_gone(address)
+        self.0.lock().registered(address)
     }
 
     fn status(&self) -> PodWatches {
@@ -65,4 +65,27 @@ async fn a_pod_withholds_its_instances_in_all_services_and_leaves_the_edits_of_o
         (InstanceEvent::Enabled, "shop/p1"),
         (InstanceEvent::Disabled, "shop/p1 (not ready)")
     ]));
+}
+
+#[tokio::test]
+async fn a_tool_that_writes_back_a_withheld_instance_does_not_disable_it() {
+    let (bed, known, a) = (Testbed::start(), Arc::new(Known(Table::new(1).into())), service("a"));
+    known.0.lock().set_trust(0, Trust::Current);
+    starting(1).report(&mut known.0.lock());
+    bed.naming.follow_pods(known.clone());
+    bed.register(&bed.context(), &a, ADDRESS, Kind::Ephemeral).await;
+    let read = (*bed.snapshot(&a).instances[0]).clone();
+    assert!(!read.enabled);
+    bed.naming.register(&bed.context(), &a, read.clone()).await.unwrap();
+    let edit = InstanceEdit {
+        enabled: Some(read.enabled),
+        metadata: Some(MetadataEdit::Replace(read.metadata)),
+        ..InstanceEdit::default()
+    };
+    let edited = bed.naming.edit(&bed.context(), &a, &key(ADDRESS), None, edit).await;
+    edited.unwrap();
+    let changed = ready(1).report(&mut known.0.lock());
+    bed.naming.pods_changed(&changed);
+    let listed = bed.snapshot(&a).instances[0].clone();
+    assert!(listed.enabled && listed.metadata.is_empty(), "{listed:?}");
 }

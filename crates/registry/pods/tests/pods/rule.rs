@@ -144,7 +144,7 @@ fn a_pod_that_is_gone_withholds_its_address_until_a_new_registration_or_for_ten_
         table.set(0, ready(number).object().id(), None, now());
     }
     assert_eq!(judge(&table, &[at(1)])[0].1.state, PodState::Gone);
-    assert!(table.forget_gone([10, 0, 0, 1].into()));
+    assert!(table.registered([10, 0, 0, 1].into()));
     assert!(table.expire(now()).is_empty());
     assert_eq!(withheld(&table, &[1, 2, 3]), [2]);
     table.expire(now() + Duration::from_secs(600));
@@ -154,4 +154,38 @@ fn a_pod_that_is_gone_withholds_its_address_until_a_new_registration_or_for_ten_
 #[test]
 fn an_update_of_other_fields_changes_no_address() {
     assert!(starting(1).report(&mut table(&[starting(1)])).is_empty());
+}
+
+/// The successor is in a namespace that is not watched.
+#[test]
+fn the_late_end_of_a_pod_does_not_withhold_what_has_registered_at_its_address_since() {
+    let mut terminating = ready(1);
+    terminating.is_deleted = true;
+    let mut table = table(&[terminating, ready(2), ready(3)]);
+    table.registered([10, 0, 0, 1].into());
+    assert_eq!(withheld(&table, &[1, 2, 3]), [1]);
+    table.set_trust(0, Trust::Interrupted);
+    table.registered([10, 0, 0, 2].into());
+    table.set_trust(0, Trust::Current);
+    table.registered([10, 0, 0, 3].into());
+    for number in 1..=3 {
+        table.set(0, ready(number).object().id(), None, now());
+    }
+    assert_eq!(withheld(&table, &[1, 2, 3, 4]), [3]);
+}
+
+#[test]
+fn each_cluster_of_a_service_keeps_its_last_instances() {
+    let mut unreachable = ready(1);
+    unreachable.is_ready = false;
+    let table = table(&[unreachable, ready(2)]);
+    let elsewhere = Instance {
+        cluster: muster_model::ClusterName::parse("west").unwrap(),
+        ..(*at(2)).clone()
+    };
+    assert_eq!(judge(&table, &[at(1), at(2)])[0].1.effect, PodEffect::Withheld);
+    assert_eq!(
+        judge(&table, &[at(1), Arc::new(elsewhere)])[0].1.effect,
+        PodEffect::Kept
+    );
 }
