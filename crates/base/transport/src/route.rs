@@ -24,6 +24,8 @@ pub enum Route {
     EphemeralFetch = 33,
     /// The whole ephemeral store in chunks, for a node that starts.
     EphemeralSnapshot = 34,
+    /// Digests of the instances whose connections to the caller are open.
+    EphemeralRenew = 35,
     /// The subscribers of a service on the called node.
     Subscribers = 40,
     /// The number of subscribers of each service on the called node.
@@ -68,7 +70,7 @@ pub enum Lane {
 }
 
 impl Route {
-    pub const ALL: [Route; 26] = [
+    pub const ALL: [Route; 27] = [
         Route::RaftAppend,
         Route::RaftVote,
         Route::RaftPreVote,
@@ -83,6 +85,7 @@ impl Route {
         Route::EphemeralDigest,
         Route::EphemeralFetch,
         Route::EphemeralSnapshot,
+        Route::EphemeralRenew,
         Route::Subscribers,
         Route::SubscriberCounts,
         Route::RecentChanges,
@@ -109,7 +112,7 @@ impl Route {
             | Route::RaftSmallProbe
             | Route::MembershipPing => Lane::Control,
             Route::RaftProbe => Lane::Probe,
-            Route::EphemeralSeen => Lane::Beats,
+            Route::EphemeralSeen | Route::EphemeralRenew => Lane::Beats,
             Route::RaftAppend => Lane::Log,
             Route::RaftForward
             | Route::EphemeralDelta

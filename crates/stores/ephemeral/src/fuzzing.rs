@@ -2,7 +2,7 @@
 
 use crate::config::Config;
 use crate::replication::node::{Node, Stage};
-use crate::replication::{anti_entropy, beats, initial_sync, messages, sender, snapshot_file};
+use crate::replication::{anti_entropy, beats, initial_sync, messages, renewals, sender, snapshot_file};
 use crate::store::digest::LEAVES;
 use crate::store::merge::Incoming;
 use crate::store::record::{Body, Holder, InstanceState, Release, Removal, Version};
@@ -20,12 +20,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The calls between members, in the order of their numbers.
-pub const ROUTES: [Route; 5] = [
+pub const ROUTES: [Route; 6] = [
     Route::EphemeralDelta,
     Route::EphemeralSeen,
     Route::EphemeralDigest,
     Route::EphemeralFetch,
     Route::EphemeralSnapshot,
+    Route::EphemeralRenew,
 ];
 
 const LOCAL: MemberId = MemberId(1);
@@ -169,7 +170,13 @@ impl Member {
             Tasks::new(Shutdown::new()),
         ));
         node.set_stage(Stage::Ready);
-        for serve in [sender::serve, beats::serve, anti_entropy::serve, initial_sync::serve] {
+        for serve in [
+            sender::serve,
+            beats::serve,
+            renewals::serve,
+            anti_entropy::serve,
+            initial_sync::serve,
+        ] {
             serve(&node);
         }
         Self {

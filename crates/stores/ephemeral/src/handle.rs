@@ -9,7 +9,7 @@ use crate::replication::anti_entropy::{self, InFlight};
 use crate::replication::differences::{self, Difference};
 use crate::replication::node::{Loading, Node, Stage};
 use crate::replication::peers::Peer;
-use crate::replication::{beats, initial_sync, sender, snapshot_file, wrong_versions};
+use crate::replication::{beats, initial_sync, renewals, sender, snapshot_file, wrong_versions};
 use crate::store::Applied;
 use crate::store::digest::minute_of;
 use crate::store::lease::asks_for_short_lease;
@@ -107,6 +107,7 @@ impl Ephemeral {
         update_peers(&node);
         sender::serve(&node);
         beats::serve(&node);
+        renewals::serve(&node);
         anti_entropy::serve(&node);
         initial_sync::serve(&node);
         let view = node.membership.view();

@@ -34,7 +34,7 @@
 //! Members of older releases drop the fields that they do not know. The others restore them: see `store/older_members.rs`.
 //!
 //! A write is sent to all members within milliseconds. Beats do not change the instance. Each member reports once a
-//! second which instances have sent beats to it.
+//! second which instances have sent beats to it. For the instances of its open connections it sends only digests.
 //!
 //! # Anti-entropy
 //! Messages get lost and members are cut off. So every two seconds each member compares its store with every other one,

@@ -1,4 +1,4 @@
-// Generated from proto/peer/ephemeral.proto by `cargo xtask proto`. Hash: 4f95bbb192ee7e9c
+// Generated from proto/peer/ephemeral.proto by `cargo xtask proto`. Hash: 8aea8d3a5f661546
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -121,6 +121,24 @@ pub(crate) struct LastSeen {
     /// In a report: indexes in `hashes` of instances that a living connection to the sender publishes, too. Members before 0.4.0 ignore it.
     #[prost(uint32, repeated, tag = "5")]
     pub held: ::prost::alloc::vec::Vec<u32>,
+}
+/// Renews the leases of all instances in these leaves that connections to the sender hold.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct RenewRequest {
+    #[prost(uint32, repeated, tag = "1")]
+    pub leaves: ::prost::alloc::vec::Vec<u32>,
+    /// For each leaf, the XOR of the hashes of those instances.
+    #[prost(fixed64, repeated, tag = "2")]
+    pub digests: ::prost::alloc::vec::Vec<u64>,
+    /// How long ago all of their connections were open.
+    #[prost(uint32, tag = "3")]
+    pub age_ms: u32,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct RenewResponse {
+    /// The leaves in which the receiver has other instances. It has renewed none of them.
+    #[prost(uint32, repeated, tag = "1")]
+    pub differing: ::prost::alloc::vec::Vec<u32>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct DigestRequest {

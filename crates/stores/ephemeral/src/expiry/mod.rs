@@ -15,6 +15,7 @@ use crate::metrics;
 use crate::replication::beats::{self, ReceivedBeat, Responses};
 use crate::replication::messages::HASHES_MAX;
 use crate::replication::node::Node;
+use crate::replication::renewals::Renewals;
 use crate::store::digest::LEAVES;
 use crate::store::lease::Due;
 use crate::store::local_writes::Expiry;
@@ -38,7 +39,7 @@ const UNANSWERED_MS: u64 = 3_500;
 /// Number of records that are checked before other tasks may run. They take about a millisecond.
 const RECORDS_AT_ONCE: usize = 16_384;
 /// An open connection renews its leases in every tenth check, so every 5 s, as a client with beats does. Each leaf has
-/// its own check, so that the reports to the other members are spread evenly.
+/// its own check, so that the work is spread evenly.
 const RENEWED_EVERY_CHECKS: u64 = 10;
 /// If a member dies together with instances that send a beat every 5 s, this node notices its death at most this long after their
 /// last beat: the beats are reported every second, and a member counts as dead after 3 s. This leaves some time.
@@ -65,6 +66,8 @@ struct Check {
     /// The leases that may have to end, and those about which only the other members know.
     due: Vec<Arc<Record>>,
     beats: Vec<ReceivedBeat>,
+    /// The leaves in which the leases of connections to this node were renewed, each with its digest.
+    renewed: Vec<(u32, u64)>,
     /// The instances that this node is responsible for, in the leaves that had their turn.
     responsible: usize,
     silence: Silence,
@@ -77,7 +80,7 @@ pub(crate) async fn run(node: Arc<Node>) {
     let mut history = ResponsibilityHistory::default();
     let start = node.clock.now();
     let mut responsible = [0; RENEWED_EVERY_CHECKS as usize];
-    let mut number = 0u64;
+    let (mut number, mut renewals) = (0u64, Renewals::default());
     let (mut last, mut reported, mut swept) = (start, start, MonotonicMs::default());
     loop {
         tokio::select! {
@@ -96,8 +99,10 @@ pub(crate) async fn run(node: Arc<Node>) {
         };
         number = number.wrapping_add(1);
         let mut check = check(&node, &history, now, number, extras).await;
+        renewals.add(std::mem::take(&mut check.renewed), now);
         if extras.beats {
             reported = now;
+            std::mem::take(&mut renewals).send(&node);
             let standbys = node.store.own_standbys(now);
             check.beats.extend(standbys.into_iter().map(ReceivedBeat::standby));
             beats::report(&node, &check.beats);
@@ -146,19 +151,18 @@ async fn check(node: &Node, history: &ResponsibilityHistory, now: MonotonicMs, n
     let silence = node.brake.silence();
     let mut checked = 0;
     for leaf in 0..LEAVES {
-        let has_turn = leaf as u64 % RENEWED_EVERY_CHECKS == number % RENEWED_EVERY_CHECKS;
-        checked += node.store.check_leaf(leaf, has_turn, now, |record| {
+        if leaf as u64 % RENEWED_EVERY_CHECKS == number % RENEWED_EVERY_CHECKS {
+            check
+                .renewed
+                .extend(node.store.renew_own(leaf, now).map(|digest| (leaf as u32, digest)));
+            check.responsible += node.store.count_responsible(leaf, &view);
+        }
+        checked += node.store.check_leaf(leaf, now, |record| {
             if !record.is_listed() {
                 return;
             }
-            if has_turn && is_held_here(node, record) {
-                record.lease.beat(now);
-            }
             if extras.beats {
                 check.beats.extend(ReceivedBeat::take(record, now));
-            }
-            if has_turn && view.responsible_for_hash(record.client_hash) == Responsibility::Here {
-                check.responsible += 1;
             }
             let has_ended = record.lease.due(now) == Some(Due::Remove);
             let is_recent = now.since_ms(record.lease.last_seen()) <= record.lease.timeout_ms() + COUNTED_MS;
@@ -219,11 +223,6 @@ fn is_nearly_removed(record: &Record, now: MonotonicMs) -> bool {
     // A lease can be as short as two beats. Then half of the instances count when the first lease ends.
     let silent_ms = lease.delete_ms().saturating_sub(beat_ms).max(beat_ms + beat_ms / 2);
     now.since_ms(lease.last_seen()) > silent_ms
-}
-
-/// Whether an open connection to this node is the lease.
-fn is_held_here(node: &Node, record: &Record) -> bool {
-    record.lease.connection().is_some() && record.held_by() == node.store.here()
 }
 
 /// Whether the instance must be marked unhealthy or removed, and this node may do that.

@@ -133,11 +133,7 @@ pub(crate) fn report(node: &Arc<Node>, beats: &[ReceivedBeat]) {
         node.beats_unreported_since.store(0, Ordering::Release);
         return;
     }
-    let heard = heard_peers(node, &node.membership.view());
     for part in beats.chunks(HASHES_MAX) {
-        let (since, now) = (&node.beats_unreported_since, node.clock.now().0.max(1));
-        // Fails if an older report still waits.
-        let _ = since.compare_exchange(0, now, Ordering::AcqRel, Ordering::Acquire);
         let indexes = |is_meant: fn(&ReceivedBeat) -> bool| {
             let meant = (0..).zip(part).filter(|(_, beat)| is_meant(beat));
             meant.map(|(index, _)| index).collect()
@@ -149,26 +145,43 @@ pub(crate) fn report(node: &Arc<Node>, beats: &[ReceivedBeat]) {
             held: indexes(|beat| beat.is_standby),
             ..LastSeen::default()
         });
-        for peer in node.peers.all().iter() {
-            if !heard.contains(&peer.id) || peer.beat_reports_in_flight.load(Ordering::Acquire) >= REPORTS_IN_FLIGHT_MAX
-            {
-                continue;
-            }
-            peer.beat_reports_in_flight.fetch_add(1, Ordering::AcqRel);
-            metrics::BEATS_REPORTED.inc_by(part.len() as u64);
-            let call = node
-                .transport
-                .call(peer.id, Route::EphemeralSeen, body.clone(), REPORT_TIMEOUT);
-            let (peer, sender) = (peer.clone(), node.clone());
-            node.tasks.spawn("ephemeral-seen", TaskKind::Contained, async move {
-                match call.await {
-                    Ok(_) => sender.beats_unreported_since.store(0, Ordering::Release),
-                    Err(error) => tracing::debug!(member = %peer.id, %error, "a report of beats was not acknowledged"),
-                }
-                peer.beat_reports_in_flight.fetch_sub(1, Ordering::AcqRel);
-            });
-        }
+        let sent = send_to_all(node, Route::EphemeralSeen, &body, |_, _| {});
+        metrics::BEATS_REPORTED.inc_by((sent * part.len()) as u64);
     }
+}
+
+/// Sends a report to all members that this node hears, and returns their number. `answered` gets each response, or `None` for a failure.
+pub(super) fn send_to_all(
+    node: &Arc<Node>,
+    route: Route,
+    body: &Bytes,
+    answered: impl FnOnce(&Node, Option<Bytes>) + Clone + Send + 'static,
+) -> usize {
+    let (heard, peers, mut sent) = (heard_peers(node, &node.membership.view()), node.peers.all(), 0);
+    if !peers.is_empty() {
+        let (since, now) = (&node.beats_unreported_since, node.clock.now().0.max(1));
+        // Fails if an older report still waits.
+        let _ = since.compare_exchange(0, now, Ordering::AcqRel, Ordering::Acquire);
+    }
+    for peer in peers.iter() {
+        if !heard.contains(&peer.id) || peer.beat_reports_in_flight.load(Ordering::Acquire) >= REPORTS_IN_FLIGHT_MAX {
+            continue;
+        }
+        sent += 1;
+        peer.beat_reports_in_flight.fetch_add(1, Ordering::AcqRel);
+        let call = node.transport.call(peer.id, route, body.clone(), REPORT_TIMEOUT);
+        let (peer, sender, answered) = (peer.clone(), node.clone(), answered.clone());
+        node.tasks.spawn("ephemeral-seen", TaskKind::Contained, async move {
+            let response = call.await;
+            match &response {
+                Ok(_) => sender.beats_unreported_since.store(0, Ordering::Release),
+                Err(error) => tracing::debug!(member = %peer.id, %error, "a report of beats was not acknowledged"),
+            }
+            answered(&sender, response.ok());
+            peer.beat_reports_in_flight.fetch_sub(1, Ordering::AcqRel);
+        });
+    }
+    sent
 }
 
 /// Whether this node has beats that no other member has acknowledged for seconds.

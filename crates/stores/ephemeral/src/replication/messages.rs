@@ -1,8 +1,8 @@
 //! Encodes and decodes the messages in `proto/peer/ephemeral.proto`. The length of every list is checked before it is used.
 
 pub(crate) use crate::proto::{
-    Batch, DigestRequest, DigestResponse, FetchRequest, FetchResponse, LastSeen, LeafList, SnapshotRequest,
-    SnapshotResponse,
+    Batch, DigestRequest, DigestResponse, FetchRequest, FetchResponse, LastSeen, LeafList, RenewRequest, RenewResponse,
+    SnapshotRequest, SnapshotResponse,
 };
 use crate::store::record::Version;
 use bytes::Bytes;

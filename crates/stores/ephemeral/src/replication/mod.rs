@@ -6,6 +6,7 @@
 //! - [`differences`] shows operators what differs.
 //! - [`beats`] reports every second which instances have sent a beat. Beats change no state, so they do not go through
 //!   `sender`.
+//! - [`renewals`] renews the leases of open connections, with one digest for many instances.
 //! - [`initial_sync`] loads the state of the other members when this node starts. Until then it serves no clients.
 //! - [`snapshot_file`] writes the store to a file, mainly for the case that all members start at the same time.
 //! - [`wrong_versions`] corrects writes that were made while the clock of this node was wrong.
@@ -22,6 +23,7 @@ pub(crate) mod initial_sync;
 pub(crate) mod messages;
 pub(crate) mod node;
 pub(crate) mod peers;
+pub(crate) mod renewals;
 pub(crate) mod sender;
 pub(crate) mod snapshot_file;
 pub(crate) mod stall;

@@ -1,6 +1,7 @@
 //! Leaves: parts of the key space, each with its records and a digest that is updated with every write.
 
-use super::record::{InstanceState, Record};
+use super::lease::Renewal;
+use super::record::{Holder, InstanceState, Record};
 use crate::time::MonotonicMs;
 use muster_model::Stamp;
 use std::sync::Arc;
@@ -27,9 +28,13 @@ pub(crate) fn minute_of(stamp: Stamp) -> u64 {
 #[derive(Default)]
 pub(crate) struct Leaf {
     pub(crate) records: Vec<Arc<Record>>,
-    /// The first records need no check of their leases until they are written, or until `quiet_until`.
+    /// The first records need no check of their leases until they are written, until `quiet_until`, or until a renewal is overdue.
     pub(super) quiet: usize,
-    pub(super) quiet_until: MonotonicMs,
+    pub(super) quiet_until: Option<MonotonicMs>,
+    /// One for each member that has lately renewed leases in this leaf.
+    pub(super) renewals: Vec<(Holder, Arc<Renewal>)>,
+    /// The epoch of a view, and the number of instances for which this node is responsible in it. `None` after a write.
+    pub(super) responsible: Option<(u64, usize)>,
     /// The hashes of the records that were written since all were saved. `None` if they never were, or if there are too many.
     pub(super) unsaved: Option<Vec<u64>>,
     /// Digest of the listed instances.
@@ -41,8 +46,17 @@ pub(crate) struct Leaf {
 }
 
 impl Leaf {
+    pub(super) fn renewal(&self, holder: Holder) -> Option<&Arc<Renewal>> {
+        let found = self.renewals.iter().find(|(known, _)| *known == holder);
+        found.map(|(_, renewal)| renewal)
+    }
+
     /// Adds a state to the digest, or removes it: with XOR both are the same operation.
     pub(crate) fn toggle(&mut self, hash: u64, state: &InstanceState) {
+        self.responsible = None;
+        if let Some(renewal) = state.held_by.and_then(|holder| self.renewal(holder)) {
+            renewal.forget_digest();
+        }
         let digest = state.digest(hash);
         if !state.is_tombstone() {
             self.listed ^= digest;

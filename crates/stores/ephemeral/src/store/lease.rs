@@ -1,7 +1,9 @@
 //! The lease of an instance: the right to stay listed until beats have been missing for too long.
 
 use crate::time::{MonotonicMs, ms};
+use arc_swap::ArcSwapOption;
 use muster_model::{BeatTimings, ConnectionId, Instance};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -47,9 +49,36 @@ pub(crate) fn asks_for_short_lease(instance: &Instance) -> bool {
     requested.timeout.min(requested.delete) < TIMEOUT_MIN
 }
 
+/// The time that the leases of one holder in one leaf share, so that one write [renews](super::renewals) all of them.
+#[derive(Default)]
+pub(crate) struct Renewal {
+    seen: AtomicU64,
+    /// The XOR of the hashes of the records that share it, plus one. 0 if one has left, or if another one must join.
+    digest: AtomicU64,
+}
+
+impl Renewal {
+    pub(crate) fn seen(&self) -> MonotonicMs {
+        MonotonicMs(self.seen.load(Ordering::Acquire))
+    }
+
+    pub(crate) fn digest(&self) -> Option<u64> {
+        self.digest.load(Ordering::Acquire).checked_sub(1)
+    }
+
+    pub(crate) fn forget_digest(&self) {
+        self.digest.store(0, Ordering::Release);
+    }
+
+    pub(crate) fn renew(&self, digest: u64, seen: MonotonicMs) {
+        self.digest.store(digest.wrapping_add(1), Ordering::Release);
+        self.seen.fetch_max(seen.0, Ordering::AcqRel);
+    }
+}
+
 /// A lease that is renewed by beats or by an open connection. While the connection lives, its node renews the lease.
 ///
-/// Consists of atomics, so that a beat takes no lock, and takes 32 bytes, because there may be millions.
+/// Consists of atomics, so that a beat takes no lock, and takes 40 bytes, because there may be millions.
 #[derive(Default)]
 pub(crate) struct Lease {
     /// When the client was last seen, here or at another member. For a tombstone: what the removal was based on, which
@@ -69,6 +98,8 @@ pub(crate) struct Lease {
     /// The newest connection to this node that publishes the instance, plus one; 0 if there is none. It stays when
     /// another registration takes the lease over: if that lease ends, this connection becomes the lease again.
     connection: AtomicU64,
+    /// Counts like `last_seen`. Only a held lease has one, and it is set and removed under the lock of the record's leaf.
+    renewal: ArcSwapOption<Renewal>,
 }
 
 impl Lease {
@@ -89,11 +120,11 @@ impl Lease {
     }
 
     pub(crate) fn is_held(&self) -> bool {
-        self.held.load(Ordering::Relaxed)
+        self.held.load(Ordering::Acquire)
     }
 
     pub(crate) fn set_held(&self, held: bool) {
-        self.held.store(held, Ordering::Relaxed);
+        self.held.store(held, Ordering::Release);
     }
 
     pub(crate) fn interval_ms(&self) -> u32 {
@@ -157,11 +188,36 @@ impl Lease {
 
     /// Starts a new lease, or ends this one, whatever was seen before.
     pub(crate) fn reset_to(&self, seen: MonotonicMs) {
+        self.leave_renewal();
         self.last_seen.store(seen.0, Ordering::Release);
     }
 
     pub(crate) fn last_seen(&self) -> MonotonicMs {
-        MonotonicMs(self.last_seen.load(Ordering::Acquire))
+        // In this order, because a lease takes the time over before it leaves its renewal.
+        let shared = self.renewed_together().unwrap_or_default();
+        shared.max(MonotonicMs(self.last_seen.load(Ordering::Acquire)))
+    }
+
+    /// Returns the time of the renewal that it shares with other leases.
+    pub(crate) fn renewed_together(&self) -> Option<MonotonicMs> {
+        self.is_held()
+            .then(|| self.renewal.load().as_ref().map(|it| it.seen()))?
+    }
+
+    pub(crate) fn join_renewal(&self, renewal: &Arc<Renewal>) {
+        if !self.renewal.load().as_ref().is_some_and(|it| Arc::ptr_eq(it, renewal)) {
+            self.leave_renewal();
+            self.renewal.store(Some(renewal.clone()));
+        }
+    }
+
+    /// Keeps the time of its renewal, and gets no later one.
+    pub(crate) fn leave_renewal(&self) {
+        if let Some(renewal) = self.renewal.load_full() {
+            self.renew_to(renewal.seen());
+            renewal.forget_digest();
+            self.renewal.store(None);
+        }
     }
 
     pub(crate) fn connection(&self) -> Option<ConnectionId> {
@@ -170,6 +226,9 @@ impl Lease {
 
     /// Sets the connection. The caller holds the lock of the record's leaf.
     pub(crate) fn set_connection(&self, connection: Option<ConnectionId>) {
+        if connection.is_none() {
+            self.leave_renewal();
+        }
         let number = connection.map_or(0, |connection| connection.0.saturating_add(1));
         self.connection.store(number, Ordering::Release);
     }

@@ -5,6 +5,7 @@
 //!
 //! - [`local_writes`]: registrations, beats, edits, deregistrations and ended leases.
 //! - [`publishing`] and [`connection_leases`]: instances whose lease is a client connection.
+//! - [`renewals`]: renews all leases that one member holds in a leaf at once.
 //! - [`replicas`]: addresses that several connections publish.
 //! - [`silent_clients`]: instances whose client does not answer on its connection.
 //! - [`merge`]: writes of other members.
@@ -26,6 +27,7 @@ mod publications;
 pub(crate) mod publishing;
 mod quiet_records;
 pub(crate) mod record;
+mod renewals;
 mod replicas;
 mod silent_clients;
 mod standbys;

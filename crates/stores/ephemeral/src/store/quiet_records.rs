@@ -4,12 +4,20 @@ use super::Store;
 use super::digest::Leaf;
 use super::record::{Record, prefetch};
 use crate::time::MonotonicMs;
+use muster_membership::{Responsibility, View};
 use std::sync::Arc;
 
-/// The longest time for which a record is skipped.
+/// The longest time for which a record without a shared renewal is skipped.
 const QUIET_MS: u64 = 10_000;
+/// After this time without a renewal, the records that share it are checked. Their leases last 30 s.
+const OVERDUE_MS: u64 = 20_000;
 
 impl Leaf {
+    /// Lets a check look at all records within [`QUIET_MS`].
+    pub(super) fn check_all_soon(&mut self, now: MonotonicMs) {
+        self.quiet_until.get_or_insert(MonotonicMs(now.0 + QUIET_MS));
+    }
+
     /// Lets the next check look at a record.
     pub(super) fn watch(&mut self, record: &Arc<Record>) {
         if let Some(place) = self.records[..self.quiet]
@@ -23,36 +31,59 @@ impl Leaf {
 }
 
 impl Store {
-    /// Calls `visit` under the lock of a leaf: for `all` its records, or for those that may need a check. Returns their number.
-    pub(crate) fn check_leaf(
-        &self,
-        index: usize,
-        all: bool,
-        now: MonotonicMs,
-        mut visit: impl FnMut(&Arc<Record>),
-    ) -> usize {
+    /// Calls `visit` under the lock of a leaf, for the records that may need a check. Returns their number.
+    pub(crate) fn check_leaf(&self, index: usize, now: MonotonicMs, mut visit: impl FnMut(&Arc<Record>)) -> usize {
         let leaf = &mut *self.leaves[index].lock();
-        if all || now >= leaf.quiet_until {
-            (leaf.quiet, leaf.quiet_until) = (0, MonotonicMs(now.0 + QUIET_MS));
+        let is_current = |seen: MonotonicMs| now.since_ms(seen) < OVERDUE_MS;
+        let renewals = leaf.renewals.len();
+        leaf.renewals.retain(|(_, renewal)| is_current(renewal.seen()));
+        if leaf.renewals.len() < renewals || leaf.quiet_until.is_some_and(|until| now >= until) {
+            (leaf.quiet, leaf.quiet_until) = (0, None);
         }
         let places = leaf.quiet..leaf.records.len();
         prefetch(&leaf.records[places.clone()]);
+        let (until, mut is_limited) = (leaf.quiet_until.unwrap_or(MonotonicMs(now.0 + QUIET_MS)), false);
         for place in places.clone() {
-            visit(&leaf.records[place]);
-            if is_quiet(&leaf.records[place], leaf.quiet_until) {
+            let record = &leaf.records[place];
+            visit(record);
+            let lease = &record.lease;
+            let is_shared = lease.renewed_together().is_some_and(is_current);
+            // A connection can take a lease without a write.
+            if !is_shared
+                && self.is_held_here(record)
+                && let Some(own) = self.here().and_then(|here| leaf.renewal(here))
+            {
+                own.forget_digest();
+            }
+            // Beats take no lock, so an instance that lives by them is never quiet.
+            let is_calm = lease.is_held() && !lease.has_unreported_beat() && !record.is_timed_out();
+            if !record.is_listed() || is_calm && (is_shared || lease.due(until).is_none()) {
+                is_limited |= record.is_listed() && !is_shared;
                 leaf.records.swap(leaf.quiet, place);
                 leaf.quiet += 1;
             }
         }
+        if is_limited {
+            leaf.check_all_soon(now);
+        }
         places.len()
     }
-}
 
-/// Beats take no lock, so an instance that lives by them is never quiet.
-fn is_quiet(record: &Record, until: MonotonicMs) -> bool {
-    let lease = &record.lease;
-    !record.is_listed()
-        || lease.is_held() && lease.due(until).is_none() && !lease.has_unreported_beat() && !record.is_timed_out()
+    /// Returns the number of instances in a leaf for which this node is responsible.
+    pub(crate) fn count_responsible(&self, index: usize, view: &View) -> usize {
+        if !view.quorum {
+            return 0;
+        }
+        let leaf = &mut *self.leaves[index].lock();
+        let known = leaf.responsible.filter(|(epoch, _)| *epoch == view.epoch);
+        let count = known.map(|(_, count)| count).unwrap_or_else(|| {
+            let listed = leaf.records.iter().filter(|record| record.is_listed());
+            let own = listed.filter(|record| view.responsible_for_hash(record.client_hash) == Responsibility::Here);
+            own.count()
+        });
+        leaf.responsible = Some((view.epoch, count));
+        count
+    }
 }
 
 #[cfg(test)]
@@ -82,7 +113,7 @@ mod tests {
         let twice = |seconds| {
             [(); 2].map(|()| {
                 (0..LEAVES)
-                    .map(|leaf| store.check_leaf(leaf, false, at(seconds), report))
+                    .map(|leaf| store.check_leaf(leaf, at(seconds), report))
                     .sum::<usize>()
             })
         };

@@ -97,6 +97,14 @@ async fn malformed_messages_on_every_route_are_refused_and_change_nothing() {
             }),
         ),
         (
+            Route::EphemeralRenew,
+            encode(&crate::replication::messages::RenewRequest {
+                leaves: vec![u32::MAX],
+                digests: vec![1],
+                age_ms: 0,
+            }),
+        ),
+        (
             Route::EphemeralDigest,
             encode(&DigestRequest {
                 leaves: vec![1; 3],

@@ -12,6 +12,7 @@ mod mass_silence;
 mod merge;
 mod older_members;
 mod random_faults;
+mod renewals;
 mod saved_changes;
 mod sizes;
 mod start;
