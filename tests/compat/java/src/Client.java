@@ -341,12 +341,13 @@ public final class Client {
         String service = "compat-failover-java-" + RUN;
         everywhere.registerInstance(service, GROUP, instance(50));
         everywhere.registerInstance(service, GROUP, instance(51));
-        Watch seen = new Watch(connect(NODES), service, GROUP);
-        Report.eventually("both listed", 10000, () -> seen.has(PORT + 50) && seen.has(PORT + 51));
         for (String node : NODES) {
             NamingService client = connect(node);
             Report.eventually("both on " + node, 10000, () -> listed(client, service, GROUP, 50) && listed(client, service, GROUP, 51));
         }
+        // Only now: this client does not order a push and the answer to its first query, and can call back with the older list last.
+        Watch seen = new Watch(connect(NODES), service, GROUP);
+        Report.eventually("both listed", 10000, () -> seen.has(PORT + 50) && seen.has(PORT + 51));
         Thread.sleep(6000);
 
         String dead = Report.ask("kill");
