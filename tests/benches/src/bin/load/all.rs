@@ -76,7 +76,7 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "deployment",
-        runs: &[("", "deployment --seconds 20 --peers muster,nacos")],
+        runs: &[("", "deployment --seconds 20 --peers muster,nacos,rnacos")],
         label: "",
         columns: &[
             SERVER,
@@ -99,15 +99,16 @@ const PARTS: &[Part] = &[
             ("writes/s", "/per_second"),
             ("p99 ms", "/p99_ms"),
             ("CPU µs a write", "/cpu_us_each"),
-            ("at half load: median ms", "/half_p50_ms"),
-            ("p99 ms", "/half_p99_ms"),
+            ("at writes/s", "/steady_per_second"),
+            ("median ms", "/steady_p50_ms"),
+            ("p99 ms", "/steady_p99_ms"),
         ],
         plot: Some(1),
     },
     Part {
         name: "configs",
         runs: &[
-            ("1", "config-speed --peers muster,nacos"),
+            ("1", "config-speed --peers muster,nacos,rnacos"),
             ("3", "config-speed --nodes 3"),
         ],
         label: "nodes",
@@ -147,7 +148,7 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "java",
-        runs: &[("", "java --peers muster,nacos")],
+        runs: &[("", "java --peers muster,nacos,rnacos")],
         label: "",
         columns: &[
             SERVER,
