@@ -8,22 +8,40 @@ build() {
   step build cargo build --locked
 }
 
+# One real client for each of these protocols: Nacos's HTTP and UDP, Nacos's gRPC, Eureka and Zipkin.
+gate_clients=(node python-3 eureka-python zipkin-python)
+
 gate() {
-  # One real client for each of these protocols: Nacos's HTTP and UDP, Nacos's gRPC, Eureka and Zipkin.
-  local clients=(node python-3 eureka-python zipkin-python)
-  # The linters leave one core idle. If the installation fails, the step clients tries again and says why.
-  tests/compat/install.sh "${clients[@]}" > /dev/null 2>&1 &
+  # First, because cargo cannot build it beside the other build.
+  step xtask cargo build --locked --package xtask
+  cp target/debug/xtask "$logs/xtask"
+  together build_tests check_files
+  step verify .ci/isolate cargo xtask verify
+  step cluster .ci/isolate cargo xtask marked gate
+  step tutorial .ci/isolate tests/tutorial/run.py "$muster"
+  together real_clients oauth_and_dns
+}
+
+build_tests() {
+  step build cargo test --workspace --locked --no-run
+}
+
+# These steps mostly wait for downloads.
+check_files() {
   step checkers install_checkers
   step scripts .ci/lint/run.py
   step alerts promtool test rules deploy/prometheus/rules_test.yaml deploy/prometheus/rules_1m_test.yaml
   step manifests python3 deploy/check.py
-  step deny cargo xtask deny
-  wait
-  step verify .ci/isolate cargo xtask verify
-  step cluster .ci/isolate cargo xtask marked gate
-  step tutorial .ci/isolate tests/tutorial/run.py "$muster"
-  step clients cargo xtask compat "${clients[@]}" --only steps,config
-  step oauth cargo xtask oauth
+  step deny "$logs/xtask" deny
+  step programs tests/compat/install.sh "${gate_clients[@]}"
+}
+
+real_clients() {
+  step clients cargo xtask compat "${gate_clients[@]}" --only steps,config
+}
+
+oauth_and_dns() {
+  step oauth tests/oauth/run.sh "$muster"
   step dns tests/infra/run.sh "$muster" test_dns
 }
 
@@ -61,6 +79,11 @@ part_optimized() {
 part_faults() {
   step histories .ci/isolate cargo xtask histories
   step power .ci/isolate cargo xtask power
+}
+
+part_instructions() {
+  step valgrind need valgrind:valgrind
+  step instructions .ci/isolate cargo xtask bench --check
 }
 
 part_overload() {
