@@ -90,10 +90,13 @@ part_upgrade() {
 }
 
 part_clients() {
+  build
   step languages install_client_languages
   step clients cargo xtask compat all
   # Clients that tell the server the address of their host are answered on loopback, as with `muster dev`.
   step loopback cargo xtask compat node java go --only steps --listen 127.0.0.1
+  # The step clients has installed the libraries of these examples.
+  step examples .ci/isolate tests/tutorial/clients.py "$muster"
 }
 
 part_logins() {
