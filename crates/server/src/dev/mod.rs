@@ -139,6 +139,8 @@ fn start(flags: &DevFlags) -> anyhow::Result<(Children, File)> {
 /// A second cluster in the same folder would empty the logs of the first one.
 fn lock(folder: &Path) -> anyhow::Result<File> {
     let named = || format!("--data-dir {}", folder.display());
+    // Otherwise each node would warn that others had access to its new folder.
+    muster_runtime::system::make_new_files_private();
     std::fs::create_dir_all(folder).with_context(named)?;
     let file = File::create(folder.join("dev.lock")).with_context(named)?;
     match file.try_lock() {
