@@ -14,7 +14,7 @@ gate_clients=(node python-3 eureka-python zipkin-python)
 gate() {
   # First, because cargo cannot build it beside the other build.
   step xtask cargo build --locked --package xtask
-  cp target/debug/xtask "$logs/xtask"
+  cp target/debug/xtask "$logs/xtask" || true
   together build_tests check_files
   step verify .ci/isolate cargo xtask verify
   step cluster .ci/isolate cargo xtask marked gate

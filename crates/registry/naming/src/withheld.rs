@@ -44,8 +44,9 @@ pub fn as_stored(instance: &Instance) -> Cow<'_, Instance> {
 
 /// Removes from a registration what its caller has copied from a withheld instance.
 pub(crate) fn remove_echo(instance: &mut Instance) {
-    if let Cow::Owned(stored) = as_stored(instance) {
-        *instance = stored;
+    if instance.metadata.get(KEY).is_some() {
+        instance.enabled = true;
+        instance.metadata = instance.metadata.without_keys_of(&mark(""));
     }
 }
 

@@ -9,6 +9,8 @@ use std::time::{Duration, Instant};
 
 /// How long the instances of a pod that is gone are withheld. A node that starts does not know such pods, so the time has a limit.
 const GONE_FOR: Duration = Duration::from_secs(600);
+/// A watch that works reports the end of a pod within this time.
+const REPORTED_WITHIN: Duration = Duration::from_secs(30);
 /// The most pods that are remembered after they have gone.
 const GONE_MAX: usize = 50_000;
 
@@ -25,8 +27,8 @@ pub enum Trust {
 struct Watch {
     trust: Trust,
     pods: HashMap<u64, Arc<Pod>>,
-    /// The pods whose address may belong to something else by now. Their end withholds nothing.
-    succeeded: HashSet<u64>,
+    /// The pods whose address may belong to something else by now. Their end withholds nothing, unless it comes after that time.
+    succeeded: HashMap<u64, Option<Instant>>,
 }
 
 /// Watches have the numbers from 0.
@@ -42,7 +44,7 @@ impl Table {
         let watch = |_| Watch {
             trust: Trust::Stale,
             pods: HashMap::new(),
-            succeeded: HashSet::new(),
+            succeeded: HashMap::new(),
         };
         Self {
             watches: (0..watches).map(watch).collect(),
@@ -103,7 +105,7 @@ impl Table {
     }
 
     fn note_gone(&mut self, watch: usize, old: &Pod, now: Instant) {
-        if self.watches[watch].succeeded.remove(&old.id) {
+        if self.watches[watch].succeeded.remove(&old.id).is_some() {
             return;
         }
         let pod = Arc::new(Pod {
@@ -132,7 +134,6 @@ impl Table {
             }
             changed.extend(&old.addresses);
         }
-        self.watches[watch].succeeded.retain(|id| listed.contains(id));
         for pod in pods {
             changed.extend(self.set(watch, pod.id, Some(pod), now));
         }
@@ -154,7 +155,7 @@ impl Table {
             let watch = &mut self.watches[*watch];
             // Its end can be reported after its successor has registered.
             if pod.state == Some(PodState::Terminating) || watch.trust != Trust::Current {
-                watch.succeeded.insert(pod.id);
+                watch.succeeded.insert(pod.id, None);
             }
         }
         self.gone.remove(&address).is_some()
@@ -162,6 +163,10 @@ impl Table {
 
     /// Forgets the pods that have been gone for long.
     pub fn expire(&mut self, now: Instant) -> Vec<IpAddr> {
+        for watch in self.watches.iter_mut().filter(|watch| watch.trust == Trust::Current) {
+            let late = now + REPORTED_WITHIN;
+            watch.succeeded.retain(|_, until| now < *until.get_or_insert(late));
+        }
         let expired = self.gone.extract_if(|_, (.., until)| *until <= now);
         expired.map(|(address, _)| address).collect()
     }

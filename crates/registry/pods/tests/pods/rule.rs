@@ -189,3 +189,16 @@ fn each_cluster_of_a_service_keeps_its_last_instances() {
         PodEffect::Kept
     );
 }
+
+#[test]
+fn a_pod_that_has_registered_during_an_interruption_is_withheld_when_it_ends_much_later() {
+    let mut table = table(&[ready(1)]);
+    table.set_trust(0, Trust::Interrupted);
+    table.registered([10, 0, 0, 1].into());
+    table.set_trust(0, Trust::Current);
+    let later = now() + Duration::from_secs(60);
+    table.expire(now());
+    table.expire(later);
+    table.set(0, ready(1).object().id(), None, later);
+    assert_eq!(withheld(&table, &[1, 2]), [1]);
+}

@@ -29,7 +29,7 @@ pub(super) enum Step {
 }
 
 const MISSING: &str = "the home lacks it, or its user may not read it";
-const MANY: &str = "the home has deleted it, together with too many others";
+const DELETED: &str = "the home has deleted it, and the deletion waits for a decision";
 const OLDER: &str = "the home has another state, which may be older";
 
 /// Only a write that the home has made since `progress` changes a copy. `has_history` says whether this site has ever had it.
@@ -44,14 +44,15 @@ pub(super) fn compare(name: &str, own: Option<Head>, has_history: bool, home: St
         (_, State::Present(_)) => Step::Hold(OLDER),
         // Removals from before the first comparison need `--prune`.
         (Some(_), State::Removed(removal)) if progress.seen > 0 && removal.revision > progress.seen => Step::Remove,
-        (Some(_), State::Removed(_) | State::Unknown) => Step::Hold(MISSING),
+        (Some(_), State::Removed(_)) => Step::Hold(DELETED),
+        (Some(_), State::Unknown) => Step::Hold(MISSING),
     }
 }
 
 /// Decides about `count` recent removals together, after which a pattern still matches `left`. `None` while more may follow.
 pub(super) fn removals(count: usize, left: usize, newest_age: Duration) -> Option<Step> {
     match count > left.min(REMOVALS_MAX) {
-        true => Some(Step::Hold(MANY)),
+        true => Some(Step::Hold(DELETED)),
         false => (newest_age >= REMOVED_AFTER).then_some(Step::Remove),
     }
 }
@@ -70,9 +71,9 @@ mod tests {
         };
         for (seen, home, step) in [
             (7, removed(8), Step::Remove),
-            (7, removed(7), Step::Hold(MISSING)),
+            (7, removed(7), Step::Hold(DELETED)),
             (7, State::Unknown, Step::Hold(MISSING)),
-            (0, removed(8), Step::Hold(MISSING)),
+            (0, removed(8), Step::Hold(DELETED)),
         ] {
             let progress = Progress {
                 home: 1,

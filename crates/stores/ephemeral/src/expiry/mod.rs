@@ -156,6 +156,8 @@ async fn check(node: &Node, history: &ResponsibilityHistory, now: MonotonicMs, n
                 .renewed
                 .extend(node.store.renew_own(leaf, now).map(|digest| (leaf as u32, digest)));
             check.responsible += node.store.count_responsible(leaf, &view);
+            // After a write, these two read the whole leaf.
+            checked += node.store.capacity.instances() / LEAVES;
         }
         checked += node.store.check_leaf(leaf, now, |record| {
             if !record.is_listed() {

@@ -27,7 +27,7 @@ const COPY_ABANDONED_MS: u64 = 10_000;
 /// A longer call is about a thousand records or more. Raft must not wait for it, although it uses the same threads.
 const SHORT_CALL_BYTES_MAX: usize = 64 << 10;
 /// From this size on, the same holds for a call that reads parts of the store.
-const LARGE_STORE: usize = 20_000;
+pub(super) const LARGE_STORE: usize = 20_000;
 
 /// Whether the store has loaded its state and may answer clients.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -5,7 +5,7 @@
 
 use super::beats::send_to_all;
 use super::messages::{self, DecodeError, RenewRequest, RenewResponse};
-use super::node::Node;
+use super::node::{LARGE_STORE, Node};
 use crate::store::digest::LEAVES;
 use crate::store::record::Holder;
 use crate::time::MonotonicMs;
@@ -38,15 +38,20 @@ impl Renewals {
             digests,
             age_ms: node.clock.now().age_ms(since),
         };
-        let (body, leaves) = (messages::encode(&request), request.leaves);
+        let (body, mut leaves) = (messages::encode(&request), request.leaves);
         send_to_all(node, Route::EphemeralRenew, &body, move |node, response| {
             let response = response.and_then(|body| messages::decode::<RenewResponse>(body).ok());
             let differing: Option<BTreeSet<u32>> = response.map(|it| it.differing.into_iter().collect());
             let now = node.clock.now();
-            for leaf in leaves {
-                if differing.as_ref().is_none_or(|it| it.contains(&leaf)) {
-                    node.store.renew_singly(leaf as usize, now);
-                }
+            leaves.retain(|leaf| differing.as_ref().is_none_or(|it| it.contains(leaf)));
+            let singly = || {
+                leaves
+                    .iter()
+                    .for_each(|leaf| node.store.renew_singly(*leaf as usize, now))
+            };
+            match leaves.len() * node.store.capacity.instances() / LEAVES < LARGE_STORE {
+                true => singly(),
+                false => muster_runtime::long_work(singly),
             }
         });
     }

@@ -195,7 +195,12 @@ impl Lease {
     pub(crate) fn last_seen(&self) -> MonotonicMs {
         // In this order, because a lease takes the time over before it leaves its renewal.
         let shared = self.renewed_together().unwrap_or_default();
-        shared.max(MonotonicMs(self.last_seen.load(Ordering::Acquire)))
+        shared.max(self.seen_singly())
+    }
+
+    /// As [`Lease::last_seen`], without the shared renewal. It is a plain read.
+    pub(crate) fn seen_singly(&self) -> MonotonicMs {
+        MonotonicMs(self.last_seen.load(Ordering::Acquire))
     }
 
     /// Returns the time of the renewal that it shares with other leases.

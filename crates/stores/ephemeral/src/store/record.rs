@@ -411,7 +411,7 @@ fn service_hash(service: &ServiceKey) -> u64 {
 /// Brings records into the cache of the processor. A loop that takes their locks would wait for one after the other.
 pub(crate) fn prefetch<'a>(records: impl IntoIterator<Item = &'a Arc<Record>>) {
     let read =
-        |record: &Arc<Record>| record.position() ^ record.lease.last_seen().0 ^ u64::from(record.state.is_locked());
+        |record: &Arc<Record>| record.position() ^ record.lease.seen_singly().0 ^ u64::from(record.state.is_locked());
     std::hint::black_box(records.into_iter().fold(0, |sum, record| sum ^ read(record)));
 }
 
@@ -420,7 +420,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_million_records_take_less_than_190_megabytes() {
+    fn a_million_records_take_at_most_192_megabytes() {
         let counters_of_arc = 2 * size_of::<usize>();
         assert!(size_of::<Record>() + counters_of_arc <= 192, "{}", size_of::<Record>());
     }

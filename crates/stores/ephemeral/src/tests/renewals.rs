@@ -42,7 +42,7 @@ async fn an_idle_cluster_neither_reports_nor_reads_the_instances_of_connections(
     }
 }
 
-/// Connections open, end without a release, and lose their instances to others. With odd seeds, one member knows no renewals.
+/// Connections open, and end without a release. With odd seeds, one member knows no renewals.
 #[tokio::test(start_paused = true)]
 async fn leases_are_renewed_exactly_while_their_connections_are_open() {
     for seed in 0..4 {
@@ -93,5 +93,28 @@ async fn leases_are_renewed_exactly_while_their_connections_are_open() {
             }
         }
         nodes.into_iter().for_each(|node| node.kill(&network));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_connection_that_takes_a_lease_over_joins_the_renewal_of_its_node() {
+    let (nodes, s) = (ready_cluster(&Network::new(), 3).await, service("a"));
+    let ports: Vec<u16> = (1..=200).collect();
+    nodes[0].publish(ConnectionId(1), &s, &ports[..100]);
+    nodes[0].publish(ConnectionId(2), &s, &ports[100..]);
+    nodes[1].publish(ConnectionId(1), &s, &ports[..50]);
+    seconds(20).await;
+    nodes[0].store.end(ConnectionId(2), Ending::Evicted);
+    nodes[1].end(ConnectionId(1));
+    seconds(12).await;
+    nodes[0].publish(ConnectionId(3), &s, &ports[100..]);
+    seconds(60).await;
+    for (node, port) in nodes.iter().flat_map(|node| ports.iter().map(move |port| (node, port))) {
+        let lease = node.store.lease(&s, &key(*port)).unwrap();
+        assert_eq!(
+            (lease.connected_to, lease.idle_ms <= 8_000),
+            (Some(MemberId(1)), true),
+            "{port}"
+        );
     }
 }
