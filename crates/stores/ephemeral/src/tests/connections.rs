@@ -18,16 +18,16 @@ fn with_weight(port: u16, weight: f64) -> Instance {
 }
 
 impl TestNode {
-    fn publish(&self, connection: ConnectionId, service: &ServiceKey, ports: &[u16]) {
+    pub(super) fn publish(&self, connection: ConnectionId, service: &ServiceKey, ports: &[u16]) {
         let instances = ports.iter().map(|port| instance(*port)).collect();
         self.store.publish(connection, service, instances).unwrap();
     }
 
-    fn end(&self, connection: ConnectionId) {
+    pub(super) fn end(&self, connection: ConnectionId) {
         self.store.end(connection, Ending::Closed);
     }
 
-    fn weight(&self, service: &ServiceKey, port: u16) -> Option<f64> {
+    pub(super) fn weight(&self, service: &ServiceKey, port: u16) -> Option<f64> {
         self.store
             .instance(service, &key(port))
             .map(|instance| instance.weight.get())
