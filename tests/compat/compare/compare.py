@@ -13,6 +13,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from http.client import BadStatusLine
 from pathlib import Path
 from string import Template
 from urllib.parse import quote
@@ -22,7 +23,7 @@ import cases
 import servers
 from answers import differences, matches
 from cases import Case, Explanation, Step
-from testkit import send
+from testkit import Answer, send
 
 HERE = Path(__file__).resolve().parent
 PAGE = HERE.parents[2] / "docs/compat.md"
@@ -73,6 +74,16 @@ def request(step: Step, variables: dict[str, str]) -> tuple[str, str, dict[str, 
     return method, quote(path, safe="/?&=%:@,+;"), headers, body
 
 
+def send_to_real(port: int, sent: tuple[str, str, dict[str, str], str | None]) -> Answer:
+    try:
+        return send(port, *sent)
+    except BadStatusLine as error:
+        # Nacos 2.2 answers a wrong password with the status 0.
+        if error.line.split() != ["HTTP/1.1", "0"]:
+            raise
+        return Answer(0, "")
+
+
 def play(case: Case, real: int, ours: int, delay_s: float) -> Outcome:
     name = "c" + secrets.token_hex(4)
     variables = case.variables | {"name": name, "NAME": name.upper(), "token": token("nacos", 3600), "expired": token("nacos", -3600)}
@@ -83,7 +94,7 @@ def play(case: Case, real: int, ours: int, delay_s: float) -> Outcome:
         explanations = step.explanations + case.explanations
         for attempts_left in reversed(range(READ_ATTEMPTS if step.method == "GET" else 1)):
             lines, used = [], set()
-            for part, theirs, mine in differences(send(real, *sent), send(ours, *sent), case.varying):
+            for part, theirs, mine in differences(send_to_real(real, sent), send(ours, *sent), case.varying):
                 if explanation := next((one for one in explanations if matches(part, one.parts)), None):
                     used.add(explanation)
                 else:
