@@ -37,13 +37,16 @@ class KubernetesCase(Case):
             "users": [{"name": "muster", "user": {"token": "muster-token"}}],
         }
         (self.folder / "kubeconfig").write_text(json.dumps(kubeconfig))
-        self.etcd = self.start("etcd", "etcd", "--data-dir=etcd", "--unsafe-no-fsync")
+        self.start_etcd("etcd")
         self.start_api()
         self.api("POST", "/api/v1/namespaces", {"metadata": {"name": "shop"}})
         self.allow("list", "watch")
         role = {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "muster"}
         binding = {"metadata": {"name": "muster"}, "roleRef": role, "subjects": [{"kind": "User", "name": "muster"}]}
         self.api("POST", ROLES.replace("roles", "rolebindings"), binding)
+
+    def start_etcd(self, folder: str) -> None:
+        self.etcd = self.start(folder, "etcd", f"--data-dir={folder}", "--unsafe-no-fsync")
 
     def start_api(self) -> None:
         flags = {

@@ -47,7 +47,7 @@ class Watch(KubernetesCase):
         expect(B)
         self.until([A, B], lambda: self.listed(observer))
         self.assertEqual(self.listed(first, "others"), [MACHINE, OUTSIDE])
-        self.assertIn("<status>OUT_OF_SERVICE</status>", call(first, "/eureka/apps/ORDERS"))
+        self.assertIn("<status>STARTING</status>", call(first, "/eureka/apps/ORDERS"))
         self.assertIn(A, call(first, "/nacos/prometheus"))
         why = ("instance", "why", "orders", f"{A}:80")
         self.assertIn("clients do not see it: its pod shop/a is not ready", self.muster(*why))
@@ -124,6 +124,13 @@ class Watch(KubernetesCase):
         self.start_api()
         expect(B)
         self.set_ready("a")
+        expect(A, B)
+
+        # etcd loses its data under a running API server, whose cache keeps the old pods.
+        self.set_ready("a", False)
+        expect(B)
+        kill(self.etcd)
+        self.start_etcd("emptied")
         expect(A, B)
 
     def test_20000_pods_take_at_most_20_mib_and_irrelevant_updates_change_no_list(self) -> None:

@@ -44,7 +44,7 @@ service:
   type: ClusterIP
   annotations: {}
   # The port for HTTP on each machine. The one for gRPC is 1000 higher, where clients expect it. Empty: 30848 for the type NodePort, and
-  # any ports for LoadBalancer.
+  # any ports for LoadBalancer. With the usual range of node ports, it can be 30000 to 31767.
   nodePort: null
   loadBalancerSourceRanges: []
 

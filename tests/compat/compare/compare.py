@@ -87,7 +87,8 @@ def send_to_real(port: int, sent: tuple[str, str, dict[str, str], str | None]) -
 def play(case: Case, real: int, ours: int, delay_s: float) -> Outcome:
     name = "c" + secrets.token_hex(4)
     variables = case.variables | {"name": name, "NAME": name.upper(), "token": token("nacos", 3600), "expired": token("nacos", -3600)}
-    variables |= {"forged": token("nacos", 3600, b"another key"), "own": token(name, 3600)}
+    # muster refuses a token from before the creation of its user. The age of a token follows from Nacos's lifetime of 18,000 s.
+    variables |= {"forged": token("nacos", 3600, b"another key"), "own": token(name, 18_030)}
     outcome = Outcome(len(case.steps))
     for step in case.steps:
         sent = request(step, variables)

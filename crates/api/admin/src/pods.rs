@@ -36,6 +36,11 @@ pub(crate) fn own_status(admin: &Admin, is_shown: impl Fn(&ServiceKey) -> bool) 
     };
     status.mode = if watches.only_observes { "observe" } else { "on" }.to_owned();
     (status.pods, status.problems) = (watches.pods as u64, watches.problems);
+    status.namespaces = watches
+        .namespaces
+        .into_iter()
+        .map(|(name, pods)| (name, pods as u64))
+        .collect();
     let mut found = Vec::new();
     admin.naming.visit_pod_verdicts(|service, key, verdict| {
         found.extend(is_shown(service).then(|| (service.clone(), key.clone(), verdict.clone())));

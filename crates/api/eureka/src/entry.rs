@@ -124,7 +124,10 @@ impl Entry {
         };
         match (enabled, said) {
             (true, _) if !self.is_usable => Status::Down,
-            (true, _) if !has_weight || self.is_withheld => Status::OutOfService,
+            (true, _) if !has_weight => Status::OutOfService,
+            // Spring takes the status of its own instance for its health, and ignores only this one. Otherwise a pod that probes its
+            // health would never become ready.
+            (true, _) if self.is_withheld => Status::Starting,
             (true, _) => Status::Up,
             (false, Status::Up) => Status::OutOfService,
             (false, said) => said,

@@ -1,6 +1,7 @@
 //! What a node knows about the pods of Kubernetes.
 
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// How the lists of one node follow pods.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
@@ -11,6 +12,8 @@ pub struct PodsStatus {
     pub mode: String,
     /// The number of watched pods that have an address of their own.
     pub pods: u64,
+    /// The namespaces of the setting `pods.namespaces`, each with the number of its pods.
+    pub namespaces: BTreeMap<String, u64>,
     /// A sentence for each watch that fails.
     pub problems: Vec<String>,
     /// The instances whose pods take no calls, as far as the caller may read them.

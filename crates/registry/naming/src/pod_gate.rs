@@ -29,6 +29,8 @@ pub trait Pods: Send + Sync + 'static {
 pub struct PodWatches {
     pub only_observes: bool,
     pub pods: usize,
+    /// Each watched namespace with the number of its pods. Empty if all are watched.
+    pub namespaces: Vec<(String, usize)>,
     /// A sentence for each watch that fails.
     pub problems: Vec<String>,
 }

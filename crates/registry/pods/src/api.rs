@@ -160,9 +160,16 @@ impl Api<'_> {
         }
     }
 
-    /// Checks that the server reaches its etcd. A watch does not tell that, because it is served from a cache.
-    pub(crate) async fn probe(&self) -> Result<(), Error> {
-        self.page("1", "").await.map(drop)
+    /// Checks that the server reaches its etcd, and that etcd has not gone back behind `version`. A watch tells neither, because it is
+    /// served from a cache.
+    pub(crate) async fn probe(&self, version: &str) -> Result<(), Error> {
+        let current = self.page("1", "").await?.metadata.resource_version;
+        match (current.parse::<u64>(), version.parse::<u64>()) {
+            (Ok(current), Ok(known)) if current < known => {
+                Err("etcd has gone back to an earlier state".to_owned().into())
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Passes the events after `version` to `apply`, until the server ends the watch.

@@ -99,9 +99,12 @@ impl Pods for Shared {
     fn status(&self) -> PodWatches {
         let contacts = self.contacts.borrow().clone();
         let watches = contacts.iter().zip(&self.namespaces);
+        let table = self.table.read();
+        let named = self.config.namespaces.iter().cloned().enumerate();
         PodWatches {
             only_observes: self.config.only_observes,
-            pods: self.table.read().pods(),
+            pods: table.pods(),
+            namespaces: named.map(|(watch, name)| (name, table.pods_of(watch))).collect(),
             problems: watches
                 .filter_map(|(it, namespace)| self.problem(it, namespace.as_deref()))
                 .collect(),
@@ -208,7 +211,7 @@ impl Follower {
             let events = api.watch(&from, |event| self.apply(watch, event, &mut version));
             let alive = async {
                 tokio::time::sleep(WATCH_EVERY).await;
-                api.probe().await?;
+                api.probe(&from).await?;
                 self.report(watch, None);
                 Ok(())
             };

@@ -57,6 +57,10 @@ impl Table {
         self.watches.iter().map(|watch| watch.pods.len()).sum()
     }
 
+    pub(crate) fn pods_of(&self, watch: usize) -> usize {
+        self.watches[watch].pods.len()
+    }
+
     /// Returns the pod that has an address, or has had it last.
     pub(crate) fn at(&self, address: IpAddr) -> Option<(&Pod, Trust)> {
         let rank =

@@ -15,7 +15,9 @@ pub(super) async fn examine(members: &[(u64, Client)]) -> (Vec<String>, Vec<Stri
         match answer {
             Ok(status) => {
                 problems.extend(status.problems.iter().map(|it| format!("at member {id}, {it}")));
-                modes.push((id, status.mode.clone()));
+                let namespaces: Vec<_> = status.namespaces.keys().map(String::as_str).collect();
+                let scope = (!namespaces.is_empty()).then(|| format!(" for {}", namespaces.join(" and ")));
+                modes.push((id, format!("{}{}", status.mode, scope.unwrap_or_default())));
                 watching.extend((status.mode != "off").then_some(status));
             }
             // An earlier release does not follow pods.
@@ -28,7 +30,10 @@ pub(super) async fn examine(members: &[(u64, Client)]) -> (Vec<String>, Vec<Stri
             .iter()
             .map(|(id, mode)| format!("{mode} at member {id}"))
             .collect();
-        problems.push(format!("pods.mode is {}: use the same on all", modes.join(", ")));
+        problems.push(format!(
+            "pods.mode is {}: use the same pods.mode and pods.namespaces on all",
+            modes.join(", ")
+        ));
     }
     let Some(status) = watching.iter().min_by_key(|status| status.problems.len()) else {
         return (problems, Vec::new());
@@ -37,9 +42,11 @@ pub(super) async fn examine(members: &[(u64, Client)]) -> (Vec<String>, Vec<Stri
     problems.extend(kept.iter().take(NAMED_MAX).map(|it| sentence(it)));
     let (count, more) = (status.instances.len(), if status.cut { " or more" } else { "" });
     let mut notes = vec![format!(
-        "pods.mode is {}: {} pods are watched, and {count}{more} instances are in pods that take no calls",
+        "pods.mode is {}; watched pods: {}; instances in pods that take no calls: {count}{more}",
         status.mode, status.pods
     )];
+    let empty = status.namespaces.iter().filter(|(_, pods)| **pods == 0);
+    notes.extend(empty.map(|(name, _)| format!("no pod runs in the namespace {name}: check pods.namespaces")));
     notes.extend(others.iter().take(NAMED_MAX).map(|it| sentence(it)));
     (problems, notes)
 }

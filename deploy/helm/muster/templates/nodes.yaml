@@ -32,6 +32,10 @@
     {{- $_ := set $settings "MUSTER_PODS__NAMESPACES" (join "," .) }}
   {{- end }}
 {{- end }}
+{{- $given := .Values.settings | default dict }}
+{{- if and (hasKey $given "MUSTER_PODS__MODE") (not (hasKey $given "MUSTER_PODS__KUBECONFIG")) }}
+  {{- fail "set the value pods.mode instead of settings.MUSTER_PODS__MODE, so that the chart creates the role" }}
+{{- end }}
 {{- /* Helm 4 refuses two variables with the same name, so these values replace those above. */}}
 {{- range $key, $value := .Values.settings }}
   {{- $_ := set $settings $key $value }}

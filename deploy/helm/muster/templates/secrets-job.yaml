@@ -1,5 +1,8 @@
 {{- /* A template cannot generate a secret once: Argo CD renders it without `lookup`, so each sync would replace the key. */}}
 {{- if .Values.generateSecrets }}
+{{- if eq .Values.adminSecret .Values.clusterKeySecret }}
+  {{- fail "generateSecrets needs different names in adminSecret and clusterKeySecret" }}
+{{- end }}
 {{- $name := print (include "muster.name" .) "-secrets" }}
 {{- $hook := dict "helm.sh/hook" "pre-install,pre-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- $before := merge (dict "helm.sh/hook-weight" "-1") $hook | toJson }}

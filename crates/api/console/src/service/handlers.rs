@@ -55,7 +55,7 @@ pub(crate) async fn read(call: &Visit, key: &ServiceKey) -> Result<ServiceSummar
     let missing = overview.state == ServiceState::Missing;
     let missing = if missing { std::slice::from_ref(key) } else { &[] };
     Ok(ServiceSummary {
-        row: row(&overview, &call.naming.namesakes(&call.context, missing)),
+        row: row(call, &overview, &call.naming.namesakes(&call.context, missing)),
         overview,
         silent: silent.into_iter().map(|member| member.0).collect(),
     })

@@ -14,7 +14,7 @@ use muster_http::extract::RawParams;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, NamespaceId, Origin, Resource, ServiceKey, ServiceOrder, ServiceState};
-use muster_naming::{Overview, OverviewQuery, ServiceOverview, ServiceSearch, SubscriptionCounts};
+use muster_naming::{Overview, OverviewQuery, PodEffect, ServiceOverview, ServiceSearch, SubscriptionCounts};
 use muster_operations::subscriber_counts;
 use muster_wire::Refusal;
 use schemars::JsonSchema;
@@ -175,11 +175,11 @@ fn rows(call: &Visit, services: &[ServiceOverview]) -> Vec<ServiceRow> {
     let missing = services.iter().filter(|service| service.state == ServiceState::Missing);
     let missing: Vec<_> = missing.map(|service| service.snapshot.key.clone()).collect();
     let namesakes = call.naming.namesakes(&call.context, &missing);
-    services.iter().map(|service| row(service, &namesakes)).collect()
+    services.iter().map(|service| row(call, service, &namesakes)).collect()
 }
 
 /// One service, with the cause of its state.
-pub(crate) fn row(service: &ServiceOverview, namesakes: &HashMap<ServiceKey, ServiceKey>) -> ServiceRow {
+pub(crate) fn row(call: &Visit, service: &ServiceOverview, namesakes: &HashMap<ServiceKey, ServiceKey>) -> ServiceRow {
     let key = &service.snapshot.key;
     ServiceRow {
         key: key.clone(),
@@ -187,12 +187,29 @@ pub(crate) fn row(service: &ServiceOverview, namesakes: &HashMap<ServiceKey, Ser
         cause: match namesakes.get(key) {
             Some(other) if other.namespace() == key.namespace() => Cause::InGroup(other.group().to_string()),
             Some(other) => Cause::InNamespace(other.namespace().to_string()),
-            None => cause(service),
+            None => pod_cause(call, service).unwrap_or_else(|| cause(service)),
         },
         instances: service.instances,
         subscribers: service.subscribers,
         changed_ms: service.changed_ms(),
     }
+}
+
+/// Names a pod that takes no calls, unless an instance is unhealthy.
+fn pod_cause(call: &Visit, service: &ServiceOverview) -> Option<Cause> {
+    let (snapshot, counts) = (&service.snapshot, service.instances);
+    let mut instances = snapshot.instances.iter().filter(|_| counts.healthy == counts.total);
+    instances.find_map(|instance| {
+        let (verdict, address) = (
+            call.naming.pod_verdict(&snapshot.key, instance)?,
+            instance.key.to_string(),
+        );
+        match verdict.effect {
+            PodEffect::Withheld => Some(Cause::Withheld(address, verdict.to_string())),
+            PodEffect::Kept => Some(Cause::Kept(address, verdict.to_string())),
+            PodEffect::Observed => None,
+        }
+    })
 }
 
 fn cause(service: &ServiceOverview) -> Cause {

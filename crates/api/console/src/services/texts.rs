@@ -22,6 +22,8 @@ sentences! {
     other_namespace(namespace: &str) "exists in namespace {namespace}" "存在于命名空间 {namespace}"
     is_unhealthy(address: &str) "{address} is unhealthy" "{address} 不健康"
     is_disabled(address: &str) "{address} is disabled" "{address} 已下线"
+    is_withheld(address: &str, pod: &str) "{address} is withheld: {pod}" "{address} 已摘除：{pod}"
+    is_kept(address: &str, pod: &str) "{address} stays listed because no other instance is usable: {pod}" "{address} 因没有其他可用实例而保留：{pod}"
     sorted_by(column: &str) "Sort by {column}" "按{column}排序"
     only_in_names(word: &str) "{word} was only compared with names. Words that search elsewhere start with ip:, group:, app:, meta: or is:." "{word} 只与名称进行了匹配。要查询其他内容，请以 ip:、group:、app:、meta: 或 is: 开头。"
     found_in(namespace: &str, services: &str) "{services} in {namespace}" "{namespace} 中有 {services} 个"

@@ -91,6 +91,9 @@ pub(crate) enum Cause {
     SomeUnhealthy(usize),
     Disabled(String),
     SomeDisabled(usize),
+    /// An address, and the state of its pod.
+    Withheld(String, String),
+    Kept(String, String),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -290,7 +293,10 @@ impl ServiceRow {
             Cause::Nothing => return None,
             Cause::InGroup(group) => link("service", &parameters_of([namespace, group, name])),
             Cause::InNamespace(namespace) => link("services", &[("ns", namespace), ("q", name)]),
-            Cause::Unhealthy(address) | Cause::Disabled(address) => link_about("why", service, &[("address", address)]),
+            Cause::Unhealthy(address)
+            | Cause::Disabled(address)
+            | Cause::Withheld(address, _)
+            | Cause::Kept(address, _) => link_about("why", service, &[("address", address)]),
             Cause::UsesSite(_) | Cause::UsesSilentSite(_) => link_about("service", service, &[]),
             Cause::SomeUnhealthy(_) => link_about("service", service, &[("q", "is:unhealthy")]),
             Cause::SomeDisabled(_) => link_about("service", service, &[("q", "is:disabled")]),
@@ -341,6 +347,8 @@ impl Cause {
             Cause::Unhealthy(address) => texts.is_unhealthy(address),
             Cause::SomeUnhealthy(count) => texts.some_unhealthy(*count),
             Cause::Disabled(address) => texts.is_disabled(address),
+            Cause::Withheld(address, pod) => texts.is_withheld(address, pod),
+            Cause::Kept(address, pod) => texts.is_kept(address, pod),
             Cause::SomeDisabled(count) => texts.some_disabled(*count),
         }
     }
