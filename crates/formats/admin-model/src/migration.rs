@@ -127,6 +127,9 @@ pub struct MigrationReport {
     /// The number of people who log in to Nacos through LDAP, and cannot log in to muster because `ldap.url` is not set. The plan names them.
     #[serde(default)]
     pub ldap_users: usize,
+    /// A sentence for each kind of data that muster cannot take over. Its clients need Nacos also when it is safe for all others.
+    #[serde(default)]
+    pub left_behind: Vec<String>,
     /// The conflicts that nobody has resolved yet. They are no reason to keep Nacos.
     #[serde(default)]
     pub conflicts: Vec<Conflict>,

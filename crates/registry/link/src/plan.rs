@@ -9,7 +9,7 @@ use crate::{Error, accounts, configs, status, stored};
 use muster_admin_model::migration::{MigrationPlan, NacosNamespace};
 use muster_auth::{ADMIN_ROLE, Mode, Request};
 use muster_model::{ConfigKey, Instance, ServiceKey};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,6 +20,19 @@ const PASSWORDS_WITHIN: Duration = Duration::from_secs(5);
 
 /// The groups in which Nacos 3 stores one configuration for each entry of its AI registry.
 const AI_GROUPS: [(&str, &str); 2] = [("mcp-server-versions", "MCP servers"), ("agent", "agents")];
+
+/// Names what Nacos keeps in these configurations for its AI registry.
+pub(crate) fn left_behind<'k>(nacos: &Nacos, keys: impl IntoIterator<Item = &'k ConfigKey> + Clone) -> Vec<String> {
+    let notes = AI_GROUPS.iter().filter(|_| nacos.is_v3()).filter_map(|(group, what)| {
+        let count = keys
+            .clone()
+            .into_iter()
+            .filter(|key| key.group.as_str() == *group)
+            .count();
+        (count > 0).then(|| format!("{what} stay behind at Nacos, because muster has no AI registry: {count}"))
+    });
+    notes.collect()
+}
 
 /// Returns the plan, and the accounts of Nacos.
 pub(crate) async fn survey(
@@ -280,18 +293,8 @@ async fn survey_configs(
     if let Some(key) = rows.iter().find_map(|row| row.key().ok()) {
         probe(nacos, &key).await?;
     }
-    for (group, what) in AI_GROUPS.iter().filter(|_| nacos.is_v3()) {
-        let count = rows
-            .iter()
-            .filter(|row| row.group == *group)
-            .map(|row| row.name())
-            .collect::<BTreeSet<_>>()
-            .len();
-        refusals.splice(
-            0..0,
-            (count > 0).then(|| format!("{what} stay behind at Nacos, because muster has no AI registry: {count}")),
-        );
-    }
+    let keys: HashSet<_> = rows.iter().filter_map(|row| row.key().ok()).collect();
+    refusals.splice(0..0, left_behind(nacos, &keys));
     for row in rows {
         let is_known = names.contains_key(&row.name());
         names.entry(row.name()).or_default().insert(row.md5.clone());

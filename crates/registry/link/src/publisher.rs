@@ -67,18 +67,16 @@ async fn follow(node: &Node, shards: &[Shard]) {
     }
 }
 
-/// Publishes a service again if clients without a namespace appear after its last change.
+/// Publishes all services again when the first client without a namespace appears.
 async fn follow_blank(node: &Node, shards: &[Shard]) {
-    let mut known = HashSet::new();
-    loop {
-        let used = blank::used(node);
-        for service in used.difference(&known) {
-            if let Some(shard) = shards.iter().find(|it| it.wanted.lock().contains_key(service)) {
-                shard.changed.add(service.clone(), node.now());
-            }
-        }
-        known = used;
-        sleep(RETRY_EVERY).await;
+    while !blank::has_clients(node) {
+        sleep(RECONNECT_EVERY).await;
+    }
+    for shard in shards {
+        shard
+            .services()
+            .into_iter()
+            .for_each(|service| shard.changed.add(service, node.now()));
     }
 }
 

@@ -3,7 +3,7 @@
 use crate::nacos::Source;
 use crate::peers::Purpose;
 use crate::reader::{CONFIGS, Clients, Config, Reader, SERVICES};
-use crate::{Error, accounts, betas, configs, conflicts, decisions, peers, recheck, stored};
+use crate::{Error, accounts, betas, configs, conflicts, decisions, peers, plan, recheck, stored};
 use futures_util::future::join_all;
 use muster_admin_model::migration::{
     Agreement, Conflict, LinkedConfig, LinkedService, MigrationClient, MigrationReport, Missing, MissingKind, NacosLink,
@@ -131,6 +131,10 @@ fn report(
     if let Some(accounts) = accounts.as_ref().filter(|_| reader.source.has_login()) {
         report.undecided.extend(accounts::undecided(node, accounts));
         report.ldap_users = accounts::ldap_users(node, accounts).len();
+    }
+    let nacos = reader.health.lock().nacos.clone();
+    if let Some(nacos) = nacos {
+        report.left_behind = plan::left_behind(&nacos, reader.configs.lock().keys());
     }
     let is_reachable = reader.health.lock().failure.is_none();
     let ((services, lacking), mut configs) = (services(reader, is_reachable), configs(reader, &report.conflicts));

@@ -27,12 +27,7 @@ pub(crate) fn name_of(service: &ServiceKey) -> String {
 /// Returns the service that the name of a merge base belongs to.
 pub(crate) fn service_of(name: &str) -> Option<ServiceKey> {
     let of_instance = || Some(name.strip_prefix(INSTANCES)?.rsplit_once(' ')?.0);
-    parse_name(name.strip_prefix(SETTINGS).or_else(of_instance)?)
-}
-
-/// The reverse of [`name_of`].
-pub(crate) fn parse_name(name: &str) -> Option<ServiceKey> {
-    let (namespace, rest) = name.split_once('/')?;
+    let (namespace, rest) = name.strip_prefix(SETTINGS).or_else(of_instance)?.split_once('/')?;
     let (group, name) = rest.split_once("@@")?;
     ServiceKey::parse(namespace, group, name).ok()
 }

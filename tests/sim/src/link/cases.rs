@@ -137,10 +137,23 @@ impl Stage {
             seen.contains("127.3.0.3") && listed()? == 2,
             "its callers get the instances of muster: {seen}"
         );
-        nacos.lock().disconnect(&id);
+        let (context, new) = (self.cluster.context(), service_in("public", GROUP, "new"));
         naming
-            .deregister(&self.cluster.context(), &service, &key("127.3.0.3:80"), Kind::Ephemeral)
+            .register(&context, &new, instance("127.3.0.3:80", Kind::Ephemeral))
             .await?;
+        wait(3).await;
+        let asked = json!({"namespace": "", "groupName": GROUP, "serviceName": "new", "subscribe": true});
+        let (_, seen) = nacos.lock().grpc(&id, "SubscribeServiceRequest", &asked);
+        ensure!(
+            seen.contains("127.3.0.3"),
+            "they also find a service that has never been at Nacos: {seen}"
+        );
+        nacos.lock().disconnect(&id);
+        for service in [&service, &new] {
+            naming
+                .deregister(&self.cluster.context(), service, &key("127.3.0.3:80"), Kind::Ephemeral)
+                .await?;
+        }
         wait(3).await;
         ensure!(listed()? == 0, "its copy leaves with it");
         Ok(())

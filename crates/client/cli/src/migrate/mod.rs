@@ -36,13 +36,12 @@ pub(crate) async fn run(command: MigrateCommand, client: &Client, output: &mut O
         MigrateCommand::Move { clients, force } => moves::run(Side::Muster, &clients, force, client, output).await,
         MigrateCommand::Back(clients) => moves::run(Side::Nacos, &clients, false, client, output).await,
         MigrateCommand::Finish { force } => {
-            // They end with the link.
-            let conflicts = client.migration_report().await.map(|report| report.conflicts);
+            // Nothing names these any more after the end of the link.
+            let report = client.migration_report().await.unwrap_or_default();
             client.finish_migration(force).await?;
+            let conflicts = report.conflicts.iter().map(print::conflict);
             conflicts
-                .iter()
-                .flatten()
-                .map(print::conflict)
+                .chain(report.left_behind.clone())
                 .for_each(crate::output::note);
             output.done("the link is removed")
         }

@@ -3,7 +3,8 @@
 use crate::output::{Output, Table, counted, or_dash};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use muster_sdk::migration::{
-    Agreement, Conflict, EurekaPeer, MigrationClient, MigrationPlan, MigrationReport, NacosLink, Side, Undecided,
+    Agreement, Conflict, EurekaPeer, MigrationClient, MigrationPlan, MigrationReport, MissingKind, NacosLink, Side,
+    Undecided,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -83,10 +84,13 @@ pub(super) fn plan(plan: &MigrationPlan, output: &mut Output) -> anyhow::Result<
 
 /// Prints the services and configurations that need a look, or `all`.
 pub(super) fn differences(link: &NacosLink, all: bool, output: &mut Output) -> anyhow::Result<()> {
-    let services: Vec<_> = link
-        .services
-        .iter()
-        .filter(|it| all || it.state == Agreement::Differs)
+    // If muster lacks something, a comparison that has just failed can be the reason.
+    let is_shown = |kind, state, note: &Option<String>| {
+        all || state == Agreement::Differs || note.is_some() && link.missing.iter().any(|it| it.kind == kind)
+    };
+    let services = link.services.iter();
+    let services: Vec<_> = services
+        .filter(|it| is_shown(MissingKind::Services, it.state, &it.note))
         .collect();
     let mut table = Table::new(&["SERVICE", "STATE", "AT NACOS", "AT MUSTER", "PERSISTENT", "NOTE"]);
     for it in &services {
@@ -106,7 +110,7 @@ pub(super) fn differences(link: &NacosLink, all: bool, output: &mut Output) -> a
     }
     let configs = link.configs.iter();
     let configs: Vec<_> = configs
-        .filter(|it| all || it.state == Agreement::Differs || it.lost_version.is_some())
+        .filter(|it| is_shown(MissingKind::Configs, it.state, &it.note) || it.lost_version.is_some())
         .collect();
     let mut table = Table::new(&["CONFIGURATION", "STATE", "NOTE"]);
     for it in &configs {
@@ -166,10 +170,18 @@ pub(super) fn status(report: &MigrationReport, all: bool, output: &mut Output) -
             link.version, link.delay_ms
         ),
     })?;
+    let when = if link.error.is_some() {
+        " when Nacos was last read"
+    } else {
+        ""
+    };
     let equal = link.services.iter().filter(|it| it.state == Agreement::Equal).count();
-    output.line(&format!("services: {equal} of {} equal", link.services.len()))?;
+    output.line(&format!("services: {equal} of {} equal{when}", link.services.len()))?;
     let equal = link.configs.iter().filter(|it| it.state == Agreement::Equal).count();
-    output.line(&format!("configurations: {equal} of {} equal", link.configs.len()))?;
+    output.line(&format!(
+        "configurations: {equal} of {} equal{when}",
+        link.configs.len()
+    ))?;
     let (nacos, muster) = link
         .services
         .iter()
@@ -200,16 +212,16 @@ pub(super) fn status(report: &MigrationReport, all: bool, output: &mut Output) -
             report.ldap_users
         )
     });
-    output.line(&match (link.missing.is_empty(), &locked_out) {
-        (true, None) => "safe to switch Nacos off".to_owned(),
-        (true, Some(locked_out)) => format!("safe to switch Nacos off, except that {locked_out}"),
+    let mut exceptions: Vec<_> = locked_out.into_iter().chain(report.left_behind.clone()).collect();
+    output.line(&match (link.missing.is_empty(), exceptions.is_empty()) {
+        (true, true) => "safe to switch Nacos off".to_owned(),
+        (true, false) => format!(
+            "safe to switch Nacos off, except that {}",
+            std::mem::take(&mut exceptions).join("; and that ")
+        ),
         (false, _) => "Nacos is still needed:".to_owned(),
     })?;
-    for reason in report
-        .reasons(|_| true)
-        .into_iter()
-        .chain(locked_out.filter(|_| !link.missing.is_empty()))
-    {
+    for reason in report.reasons(|_| true).into_iter().chain(exceptions) {
         output.line(&format!("- {reason}"))?;
     }
     Ok(())
