@@ -127,13 +127,12 @@ spec:
     - name: orders
       image: localhost/muster
       imagePullPolicy: Never
-      command: [sh, -c, "exec muster instance register orders $POD_IP:80"]
+      command: [sh, -c, "until muster login nacos < /login/password; do sleep 1; done; exec muster instance register orders $POD_IP:80"]
       env:
         - {{ name: POD_IP, valueFrom: {{ fieldRef: {{ fieldPath: status.podIP }} }} }}
         - {{ name: MUSTER_SERVER, value: "https://{ADDRESS}:8848" }}
         - {{ name: MUSTER_CA, value: /login/ca.crt }}
-        - {{ name: MUSTER_USERNAME, value: nacos }}
-        - {{ name: MUSTER_PASSWORD, valueFrom: {{ secretKeyRef: {{ name: login, key: password }} }} }}
+        - {{ name: HOME, value: /tmp }}
       volumeMounts: [{{ name: login, mountPath: /login }}]
       readinessProbe: {{ exec: {{ command: [test, -e, /tmp/ready] }}, periodSeconds: 2, timeoutSeconds: 10 }}
       lifecycle: {{ preStop: {{ sleep: {{ seconds: 100 }} }} }}
@@ -159,6 +158,7 @@ def until(what, happens):
     end = time.monotonic() + SECONDS_MAX
     while not (result := happens()):
         if time.monotonic() > end:
+            subprocess.run("kubectl get pods,events --all-namespaces; tail -n 5 *.log", shell=True)
             sys.exit(f"not within {SECONDS_MAX} s: {what}")
         time.sleep(0.2)
     return result
@@ -343,7 +343,7 @@ def check_application():
     # The further checks need a pod that stays.
     run("kubectl", "delete", "pod", "--namespace=shop", "orders", "--force")
     run("kubectl", "apply", "-f", "-", text=APPLICATION)
-    until("the application runs", lambda: succeeds("kubectl", "exec", "--namespace=shop", "orders", "--", "touch", "/tmp/ready"))
+    until("the application runs", lambda: succeeds("kubectl", "exec", "--namespace=shop", "orders", "--", "muster", "cluster", "status"))
     print("ok: an application", flush=True)
 
 
