@@ -178,7 +178,7 @@ def create_keys():
     openssl(*new, "-keyout", "ca.key", "-out", "ca.crt", "-subj", "/CN=ca")
     names = f"subjectAltName=DNS:kubernetes.default.svc,IP:{API},IP:127.0.0.1"
     signed = ["-CA", "ca.crt", "-CAkey", "ca.key"]
-    openssl(*new, *signed, "-keyout", "api.key", "-out", "api.crt", "-subj", "/CN=api", "-addext", names)
+    openssl(*new, *signed, "-keyout", "api.key", "-out", "api.crt", "-subj", "/CN=api", "-addext", names, "-addext", "basicConstraints=CA:FALSE")
     openssl(*new, *signed, "-keyout", "admin.key", "-out", "admin.crt", "-subj", "/O=system:masters/CN=admin")
     openssl("ecparam", "-genkey", "-name", "prime256v1", "-noout", "-out", "pods.key")
     cluster = {"server": "https://127.0.0.1:6443", "certificate-authority": "ca.crt"}
