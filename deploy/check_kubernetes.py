@@ -135,8 +135,9 @@ spec:
         - {{ name: HOME, value: /tmp }}
       volumeMounts: [{{ name: login, mountPath: /login }}]
       readinessProbe: {{ exec: {{ command: [test, -e, /tmp/ready] }}, periodSeconds: 2, timeoutSeconds: 10 }}
-      lifecycle: {{ preStop: {{ sleep: {{ seconds: 100 }} }} }}
-  terminationGracePeriodSeconds: 110
+      # The further checks run their commands in the terminating pod.
+      lifecycle: {{ preStop: {{ sleep: {{ seconds: 3600 }} }} }}
+  terminationGracePeriodSeconds: 3610
   volumes: [{{ name: login, secret: {{ secretName: login }} }}]
 """
 
@@ -340,10 +341,6 @@ def check_application():
     expect("clients use it")
     run("kubectl", "delete", "pod", "--namespace=shop", "orders", "--wait=false")
     expect("its pod shop/orders is terminating")
-    # The further checks need a pod that stays.
-    run("kubectl", "delete", "pod", "--namespace=shop", "orders", "--force")
-    run("kubectl", "apply", "-f", "-", text=APPLICATION)
-    until("the application runs", lambda: succeeds("kubectl", "exec", "--namespace=shop", "orders", "--", "muster", "cluster", "status"))
     print("ok: an application", flush=True)
 
 
