@@ -135,8 +135,9 @@ spec:
         - {{ name: HOME, value: /tmp }}
       volumeMounts: [{{ name: login, mountPath: /login }}]
       readinessProbe: {{ exec: {{ command: [test, -e, /tmp/ready] }}, periodSeconds: 2, timeoutSeconds: 10 }}
-      lifecycle: {{ preStop: {{ sleep: {{ seconds: 100 }} }} }}
-  terminationGracePeriodSeconds: 110
+      # The further checks run their commands in the terminating pod.
+      lifecycle: {{ preStop: {{ sleep: {{ seconds: 3600 }} }} }}
+  terminationGracePeriodSeconds: 3610
   volumes: [{{ name: login, secret: {{ secretName: login }} }}]
 """
 
@@ -178,7 +179,7 @@ def create_keys():
     openssl(*new, "-keyout", "ca.key", "-out", "ca.crt", "-subj", "/CN=ca")
     names = f"subjectAltName=DNS:kubernetes.default.svc,IP:{API},IP:127.0.0.1"
     signed = ["-CA", "ca.crt", "-CAkey", "ca.key"]
-    openssl(*new, *signed, "-keyout", "api.key", "-out", "api.crt", "-subj", "/CN=api", "-addext", names)
+    openssl(*new, *signed, "-keyout", "api.key", "-out", "api.crt", "-subj", "/CN=api", "-addext", names, "-addext", "basicConstraints=CA:FALSE")
     openssl(*new, *signed, "-keyout", "admin.key", "-out", "admin.crt", "-subj", "/O=system:masters/CN=admin")
     openssl("ecparam", "-genkey", "-name", "prime256v1", "-noout", "-out", "pods.key")
     cluster = {"server": "https://127.0.0.1:6443", "certificate-authority": "ca.crt"}
@@ -340,10 +341,6 @@ def check_application():
     expect("clients use it")
     run("kubectl", "delete", "pod", "--namespace=shop", "orders", "--wait=false")
     expect("its pod shop/orders is terminating")
-    # The further checks need a pod that stays.
-    run("kubectl", "delete", "pod", "--namespace=shop", "orders", "--force")
-    run("kubectl", "apply", "-f", "-", text=APPLICATION)
-    until("the application runs", lambda: succeeds("kubectl", "exec", "--namespace=shop", "orders", "--", "muster", "cluster", "status"))
     print("ok: an application", flush=True)
 
 
