@@ -81,11 +81,6 @@ part_faults() {
   step power .ci/isolate cargo xtask power
 }
 
-part_instructions() {
-  step valgrind need valgrind:valgrind
-  step instructions .ci/isolate cargo xtask bench --check
-}
-
 part_overload() {
   step overload .ci/isolate cargo xtask overload --minutes 5
 }

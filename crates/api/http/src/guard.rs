@@ -54,8 +54,14 @@ pub(crate) struct Route {
 }
 
 impl Route {
-    pub(crate) fn all(api: &Arc<Api>) -> impl Iterator<Item = Self> {
-        api.endpoints.iter().enumerate().flat_map(move |(index, endpoint)| {
+    /// Returns the routes of the endpoints for which `is_wanted` holds.
+    pub(crate) fn of(api: &Arc<Api>, is_wanted: fn(&Endpoint) -> bool) -> impl Iterator<Item = Self> {
+        let wanted = api
+            .endpoints
+            .iter()
+            .enumerate()
+            .filter(move |(_, endpoint)| is_wanted(endpoint));
+        wanted.flat_map(move |(index, endpoint)| {
             endpoint.paths().map(move |path| Self {
                 api: api.clone(),
                 index,

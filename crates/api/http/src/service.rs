@@ -104,8 +104,9 @@ impl Routing {
         let prefix = &server.config.prefix;
         // A prefix is plain text, also if it looks like a parameter of axum.
         let escaped = prefix.replace('{', "{{").replace('}', "}}");
-        let routes = || apis.iter().flat_map(Route::all);
-        let router = routes()
+        let router = apis
+            .iter()
+            .flat_map(|api| Route::of(api, |_| true))
             .fold(Router::new().without_v07_checks(), |router, route| {
                 router.route(&route.api.full_path(&escaped, route.path), guarded(&guard, route))
             })
@@ -115,7 +116,9 @@ impl Routing {
             })
             .fallback(|guard, client, request| reject(Rejection::NoSuchPath, guard, client, request))
             .with_state(guard.clone());
-        let shortcuts = routes().filter(|route| route.endpoint().is_shortcut);
+        let shortcuts = apis
+            .iter()
+            .flat_map(|api| Route::of(api, |endpoint| endpoint.is_shortcut));
         let with_path = |route: Route| (route.api.full_path(prefix, route.path), route);
         Self {
             shortcuts: shortcuts.map(with_path).collect(),

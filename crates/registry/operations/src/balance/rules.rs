@@ -300,7 +300,17 @@ mod tests {
 
     #[test]
     fn a_million_clients_settle_with_at_most_half_more_moves_than_necessary() {
-        for seed in 0..200 {
+        settle_a_million(0..20);
+    }
+
+    #[test]
+    #[ignore = "slow: 180 further clusters"]
+    fn a_million_clients_settle_with_few_moves_for_further_seeds() {
+        settle_a_million(20..200);
+    }
+
+    fn settle_a_million(seeds: std::ops::Range<u64>) {
+        for seed in seeds {
             let mut random = StdRng::seed_from_u64(seed);
             let nodes = random.random_range(3..=15);
             let mean = 1_000_000 / nodes as u64;

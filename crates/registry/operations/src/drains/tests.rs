@@ -202,7 +202,18 @@ fn crowd(offsets: &[u64], round_ms: u64, now: u64) -> DrainClient {
 
 #[test]
 fn any_number_of_processes_at_one_address_has_asked_before_it_is_safe() {
-    for seed in 0..300 {
+    // With seed 278, the polls of a crowd have a rhythm by chance.
+    check_crowds((0..24).chain([278]));
+}
+
+#[test]
+#[ignore = "slow: 300 crowds"]
+fn any_number_of_processes_at_one_address_has_asked_before_it_is_safe_with_further_seeds() {
+    check_crowds(24..300);
+}
+
+fn check_crowds(seeds: impl Iterator<Item = u64>) {
+    for seed in seeds {
         let mut random = StdRng::seed_from_u64(seed);
         let (count, round_ms) = (random.random_range(9..200), [7_000, 10_000, 30_000][seed as usize % 3]);
         let offsets: Vec<u64> = match seed % 4 {

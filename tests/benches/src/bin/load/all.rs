@@ -76,7 +76,7 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "deployment",
-        runs: &[("", "deployment --seconds 20 --peers muster,nacos,rnacos")],
+        runs: &[("", "deployment --seconds 20 --peers muster,nacos")],
         label: "",
         columns: &[
             SERVER,
@@ -99,16 +99,15 @@ const PARTS: &[Part] = &[
             ("writes/s", "/per_second"),
             ("p99 ms", "/p99_ms"),
             ("CPU µs a write", "/cpu_us_each"),
-            ("at writes/s", "/steady_per_second"),
-            ("median ms", "/steady_p50_ms"),
-            ("p99 ms", "/steady_p99_ms"),
+            ("at half load: median ms", "/half_p50_ms"),
+            ("p99 ms", "/half_p99_ms"),
         ],
         plot: Some(1),
     },
     Part {
         name: "configs",
         runs: &[
-            ("1", "config-speed --peers muster,nacos,rnacos"),
+            ("1", "config-speed --peers muster,nacos"),
             ("3", "config-speed --nodes 3"),
         ],
         label: "nodes",
@@ -148,7 +147,7 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "java",
-        runs: &[("", "java --peers muster,nacos,rnacos")],
+        runs: &[("", "java --peers muster,nacos")],
         label: "",
         columns: &[
             SERVER,
