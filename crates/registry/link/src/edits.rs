@@ -11,6 +11,14 @@ use std::time::{Duration, Instant};
 /// The times after the first edit at which it is made again. An HTTP client leaves half a minute later than one with a connection.
 const REPEATED_AFTER: [Duration; 2] = [Duration::from_secs(150), Duration::from_secs(75)];
 
+/// Returns how long a client must wait before it goes back to Nacos with an edit, if it has registered in muster this long ago.
+///
+/// Nacos forgets the edit 60 to 65 s after the client has left, however often it was made again, unless the client is back by then.
+pub(crate) fn wait_before_return(age: Duration) -> Duration {
+    let (from, until) = (Duration::from_secs(50), Duration::from_secs(72));
+    until.checked_sub(age).filter(|_| age >= from).unwrap_or_default()
+}
+
 #[derive(Clone, PartialEq, Debug)]
 struct Values(Weight, bool, Metadata);
 
@@ -103,6 +111,12 @@ pub(crate) fn edit_of(original: &Instance) -> Instance {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_client_does_not_return_while_nacos_is_about_to_forget_its_edit() {
+        let waits = [10, 49, 50, 62, 72, 600].map(|age| wait_before_return(Duration::from_secs(age)).as_secs());
+        assert_eq!(waits, [0, 0, 22, 10, 0, 0]);
+    }
     use muster_model::{Editor, InstanceEdit, Kind};
     use muster_naming::testing::instance;
 

@@ -2,7 +2,7 @@
 //! both sides get copies of them first.
 
 use crate::copies::ServiceCopies;
-use crate::edits::edit_of;
+use crate::edits::{edit_of, wait_before_return};
 use crate::holds::{HOLD, Reason};
 use crate::nacos::Nacos;
 use crate::nacos::clients::Publication;
@@ -178,11 +178,25 @@ pub(crate) async fn to_nacos(reader: &Reader, ids: &[String]) -> Result<MovedCli
     if !nacos.has_grpc() {
         return Err(Error::failed("Nacos 1 has no gRPC, so these clients cannot use it"));
     }
+    let ephemeral = node.parts.naming.ephemeral();
+    let published = async || {
+        let mut all: Vec<ServiceCopies> = peers::ask_others(node, PeerRequest::Published(ids.to_vec())).await?;
+        all.extend(peers::published(node, ids));
+        Ok::<Vec<_>, Error>(all.iter().filter_map(ServiceCopies::parse).collect())
+    };
+    let mut wait = Duration::ZERO;
+    for (service, instances) in published().await? {
+        for key in instances.iter().map(|it| &it.key) {
+            let is_edited = ephemeral.instance(&service, key).is_some_and(|it| it.edited.is_some());
+            let lease = ephemeral.lease(&service, key).filter(|_| is_edited);
+            let age_ms = lease.map_or(0, |it| node.parts.clock.wall_ms().saturating_sub(it.changed_ms));
+            wait = wait.max(wait_before_return(Duration::from_millis(age_ms)));
+        }
+    }
+    sleep(wait).await;
     let before = peers::all_clients(node).await?;
-    let mut published: Vec<ServiceCopies> = peers::ask_others(node, PeerRequest::Published(ids.to_vec())).await?;
-    published.extend(peers::published(node, ids));
     let mut addresses = Vec::new();
-    for (service, instances) in published.iter().filter_map(ServiceCopies::parse) {
+    for (service, instances) in published().await? {
         reader.with_service(&service, |state| {
             for instance in instances {
                 addresses.push((service.clone(), instance.key.clone()));
@@ -191,7 +205,6 @@ pub(crate) async fn to_nacos(reader: &Reader, ids: &[String]) -> Result<MovedCli
             reader.show(&service, &mut state.holds);
         });
     }
-    let ephemeral = node.parts.naming.ephemeral();
     let edited = |(service, key): &Address| {
         let instance = ephemeral.instance(service, key).filter(|it| it.edited.is_some())?;
         Some((service.clone(), instance))
