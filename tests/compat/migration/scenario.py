@@ -99,6 +99,8 @@ class Migration:
         for port, (one, other) in enumerate(self.directions, 2):
             one.instance("POST", "database", port, ephemeral=False)
             self.wait_for(other, "database", lambda it: it["weight"], {1: 3, port: 1})
+            # Other values before the link has read its copy back could be those of an old edit at Nacos. Then it asks a person.
+            eventually("the link has seen both equal", lambda: self.row("services", "@@database").get("state") == "equal")
             other.instance("PUT", "database", port, ephemeral=False, weight=5)
             self.wait_for(one, "database", lambda it: it["weight"], {1: 3, port: 5})
             eventually("the link has seen both equal", lambda: self.row("services", "@@database").get("state") == "equal")
