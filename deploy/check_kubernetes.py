@@ -282,7 +282,10 @@ def expect_members(ids):
     """Waits until these members vote and are ready."""
 
     def are_ready():
-        members = json.loads(muster("cluster", "status", "--output", "json"))["members"]
+        # The command fails while a member is not ready.
+        command = ["kubectl", "exec", "--namespace=shop", "orders", "--", "muster", "cluster", "status", "--output", "json"]
+        status = subprocess.run(command, capture_output=True)
+        members = json.loads(status.stdout)["members"] if status.returncode == 0 else []
         return [member["id"] for member in members if member["voter"] and member["ready"]] == ids == [member["id"] for member in members]
 
     until(f"the members are {ids}", are_ready)
