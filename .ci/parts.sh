@@ -14,7 +14,7 @@ gate_clients=(node python-3 eureka-python zipkin-python)
 gate() {
   # First, because cargo cannot build it beside the other build.
   step xtask cargo build --locked --package xtask
-  cp target/debug/xtask "$logs/xtask" || true
+  cp target/debug/xtask target/ci/xtask || true
   together build_tests check_files
   step verify .ci/isolate cargo xtask verify
   step cluster .ci/isolate cargo xtask marked gate
@@ -32,7 +32,7 @@ check_files() {
   step scripts .ci/lint/run.py
   step alerts promtool test rules deploy/prometheus/rules_test.yaml deploy/prometheus/rules_1m_test.yaml
   step manifests python3 deploy/check.py
-  step deny "$logs/xtask" deny
+  step deny target/ci/xtask deny
   step programs tests/compat/install.sh "${gate_clients[@]}"
 }
 

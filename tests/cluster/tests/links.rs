@@ -7,8 +7,6 @@
 use anyhow::{Context, ensure};
 use muster_cluster::{Beating, Clients, Holders, Watch, Written, cluster_on_hosts};
 use muster_testkit::{Cluster, Hosts, Spec, always, eventually};
-use serde_json::Value;
-use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::Instant;
 

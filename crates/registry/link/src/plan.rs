@@ -1,6 +1,7 @@
 //! Reads a Nacos cluster, and says what a link with it would do. It changes nothing on either side.
 
 use crate::merge::StoredBase;
+use crate::nacos::ai::left_behind;
 use crate::nacos::clients::Accounts;
 use crate::nacos::{Catalog, Nacos, Session, Source};
 use crate::node::{ClientTls, Node, exported};
@@ -17,22 +18,6 @@ use std::time::Duration;
 const REFUSALS_MAX: usize = 100;
 /// The time for comparing the passwords of Nacos with its default. One takes 60 ms.
 const PASSWORDS_WITHIN: Duration = Duration::from_secs(5);
-
-/// The groups in which Nacos 3 stores one configuration for each entry of its AI registry.
-const AI_GROUPS: [(&str, &str); 2] = [("mcp-server-versions", "MCP servers"), ("agent", "agents")];
-
-/// Names what Nacos keeps in these configurations for its AI registry.
-pub(crate) fn left_behind<'k>(nacos: &Nacos, keys: impl IntoIterator<Item = &'k ConfigKey> + Clone) -> Vec<String> {
-    let notes = AI_GROUPS.iter().filter(|_| nacos.is_v3()).filter_map(|(group, what)| {
-        let count = keys
-            .clone()
-            .into_iter()
-            .filter(|key| key.group.as_str() == *group)
-            .count();
-        (count > 0).then(|| format!("{what} stay behind at Nacos, because muster has no AI registry: {count}"))
-    });
-    notes.collect()
-}
 
 /// Returns the plan, and the accounts of Nacos.
 pub(crate) async fn survey(

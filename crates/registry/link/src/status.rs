@@ -1,9 +1,10 @@
 //! Reports how far the migration is.
 
 use crate::nacos::Source;
+use crate::nacos::ai::left_behind;
 use crate::peers::Purpose;
 use crate::reader::{CONFIGS, Clients, Config, Reader, SERVICES};
-use crate::{Error, accounts, betas, configs, conflicts, decisions, peers, plan, recheck, stored};
+use crate::{Error, accounts, betas, configs, conflicts, decisions, peers, recheck, stored};
 use futures_util::future::join_all;
 use muster_admin_model::migration::{
     Agreement, Conflict, LinkedConfig, LinkedService, MigrationClient, MigrationReport, Missing, MissingKind, NacosLink,
@@ -134,7 +135,7 @@ fn report(
     }
     let nacos = reader.health.lock().nacos.clone();
     if let Some(nacos) = nacos {
-        report.left_behind = plan::left_behind(&nacos, reader.configs.lock().keys());
+        report.left_behind = left_behind(&nacos, reader.configs.lock().keys());
     }
     let is_reachable = reader.health.lock().failure.is_none();
     let ((services, lacking), mut configs) = (services(reader, is_reachable), configs(reader, &report.conflicts));

@@ -1,5 +1,6 @@
 //! The APIs of Nacos 1.x, 2.x and 3.x.
 
+pub(crate) mod ai;
 mod catalog;
 pub(crate) mod clients;
 pub(crate) mod configs;
