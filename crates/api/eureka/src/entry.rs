@@ -125,8 +125,8 @@ impl Entry {
         match (enabled, said) {
             (true, _) if !self.is_usable => Status::Down,
             (true, _) if !has_weight => Status::OutOfService,
-            // Spring takes the status of its own instance for its health, and ignores only this one. Otherwise a pod that probes its
-            // health would never become ready.
+            // Spring reports the status of its own instance as its health. OUT_OF_SERVICE would fail a probe of that health, so the pod
+            // would never become ready. STARTING does not count for the health.
             (true, _) if self.is_withheld => Status::Starting,
             (true, _) => Status::Up,
             (false, Status::Up) => Status::OutOfService,

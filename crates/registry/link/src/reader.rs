@@ -150,7 +150,7 @@ pub(crate) struct Config {
     pub(crate) pending: PendingWrites,
     /// At Nacos.
     pub(crate) md5: Option<String>,
-    /// Whether the last list of Nacos has it.
+    /// Whether the configuration was in the last list that Nacos has returned.
     pub(crate) is_listed: bool,
     pub(crate) is_listened: bool,
     /// Whether its beta release was compared since the link has connected.

@@ -27,7 +27,8 @@ pub enum Trust {
 struct Watch {
     trust: Trust,
     pods: HashMap<u64, Arc<Pod>>,
-    /// The pods whose address may belong to something else by now. Their end withholds nothing, unless it comes after that time.
+    /// The ids of pods at whose address a successor may have registered. When such a pod is gone, its address is not withheld.
+    /// Each entry has the time at which it expires, which is set once the watch works.
     succeeded: HashMap<u64, Option<Instant>>,
 }
 
@@ -153,7 +154,8 @@ impl Table {
         addresses.chain(self.gone.keys()).copied().collect()
     }
 
-    /// Notes a new registration, which the end of an earlier pod at that address must not withhold. Returns whether one has so far.
+    /// Notes a new registration at an address, so that a pod that is gone from there does not withhold the new instance.
+    /// Returns whether the address was withheld for such a pod.
     pub fn registered(&mut self, address: IpAddr) -> bool {
         for (watch, pod) in self.by_address.get(&address).into_iter().flatten() {
             let watch = &mut self.watches[*watch];

@@ -19,7 +19,7 @@ use std::sync::Arc;
 #[derive(Default)]
 pub(crate) struct Renewals {
     digests: BTreeMap<u32, u64>,
-    /// The time of the first one, which is sent for all.
+    /// The time of the oldest renewal in `digests`. The request has only this time for all leaves.
     since: Option<MonotonicMs>,
 }
 

@@ -64,7 +64,7 @@ impl Leaf {
         renewal.renew(digest, seen);
         self.renewals.retain(|(known, _)| *known != holder);
         self.renewals.push((holder, renewal));
-        // A quiet record may have left the renewal, which would never be overdue for it again.
+        // A quiet record may have left this renewal. The check would skip it for as long as the renewal stays current.
         self.check_all_soon(seen);
         Some(digest)
     }
