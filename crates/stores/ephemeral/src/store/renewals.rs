@@ -69,3 +69,39 @@ impl Leaf {
         Some(digest)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::digest::leaf_of;
+    use crate::store::record::key_hash;
+    use crate::tests::cluster::{instance, key, service};
+    use muster_model::{ConnectionId, MemberId};
+    use muster_runtime::{Clock, HybridClock};
+    use std::time::Duration;
+
+    #[test]
+    fn a_lease_follows_its_connection_also_if_its_record_is_not_written() {
+        let hybrid = HybridClock::new(Clock::system());
+        let store = Store::new(MemberId(1), hybrid, 10, Duration::from_secs(600));
+        let (s, at) = (service("a"), |seconds: u64| MonotonicMs((1 << 40) + seconds * 1_000));
+        store.publish(ConnectionId(1), &s, vec![instance(1)], at(0)).1.unwrap();
+        let record = store.record(key_hash(&s, &key(1))).unwrap();
+        // Renews and checks the leaf in these seconds. Returns whether the last check has read the record.
+        let run = |seconds: std::ops::RangeInclusive<u64>| {
+            let (leaf, mut read) = (leaf_of(record.hash), 0);
+            for second in seconds {
+                store.renew_own(leaf, at(second));
+                read = store.check_leaf(leaf, at(second), |it| _ = it.lease.take_unreported_beat());
+            }
+            read > 0
+        };
+        assert!(!run(0..=20));
+        record.lease.set_connection(None);
+        assert!(run(21..=51), "the end of its lease is noticed");
+        assert_eq!(record.lease.last_seen(), at(20));
+        record.lease.set_connection(Some(ConnectionId(1)));
+        run(52..=53);
+        assert_eq!(record.lease.last_seen(), at(53));
+    }
+}
