@@ -5,6 +5,7 @@ use crate::handle::Connections;
 use crate::lifecycle::EndReason;
 use crate::registry::{ConnectionRegistry, REFUSAL_DELAY};
 use crate::{http2, messages, metrics};
+use futures_util::future::BoxFuture;
 use muster_net::listener::listen;
 use muster_net::main_port::ServeGrpc;
 use muster_net::proxies::Arrivals;
@@ -66,7 +67,12 @@ impl GrpcServer {
     }
 
     /// Serves until shutdown, then closes all connections. Running calls have `drain` to end.
-    pub async fn run(self, shutdown: Shutdown, drain: Duration) {
+    pub fn run(self, shutdown: Shutdown, drain: Duration) -> BoxFuture<'static, ()> {
+        // Boxed, so that the checks of the connections are compiled in this crate and with its optimisation (ADR 037).
+        Box::pin(self.serve(shutdown, drain))
+    }
+
+    async fn serve(self, shutdown: Shutdown, drain: Duration) {
         let (registry, tasks, mut arrivals) = (self.registry, self.tasks, self.arrivals);
         messages::register_metrics();
         metrics::register();

@@ -6,6 +6,7 @@ use crate::connections;
 use crate::metrics;
 use crate::service::HttpService;
 use crate::stage::{Node, ServerState, Stage};
+use futures_util::future::BoxFuture;
 use muster_auth::Auth;
 use muster_naming::Naming;
 use muster_net::listener::listen;
@@ -67,7 +68,12 @@ impl HttpServer {
 
     /// Serves until shutdown. Then it accepts no more connections, and those that are open have `drain` to finish their
     /// requests.
-    pub async fn run(self, shutdown: Shutdown, drain: Duration, tasks: Tasks) {
+    pub fn run(self, shutdown: Shutdown, drain: Duration, tasks: Tasks) -> BoxFuture<'static, ()> {
+        // Boxed, so that hyper's server is compiled in this crate and with its optimisation (ADR 037).
+        Box::pin(self.serve(shutdown, drain, tasks))
+    }
+
+    async fn serve(self, shutdown: Shutdown, drain: Duration, tasks: Tasks) {
         let run = |listener, grpc| {
             connections::run(
                 listener,

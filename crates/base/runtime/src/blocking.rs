@@ -6,6 +6,7 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::oneshot;
+use tokio::task::JoinHandle;
 
 /// Niceness of background threads. A busy thread with niceness 0 gets ten times the CPU time of one with 10.
 const BACKGROUND_NICE: i32 = 10;
@@ -53,9 +54,15 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
     if keeps_to_one_thread() {
         return in_place(work).await;
     }
+    let joined = spawn_blocking(Box::new(move || Box::new(work()))).await;
+    let result = joined.map_err(|error| WorkPanicked(error.to_string()))?;
+    Ok(*result.downcast().expect("the work returns this type"))
+}
+
+/// Not generic, because tokio's code for a task would be compiled again for each closure.
+fn spawn_blocking(work: Box<dyn FnOnce() -> Box<dyn Any + Send> + Send>) -> JoinHandle<Box<dyn Any + Send>> {
     #[allow(clippy::disallowed_methods, reason = "this is where blocking work is sent off")]
-    let joined = tokio::task::spawn_blocking(work).await;
-    joined.map_err(|error| WorkPanicked(error.to_string()))
+    tokio::task::spawn_blocking(work)
 }
 
 /// Like [`blocking`], for work that no request waits for. Its thread has a low priority.

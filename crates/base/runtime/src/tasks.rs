@@ -1,6 +1,7 @@
 //! Spawns tasks and ends them.
 
 use std::future::Future;
+use std::pin::Pin;
 use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
@@ -83,6 +84,11 @@ impl Tasks {
 
     /// Spawns a task. It must end by itself, or watch [`Shutdown`].
     pub fn spawn(&self, name: &'static str, kind: TaskKind, task: impl Future<Output = ()> + Send + 'static) {
+        self.spawn_boxed(name, kind, Box::pin(task));
+    }
+
+    /// Not generic, because tokio's code for a task would be compiled again for each type of future.
+    fn spawn_boxed(&self, name: &'static str, kind: TaskKind, task: Pin<Box<dyn Future<Output = ()> + Send>>) {
         let shutdown = self.shutdown.clone();
         let watched = self.tracker.track_future(async move {
             #[allow(clippy::disallowed_methods, reason = "this is where tasks are spawned")]

@@ -10,6 +10,7 @@ use crate::{LoginError, Mode, NAME_BYTES_MAX, PASSWORD_BYTES_MAX};
 use muster_consensus::Level;
 use muster_ldap::{Connection, Entry, fold};
 use std::net::IpAddr;
+use std::pin::Pin;
 use std::time::{Duration, Instant};
 use tokio::time::{sleep_until, timeout_at};
 
@@ -160,7 +161,16 @@ impl Auth {
         Ok(verdict)
     }
 
-    async fn ask_now(&self, ldap: &Ldap, attempt: &Attempt<'_>) -> Result<Verdict, LoginError> {
+    /// Boxed, so that the LDAP client is not compiled again in each crate that has a login (ADR 037).
+    fn ask_now<'a>(
+        &'a self,
+        ldap: &'a Ldap,
+        attempt: &'a Attempt<'_>,
+    ) -> Pin<Box<dyn Future<Output = Result<Verdict, LoginError>> + Send + 'a>> {
+        Box::pin(self.search_and_bind(ldap, attempt))
+    }
+
+    async fn search_and_bind(&self, ldap: &Ldap, attempt: &Attempt<'_>) -> Result<Verdict, LoginError> {
         let (inner, at) = (&self.inner, self.inner.clock.now());
         let mut connection = ldap.connect().await?;
         let Some(entry) = connection.find(attempt.name).await? else {

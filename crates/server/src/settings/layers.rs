@@ -168,7 +168,7 @@ impl Layers {
     /// # Errors
     /// [`LoadError::Settings`] with all wrong settings.
     pub fn load(&self) -> Result<Settings, LoadError> {
-        let (settings, mut problems) = match self.figment.extract() {
+        let (settings, mut problems) = match extract(&self.figment) {
             Ok(settings) => (settings, Vec::new()),
             Err(_) => self.load_each(),
         };
@@ -215,8 +215,7 @@ impl Layers {
             let text = show(&key, &value);
             let load = |value: &Value| {
                 let with_value = correct.clone().merge((key.as_str(), value));
-                let loaded = with_value.extract().map_err(Box::new)?;
-                Ok::<(Settings, _), Box<figment::Error>>((loaded, with_value))
+                extract(&with_value).map(|loaded| (loaded, with_value))
             };
             let loaded = load(&value).or_else(|error| {
                 let respelled = spelling::respell(&value, &error.kind, self.resolve);
@@ -242,6 +241,11 @@ impl Layers {
             .find_metadata(key)
             .map_or_else(|| "unset".to_owned(), |metadata| metadata.name.to_string())
     }
+}
+
+/// `Figment::extract` would compile figment's support for its own types into each section, which is half a megabyte.
+fn extract(figment: &Figment) -> Result<Settings, Box<figment::Error>> {
+    Ok(figment.find_value("")?.deserialize()?)
 }
 
 /// All values with their keys, such as `http.prefix`.

@@ -8,6 +8,7 @@ use crate::raft::{current, current_term};
 use crate::vote_relay;
 use crate::wire::{self, Hello, HelloResponse, Operation, Outcome, Readmit, Request, Response};
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use muster_model::MemberId;
 use muster_transport::{Boxed, Handler, HandlerError};
 use std::sync::{Arc, Weak};
@@ -35,7 +36,17 @@ impl Node {
     ///
     /// # Errors
     /// [`ProposeError::NoLeader`] at the deadline, and the others.
-    pub(crate) async fn ask_leader(
+    pub(crate) fn ask_leader(
+        &self,
+        operation: Operation,
+        deadline: Instant,
+        retry: Retry,
+    ) -> BoxFuture<'_, Result<Outcome, ProposeError>> {
+        // Boxed, so that it is not compiled again in each crate that reads or writes through Raft (ADR 037).
+        Box::pin(self.ask_until_done(operation, deadline, retry))
+    }
+
+    async fn ask_until_done(
         &self,
         operation: Operation,
         deadline: Instant,

@@ -21,6 +21,7 @@ use crate::state_machine::StateMachine;
 use crate::status::Status;
 use crate::term_limit::TermLimit;
 use crate::{bootstrap, disk_task, doubt_task, health_task, heartbeat_task, metrics, state_check, status_task};
+use futures_util::future::BoxFuture;
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
 use muster_storage::{Sync, random_id};
 use muster_transport::{Affiliation, Route, Transport};
@@ -39,7 +40,19 @@ impl Consensus {
     ///
     /// # Errors
     /// There are no founders, `machine` has a state although the log is empty, or the disk fails.
-    pub async fn start(
+    pub fn start(
+        files: Files,
+        config: Config,
+        transport: Arc<dyn Transport>,
+        machine: Arc<dyn StateMachine>,
+        clock: Clock,
+        tasks: &Tasks,
+    ) -> BoxFuture<'_, Result<Self, StartError>> {
+        // Boxed, so that Raft is compiled in this crate and with its optimisation (ADR 037).
+        Box::pin(Self::recover_and_join(files, config, transport, machine, clock, tasks))
+    }
+
+    async fn recover_and_join(
         files: Files,
         config: Config,
         transport: Arc<dyn Transport>,
