@@ -10,7 +10,7 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target,sharing=locked \
     deploy/build.sh /out
 
-# `docker build --target debug --output .` writes the debug information.
+# `docker build --target debug --output .` writes the symbols of the program.
 FROM scratch AS debug
 COPY --from=build /out/muster.debug /
 

@@ -1,7 +1,8 @@
 #!/bin/sh
 # deploy/build.sh [FOLDER]: builds the program for production and writes `muster` and `muster.debug` to FOLDER.
 #
-# `muster` has no debug information. Debuggers and backtraces find it in `muster.debug` if both are in the same folder.
+# `muster` has no symbols. Debuggers and backtraces find them in `muster.debug` if both are in the same folder.
+# CARGO_PROFILE_RELEASE_DEBUG=line-tables-only adds the numbers of the lines to that file.
 #
 # TARGET=x86_64-unknown-linux-musl builds a program that needs no libraries of the system, as `cargo xtask dist --static` does. This needs
 # musl-gcc, which Debian has in the package musl-tools, and `rustup target add x86_64-unknown-linux-musl`.
@@ -12,8 +13,8 @@ case ${TARGET:-} in
   # jemalloc's background threads do not work with musl. The last value of an option counts.
   *musl) export JEMALLOC_SYS_WITH_MALLOC_CONF=background_thread:false ;;
 esac
-cargo build --profile dist --locked --package muster-server --features dist ${TARGET:+--target "$TARGET"}
-built=target/${TARGET:+$TARGET/}dist/muster
+cargo build --release --locked --package muster-server --features dist ${TARGET:+--target "$TARGET"}
+built=target/${TARGET:+$TARGET/}release/muster
 mkdir -p "$folder"
 objcopy --only-keep-debug "$built" "$folder/muster.debug"
 objcopy --strip-all --add-gnu-debuglink="$folder/muster.debug" "$built" "$folder/muster"

@@ -34,7 +34,7 @@ for system in "$@"; do
   esac
   rm -rf "${folder:?}/$system"
   # The program as it is shipped. Without optimization, an emulated node is too slow for the timeouts of real clients.
-  deploy/cross.sh dist "$folder/$system" "$system"
+  deploy/cross.sh release "$folder/$system" "$system"
   # Builds the driver of the clients now, so that the compiler does not starve running nodes.
   cargo xtask compat --help > /dev/null
   SYSTEM=$system ARCHIVE=$(echo "$folder/$system"/muster-*) WINEPREFIX=$folder/wine PYTHONPATH=$PWD/tests/testkit \

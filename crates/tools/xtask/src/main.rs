@@ -29,7 +29,7 @@ mod steps;
 mod suites;
 mod upgrade;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -220,17 +220,23 @@ fn bench(rest: &[String]) -> anyhow::Result<()> {
     if !names.contains(name) {
         bail!("no benchmark {name:?}; there are {}", names.join(", "));
     }
-    let run = format!("run --profile dist --locked --package muster-benches --bin {name} --");
-    let build = "build --profile dist --locked --package muster-server --features dist";
-    // `MUSTER_BIN` names a server that is built already.
-    let build = std::env::var_os("MUSTER_BIN")
-        .is_none()
-        .then(|| Step::cargo("build", build));
-    let steps = build
-        .into_iter()
-        .chain([Step::cargo("bench", &run).with(arguments)])
-        .collect();
-    run_all(steps, true)
+    // One build for both programs, which then share their libraries. `MUSTER_BIN` names a server that is built already.
+    let mut build = format!("build --release --locked --package muster-benches --bin {name}");
+    let server = std::env::var_os("MUSTER_BIN").map(PathBuf::from).unwrap_or_else(|| {
+        build += " --package muster-server --bin muster --features muster-server/dist";
+        root().join("target/release/muster")
+    });
+    let target = root().join("target");
+    let built = cargo::cargo()
+        .args(build.split(' '))
+        .arg("--target-dir")
+        .arg(&target)
+        .status();
+    ensure!(built.context("cargo")?.success(), "cargo {build} has failed");
+    let mut benchmark = cargo::command(target.join("release").join(name));
+    let status = benchmark.args(arguments).env("MUSTER_BIN", server).status();
+    ensure!(status.context("the benchmark")?.success(), "the benchmark has failed");
+    Ok(())
 }
 
 /// The folder of the workspace.

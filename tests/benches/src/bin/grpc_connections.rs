@@ -1,7 +1,7 @@
 //! Measures what idle connections cost: memory while they are open and after they have closed, and CPU.
 //!
 //! ```text
-//! cargo run --profile dist -p muster-benches --bin grpc_connections -- --connections 15000 --used --pid $(pgrep -f 'muster server')
+//! cargo run --release -p muster-benches --bin grpc_connections -- --connections 15000 --used --pid $(pgrep -f 'muster server')
 //! ```
 //! Each connection is set up as that of a naming client, and sends a health check every five seconds, as SDKs do. With `--used`,
 //! each publishes one instance and subscribes to one service. The program and the server each need as many open files as connections
