@@ -85,6 +85,11 @@ part_overload() {
   step overload .ci/isolate cargo xtask overload --minutes 5
 }
 
+part_instructions() {
+  step valgrind need valgrind:valgrind
+  step instructions .ci/isolate cargo xtask bench --check
+}
+
 part_sim() {
   step sim .ci/isolate cargo xtask proof --long 16 sim sites
 }

@@ -249,18 +249,19 @@ pub async fn send_each(server: SocketAddr, requests: Vec<Bytes>, connections: u3
     Ok(())
 }
 
-/// Registers what the scenario needs, calls `begins`, and sends `calls` calls on one connection.
+/// Registers what the scenario needs, and returns a future that sends `calls` calls on one connection.
+///
+/// The connections stay open until the result of that future is dropped, so that their end is not part of the calls.
 ///
 /// # Errors
-/// Fails if the protocol has no such call, if a call is refused, if the connection fails, or if `begins` fails.
-pub async fn send(
+/// Fails if the protocol has no such call, if a call is refused, or if the connection fails.
+pub async fn prepare(
     scenario: Scenario,
     protocol: Protocol,
     server: &Program,
     shape: &Shape,
     calls: u64,
-    begins: impl FnOnce() -> Result<()>,
-) -> Result<()> {
+) -> Result<impl Future<Output = Result<impl Sized + use<>>> + use<>> {
     let plan = Plan {
         scenario,
         protocol,
@@ -280,18 +281,16 @@ pub async fn send(
     scenario.check(protocol)?;
     // Always the same name, because a longer one costs more.
     let run = "counted";
-    let _filling = plan.fill(run).await?;
-    if scenario == Scenario::Persistent {
-        switch_checks_off(server.http).await?;
-    }
+    let filling = plan.fill(run).await?;
     let mut line = Line::open(protocol, plan.servers[0]).await?;
     let requests = plan.requests(run, 0);
     tokio::time::sleep(WARM_UP).await;
-    begins()?;
-    for request in requests.iter().cycle().take(calls as usize) {
-        ensure!(line.call(request).await?, "refused");
-    }
-    Ok(())
+    Ok(async move {
+        for request in requests.iter().cycle().take(calls as usize) {
+            ensure!(line.call(request).await?, "refused");
+        }
+        Ok((filling, line))
+    })
 }
 
 fn histogram() -> Result<Histogram<u64>> {

@@ -1,37 +1,35 @@
-//! Counts the CPU instructions of a call with callgrind. They are the same whatever else the machine does.
+//! Counts the CPU instructions of a call with callgrind, so that the figure does not depend on the load of the machine.
 //!
-//! The whole server runs under callgrind. When it has started and the services exist, its counters are set to zero. Then it
-//! receives calls on one connection. All instructions outside the kernel count, also those of background work, so two runs differ
-//! by a few percent.
-//!
-//! Some calls are made a second time, by a user who has logged in, to a server that enforces access control.
+//! The whole server runs under callgrind, with one worker thread, and receives calls on one connection. Its timers do more work the
+//! longer the calls take. So the instructions of the idle server are counted as well, and are subtracted for that time. No lease ends
+//! meanwhile. Instructions in the kernel do not count.
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use muster_benches::load::{Protocol, Scenario, Shape, send};
+use muster_benches::load::{Protocol, Scenario, Shape, prepare};
 use muster_benches::peers::{Program, start_program};
+use muster_benches::push::now;
 use muster_testkit::{Http, free_port, login, muster};
 use serde_json::{Map, Value, json};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
-const PATHS: [(Scenario, Protocol); 5] = [
-    (Scenario::Register, Protocol::Http),
-    (Scenario::Beat, Protocol::Http),
-    (Scenario::List, Protocol::Http),
-    (Scenario::Register, Protocol::Grpc),
-    (Scenario::List, Protocol::Grpc),
+/// The calls that are counted, and whether the server enforces access control.
+const PATHS: [(Scenario, Protocol, bool); 8] = [
+    (Scenario::Register, Protocol::Http, false),
+    (Scenario::Beat, Protocol::Http, false),
+    (Scenario::List, Protocol::Http, false),
+    (Scenario::Register, Protocol::Grpc, false),
+    (Scenario::List, Protocol::Grpc, false),
+    (Scenario::Beat, Protocol::Http, true),
+    (Scenario::List, Protocol::Http, true),
+    (Scenario::Register, Protocol::Grpc, true),
 ];
-/// Those that are measured with access control, too.
-const WITH_LOGIN: [(Scenario, Protocol); 3] = [
-    (Scenario::Beat, Protocol::Http),
-    (Scenario::List, Protocol::Http),
-    (Scenario::Register, Protocol::Grpc),
-];
-/// How much more a call with access control may cost, in percent.
-const LOGIN_MARGIN: u64 = 3;
+/// A multiple of the intervals of a node's frequent timers.
+const IDLE: Duration = Duration::from_secs(5);
 const PASSWORD: &str = "secret";
-const CALLS: u64 = 6_000;
+const CALLS: u64 = 12_000;
 const SHAPE: Shape = Shape {
     instances: 1_000,
     per_service: 10,
@@ -44,51 +42,31 @@ pub(crate) struct Instructions {
     #[arg(long, default_value = concat!(env!("CARGO_MANIFEST_DIR"), "/instructions.json"))]
     kept: PathBuf,
     /// How much more a call may cost than recorded before the check fails, in percent
-    #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..=100))]
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=100))]
     margin: u64,
     /// Compare with the recorded figures. Without it, the new figures are recorded
     #[arg(long)]
     check: bool,
-    /// How often each call is counted. The lowest figure is used, because background work only adds instructions
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=20))]
-    rounds: u64,
-    /// Leave out the calls with a login
-    #[arg(long)]
-    skip_logins: bool,
 }
 
 impl Instructions {
     pub(crate) async fn run(self) -> Result<()> {
         let kept = self.check.then(|| self.read()).transpose()?;
         let (mut figures, mut worse) = (Map::new(), Vec::new());
-        println!("{:20} {:>12} {:>12} {:>8}", "call", "instructions", "kept", "ratio");
-        for (scenario, protocol) in PATHS {
-            let name = name(scenario, protocol);
-            let each = self.each(scenario, protocol, false).await?;
+        println!("{:28} {:>12} {:>12} {:>8}", "call", "instructions", "kept", "ratio");
+        for (scenario, protocol, with_login) in PATHS {
+            let name = name(scenario, protocol, with_login);
             let before = kept.as_ref().and_then(|kept| kept.get(&name)?.as_u64());
             ensure!(
                 !self.check || before.is_some(),
                 "{} has no figure of {name}",
                 self.kept.display()
             );
+            let each = count(scenario, protocol, with_login).await?;
             if !is_within(&name, each, before, self.margin) {
                 worse.push(name.clone());
             }
             figures.insert(name, json!(each));
-        }
-        if !self.skip_logins {
-            println!(
-                "{:20} {:>12} {:>12} {:>8}",
-                "with a login", "instructions", "without", "ratio"
-            );
-            for (scenario, protocol) in WITH_LOGIN {
-                let name = name(scenario, protocol);
-                let open = figures.get(&name).and_then(Value::as_u64);
-                let each = self.each(scenario, protocol, true).await?;
-                if !is_within(&name, each, open, LOGIN_MARGIN) {
-                    worse.push(format!("{name} with a login"));
-                }
-            }
         }
         if !self.check {
             std::fs::write(&self.kept, format!("{:#}\n", Value::Object(figures)))?;
@@ -97,24 +75,16 @@ impl Instructions {
         Ok(())
     }
 
-    /// Returns the instructions of one call.
-    async fn each(&self, scenario: Scenario, protocol: Protocol, with_login: bool) -> Result<u64> {
-        let mut lowest = u64::MAX;
-        for _ in 0..self.rounds {
-            lowest = lowest.min(total(scenario, protocol, with_login).await?);
-        }
-        Ok(lowest / CALLS)
-    }
-
     fn read(&self) -> Result<Map<String, Value>> {
         let text = std::fs::read_to_string(&self.kept).with_context(|| self.kept.display().to_string())?;
         Ok(serde_json::from_str(&text)?)
     }
 }
 
-fn name(scenario: Scenario, protocol: Protocol) -> String {
+fn name(scenario: Scenario, protocol: Protocol, with_login: bool) -> String {
     let protocol = if protocol == Protocol::Http { "http" } else { "grpc" };
-    format!("{} {protocol}", scenario.name())
+    let login = if with_login { " with a login" } else { "" };
+    format!("{} {protocol}{login}", scenario.name())
 }
 
 /// Prints a figure beside the recorded one. Returns whether it is at most `margin` percent higher.
@@ -122,19 +92,30 @@ fn is_within(name: &str, each: u64, other: Option<u64>, margin: u64) -> bool {
     let ratio = other.map(|other| each as f64 / other as f64);
     let shown = ratio.map_or("-".to_owned(), |ratio| format!("{ratio:.3}"));
     let other = other.map_or("-".to_owned(), |other| other.to_string());
-    println!("{name:20} {each:>12} {other:>12} {shown:>8}");
+    println!("{name:28} {each:>12} {other:>12} {shown:>8}");
     ratio.is_none_or(|ratio| ratio <= 1.0 + margin as f64 / 100.0)
 }
 
-/// Lets all clients of this process log in as a user who may read and change every service.
-async fn log_in(server: &Program) -> Result<()> {
+/// Stops the expiry of leases. With a login, it also lets all clients of this process act as a user who may read and change every service.
+async fn set_up(server: &Program, with_login: bool) -> Result<()> {
     let (http, address) = (Http::new(), server.http.to_string());
+    let keep_leases = async || {
+        let switch = [("entry", "check"), ("value", "false")];
+        http.put(&address, "/nacos/v1/ns/operator/switches", &switch)
+            .await?
+            .ok()
+    };
+    login::act_as(None);
+    if !with_login {
+        return keep_leases().await.map(drop);
+    }
     let post = async |path: &str, parameters: &[(&str, &str)]| {
         let path = format!("/nacos/v3/auth/{path}");
         http.post(&address, &path, parameters).await?.ok()
     };
     post("user/admin", &[("password", PASSWORD)]).await?;
     login::act_as(Some(login::log_in(&http, &address, "nacos", PASSWORD).await?));
+    keep_leases().await?;
     post("user", &[("username", "load"), ("password", PASSWORD)]).await?;
     post("role", &[("role", "load"), ("username", "load")]).await?;
     let everything = [("role", "load"), ("resource", "public:*:*"), ("action", "rw")];
@@ -143,13 +124,15 @@ async fn log_in(server: &Program) -> Result<()> {
     Ok(())
 }
 
-/// Returns the instructions of a server for some calls, with or without a login.
-async fn total(scenario: Scenario, protocol: Protocol, with_login: bool) -> Result<u64> {
+/// Returns the instructions of one call.
+async fn count(scenario: Scenario, protocol: Protocol, with_login: bool) -> Result<u64> {
     let port = free_port()?;
     let folder = tempfile::tempdir()?;
     let counts = folder.path().join("counts");
     let mut command = Command::new("valgrind");
     muster_testkit::confine(&mut command)
+        // How often several workers wake each other depends on the load of the machine.
+        .env("TOKIO_WORKER_THREADS", "1")
         .arg("--tool=callgrind")
         // Otherwise a thread that waits actively can keep the others from running.
         .arg("--fair-sched=yes")
@@ -164,19 +147,23 @@ async fn total(scenario: Scenario, protocol: Protocol, with_login: bool) -> Resu
             if with_login { "enforced" } else { "open" }
         ));
     let mut server: Program = start_program(command, port).await.context("under valgrind")?;
-    login::act_as(None);
-    if with_login {
-        log_in(&server).await.context("the login")?;
-    }
-    let process = server.pid();
-    send(scenario, protocol, &server, &SHAPE, CALLS, || {
-        control("--zero", process)
-    })
-    .await?;
-    control("--dump", process)?;
+    set_up(&server, with_login).await?;
+    let (process, calls) = (server.pid(), prepare(scenario, protocol, &server, &SHAPE, CALLS).await?);
+    // Each dump sets the counters to zero, and writes a file with the next number.
+    let dump = || control("--dump", process).map(|()| now());
+    let begun = dump()?;
+    let connections = calls.await?;
+    let called = dump()?;
+    tokio::time::sleep(IDLE).await;
+    let rested = dump()?;
+    drop(connections);
     server.stop().await?;
-    // The first dump has the figures. The end of the process writes another one.
-    read_total(&counts.with_extension("1"))
+    let (busy, idle) = (
+        read_total(&counts.with_extension("2"))?,
+        read_total(&counts.with_extension("3"))?,
+    );
+    let background = idle as f64 * (called - begun).div_duration_f64(rested - called);
+    Ok(busy.saturating_sub(background as u64) / CALLS)
 }
 
 fn control(what: &str, process: u32) -> Result<()> {
