@@ -394,21 +394,35 @@ pub fn push_ack(message: &[u8]) -> Option<Bytes> {
 
 /// `InstanceRequest`, as Java sends it. The instance has no service name, because r-nacos would use it as that of the service.
 pub fn register_request(service: &str, ip: &str, port: u16, metadata: &serde_json::Value) -> Bytes {
-    instance_request("registerInstance", service, ip, port, metadata)
+    instance_request("registerInstance", service, ip, port, 1, metadata)
+}
+
+/// The `InstanceRequest` that registers an instance with a weight.
+pub fn weight_request(service: &str, ip: &str, port: u16, weight: u64) -> Bytes {
+    instance_request("registerInstance", service, ip, port, weight, &json!({}))
+}
+
+/// Returns the whole part of the first weight in a message.
+pub fn weight_of(message: &[u8]) -> Option<u64> {
+    let begin = br#""weight":"#;
+    let digits = message[find(message, begin)? + begin.len()..]
+        .split(|byte| !byte.is_ascii_digit())
+        .next()?;
+    std::str::from_utf8(digits).ok()?.parse().ok()
 }
 
 /// The `InstanceRequest` that removes an instance.
 pub fn deregister_request(service: &str, ip: &str, port: u16) -> Bytes {
-    instance_request("deregisterInstance", service, ip, port, &json!({}))
+    instance_request("deregisterInstance", service, ip, port, 1, &json!({}))
 }
 
-fn instance_request(act: &str, service: &str, ip: &str, port: u16, metadata: &serde_json::Value) -> Bytes {
+fn instance_request(act: &str, service: &str, ip: &str, port: u16, weight: u64, metadata: &serde_json::Value) -> Bytes {
     encode(
         "InstanceRequest",
         json!({
             "headers": {}, "namespace": "public", "serviceName": service, "groupName": "DEFAULT_GROUP",
             "type": act, "module": "naming",
-            "instance": {"ip": ip, "port": port, "weight": 1.0, "healthy": true, "enabled": true, "ephemeral": true,
+            "instance": {"ip": ip, "port": port, "weight": weight as f64, "healthy": true, "enabled": true, "ephemeral": true,
                 "clusterName": "DEFAULT", "metadata": metadata,
                 "instanceHeartBeatInterval": 5000, "instanceHeartBeatTimeOut": 15000, "ipDeleteTimeout": 30000},
         })

@@ -1,8 +1,8 @@
 //! Runs the parts of the benchmark, each in processes of its own, and keeps their figures in `tests/benches/results`.
 
-use crate::Started;
 use crate::java::JAVA_CLIENT;
 use crate::page::{self, Column};
+use crate::{Started, WARMING_SECONDS};
 use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
 use muster_benches::peers::Peer;
@@ -45,19 +45,22 @@ const PARTS: &[Part] = &[
         columns: &[
             SERVER,
             ("calls/s", "/outcome/per_second"),
-            ("of constant", "/of_constant"),
-            ("CPU µs a call", "/outcome/server_cpu_us_per_call"),
+            ("share of the constant's rate", "/of_constant"),
+            ("CPU µs per call", "/outcome/server_cpu_us_per_call"),
         ],
         plot: Some(1),
     },
     Part {
         name: "pushes",
         runs: &[
-            ("gRPC", "grpc-push --nodes 3 --changes 500"),
-            ("UDP", "push-delay --nodes 3"),
+            ("gRPC, three nodes", "grpc-push --nodes 3 --changes 500"),
+            ("UDP, three nodes", "push-delay --nodes 3"),
+            ("gRPC, one node", "grpc-push --changes 30 --peers muster,nacos,rnacos"),
         ],
         label: "subscriber",
         columns: &[
+            SERVER,
+            ("same node, median ms", "/places/0/p50_ms"),
             ("same node, p99 ms", "/places/0/p99_ms"),
             ("other node, p99 ms", "/places/1/p99_ms"),
         ],
@@ -65,18 +68,22 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "subscribers",
-        runs: &[("9,000", "grpc-push --subscribers 9000 --changes 10 --interval-ms 700")],
+        runs: &[(
+            "9,000",
+            "grpc-push --subscribers 9000 --changes 10 --interval-ms 700 --peers muster,rnacos",
+        )],
         label: "gRPC subscribers",
         columns: &[
-            ("all told, median ms", "/all_told_p50_ms"),
-            ("plain writes", "/floor_ms"),
-            ("server's CPU µs a push", "/server_cpu_us_per_push"),
+            SERVER,
+            ("until the last has it, median ms", "/all_told_p50_ms"),
+            ("socket writes alone, ms", "/floor_ms"),
+            ("server's CPU µs per push", "/server_cpu_us_per_push"),
         ],
         plot: None,
     },
     Part {
         name: "deployment",
-        runs: &[("", "deployment --seconds 20 --peers muster,nacos")],
+        runs: &[("", "deployment --seconds 20 --peers muster,nacos,rnacos")],
         label: "",
         columns: &[
             SERVER,
@@ -98,16 +105,17 @@ const PARTS: &[Part] = &[
             SERVER,
             ("writes/s", "/per_second"),
             ("p99 ms", "/p99_ms"),
-            ("CPU µs a write", "/cpu_us_each"),
-            ("at half load: median ms", "/half_p50_ms"),
-            ("p99 ms", "/half_p99_ms"),
+            ("CPU µs per write", "/cpu_us_each"),
+            ("steady writes/s", "/steady_per_second"),
+            ("median ms", "/steady_p50_ms"),
+            ("p99 ms", "/steady_p99_ms"),
         ],
         plot: Some(1),
     },
     Part {
         name: "configs",
         runs: &[
-            ("1", "config-speed --peers muster,nacos"),
+            ("1", "config-speed --peers muster,nacos,rnacos"),
             ("3", "config-speed --nodes 3"),
         ],
         label: "nodes",
@@ -115,8 +123,8 @@ const PARTS: &[Part] = &[
             SERVER,
             ("writes/s", "/writes_per_second"),
             ("reads/s", "/reads_per_second"),
-            ("1,000 listeners told, median ms", "/all_told_p50_ms"),
-            ("plain writes", "/floor_ms"),
+            ("until 1,000 listeners know, median ms", "/all_told_p50_ms"),
+            ("socket writes alone, ms", "/floor_ms"),
             ("content, p99 ms", "/content_p99_ms"),
         ],
         plot: Some(1),
@@ -124,12 +132,16 @@ const PARTS: &[Part] = &[
     Part {
         name: "config-memory",
         runs: &[
-            ("1,000 of 100 KB", "configs"),
-            ("100,000 of 2 KB", "configs --configs 100000 --bytes 2000"),
+            ("1,000 of 100 KB", "configs --peers muster,rnacos"),
+            (
+                "100,000 of 2 KB",
+                "configs --configs 100000 --bytes 2000 --peers muster,rnacos",
+            ),
             ("1,000 of 1 KB", "configs --bytes 1000 --rounds 1000"),
         ],
         label: "configurations",
         columns: &[
+            SERVER,
             ("writes", "/writes"),
             ("peak MiB", "/peak_mib"),
             ("afterwards", "/settled_mib"),
@@ -140,14 +152,21 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "memory",
-        runs: &[("ephemeral", "memory"), ("persistent", "restart")],
+        runs: &[
+            ("ephemeral", "memory --watched 0 --peers muster,rnacos"),
+            ("persistent", "restart"),
+        ],
         label: "a million instances",
-        columns: &[("MiB", "/full_mib"), ("start after a kill, s", "/start_after_kill_s")],
+        columns: &[
+            SERVER,
+            ("MiB", "/full_mib"),
+            ("start after a kill, s", "/start_after_kill_s"),
+        ],
         plot: None,
     },
     Part {
         name: "java",
-        runs: &[("", "java --peers muster,nacos")],
+        runs: &[("", "java --peers muster,nacos,rnacos")],
         label: "",
         columns: &[
             SERVER,
@@ -163,12 +182,13 @@ const PARTS: &[Part] = &[
     Part {
         name: "busy",
         runs: &[
-            ("", "busy"),
+            ("", "busy --peers muster,rnacos"),
             ("", "busy --clients 10000 --set http.connections_max=500"),
             ("", "busy --clients 18000 --set http.connections_max=500"),
         ],
         label: "",
         columns: &[
+            SERVER,
             ("clients", "/clients"),
             ("pushes/s", "/pushes_per_second"),
             ("CPU %", "/cpu_percent"),
@@ -211,6 +231,7 @@ const PARTS: &[Part] = &[
             ("CPU % of the nodes", "/cpu_percent"),
             ("peak MiB of a node", "/peak_mib"),
             ("growth MiB", "/growth_mib"),
+            ("KiB per client that moved", "/moved_kib_each"),
         ],
         plot: None,
     },
@@ -269,7 +290,8 @@ impl All {
                 .arg("--etcd")
                 .arg(etcd)
                 .arg("--eureka")
-                .arg(eureka);
+                .arg(eureka)
+                .args(["--warming", &self.started.warming.to_string()]);
             if part.name == "deployment" && Path::new(JAVA_CLIENT).exists() {
                 command.args(["--java", JAVA_CLIENT]);
             }
@@ -281,19 +303,21 @@ impl All {
                 println!("{line}");
                 let mut row: Value = serde_json::from_str(line)?;
                 row["label"] = (*label).into();
+                if row["peer"].is_null() {
+                    row["peer"] = Peer::Muster.name().into();
+                }
                 rows.push(row);
             }
         }
-        // Cargo names the folder of a program after its profile.
-        let profile = program.parent().and_then(Path::file_name).context("the profile")?;
-        let dashes = (!self.last.is_empty()).then_some("--");
-        let words = [part.name]
-            .into_iter()
-            .chain(dashes)
-            .chain(self.last.iter().map(String::as_str));
+        let mut words = vec![part.name.to_owned()];
+        if self.started.warming != WARMING_SECONDS {
+            words.push(format!("--warming {}", self.started.warming));
+        }
+        if !self.last.is_empty() {
+            words.push(format!("-- {}", self.last.join(" ")));
+        }
         Ok(
-            json!({"command": words.collect::<Vec<_>>().join(" "), "commit": commit.trim(), "profile": profile.to_str(), "machine": machine()?,
-                "skipped": skipped, "rows": rows}),
+            json!({"command": words.join(" "), "commit": commit.trim(), "machine": machine()?, "skipped": skipped, "rows": rows}),
         )
     }
 

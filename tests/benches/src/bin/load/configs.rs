@@ -1,4 +1,4 @@
-//! Measures the memory of a node while configurations are written, and after a restart.
+//! Measures the memory of a server while configurations are written, and that of muster after a restart.
 
 use crate::Started;
 use anyhow::{Context, Result, ensure};
@@ -7,6 +7,7 @@ use muster_benches::http::Connection;
 use muster_benches::peers::Peer;
 use muster_benches::push::Http;
 use muster_benches::usage::Usage;
+use muster_testkit::Cluster;
 use serde_json::json;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -27,6 +28,8 @@ pub(crate) struct Configs {
     /// How often each is written
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     rounds: u64,
+    #[arg(long, value_enum, value_delimiter = ',', default_values = ["muster"])]
+    peers: Vec<Peer>,
     #[command(flatten)]
     started: Started,
     #[arg(long)]
@@ -35,9 +38,16 @@ pub(crate) struct Configs {
 
 impl Configs {
     pub(crate) async fn run(self) -> Result<()> {
-        let mut cluster = self.started.start(Peer::Muster).await?;
-        let (server, pids) = (cluster.http[0], cluster.pids[..1].to_vec());
-        let mut cluster = cluster.cluster.take().context("muster is a cluster")?;
+        self.started.check(&self.peers)?;
+        for peer in &self.peers {
+            self.measure(*peer).await.context(peer.name())?;
+        }
+        Ok(())
+    }
+
+    async fn measure(&self, peer: Peer) -> Result<()> {
+        let mut running = self.started.start(peer).await?;
+        let (server, pids) = (running.http[0], running.pids[..1].to_vec());
         let empty = Usage::of(&pids)?;
         let mut writing = JoinSet::new();
         for first in 0..CONNECTIONS {
@@ -49,27 +59,37 @@ impl Configs {
         }
         tokio::time::sleep(SETTLE).await;
         let written = Usage::of(&pids)?;
-        cluster.stop(NODE).await?;
-        cluster.start(NODE)?;
-        cluster.ready(NODE).await?;
+        let mut figures = json!({"peer": peer.name(), "data_mib": (self.configs * self.bytes) as f64 / 1_048_576.0,
+            "writes": self.configs * self.rounds, "empty_mib": empty.resident_mib(), "peak_mib": written.peak_mib(),
+            "settled_mib": written.resident_mib()});
+        if let Some(cluster) = &mut running.cluster {
+            let restarted = restart(cluster).await?;
+            figures["restarted_mib"] = restarted.resident_mib().into();
+            figures["restarted_peak_mib"] = restarted.peak_mib().into();
+            figures["snapshot_mib"] = snapshot_mib(cluster)?.into();
+        }
         let last = self.configs - 1;
         let read = Http::connect(server)?.call("GET", &format!("/nacos/v1/cs/configs?{}", key(last)))?;
         ensure!(
             read == content(last, self.rounds - 1, self.bytes).as_bytes(),
             "the last write is lost"
         );
-        let restarted = Usage::of(&[cluster.node(NODE).pid().context("the node runs")?])?;
-        let snapshots = std::fs::read_dir(cluster.node(NODE).data_dir.join("raft/snapshots"))?;
-        let sizes = snapshots.flatten().filter_map(|file| Some(file.metadata().ok()?.len()));
-        let snapshot_mib = sizes.max().map(|bytes| bytes as f64 / 1_048_576.0);
-        let data_mib = (self.configs * self.bytes) as f64 / 1_048_576.0;
-        let [empty, settled, again] = [empty, written, restarted].map(|usage| usage.resident_mib());
-        let (peak, peak_again) = (written.peak_mib(), restarted.peak_mib());
-        let figures = json!({"data_mib": data_mib, "writes": self.configs * self.rounds, "empty_mib": empty, "peak_mib": peak,
-            "settled_mib": settled, "snapshot_mib": snapshot_mib, "restarted_mib": again, "restarted_peak_mib": peak_again});
         crate::print(&figures, self.json);
         Ok(())
     }
+}
+
+async fn restart(cluster: &mut Cluster) -> Result<Usage> {
+    cluster.stop(NODE).await?;
+    cluster.start(NODE)?;
+    cluster.ready(NODE).await?;
+    Usage::of(&[cluster.node(NODE).pid().context("the node runs")?])
+}
+
+fn snapshot_mib(cluster: &Cluster) -> Result<Option<f64>> {
+    let snapshots = std::fs::read_dir(cluster.node(NODE).data_dir.join("raft/snapshots"))?;
+    let sizes = snapshots.flatten().filter_map(|file| Some(file.metadata().ok()?.len()));
+    Ok(sizes.max().map(|bytes| bytes as f64 / 1_048_576.0))
 }
 
 /// Returns the parameters that name a configuration. One namespace may not have 100 MB.

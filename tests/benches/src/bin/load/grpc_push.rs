@@ -1,8 +1,8 @@
 //! Measures how long a change takes to reach gRPC subscribers: one at the same node and one at another node, or very many of
 //! one service.
 //!
-//! An instance is registered again and again with a counter in its metadata. The measured time ends with the push that contains
-//! this counter, or a later one. The program and the server each need as many open files as subscribers (`ulimit -n`).
+//! An instance is registered again and again with a higher weight, because r-nacos 0.8.8 does not push new metadata. The measured time ends
+//! with the push that contains this weight. The program and the server each need as many open files as subscribers (`ulimit -n`).
 //! Changes are sent to the first server. Subscribers are distributed over all.
 
 use crate::servers::Servers;
@@ -22,6 +22,8 @@ use tokio::task::JoinSet;
 const OPENING_MAX: usize = 64;
 /// The interval at which SDKs check an idle connection.
 const HEALTH_EVERY: Duration = Duration::from_secs(5);
+/// r-nacos takes a weight of 1 for none. Nacos allows up to 10,000.
+const FIRST_WEIGHT: u64 = 2;
 
 #[derive(Args)]
 pub(crate) struct GrpcPush {
@@ -29,7 +31,7 @@ pub(crate) struct GrpcPush {
     servers: Servers,
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=50_000))]
     subscribers: u32,
-    #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=100_000))]
+    #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=9_000))]
     changes: u64,
     /// The pause between two changes.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(0..=10_000))]
@@ -114,6 +116,7 @@ async fn measure(args: &GrpcPush, running: &Running) -> Result<()> {
     let floor_ms = crate::sockets::all_told_ms(args.subscribers as usize, bytes).await?;
     print(
         args,
+        running.name,
         &delays,
         &complete,
         floor_ms,
@@ -144,7 +147,7 @@ async fn listen(mut client: Client, place: usize, told: mpsc::UnboundedSender<De
         if let Some(ack) = grpc::push_ack(&message) {
             client.answer(&ack);
         }
-        if let Some(n) = grpc::text_of(&message, "n").and_then(|n| n.parse().ok())
+        if let Some(n) = grpc::weight_of(&message).and_then(|weight| weight.checked_sub(FIRST_WEIGHT))
             && told
                 .send(Delivery {
                     place,
@@ -160,12 +163,13 @@ async fn listen(mut client: Client, place: usize, told: mpsc::UnboundedSender<De
 }
 
 async fn change(publisher: &mut Client, service: &str, n: u64) -> Result<()> {
-    let request = grpc::register_request(service, "127.9.8.7", 80, &json!({"n": n.to_string()}));
+    let request = grpc::weight_request(service, "127.9.8.7", 80, FIRST_WEIGHT + n);
     publisher.call(&request).await
 }
 
 fn print(
     args: &GrpcPush,
+    peer: &str,
     delays: &[Histogram<u64>],
     complete: &Histogram<u64>,
     floor_ms: f64,
@@ -183,7 +187,7 @@ fn print(
             .collect();
         println!(
             "{}",
-            json!({"bench": "grpc-push", "subscribers": args.subscribers, "changes": args.changes, "places": places,
+            json!({"bench": "grpc-push", "peer": peer, "subscribers": args.subscribers, "changes": args.changes, "places": places,
                 "all_told_p50_ms": ms(complete, 0.5), "all_told_max_ms": ms(complete, 1.0), "floor_ms": floor_ms, "server_kib_per_subscriber": each_kib,
                 "server_cpu_us_per_push": cpu_us_each})
         );

@@ -1,4 +1,4 @@
-//! Registers new persistent instances: as fast as the servers can, and then at half of that rate on new servers.
+//! Registers new persistent instances: as fast as the servers can, and then on new servers at half of the slowest peer's rate.
 
 use crate::{Started, Traffic};
 use anyhow::{Result, ensure};
@@ -33,11 +33,16 @@ pub(crate) struct Import {
 impl Import {
     pub(crate) async fn run(self) -> Result<()> {
         self.started.check(&self.peers)?;
+        let mut fastest = Vec::new();
         for peer in &self.peers {
-            let full = self.measure(*peer, None).await?;
-            let half = self.measure(*peer, Some(full.per_second / 2.0)).await?;
+            fastest.push(self.measure(*peer, None).await?);
+        }
+        let rate = fastest.iter().map(|it| it.per_second).fold(f64::MAX, f64::min) / 2.0;
+        for (peer, full) in self.peers.iter().zip(fastest) {
+            let steady = self.measure(*peer, Some(rate)).await?;
             let figures = json!({"peer": peer.name(), "per_second": full.per_second, "p99_ms": full.p99_ms,
-                "cpu_us_each": full.cpu_us_each, "half_p50_ms": half.p50_ms, "half_p99_ms": half.p99_ms});
+                "cpu_us_each": full.cpu_us_each, "steady_per_second": rate, "steady_p50_ms": steady.p50_ms,
+                "steady_p99_ms": steady.p99_ms});
             crate::print(&figures, self.json);
         }
         Ok(())

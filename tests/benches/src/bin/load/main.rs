@@ -12,7 +12,7 @@
 //! cargo xtask bench load fetch --nodes 3                  what Eureka clients fetch, with 100,000 instances
 //! cargo xtask bench load memory                           a million ephemeral instances come and go
 //! cargo xtask bench load restart                          the start of a node that has a million persistent ones
-//! cargo xtask bench load import                           new persistent instances, at the highest rate and at half of it
+//! cargo xtask bench load import                           new persistent instances, at the highest rate and at a steady one
 //! cargo xtask bench load logins                           10,000 services log in at once
 //! cargo xtask bench load spans                            a node collects a million spans
 //! cargo xtask bench load instructions --check             compares the instructions of each call with the recorded ones
@@ -58,6 +58,8 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+const WARMING_SECONDS: u64 = 600;
+
 #[derive(Parser)]
 #[command(about = "Load for anything that speaks Nacos's protocols")]
 struct Command {
@@ -101,7 +103,7 @@ enum What {
     Memory(memory::Memory),
     /// Measure the start of a node with very many persistent instances
     Restart(restart::Restart),
-    /// Measure the registration of new persistent instances, at the highest rate and at half of it
+    /// Measure the registration of new persistent instances, at the highest rate and at a steady one
     Import(import::Import),
     /// Measure how long very many services need when they all log in at the same time
     Logins(logins::Logins),
@@ -195,7 +197,7 @@ struct Started {
     #[arg(long, value_name = "DIR", default_value = "tests/compat/.cache/eureka-server")]
     eureka: PathBuf,
     /// How long at most a server in Java is called until its rate is stable, in seconds. It gets at least a quarter of this
-    #[arg(long, default_value_t = 600, value_parser = clap::value_parser!(u64).range(30..=3_600))]
+    #[arg(long, default_value_t = WARMING_SECONDS, value_parser = clap::value_parser!(u64).range(30..=3_600))]
     warming: u64,
 }
 

@@ -31,9 +31,8 @@ pub(crate) fn write(
     for row in rows {
         text += &format!("| {} |\n", cells(row, &all).join(" | "));
     }
-    let [command, commit, profile, machine] =
-        ["command", "commit", "profile", "machine"].map(|field| cell(&result[field]));
-    text += &format!("\n`cargo xtask bench all {command}` at `{commit}`, profile `{profile}`, {machine}.\n");
+    let [command, machine] = ["command", "machine"].map(|field| cell(&result[field]));
+    text += &format!("\n`cargo xtask bench all {command}` on {machine}.\n");
     for skipped in result["skipped"].as_array().into_iter().flatten() {
         text += &format!("{} was not installed.\n", cell(skipped));
     }

@@ -108,6 +108,8 @@ impl Fleet {
             "pushes_per_second": per_second(world.pushes.load(Relaxed)), "beats_per_second": per_second(world.beats.load(Relaxed)),
             "config_notices": world.notices.load(Relaxed), "push_p50_ms": ms(0.5), "push_p99_ms": ms(0.99), "cpu_percent": cpu_percent,
             "peak_mib": peak_mib, "quarters_mib": resident_mib,
+            // A client turns to the next node in the list, so one node gets all clients of the killed one.
+            "moved_kib_each": (resident_mib[3] - resident_mib[1]) * 1_024.0 / (grpc as f64 / 3.0),
             // These clients ignore requests to move, so only the quarters of one half are comparable.
             "growth_mib": (resident_mib[1] - resident_mib[0]).max(resident_mib[3] - resident_mib[2])});
         crate::print(&figures, self.json);
