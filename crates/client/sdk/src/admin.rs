@@ -84,7 +84,7 @@ impl Client {
         self.get(CLUSTER, &[]).await?.json()
     }
 
-    /// Returns how the lists of the server that answers follow the pods of Kubernetes.
+    /// Returns the state of the watch of Kubernetes pods at the server that answers.
     ///
     /// # Errors
     /// [`Error`]. A server before version 0.4.0 answers with status 404.

@@ -47,7 +47,7 @@ impl Drain {
     /// If no server answers, that is a blocker, too: the drain goes on when one is back.
     ///
     /// # Errors
-    /// [`Error::Refused`] with a status of 4xx, which a repetition would get again.
+    /// [`Error::Refused`] with a status of 4xx, which a retry would not change.
     pub async fn verdict(&mut self, overrides: Overrides, waits: bool) -> Result<Verdict, Error> {
         let wait = if waits { STEP } else { Duration::ZERO };
         let answer = match self.ask(overrides, wait).await {

@@ -66,7 +66,7 @@ impl Client {
         self.slow_call(Method::GET, "sites/readers", &[]).await
     }
 
-    /// Lets drains no longer wait for the reader with this id, until it reads again.
+    /// Removes the site with this id from the readers, so that drains do not wait for it until it reads again.
     pub async fn forget_site_reader(&self, id: &str) -> Result<(), Error> {
         let form = [("id", id)];
         self.slow_call::<IgnoredAny>(Method::POST, "sites/forget", &form)

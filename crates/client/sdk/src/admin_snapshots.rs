@@ -23,7 +23,7 @@ impl Client {
         self.snapshot_with(newest, true).await
     }
 
-    /// As [`snapshot`](Self::snapshot), for a caller that stores no plain copy of it. The audit of an encrypted cluster records that.
+    /// As [`snapshot`](Self::snapshot), for a caller that will not store it unencrypted. An encrypted cluster notes this in its audit.
     ///
     /// # Errors
     /// [`Error`].

@@ -21,7 +21,7 @@ use std::time::Duration;
 /// The client starts no tasks. Both methods only work while the caller polls their futures.
 ///
 /// It uses Nacos's HTTP API v1 for naming, and muster's own API for operators. Types come from `muster_model` and
-/// [`answers`](crate::answers). They change with the commands, so this client has no stable API.
+/// [`answers`](crate::answers).
 #[derive(Clone)]
 pub struct Client {
     pub(crate) servers: Arc<Servers>,

@@ -10,7 +10,7 @@
 //!
 //! - A site passes on only its own data, never its copies, so replication cannot loop.
 //! - A site that does not answer is not treated as a site without data.
-//! - Copies of configurations follow by comparing states, so a step that fails is repeated.
+//! - A reading site compares its configurations with the home's, so a copy that has failed is tried again.
 //! - A change that may be a loss of data is not copied until an operator confirms it.
 //! - The sites to read are a `record` in the replicated state. Until a site is added, a node only waits for this record.
 

@@ -39,7 +39,8 @@
 //! # Members with different binaries
 //!
 //! The state machine has a [`Level`], and each member reports the highest one that it knows. The crate above raises the
-//! level after [`Consensus::member_levels`]. This crate keeps older binaries away from then on (`level_guard.rs`).
+//! level after [`Consensus::member_levels`]. From then on, this crate refuses members whose binary does not know the level
+//! (`level_guard.rs`).
 //!
 //! # How a cluster starts
 //!
