@@ -397,18 +397,35 @@ pub fn register_request(service: &str, ip: &str, port: u16, metadata: &serde_jso
     instance_request("registerInstance", service, ip, port, 1, metadata)
 }
 
-/// The `InstanceRequest` that registers an instance with a weight.
-pub fn weight_request(service: &str, ip: &str, port: u16, weight: u64) -> Bytes {
-    instance_request("registerInstance", service, ip, port, weight, &json!({}))
+/// The weight that stands for the change with the number 0. r-nacos ignores a change to the weight 1.
+const FIRST_WEIGHT: u64 = 2;
+/// Nacos allows weights up to 10,000.
+pub const CHANGES_MAX: u64 = 10_000 - FIRST_WEIGHT;
+
+/// The `InstanceRequest` that changes the only instance of a service. The weight carries the number of the change, because r-nacos 0.8.8
+/// keeps the first metadata of an instance.
+pub fn change_request(service: &str, number: u64) -> Bytes {
+    instance_request(
+        "registerInstance",
+        service,
+        "127.9.8.7",
+        80,
+        FIRST_WEIGHT + number,
+        &json!({}),
+    )
 }
 
-/// Returns the whole part of the first weight in a message.
-pub fn weight_of(message: &[u8]) -> Option<u64> {
+/// Returns the number of the [`change_request`] that a push contains.
+pub fn change_of(message: &[u8]) -> Option<u64> {
     let begin = br#""weight":"#;
     let digits = message[find(message, begin)? + begin.len()..]
         .split(|byte| !byte.is_ascii_digit())
         .next()?;
-    std::str::from_utf8(digits).ok()?.parse().ok()
+    std::str::from_utf8(digits)
+        .ok()?
+        .parse::<u64>()
+        .ok()?
+        .checked_sub(FIRST_WEIGHT)
 }
 
 /// The `InstanceRequest` that removes an instance.
@@ -451,6 +468,15 @@ pub fn health_request() -> Bytes {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_number_of_a_change_is_read_from_its_weight() {
+        assert_eq!(
+            [0, 41].map(|number| change_of(&change_request("a", number))),
+            [Some(0), Some(41)]
+        );
+        assert_eq!(change_of(br#"{"hosts":[{"weight":1.0}]}"#), None);
+    }
 
     #[test]
     fn members_are_found_in_a_message() {

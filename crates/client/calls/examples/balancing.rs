@@ -1,6 +1,6 @@
 //! Compares balancers when one of five instances answers 200 ms later than the others, and measures how long a choice takes.
 //!
-//! `cargo run --release -p muster-calls --example balancing`
+//! `cargo run --profile bench -p muster-calls --example balancing`
 
 #![allow(clippy::print_stdout, reason = "a benchmark prints its figures")]
 

@@ -55,7 +55,7 @@ const PARTS: &[Part] = &[
         runs: &[
             ("gRPC, three nodes", "grpc-push --nodes 3 --changes 500"),
             ("UDP, three nodes", "push-delay --nodes 3"),
-            ("gRPC, one node", "grpc-push --changes 30 --peers muster,nacos,rnacos"),
+            ("gRPC, one node", "grpc-push --changes 50 --peers muster,nacos,rnacos"),
         ],
         label: "subscriber",
         columns: &[
@@ -99,8 +99,15 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "persistent",
-        runs: &[("", "import --nodes 3 --peers muster,etcd")],
-        label: "",
+        runs: &[
+            ("three", "import --nodes 3 --peers muster,etcd"),
+            (
+                "three, without health checks",
+                "import --nodes 3 --no-checks --peers muster,etcd",
+            ),
+            ("one", "import --peers muster,rnacos"),
+        ],
+        label: "nodes",
         columns: &[
             SERVER,
             ("writes/s", "/per_second"),
@@ -255,6 +262,7 @@ pub(crate) struct All {
 impl All {
     pub(crate) fn run(self) -> Result<()> {
         std::fs::create_dir_all("tests/benches/results")?;
+        let mut first_commit = None;
         for part in PARTS {
             let file = format!("tests/benches/results/{}.json", part.name);
             if !self.page && (self.parts.is_empty() || self.parts.iter().any(|name| name == part.name)) {
@@ -262,7 +270,9 @@ impl All {
                 std::fs::write(&file, format!("{result:#}\n")).with_context(|| file.clone())?;
             }
             if Path::new(&file).exists() {
-                let result = serde_json::from_slice(&std::fs::read(&file)?).with_context(|| file.clone())?;
+                let mut result: Value = serde_json::from_slice(&std::fs::read(&file)?).with_context(|| file.clone())?;
+                let first = first_commit.get_or_insert_with(|| result["commit"].clone());
+                result["has_other_commit"] = (result["commit"] != *first).into();
                 page::write(part.name, part.label, part.columns, part.plot, &result)?;
             }
         }
@@ -290,8 +300,10 @@ impl All {
                 .arg("--etcd")
                 .arg(etcd)
                 .arg("--eureka")
-                .arg(eureka)
-                .args(["--warming", &self.started.warming.to_string()]);
+                .arg(eureka);
+            if self.started.warming != WARMING_SECONDS {
+                command.args(["--warming", &self.started.warming.to_string()]);
+            }
             if part.name == "deployment" && Path::new(JAVA_CLIENT).exists() {
                 command.args(["--java", JAVA_CLIENT]);
             }

@@ -1,8 +1,8 @@
 //! Measures how long a change takes to reach gRPC subscribers: one at the same node and one at another node, or very many of
 //! one service.
 //!
-//! An instance is registered again and again with a higher weight, because r-nacos 0.8.8 does not push new metadata. The measured time ends
-//! with the push that contains this weight. The program and the server each need as many open files as subscribers (`ulimit -n`).
+//! An instance is changed again and again. The measured time ends with the push that contains the change. The program and the server each
+//! need as many open files as subscribers (`ulimit -n`).
 //! Changes are sent to the first server. Subscribers are distributed over all.
 
 use crate::servers::Servers;
@@ -22,8 +22,6 @@ use tokio::task::JoinSet;
 const OPENING_MAX: usize = 64;
 /// The interval at which SDKs check an idle connection.
 const HEALTH_EVERY: Duration = Duration::from_secs(5);
-/// r-nacos takes a weight of 1 for none. Nacos allows up to 10,000.
-const FIRST_WEIGHT: u64 = 2;
 
 #[derive(Args)]
 pub(crate) struct GrpcPush {
@@ -31,7 +29,7 @@ pub(crate) struct GrpcPush {
     servers: Servers,
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=50_000))]
     subscribers: u32,
-    #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=9_000))]
+    #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=grpc::CHANGES_MAX))]
     changes: u64,
     /// The pause between two changes.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(0..=10_000))]
@@ -57,7 +55,7 @@ impl GrpcPush {
 async fn measure(args: &GrpcPush, running: &Running) -> Result<()> {
     let service = fresh_service("push");
     let mut publisher = Client::connect(running.grpc[0], None).await?;
-    change(&mut publisher, &service, 0).await?;
+    publisher.call(&grpc::change_request(&service, 0)).await?;
     let idle = Usage::of(&running.pids)?;
     let (told, mut heard) = mpsc::unbounded_channel();
     let (mut opening, mut listening) = (JoinSet::new(), JoinSet::new());
@@ -86,7 +84,7 @@ async fn measure(args: &GrpcPush, running: &Running) -> Result<()> {
     let (mut missed, mut bytes) = (0, 0);
     for n in 1..=args.changes {
         let sent = now();
-        change(&mut publisher, &service, n).await?;
+        publisher.call(&grpc::change_request(&service, n)).await?;
         let mut waiting = args.subscribers;
         let deadline = tokio::time::Instant::now() + Duration::from_secs(10);
         while waiting > 0 {
@@ -147,7 +145,7 @@ async fn listen(mut client: Client, place: usize, told: mpsc::UnboundedSender<De
         if let Some(ack) = grpc::push_ack(&message) {
             client.answer(&ack);
         }
-        if let Some(n) = grpc::weight_of(&message).and_then(|weight| weight.checked_sub(FIRST_WEIGHT))
+        if let Some(n) = grpc::change_of(&message)
             && told
                 .send(Delivery {
                     place,
@@ -160,11 +158,6 @@ async fn listen(mut client: Client, place: usize, told: mpsc::UnboundedSender<De
             return Ok(());
         }
     }
-}
-
-async fn change(publisher: &mut Client, service: &str, n: u64) -> Result<()> {
-    let request = grpc::weight_request(service, "127.9.8.7", 80, FIRST_WEIGHT + n);
-    publisher.call(&request).await
 }
 
 fn print(

@@ -26,6 +26,8 @@ const PATHS: [(Scenario, Protocol, bool); 8] = [
     (Scenario::List, Protocol::Http, true),
     (Scenario::Register, Protocol::Grpc, true),
 ];
+/// What access control may add to a call.
+const LOGIN_PERCENT_MAX: u64 = 5;
 /// A multiple of the intervals of a node's frequent timers.
 const IDLE: Duration = Duration::from_secs(5);
 const PASSWORD: &str = "secret";
@@ -41,7 +43,7 @@ pub(crate) struct Instructions {
     /// The file with the recorded figures
     #[arg(long, default_value = concat!(env!("CARGO_MANIFEST_DIR"), "/instructions.json"))]
     kept: PathBuf,
-    /// How much more a call may cost than recorded before the check fails, in percent
+    /// How much a call may differ from the recorded figure before the check fails, in percent
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=100))]
     margin: u64,
     /// Compare with the recorded figures. Without it, the new figures are recorded
@@ -66,12 +68,23 @@ impl Instructions {
             if !is_within(&name, each, before, self.margin) {
                 worse.push(name.clone());
             }
+            let open = figures
+                .get(&self::name(scenario, protocol, false))
+                .and_then(Value::as_u64);
+            ensure!(
+                open.is_none_or(|open| each * 100 <= open * (100 + LOGIN_PERCENT_MAX)),
+                "{name} needs over {LOGIN_PERCENT_MAX} % more instructions than without"
+            );
             figures.insert(name, json!(each));
         }
         if !self.check {
             std::fs::write(&self.kept, format!("{:#}\n", Value::Object(figures)))?;
         }
-        ensure!(worse.is_empty(), "too expensive: {}", worse.join(", "));
+        ensure!(
+            worse.is_empty(),
+            "these calls differ from the recorded figures: {}",
+            worse.join(", ")
+        );
         Ok(())
     }
 
@@ -87,13 +100,14 @@ fn name(scenario: Scenario, protocol: Protocol, with_login: bool) -> String {
     format!("{} {protocol}{login}", scenario.name())
 }
 
-/// Prints a figure beside the recorded one. Returns whether it is at most `margin` percent higher.
+/// Prints a figure beside the recorded one. Returns whether it differs by at most `margin` percent. A much lower figure means that the call no
+/// longer does its work, or that new figures must be recorded.
 fn is_within(name: &str, each: u64, other: Option<u64>, margin: u64) -> bool {
     let ratio = other.map(|other| each as f64 / other as f64);
     let shown = ratio.map_or("-".to_owned(), |ratio| format!("{ratio:.3}"));
     let other = other.map_or("-".to_owned(), |other| other.to_string());
     println!("{name:28} {each:>12} {other:>12} {shown:>8}");
-    ratio.is_none_or(|ratio| ratio <= 1.0 + margin as f64 / 100.0)
+    ratio.is_none_or(|ratio| (ratio - 1.0).abs() <= margin as f64 / 100.0)
 }
 
 /// Stops the expiry of leases. With a login, it also lets all clients of this process act as a user who may read and change every service.

@@ -106,11 +106,9 @@ impl Deployment {
         begin.send(Some(start))?;
         let (lasts, mut small_changed) = (step * 2 * replaced.into(), Vec::new());
         while start.elapsed() < lasts {
-            let metadata = json!({"n": small_changed.len().to_string()});
+            let change = grpc::change_request(&services.small, small_changed.len() as u64);
             small_changed.push(now());
-            small
-                .call(&grpc::register_request(&services.small, "127.9.8.7", 80, &metadata))
-                .await?;
+            small.call(&change).await?;
             sleep(SMALL_EVERY).await;
         }
         subscribers.iter_mut().try_for_each(Subscriber::end)?;

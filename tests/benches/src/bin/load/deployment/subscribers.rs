@@ -253,8 +253,8 @@ async fn listen(mut client: Client, services: Services, heard: Arc<Heard>) -> Re
                 .find(is_listed)
                 .context("a list has only instances that had left")?;
             heard.lowest_port(lowest);
-        } else if let Some(n) = grpc::text_of(&message, "n") {
-            lock(&heard.small).push((n.parse::<usize>()? + 1, now()));
+        } else if let Some(n) = grpc::change_of(&message) {
+            lock(&heard.small).push((n as usize + 1, now()));
         }
     }
 }
