@@ -22,6 +22,8 @@ struct Part {
     plot: Option<usize>,
 }
 
+/// The arguments of git that print the last commit which has changed the server.
+const LAST_CHANGE: &str = "log -1 --abbrev=8 --format=%h -- crates patches proto Cargo.toml Cargo.lock";
 const SERVER: Column = ("server", "/peer");
 
 const PARTS: &[Part] = &[
@@ -281,7 +283,7 @@ impl All {
 
     fn measure(&self, part: &Part) -> Result<Value> {
         let (program, mut rows, mut skipped) = (std::env::current_exe()?, Vec::new(), Vec::new());
-        let commit = output(Command::new("git").args(["rev-parse", "--short=8", "HEAD"]))?;
+        let commit = output(Command::new("git").args(LAST_CHANGE.split(' ')))?;
         for (number, (label, arguments)) in (1..).zip(part.runs) {
             let mut command = Command::new(&program);
             match arguments.split_once(" --peers ") {

@@ -58,22 +58,11 @@ async fn measure(args: &GrpcPush, running: &Running) -> Result<()> {
     publisher.call(&grpc::change_request(&service, 0)).await?;
     let idle = Usage::of(&running.pids)?;
     let (told, mut heard) = mpsc::unbounded_channel();
-    let (mut opening, mut listening) = (JoinSet::new(), JoinSet::new());
-    for number in 0..args.subscribers {
-        let place = number as usize % running.grpc.len();
-        let (server, subscribe) = (running.grpc[place], grpc::subscribe_request(&service));
-        opening.spawn(async move {
-            let mut client = Client::connect(server, None).await?;
-            client.call(&subscribe).await?;
-            anyhow::Ok((client, place))
-        });
-        if opening.len() == OPENING_MAX || number + 1 == args.subscribers {
-            while let Some(opened) = opening.join_next().await {
-                let (client, place) = opened?.with_context(|| format!("about subscriber {number}"))?;
-                listening.spawn(listen(client, place, told.clone()));
-            }
-        }
-    }
+    let mut subscribed = None;
+    // A server closes the connection of a publisher that is silent for as long as this can take.
+    let subscribing = async { subscribed = Some(subscribe_all(args, running, &service, &told).await) };
+    publisher.hold_until(subscribing).await?;
+    let mut listening = subscribed.context("the subscribers")??;
     // The first push of a subscription does not count.
     tokio::time::sleep(Duration::from_secs(2)).await;
     while heard.try_recv().is_ok() {}
@@ -122,6 +111,32 @@ async fn measure(args: &GrpcPush, running: &Running) -> Result<()> {
         busy.cpu_us_each(pushes),
     );
     Ok(())
+}
+
+/// Connects the subscribers, and returns the tasks in which they listen.
+async fn subscribe_all(
+    args: &GrpcPush,
+    running: &Running,
+    service: &str,
+    told: &mpsc::UnboundedSender<Delivery>,
+) -> Result<JoinSet<Result<()>>> {
+    let (mut opening, mut listening) = (JoinSet::new(), JoinSet::new());
+    for number in 0..args.subscribers {
+        let place = number as usize % running.grpc.len();
+        let (server, subscribe) = (running.grpc[place], grpc::subscribe_request(service));
+        opening.spawn(async move {
+            let mut client = Client::connect(server, None).await?;
+            client.call(&subscribe).await?;
+            anyhow::Ok((client, place))
+        });
+        if opening.len() == OPENING_MAX || number + 1 == args.subscribers {
+            while let Some(opened) = opening.join_next().await {
+                let (client, place) = opened?.with_context(|| format!("about subscriber {number}"))?;
+                listening.spawn(listen(client, place, told.clone()));
+            }
+        }
+    }
+    Ok(listening)
 }
 
 /// Acknowledges the messages of the server, returns them, and checks the connection as SDKs do.
