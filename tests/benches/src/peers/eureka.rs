@@ -35,6 +35,8 @@ pub(super) fn command(folder: &Path, port: u16) -> Command {
     let path = std::env::join_paths([folder.join("classes"), folder.join("lib").join("*")]);
     command
         .args(HEAP)
+        // Spring looks up the name of this machine. No query for it may go to a DNS server.
+        .arg("-Djdk.net.hosts.file=/etc/hosts")
         .arg("-cp")
         .arg(path.unwrap_or_default())
         .args(["compat.EurekaServer", NO_LOGINS])
