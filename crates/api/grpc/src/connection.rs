@@ -58,7 +58,7 @@ pub(crate) struct Connection {
     /// The machine of the client has to answer a packet at this interval, in seconds. 0 if this is not checked.
     probe_interval_s: AtomicU8,
     since_ms: u64,
-    clock: Clock,
+    pub(crate) clock: Clock,
     opened: Instant,
     /// A lock, because push, the handlers and the connection's own task use it.
     state: Mutex<ConnectionState>,

@@ -88,7 +88,7 @@ pub(crate) async fn serve(
     let calls = NewCalls::default();
     let service = {
         let (registry, connection, calls) = (registry.clone(), connection.clone(), calls.clone());
-        let bridge = http.map(|connect| HttpBridge::new(connect, connection.clone(), registry.clock.clone()));
+        let bridge = http.map(|connect| HttpBridge::new(connect, connection.clone()));
         service_fn(move |request| route(&registry, &connection, &calls, bridge.as_ref(), request))
     };
     let protocol = http2::Builder::new(calls.clone())
@@ -256,12 +256,7 @@ fn route(
         let Some(bridge) = bridge.cloned() else {
             return at_once(ResponseBody::http_status(StatusCode::UNSUPPORTED_MEDIA_TYPE));
         };
-        return Either::Right(Box::pin(async move {
-            Ok(match bridge.respond(request).await {
-                Ok(response) => response.map(|body| ResponseBody::Http(Box::new(body))),
-                Err(status) => ResponseBody::http_status(status),
-            })
-        }));
+        return Either::Right(Box::pin(async move { Ok(bridge.respond(request).await) }));
     }
     match request.uri().path() {
         "/Request/request" => {

@@ -5,15 +5,15 @@
 
 use crate::connection::Connection;
 use crate::frame::Message;
+use crate::response::ResponseBody;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, Fuse, select};
 use hyper::body::{Body, Bytes, Frame, Incoming, SizeHint};
 use hyper::client::conn::http1;
-use hyper::header::{HOST, HeaderValue};
-use hyper::{Request, Response, StatusCode, Version};
+use hyper::header::{HOST, HeaderValue, RETRY_AFTER};
+use hyper::{Method, Request, Response, StatusCode, Version};
 use hyper_util::rt::TokioIo;
 use muster_net::main_port::ConnectHttp;
-use muster_runtime::Clock;
 use std::io;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -32,32 +32,44 @@ pub(crate) struct HttpBridge {
     connect: ConnectHttp,
     turns: Arc<Semaphore>,
     connection: Arc<Connection>,
-    clock: Clock,
 }
 
 impl HttpBridge {
-    pub(crate) fn new(connect: ConnectHttp, connection: Arc<Connection>, clock: Clock) -> Self {
+    pub(crate) fn new(connect: ConnectHttp, connection: Arc<Connection>) -> Self {
         Self {
             connect,
             turns: Arc::new(Semaphore::new(REQUESTS_MAX)),
             connection,
-            clock,
         }
     }
 
-    /// Returns the HTTP server's response, or the status for a request that has got none.
-    pub(crate) async fn respond(self, request: Request<Incoming>) -> Result<Response<HttpBody>, StatusCode> {
-        let request = to_http1(request).ok_or(StatusCode::BAD_REQUEST)?;
-        self.forward(request).await.ok_or(StatusCode::SERVICE_UNAVAILABLE)
+    /// Returns the HTTP server's response, or says why the request has got none.
+    pub(crate) async fn respond(self, request: Request<Incoming>) -> Response<ResponseBody> {
+        let is_head = request.method() == Method::HEAD;
+        let response = self.admit(request).await;
+        // hyper would send the reason of a refusal also in answer to HEAD.
+        response.map(|body| if is_head { ResponseBody::Done } else { body })
     }
 
-    /// Returns `None` if the client has too many requests or unread responses, or if the HTTP server closes without a response.
-    async fn forward(self, request: Request<Incoming>) -> Option<Response<HttpBody>> {
-        let turn = self.turns.clone().try_acquire_owned().ok()?;
+    async fn admit(self, request: Request<Incoming>) -> Response<ResponseBody> {
+        let Some(request) = to_http1(request) else {
+            return ResponseBody::text(StatusCode::BAD_REQUEST, "the request has no path");
+        };
+        let Ok(turn) = self.turns.clone().try_acquire_owned() else {
+            return unavailable("this HTTP/2 connection has too many unanswered requests");
+        };
         self.connection.serves_http();
         if !self.connection.limits.unread_responses.has_room() {
-            return None;
+            return unavailable("too many responses have not been read");
         }
+        match self.forward(request, turn).await {
+            Some(response) => response.map(|body| ResponseBody::Http(Box::new(body))),
+            None => unavailable("the request has ended without a response; its outcome is unknown"),
+        }
+    }
+
+    /// Returns `None` if the HTTP server closes without a response.
+    async fn forward(self, request: Request<Incoming>, turn: OwnedSemaphorePermit) -> Option<Response<HttpBody>> {
         let stream = TokioIo::new((self.connect)());
         let handshake = http1::Builder::new().max_buf_size(BUFFER_BYTES_MAX).handshake(stream);
         let (mut sender, protocol) = handshake.await.ok()?;
@@ -70,10 +82,18 @@ impl HttpBridge {
         Some(response.ok()?.map(|body| HttpBody {
             body,
             protocol,
-            bridge: self,
+            connection: self.connection,
             _turn: turn,
         }))
     }
+}
+
+fn unavailable(reason: &'static str) -> Response<ResponseBody> {
+    let mut response = ResponseBody::text(StatusCode::SERVICE_UNAVAILABLE, reason);
+    response
+        .headers_mut()
+        .insert(RETRY_AFTER, HeaderValue::from_static("1"));
+    response
 }
 
 /// Moves the authority of a request into its `Host` header (RFC 9113, section 8.3.1). Returns `None` for a request without a path.
@@ -117,18 +137,21 @@ impl Body for RequestBody {
 pub(crate) struct HttpBody {
     body: Incoming,
     protocol: Fuse<BoxFuture<'static, ()>>,
-    bridge: HttpBridge,
+    connection: Arc<Connection>,
     _turn: OwnedSemaphorePermit,
 }
 
 impl HttpBody {
     pub(crate) fn poll_frame(&mut self, context: &mut Context<'_>) -> Poll<Option<hyper::Result<Frame<Message>>>> {
         let _ = self.protocol.poll_unpin(context);
-        let HttpBridge { connection, clock, .. } = &self.bridge;
+        let connection = &self.connection;
         Pin::new(&mut self.body).poll_frame(context).map_ok(|frame| {
             frame.map_data(|bytes| {
                 connection.serves_http();
-                let unread = connection.limits.unread_responses.count(bytes.len(), clock.now());
+                let unread = connection
+                    .limits
+                    .unread_responses
+                    .count(bytes.len(), connection.clock.now());
                 Message::unframed(bytes).counted(unread)
             })
         })

@@ -19,6 +19,8 @@ pub(crate) enum ResponseBody {
     Stream(StreamSender),
     /// Not gRPC, so no status follows.
     Http(Box<HttpBody>),
+    /// The reason why a request that is not gRPC was refused.
+    Text(&'static str),
     /// The status has been sent.
     Done,
 }
@@ -43,6 +45,15 @@ impl ResponseBody {
     pub(crate) fn http_status(status: StatusCode) -> Response<Self> {
         let mut response = Response::new(ResponseBody::Done);
         *response.status_mut() = status;
+        response
+    }
+
+    /// A refusal of a request that is not gRPC, with its reason.
+    pub(crate) fn text(status: StatusCode, reason: &'static str) -> Response<Self> {
+        let mut response = Self::http_status(status).map(|_| ResponseBody::Text(reason));
+        response
+            .headers_mut()
+            .insert(CONTENT_TYPE, HeaderValue::from_static("text/plain"));
         response
     }
 }
@@ -81,6 +92,11 @@ impl Body for ResponseBody {
         let status = match &mut *self {
             ResponseBody::Done => return Poll::Ready(None),
             ResponseBody::Http(body) => return body.poll_frame(context),
+            ResponseBody::Text(text) => {
+                let message = Message::unframed((*text).into());
+                *self = ResponseBody::Done;
+                return Poll::Ready(Some(Ok(Frame::data(message))));
+            }
             ResponseBody::Unary(message) => match message.take() {
                 Some(message) => return Poll::Ready(Some(Ok(Frame::data(message)))),
                 None => Status::OK,
@@ -98,7 +114,7 @@ impl Body for ResponseBody {
         match self {
             ResponseBody::Done => true,
             ResponseBody::Http(body) => body.is_end_stream(),
-            ResponseBody::Unary(_) | ResponseBody::Stream(_) => false,
+            ResponseBody::Unary(_) | ResponseBody::Stream(_) | ResponseBody::Text(_) => false,
         }
     }
 }

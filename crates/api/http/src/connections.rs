@@ -29,7 +29,7 @@ pub(crate) const HEAD_BYTES_MAX: usize = 64 * 1_024;
 const IN_MEMORY_BYTES: usize = 16 * 1_024;
 
 /// Passes a connection that speaks HTTP/2 to the gRPC server.
-type HandOver = Arc<dyn Fn(TcpStream, SocketAddr) + Send + Sync>;
+type PassToGrpc = Arc<dyn Fn(TcpStream, SocketAddr) + Send + Sync>;
 
 /// The stage of the server, which all connections watch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -50,7 +50,7 @@ pub(crate) async fn run(
     tasks: Tasks,
 ) {
     let (stage, watched) = watch::channel(ShutdownPhase::Serving);
-    let grpc = grpc.map(|grpc| hand_over(grpc, service.clone(), watched.clone(), tasks.clone()));
+    let grpc = grpc.map(|grpc| pass_to_grpc(grpc, service.clone(), watched.clone(), tasks.clone()));
     let log = |error| tracing::warn!(%error, "cannot accept a connection");
     let mut arrivals = Arrivals::new(listener, service.state.config.source_share.proxies.clone());
     loop {
@@ -71,12 +71,12 @@ pub(crate) async fn run(
 }
 
 /// The gRPC server may pass other requests back, unless HTTP needs TLS: the gRPC server's handshake can demand less of a client.
-fn hand_over(
+fn pass_to_grpc(
     grpc: ServeGrpc,
     service: Arc<HttpService>,
     stage: watch::Receiver<ShutdownPhase>,
     tasks: Tasks,
-) -> HandOver {
+) -> PassToGrpc {
     let allows_plaintext = service.state.config.tls.as_ref().is_none_or(tls::Tls::allows_plaintext);
     let connect = Arc::new(move |peer| {
         let (theirs, ours) = duplex(IN_MEMORY_BYTES);
@@ -107,7 +107,7 @@ async fn serve_in_memory(
 async fn serve(
     stream: TcpStream,
     client: Arc<ClientConnection>,
-    grpc: Option<HandOver>,
+    grpc: Option<PassToGrpc>,
     service: Arc<HttpService>,
     mut stage: watch::Receiver<ShutdownPhase>,
 ) {
@@ -131,7 +131,7 @@ async fn serve(
 async fn accept(
     stream: TcpStream,
     peer: SocketAddr,
-    grpc: Option<HandOver>,
+    grpc: Option<PassToGrpc>,
     tls: Option<&tls::Tls>,
 ) -> std::io::Result<Option<tls::Stream>> {
     if let Some(serve_grpc) = grpc

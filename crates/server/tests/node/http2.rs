@@ -82,6 +82,28 @@ async fn a_body_that_is_cut_off_by_a_reset_publishes_nothing() {
 }
 
 #[tokio::test]
+async fn the_seventeenth_open_request_of_a_connection_is_refused_with_a_reason() {
+    let process = Process::start(&[]);
+    let (mut client, mut open) = (Client::connect(&process.http).await, Vec::new());
+    for _ in 0..16 {
+        let request = Request::post(format!("http://127.0.0.1{CONFIG}")).body(()).unwrap();
+        client.sender = client.sender.ready().await.unwrap();
+        open.push(client.sender.send_request(request, false).unwrap());
+    }
+    let (status, reason) = client.call("GET", CONFIG, "").await;
+    assert_eq!(
+        (status, &*reason),
+        (503, "this HTTP/2 connection has too many unanswered requests")
+    );
+    assert_eq!(client.call("HEAD", CONFIG, "").await, (503, String::new()));
+    for (response, mut stream) in open {
+        stream.send_data("content=whole".into(), true).unwrap();
+        assert_eq!(response.await.unwrap().status(), 200);
+    }
+    assert_eq!(client.call("GET", CONFIG, "").await, (200, "whole".to_owned()));
+}
+
+#[tokio::test]
 async fn a_request_over_http2_needs_its_permission() {
     let process = Process::start(&["--set=access.mode=enforced".to_owned()]);
     let client = Client::connect(&process.http).await;
