@@ -141,8 +141,10 @@ impl Connection {
         Ok(response)
     }
 
+    /// Asks the follower where its log ends, unless that is known.
+    ///
     /// Returns whether `request` is a step of openraft's search whose result is known; see [`MatchSearch`].
-    async fn can_skip(
+    async fn search_and_skip(
         &mut self,
         request: &AppendEntriesRequest<Types>,
         within: Duration,
@@ -223,7 +225,7 @@ impl RaftNetworkV2<Types> for Connection {
         }
         self.levels.admit(self.to).await.map_err(unreachable)?;
         let within = self.append_within.max(ENTRIES_WITHIN);
-        if self.can_skip(&request, within).await? {
+        if self.search_and_skip(&request, within).await? {
             // This confirms none of the request's entries. So openraft does not take it for an answer that extends the leader's lease.
             return Ok(AppendEntriesResponse::PartialSuccess(request.prev_log_id));
         }
