@@ -139,7 +139,7 @@ section! {
     HttpSettings {
         /// The prefix of all Nacos paths.
         prefix: String = "/nacos".to_owned(),
-        /// The largest body of a request.
+        /// The largest body of a request. Requests with configurations, imports or spans have higher limits of their own.
         body_bytes_max: usize = 1024 * 1024,
         /// The memory in bytes for long requests that have not arrived completely or are not answered. When it is used up, long
         /// requests are answered 503. Requests below 8 KiB do not count, nor does the one backup of up to 4 GiB that an
