@@ -91,7 +91,7 @@ part_instructions() {
 }
 
 part_sim() {
-  step sim .ci/isolate cargo xtask proof --long 16 sim sites
+  step sim .ci/isolate cargo xtask proof --long 16 sim partial sites
 }
 
 part_fuzz() {

@@ -133,6 +133,14 @@ fn a_follower_that_can_send_only_small_packets_to_the_leader_stops_serving() {
     strike(10, "mtu", "link", "(SmallPackets, In)");
 }
 
+#[test]
+#[ignore = "slow: further seeds"]
+fn no_promise_is_broken_when_packets_are_lost() {
+    for seed in [2, 30, 38] {
+        run(seed, "lossy", FULL);
+    }
+}
+
 // The link. The rest of the seed's division by five chooses the version of Nacos.
 
 fn migrate(seed: u64, episodes: &str) {

@@ -15,11 +15,16 @@ struct Suite {
     command: fn(u64) -> String,
 }
 
-static SUITES: [Suite; 6] = [
+static SUITES: [Suite; 7] = [
     Suite {
         name: "sim",
-        weight: 6,
+        weight: 4,
         command: |minutes| format!("sim --seeds 1000000 --minutes {minutes}"),
+    },
+    Suite {
+        name: "partial",
+        weight: 2,
+        command: |minutes| format!("sim --world partial --seeds 1000000 --minutes {minutes}"),
     },
     Suite {
         name: "sites",

@@ -7,10 +7,15 @@
 //! - A node stops being ready at most once for each fault, and is ready 15 s after its end. After a later fault it has 20 s,
 //!   because a node that falls behind again waits for 15 s after it has caught up.
 //!
+//! Random loss blocks any connection of the victim for seconds, and then lets it work again. While the victim leads, a healthy follower
+//! can therefore lack committed writes, or be unable to learn whether it does. It may then stop serving for up to 20 s, if another
+//! healthy node is ready. And a node can fall behind a second time, after which the wait of 15 s keeps it from flapping.
+//!
 //! A process whose disk has no byte left may end, because Raft cannot continue after a failed write. It is judged again when it
 //! has opened. If that happens to all, none is ready.
 
 use super::{Invariant, Violation};
+use crate::network::Defect;
 use crate::partial::{Fault, Site, Strike};
 use crate::world::{Node, World};
 use muster_model::MemberId;
@@ -18,13 +23,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const BACK_WITHIN_MS: u64 = 15_000;
 const BACK_AGAIN_WITHIN_MS: u64 = 20_000;
+/// How long a node is out of step before it stops being ready.
+const BEHIND_AFTER_MS: u64 = 5_000;
 
 #[derive(Default)]
 pub(super) struct ReadinessIsSteady {
-    /// When each node last stopped being ready, and whether it has come back since.
-    left: BTreeMap<MemberId, (u64, bool)>,
-    /// The nodes that have stopped being ready in more than one fault.
-    relapsed: BTreeSet<MemberId>,
+    /// Each time at which a node has stopped being ready.
+    left_ms: BTreeMap<MemberId, Vec<u64>>,
+    unready: BTreeSet<MemberId>,
+    /// The last time at which a victim was the leader during its fault.
+    victim_led_ms: u64,
 }
 
 fn has_opened(node: &Node) -> bool {
@@ -33,8 +41,10 @@ fn has_opened(node: &Node) -> bool {
 
 impl ReadinessIsSteady {
     /// Returns what is wrong with a node that is not ready.
-    fn judge(&mut self, node: &Node, strike: &Strike, now_ms: u64) -> Option<&'static str> {
-        let within_ms = match self.relapsed.contains(&node.id()) {
+    fn judge(&mut self, node: &Node, strike: &Strike, world: &World) -> Option<&'static str> {
+        let now_ms = world.now_ms();
+        let left_ms = self.left_ms.entry(node.id()).or_default();
+        let within_ms = match left_ms.len() > 1 {
             true => BACK_AGAIN_WITHIN_MS,
             false => BACK_WITHIN_MS,
         };
@@ -46,18 +56,25 @@ impl ReadinessIsSteady {
         }
         let episode = strike.episode;
         let all_are_full = episode.site == Site::Everywhere && matches!(episode.fault, Fault::FullDisk { .. });
-        let left = self.left.entry(node.id()).or_insert((now_ms, false));
-        if left.0 < strike.begun_ms {
-            *left = (now_ms, false);
-            self.relapsed.insert(node.id());
+        if self.unready.insert(node.id()) {
+            left_ms.push(now_ms);
         }
-        match *left {
-            _ if !strike.victims.contains(&node.id()) => Some("is healthy, but not ready"),
+        let is_lossy = matches!(episode.fault, Fault::Network(Defect::Lossy, _));
+        let was_left_behind =
+            |at_ms: &u64| *at_ms <= self.victim_led_ms + BEHIND_AFTER_MS && now_ms < at_ms + BACK_AGAIN_WITHIN_MS;
+        let serves = |other: &Node| other.is_ready() && !strike.victims.contains(&other.id());
+        let follows_victim = is_lossy
+            && episode.site == Site::Leader
+            && left_ms.last().is_some_and(was_left_behind)
+            && world.field.nodes.iter().any(serves);
+        match left_ms.iter().filter(|at_ms| **at_ms >= strike.begun_ms).count() {
+            _ if !strike.victims.contains(&node.id()) && !follows_victim => Some("is healthy, but not ready"),
             _ if now_ms < strike.ends_ms() && (all_are_full || strike.isolates(node.id())) => {
                 Some("has no majority, and does not keep serving")
             }
-            (_, true) => Some("is not ready for the second time"),
-            (_, false) => None,
+            0 | 1 => None,
+            2 if is_lossy => None,
+            _ => Some("has stopped being ready too often"),
         }
     }
 }
@@ -66,14 +83,18 @@ impl Invariant for ReadinessIsSteady {
     fn look(&mut self, world: &World) -> Result<(), Violation> {
         let Some(strike) = world.strike() else { return Ok(()) };
         let nodes = &world.field.nodes;
+        let is_victim = |index: usize| strike.victims.contains(&nodes[index].id());
+        if world.now_ms() < strike.ends_ms() && world.field.leader().is_some_and(is_victim) {
+            self.victim_led_ms = world.now_ms();
+        }
         let mut unready = 0;
         for node in nodes {
             if node.is_ready() {
-                self.left.entry(node.id()).and_modify(|left| left.1 = true);
+                self.unready.remove(&node.id());
                 continue;
             }
             unready += usize::from(has_opened(node));
-            let wrong = self.judge(node, strike, world.now_ms());
+            let wrong = self.judge(node, strike, world);
             if let Some(wrong) = wrong.or((unready == nodes.len()).then_some("is not ready, and no other is")) {
                 let readiness = node
                     .running
