@@ -19,7 +19,8 @@ JAVA = ["java", "-Xmx128m", "-Xss512k", "-XX:+UseSerialGC", "-XX:TieredStopAtLev
 REPLICAS = 2
 # minReadySeconds, and the sleep in preStop.
 RECIPE_SECONDS = 40
-WARM_UP_SECONDS = 10
+# Longer than the 35 s for which Spring keeps a list. Otherwise the caller without the pods can miss the cold providers by chance.
+WARM_UP_SECONDS = 40
 STARTS_WITHIN_SECONDS = 600
 
 
