@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the program for other systems: `run.sh [SYSTEM ...]`. Needs Debian, and installs missing tools with apt and rustup.
+# Checks the program for other systems: `run.sh [SYSTEM ...]`. Needs Debian and root, and installs missing tools with apt and rustup.
 #
 #   windows  builds the archive, and runs its program in Wine
 #   arm      builds the archive for Linux on ARM64, and runs its program in qemu
@@ -13,10 +13,8 @@ install() {
   rustup target add "$1"
   shift
   dpkg --status "$@" > /dev/null 2>&1 && return
-  local as_root=(sudo)
-  [ "$(id -u)" -ne 0 ] || as_root=()
-  "${as_root[@]}" apt-get update -qq
-  "${as_root[@]}" apt-get install -y -qq --no-install-recommends "$@"
+  apt-get update -qq
+  apt-get install -y -qq --no-install-recommends "$@"
 }
 
 for system in "$@"; do
@@ -37,6 +35,8 @@ for system in "$@"; do
   deploy/cross.sh release "$folder/$system" "$system"
   # Builds the driver of the clients now, so that the compiler does not starve running nodes.
   cargo xtask compat --help > /dev/null
+  tests/compat/install.sh node java2
+  # Node's client asks for pushes at the address of its machine, and nodes may push only to loopback. This namespace has no other address.
   SYSTEM=$system ARCHIVE=$(echo "$folder/$system"/muster-*) WINEPREFIX=$folder/wine PYTHONPATH=$PWD/tests/testkit \
-    python3 -B tests/systems/test_system.py --verbose
+    unshare --net sh -c 'ip link set lo up && exec python3 -B tests/systems/test_system.py --verbose'
 done

@@ -109,6 +109,8 @@ async function steps() {
   await ask('turn');
   await run('push_times', async () => {
     const taken = [];
+    let datagrams = 0;
+    subscriber._hostReactor._pushReceiver._server.on('message', () => datagrams++);
     for (let round = 0; round < 10; round++) {
       await sleep(700);
       const number = 10 + Math.floor(round / 2);
@@ -119,6 +121,8 @@ async function steps() {
       );
       check(taken[round] < 5000, `came by polling: ${taken.map(Math.round)}`);
     }
+    // A client that gets no pushes polls every 3 s, so the times alone do not prove them.
+    await eventually('a datagram for each change', 5000, () => datagrams >= taken.length);
     return times(taken);
   });
   print({ ask: 'turn_over' });
