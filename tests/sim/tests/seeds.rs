@@ -141,6 +141,12 @@ fn no_promise_is_broken_when_packets_are_lost() {
     }
 }
 
+#[test]
+#[ignore = "slow: a further seed"]
+fn no_promise_is_broken_when_no_link_passes_large_packets() {
+    assert!(run(129, "partial", FULL).contains("(SmallPackets, In) at Everywhere"));
+}
+
 // The link. The rest of the seed's division by five chooses the version of Nacos.
 
 fn migrate(seed: u64, episodes: &str) {

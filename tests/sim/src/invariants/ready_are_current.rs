@@ -2,17 +2,23 @@
 //!
 //! A ready node has applied every entry that any node had applied 10 s ago. A node that exchanges no message with any other
 //! member cannot know, and keeps serving. Its 10 s begin when the fault ends. One link in one direction is enough to know.
+//!
+//! Without a majority, all nodes serve what they have. So the 10 s begin again while a fault of all nodes has kept every entry from
+//! being committed for 5 s.
 
 use super::{Invariant, Violation};
 use crate::world::{Node, World};
 use std::collections::VecDeque;
 
 const BEHIND_MS: u64 = 10_000;
+const NO_MAJORITY_MS: u64 = 5_000;
 
 #[derive(Default)]
 pub(super) struct ReadyAreCurrent {
     /// The highest applied index at each check of the last 10 s, oldest first.
     highest: VecDeque<(u64, u64)>,
+    /// The highest index that was ever applied, and since when.
+    progress: (u64, u64),
 }
 
 fn applied(node: &Node) -> Option<u64> {
@@ -23,8 +29,17 @@ fn applied(node: &Node) -> Option<u64> {
 impl Invariant for ReadyAreCurrent {
     fn look(&mut self, world: &World) -> Result<(), Violation> {
         let (now_ms, nodes) = (world.now_ms(), &world.field.nodes);
-        self.highest
-            .push_back((now_ms, nodes.iter().filter_map(applied).max().unwrap_or(0)));
+        let highest = nodes.iter().filter_map(applied).max().unwrap_or(0);
+        if highest > self.progress.0 {
+            self.progress = (highest, now_ms);
+        }
+        let strikes_all = world
+            .strike()
+            .is_some_and(|strike| now_ms < strike.ends_ms() && !strike.episode.spares_a_majority());
+        if strikes_all && now_ms >= self.progress.1 + NO_MAJORITY_MS {
+            self.highest.clear();
+        }
+        self.highest.push_back((now_ms, highest));
         let (then_ms, index) = self.highest[0];
         if now_ms < then_ms + BEHIND_MS {
             return Ok(());
