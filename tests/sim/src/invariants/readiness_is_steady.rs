@@ -7,7 +7,8 @@
 //! - A node stops being ready at most once for each fault, and is ready 15 s after its end. After a later fault it has 20 s,
 //!   because a node that falls behind again waits for 15 s after it has caught up.
 //!
-//! Random loss blocks any connection of the victim for seconds, and then lets it work again. While the victim leads, a healthy follower
+//! Packet loss has two exceptions.
+//! It blocks any connection of the victim for seconds, and then lets it work again. While the victim leads, a healthy follower
 //! can therefore lack committed writes, or be unable to learn whether it does. It may then stop serving for up to 20 s, if another
 //! healthy node is ready. And a node can fall behind a second time, after which the wait of 15 s keeps it from flapping.
 //!

@@ -17,7 +17,7 @@ const NO_MAJORITY_MS: u64 = 5_000;
 pub(super) struct ReadyAreCurrent {
     /// The highest applied index at each check of the last 10 s, oldest first.
     highest: VecDeque<(u64, u64)>,
-    /// The highest index that was ever applied, and since when.
+    /// The highest index that was ever applied, and since when clients have written without raising it.
     progress: (u64, u64),
 }
 
@@ -30,8 +30,12 @@ impl Invariant for ReadyAreCurrent {
     fn look(&mut self, world: &World) -> Result<(), Violation> {
         let (now_ms, nodes) = (world.now_ms(), &world.field.nodes);
         let highest = nodes.iter().filter_map(applied).max().unwrap_or(0);
-        if highest > self.progress.0 {
-            self.progress = (highest, now_ms);
+        if highest > self.progress.0
+            || world
+                .strike()
+                .is_some_and(|strike| now_ms < strike.begun_ms + strike.episode.idle_ms)
+        {
+            self.progress = (highest.max(self.progress.0), now_ms);
         }
         let strikes_all = world
             .strike()
