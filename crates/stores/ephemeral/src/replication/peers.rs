@@ -41,6 +41,8 @@ pub(crate) struct Peer {
     pub(crate) sending: tokio::sync::Mutex<()>,
     /// When the stores were last equal.
     last_equal: AtomicU64,
+    /// When the member was last seen to be down.
+    last_down: AtomicU64,
     pub(crate) beat_reports_in_flight: AtomicUsize,
     /// It runs a release before 0.2.0, as far as the last comparison has shown.
     pub(crate) is_older: AtomicBool,
@@ -134,6 +136,16 @@ impl Peer {
 
     pub(crate) fn set_equal(&self, now: MonotonicMs) {
         self.last_equal.fetch_max(now.0, Ordering::AcqRel);
+    }
+
+    pub(crate) fn set_down(&self, now: MonotonicMs) {
+        self.last_down.fetch_max(now.0, Ordering::AcqRel);
+    }
+
+    /// Returns how long the member has been alive without a comparison that found the stores equal.
+    pub(crate) fn divergence_ms(&self, now: MonotonicMs) -> u64 {
+        let last_down = MonotonicMs(self.last_down.load(Ordering::Acquire));
+        now.since_ms(self.last_equal().max(last_down))
     }
 
     pub(crate) fn last_equal(&self) -> MonotonicMs {

@@ -101,6 +101,22 @@ async fn members_report_differing_instances_until_they_are_equal() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_time_in_which_a_member_was_down_does_not_count_as_divergence() {
+    let network = Network::new();
+    let nodes = ready_cluster(&network, 2).await;
+    network.isolate(MemberId(2));
+    seconds(40).await;
+    network.heal();
+    assert!(nodes[0].store.last_equal(MemberId(2)) >= Some(Duration::from_secs(40)));
+    let node = &nodes[0].store.node;
+    for _ in 0..100 {
+        assert!(node.peers.all()[0].divergence_ms(node.clock.now()) < 5_000);
+        millis(100).await;
+    }
+    assert!(node.is_alive(MemberId(2)));
+}
+
+#[tokio::test(start_paused = true)]
 async fn five_seconds_of_clock_skew_do_not_reorder_a_clients_own_writes() {
     let nodes = ready_cluster(&Network::new(), 3).await;
     nodes[1].clock.set_skew_ms(5_000);
