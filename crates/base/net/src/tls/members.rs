@@ -183,10 +183,13 @@ impl Inner {
 
     fn log_refusal(&self, address: IpAddr, error: &io::Error) {
         if self.refusals.lock().add(address, Instant::now()) {
+            let advice = match error.kind() {
+                ErrorKind::TimedOut => "its handshake did not end in time, so check the network",
+                _ => self.advice,
+            };
             tracing::warn!(
                 %address, %error,
-                "refused a connection to the port for members: the caller does not prove that it is a member; {}. Further attempts of this address are not logged for an hour",
-                self.advice
+                "refused a connection to the port for members: the caller does not prove that it is a member; {advice}. Further attempts of this address are not logged for an hour"
             );
         }
     }
