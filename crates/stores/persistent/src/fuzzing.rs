@@ -73,8 +73,8 @@ impl Default for Machine {
 }
 
 impl Machine {
-    /// Applies the commands that can be decoded as one batch, and checks that each other one changes nothing. Returns for each
-    /// whether it is known.
+    /// Applies the commands that can be decoded as one batch, and checks that each other one changes nothing.
+    /// Returns one flag for each command: whether it could be decoded.
     pub fn apply(&mut self, commands: &[Bytes]) -> Vec<bool> {
         let Some(last) = (commands.len() as u64).checked_sub(1).map(|more| self.next + more) else {
             return Vec::new();
