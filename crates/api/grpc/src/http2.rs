@@ -256,7 +256,15 @@ fn route(
         let Some(bridge) = bridge.cloned() else {
             return at_once(ResponseBody::http_status(StatusCode::UNSUPPORTED_MEDIA_TYPE));
         };
-        return Either::Right(Box::pin(async move { Ok(bridge.respond(request).await) }));
+        return Either::Right(Box::pin(async move {
+            let is_head = request.method() == Method::HEAD;
+            Ok(match bridge.respond(request).await {
+                Ok(response) => response.map(|body| ResponseBody::Http(Box::new(body))),
+                // hyper would send the reason also in answer to HEAD.
+                Err((status, _)) if is_head => ResponseBody::http_status(status),
+                Err((status, reason)) => ResponseBody::text(status, reason),
+            })
+        }));
     }
     match request.uri().path() {
         "/Request/request" => {

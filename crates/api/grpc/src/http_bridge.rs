@@ -5,13 +5,12 @@
 
 use crate::connection::Connection;
 use crate::frame::Message;
-use crate::response::ResponseBody;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, Fuse, select};
 use hyper::body::{Body, Bytes, Frame, Incoming, SizeHint};
 use hyper::client::conn::http1;
-use hyper::header::{HOST, HeaderValue, RETRY_AFTER};
-use hyper::{Method, Request, Response, StatusCode, Version};
+use hyper::header::{HOST, HeaderValue};
+use hyper::{Request, Response, StatusCode, Version};
 use hyper_util::rt::TokioIo;
 use muster_net::main_port::ConnectHttp;
 use std::io;
@@ -43,29 +42,22 @@ impl HttpBridge {
         }
     }
 
-    /// Returns the HTTP server's response, or says why the request has got none.
-    pub(crate) async fn respond(self, request: Request<Incoming>) -> Response<ResponseBody> {
-        let is_head = request.method() == Method::HEAD;
-        let response = self.admit(request).await;
-        // hyper would send the reason of a refusal also in answer to HEAD.
-        response.map(|body| if is_head { ResponseBody::Done } else { body })
-    }
-
-    async fn admit(self, request: Request<Incoming>) -> Response<ResponseBody> {
-        let Some(request) = to_http1(request) else {
-            return ResponseBody::text(StatusCode::BAD_REQUEST, "the request has no path");
-        };
+    /// Returns the HTTP server's response, or the status and the reason for a request that has got none.
+    pub(crate) async fn respond(
+        self,
+        request: Request<Incoming>,
+    ) -> Result<Response<HttpBody>, (StatusCode, &'static str)> {
+        let unavailable = |reason| (StatusCode::SERVICE_UNAVAILABLE, reason);
+        let request = to_http1(request).ok_or((StatusCode::BAD_REQUEST, "the request has no path"))?;
         let Ok(turn) = self.turns.clone().try_acquire_owned() else {
-            return unavailable("this HTTP/2 connection has too many unanswered requests");
+            return Err(unavailable("this HTTP/2 connection has too many unanswered requests"));
         };
         self.connection.serves_http();
         if !self.connection.limits.unread_responses.has_room() {
-            return unavailable("too many responses have not been read");
+            return Err(unavailable("too many responses have not been read"));
         }
-        match self.forward(request, turn).await {
-            Some(response) => response.map(|body| ResponseBody::Http(Box::new(body))),
-            None => unavailable("the request has ended without a response; its outcome is unknown"),
-        }
+        let response = self.forward(request, turn).await;
+        response.ok_or_else(|| unavailable("the request has ended without a response; its outcome is unknown"))
     }
 
     /// Returns `None` if the HTTP server closes without a response.
@@ -86,14 +78,6 @@ impl HttpBridge {
             _turn: turn,
         }))
     }
-}
-
-fn unavailable(reason: &'static str) -> Response<ResponseBody> {
-    let mut response = ResponseBody::text(StatusCode::SERVICE_UNAVAILABLE, reason);
-    response
-        .headers_mut()
-        .insert(RETRY_AFTER, HeaderValue::from_static("1"));
-    response
 }
 
 /// Moves the authority of a request into its `Host` header (RFC 9113, section 8.3.1). Returns `None` for a request without a path.

@@ -4,7 +4,7 @@ use crate::frame::{Code, Message, Status};
 use crate::http_bridge::HttpBody;
 use crate::stream::StreamSender;
 use hyper::body::{Body, Frame};
-use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
+use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
 use hyper::{Response, StatusCode};
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -45,6 +45,11 @@ impl ResponseBody {
     pub(crate) fn http_status(status: StatusCode) -> Response<Self> {
         let mut response = Response::new(ResponseBody::Done);
         *response.status_mut() = status;
+        if status == StatusCode::SERVICE_UNAVAILABLE {
+            response
+                .headers_mut()
+                .insert(RETRY_AFTER, HeaderValue::from_static("1"));
+        }
         response
     }
 
