@@ -56,8 +56,11 @@ impl HttpBridge {
         if !self.connection.limits.unread_responses.has_room() {
             return Err(unavailable("too many responses have not been read"));
         }
-        let response = self.forward(request, turn).await;
-        response.ok_or_else(|| unavailable("the request has ended without a response; its outcome is unknown"))
+        // Not 503, which tells the client that nothing was changed.
+        self.forward(request, turn).await.ok_or((
+            StatusCode::INTERNAL_SERVER_ERROR,
+            "outcome unknown: the request has ended without a response",
+        ))
     }
 
     /// Returns `None` if the HTTP server closes without a response.

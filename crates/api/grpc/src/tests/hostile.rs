@@ -19,7 +19,10 @@ use tonic::Code;
 
 /// Sends a call with this body. Returns its HTTP status and its gRPC status, from the headers or the trailers.
 async fn raw(rig: &Rig, path: &str, kind: &str, body: Vec<u8>) -> (u16, Option<String>) {
-    let socket = TcpStream::connect(rig.address).await.unwrap();
+    raw_over(TcpStream::connect(rig.address).await.unwrap(), rig, path, kind, body).await
+}
+
+async fn raw_over(socket: TcpStream, rig: &Rig, path: &str, kind: &str, body: Vec<u8>) -> (u16, Option<String>) {
     let (mut sender, connection) = hyper::client::conn::http2::handshake(TokioExecutor::new(), TokioIo::new(socket))
         .await
         .unwrap();
@@ -362,4 +365,15 @@ async fn a_connection_with_too_many_incomplete_messages_is_refused_and_others_ar
     let long = payload("NoSuchRequest", " ".repeat(MESSAGE_BYTES_MAX - 100));
     let taken = client.try_call(long).await.unwrap();
     taken.is_error(302, "RequestHandler Not Found");
+}
+
+#[tokio::test]
+async fn a_request_that_the_http_server_leaves_unanswered_does_not_get_the_status_for_an_unchanged_state() {
+    let rig = Rig::open().await;
+    let main_port = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let socket = TcpStream::connect(main_port.local_addr().unwrap()).await.unwrap();
+    let (accepted, peer) = main_port.accept().await.unwrap();
+    (rig.serve)(accepted, peer, Some(std::sync::Arc::new(|| tokio::io::duplex(1_024).0)));
+    let answer = raw_over(socket, &rig, "/nacos/v1/cs/configs", "text/plain", Vec::new()).await;
+    assert_eq!(answer, (500, None));
 }

@@ -6,6 +6,7 @@ use muster_auth::{Auth, Mode};
 use muster_model::{ConnectionId, Kind, Principal};
 use muster_naming::testing::{Parts, Testbed, instance, service};
 use muster_net::connections::{ConnectionInfo, ConnectionList};
+use muster_net::main_port::ServeGrpc;
 use muster_push::{Push, SubscriptionInfo, SubscriptionKey, Target};
 use muster_runtime::{Clock, Shutdown, SourceShare, TaskKind, Tasks};
 use std::net::SocketAddr;
@@ -20,6 +21,8 @@ pub(super) struct Rig {
     pub(super) bed: Testbed,
     pub(super) connections: Connections,
     pub(super) address: SocketAddr,
+    /// Takes over a connection as from the main port.
+    pub(super) serve: ServeGrpc,
     pub(super) shutdown: Shutdown,
     pub(super) tasks: Tasks,
 }
@@ -65,13 +68,14 @@ impl Rig {
             })),
             ..Parts::default()
         });
-        let shutdown = Shutdown::new();
+        let (serve, shutdown) = (server.share_port(address), Shutdown::new());
         let running = server.run(shutdown.clone(), Duration::from_secs(5));
         tasks.spawn("grpc", TaskKind::Contained, running);
         Self {
             bed,
             connections,
             address,
+            serve,
             shutdown,
             tasks,
         }
