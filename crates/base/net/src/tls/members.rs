@@ -182,14 +182,14 @@ impl Inner {
     }
 
     fn log_refusal(&self, address: IpAddr, error: &io::Error) {
-        if self.refusals.lock().add(address, Instant::now()) {
+        if self.refusals.lock().add(address, error.kind(), Instant::now()) {
             let advice = match error.kind() {
                 ErrorKind::TimedOut => "its handshake did not end in time, so check the network",
                 _ => self.advice,
             };
             tracing::warn!(
                 %address, %error,
-                "refused a connection to the port for members: the caller does not prove that it is a member; {advice}. Further attempts of this address are not logged for an hour"
+                "refused a connection to the port for members: the caller does not prove that it is a member; {advice}. Further attempts of this address with this error are not logged for an hour"
             );
         }
     }
