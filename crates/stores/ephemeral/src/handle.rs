@@ -260,12 +260,12 @@ impl Ephemeral {
         crate::replication::beats::are_reports_failing(&self.node)
     }
 
-    /// Returns the time since this member and another one were last found to have the same instances. They compare them every two
-    /// seconds. `None` if it is not another member.
-    pub fn last_equal(&self, member: MemberId) -> Option<Duration> {
+    /// Returns the time since this member and another one were last found to have the same instances, or since the other member has
+    /// come back. They compare their instances every two seconds. `None` if it is not another member.
+    pub fn divergence(&self, member: MemberId) -> Option<Duration> {
         let peers = self.node.peers.all();
         let peer = peers.iter().find(|peer| peer.id == member)?;
-        Some(Duration::from_millis(self.node.clock.now().since_ms(peer.last_equal())))
+        Some(Duration::from_millis(peer.divergence_ms(self.node.clock.now())))
     }
 
     /// Returns the instances that `member` lists differently, or some of them if there are many. Writes that are probably still

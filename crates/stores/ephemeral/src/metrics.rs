@@ -32,7 +32,7 @@ metric!(pub(crate) PUBLISHED: IntGauge = register_int_gauge!(
 ));
 metric!(pub(crate) DIVERGENCE_MAX_MS: IntGauge = register_int_gauge!(
     "muster_ephemeral_divergence_max_milliseconds",
-    "Longest time since the store was equal to the store of a living member"
+    "Longest time since the store was equal to the store of a living member, or since that member came back"
 ));
 metric!(pub(crate) COPIES_PENDING_MAX: IntGauge = register_int_gauge!(
     "muster_ephemeral_copies_pending_max",

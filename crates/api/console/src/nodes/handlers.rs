@@ -60,8 +60,8 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
 }
 
 fn row(call: &Visit, member: MemberStatus) -> NodeRow {
-    let last_equal = call.naming.ephemeral().last_equal(MemberId(member.id));
-    let differs_ms = last_equal.filter(|_| member.alive).map(whole_ms);
+    let divergence = call.naming.ephemeral().divergence(MemberId(member.id));
+    let differs_ms = divergence.filter(|_| member.alive).map(whole_ms);
     NodeRow { member, differs_ms }
 }
 

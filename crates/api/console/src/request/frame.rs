@@ -39,13 +39,13 @@ fn sections(call: &Visit) -> Vec<Section> {
 
 fn cluster(call: &Visit) -> ClusterStrip {
     let (view, ephemeral) = (call.naming.membership().view(), call.naming.ephemeral());
-    let last_equal = view.living_peers().filter_map(|member| ephemeral.last_equal(member.id));
+    let divergence = view.living_peers().filter_map(|member| ephemeral.divergence(member.id));
     // Equal ephemeral instances say nothing about a member that is behind.
     let is_comparable = view.members.iter().all(|seen| seen.ready || !seen.alive);
     ClusterStrip {
         members: view.members.len(),
         serving: view.members.iter().filter(|seen| seen.alive && seen.ready).count(),
         leader: call.naming.raft_status().leader.map(|id| id.0),
-        differs_ms: last_equal.max().filter(|_| is_comparable).map(whole_ms),
+        differs_ms: divergence.max().filter(|_| is_comparable).map(whole_ms),
     }
 }

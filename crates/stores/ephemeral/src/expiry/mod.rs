@@ -324,7 +324,7 @@ fn update_metrics(node: &Node, now: MonotonicMs) {
     let view = node.membership.view();
     let peers = node.peers.all();
     for peer in peers.iter().filter(|peer| !view.is_living_peer(peer.id)) {
-        peer.set_down(now);
+        peer.reset_divergence(now);
     }
     let divergence_ms = peers.iter().map(|peer| peer.divergence_ms(now)).max().unwrap_or(0);
     metrics::DIVERGENCE_MAX_MS.set(divergence_ms as i64);

@@ -180,7 +180,7 @@ pub(crate) async fn compare(node: &Node, peer: &Peer, in_flight: InFlight) -> bo
     let overflowed = peer.take_overflowed();
     match repair(node, peer, in_flight).await {
         Ok(0) => {
-            peer.set_equal(node.clock.now());
+            peer.reset_divergence(node.clock.now());
             true
         }
         Ok(records) => {

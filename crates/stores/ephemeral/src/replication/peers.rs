@@ -39,10 +39,8 @@ pub(crate) struct Peer {
     pub(crate) compare_now: Notify,
     /// Held while a batch is in flight, so that a node that stops can wait for it.
     pub(crate) sending: tokio::sync::Mutex<()>,
-    /// When the stores were last equal.
-    last_equal: AtomicU64,
-    /// When the member was last seen to be down.
-    last_down: AtomicU64,
+    /// When the stores were last equal, or the member was last down. G4 counts the time for a repair from the end of a fault.
+    diverged_since: AtomicU64,
     pub(crate) beat_reports_in_flight: AtomicUsize,
     /// It runs a release before 0.2.0, as far as the last comparison has shown.
     pub(crate) is_older: AtomicBool,
@@ -55,7 +53,7 @@ impl Peer {
         Self {
             id,
             keys_max,
-            last_equal: AtomicU64::new(now.0),
+            diverged_since: AtomicU64::new(now.0),
             ..Self::default()
         }
     }
@@ -134,22 +132,14 @@ impl Peer {
         self.pending.lock().overflowed = true;
     }
 
-    pub(crate) fn set_equal(&self, now: MonotonicMs) {
-        self.last_equal.fetch_max(now.0, Ordering::AcqRel);
-    }
-
-    pub(crate) fn set_down(&self, now: MonotonicMs) {
-        self.last_down.fetch_max(now.0, Ordering::AcqRel);
+    /// Called when the stores are equal, and while the member is down.
+    pub(crate) fn reset_divergence(&self, now: MonotonicMs) {
+        self.diverged_since.fetch_max(now.0, Ordering::AcqRel);
     }
 
     /// Returns how long the member has been alive without a comparison that found the stores equal.
     pub(crate) fn divergence_ms(&self, now: MonotonicMs) -> u64 {
-        let last_down = MonotonicMs(self.last_down.load(Ordering::Acquire));
-        now.since_ms(self.last_equal().max(last_down))
-    }
-
-    pub(crate) fn last_equal(&self) -> MonotonicMs {
-        MonotonicMs(self.last_equal.load(Ordering::Acquire))
+        now.since_ms(MonotonicMs(self.diverged_since.load(Ordering::Acquire)))
     }
 }
 

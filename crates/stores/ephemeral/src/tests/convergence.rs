@@ -1,8 +1,10 @@
 //! Members that can reach each other converge to the same lists.
 
 use super::cluster::*;
+use super::renewals::refuse;
 use crate::{Beat, Config};
 use muster_model::{ChangeId, InstanceEdit, MemberId, Weight};
+use muster_transport::Route;
 use muster_transport::memory::Network;
 use std::time::Duration;
 
@@ -106,14 +108,22 @@ async fn the_time_in_which_a_member_was_down_does_not_count_as_divergence() {
     let nodes = ready_cluster(&network, 2).await;
     network.isolate(MemberId(2));
     seconds(40).await;
+    let store = &nodes[0].store;
+    assert!(!store.node.is_alive(MemberId(2)));
     network.heal();
-    assert!(nodes[0].store.last_equal(MemberId(2)) >= Some(Duration::from_secs(40)));
-    let node = &nodes[0].store.node;
     for _ in 0..100 {
-        assert!(node.peers.all()[0].divergence_ms(node.clock.now()) < 5_000);
+        assert!(store.divergence(MemberId(2)).unwrap() < Duration::from_secs(5));
         millis(100).await;
     }
-    assert!(node.is_alive(MemberId(2)));
+    assert!(store.node.is_alive(MemberId(2)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_divergence_grows_while_comparisons_with_a_living_member_fail() {
+    let nodes = ready_cluster(&Network::new(), 2).await;
+    refuse(&nodes[1], Route::EphemeralDigest);
+    seconds(20).await;
+    assert!(nodes[0].store.divergence(MemberId(2)) >= Some(Duration::from_secs(20)));
 }
 
 #[tokio::test(start_paused = true)]

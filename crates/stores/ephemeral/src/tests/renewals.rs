@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// Lets a node refuse a route. Returns the number of calls.
-fn refuse(node: &TestNode, route: Route) -> Arc<AtomicUsize> {
+pub(super) fn refuse(node: &TestNode, route: Route) -> Arc<AtomicUsize> {
     let calls = Arc::new(AtomicUsize::new(0));
     let counted = calls.clone();
     let handler = move |_: MemberId, _: Bytes| {

@@ -44,7 +44,7 @@ async fn members_that_have_dropped_different_tombstones_find_their_stores_equal(
     assert_eq!(nodes[1].store.counts().tombstones, 100);
     for node in &nodes {
         let other = MemberId(3 - node.id);
-        let equal = node.store.last_equal(other).unwrap();
+        let equal = node.store.divergence(other).unwrap();
         assert!(
             equal < Duration::from_secs(5),
             "node {} was last equal {equal:?} ago",
