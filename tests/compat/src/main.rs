@@ -40,6 +40,9 @@ use steps::Client;
 /// The port of Nacos and those that `muster dev` adds. gRPC uses each port + 1000, the members + 1001.
 const PORTS: &[u16] = &[8848, 8858, 8868];
 
+/// The most clients that take their steps at the same time. More run in two groups, because they would slow each other down on two cores.
+const ONE_GROUP_MAX: usize = 5;
+
 /// In the order in which they run.
 const SCENARIOS: [&str; 9] = [
     "steps",
@@ -240,8 +243,8 @@ fn play_all(options: &Options, clients: &[&'static Client], report: &mut Report)
             Some(nodes) => Scene::new(nodes.addresses(), login(options, nodes)?)?,
             None => Scene::new(options.servers.clone(), Vec::new())?,
         };
-        // In two groups: thirteen programs at a time on two cores would slow each other down.
-        let (first, second): (Vec<_>, Vec<_>) = stepping.iter().partition(|client| client.stop.is_empty());
+        let are_few = stepping.len() <= ONE_GROUP_MAX;
+        let (first, second): (Vec<_>, Vec<_>) = stepping.iter().partition(|client| are_few || client.stop.is_empty());
         for group in [first, second] {
             if !group.is_empty() {
                 scene.steps(&group, report)?;
