@@ -78,7 +78,7 @@ pub async fn background<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'st
     let spawned = thread.spawn(move || {
         lower_priority();
         // The caller may have been cancelled.
-        let _ = tell.send(catch(work));
+        let _ = tell.send(catch_panic(work));
     });
     spawned.map_err(|error| WorkPanicked(error.to_string()))?;
     let gone = |_| Err(WorkPanicked("its thread has ended".to_owned()));
@@ -106,12 +106,16 @@ pub fn lower_priority() {
 async fn in_place<T>(work: impl FnOnce() -> T) -> Result<T, WorkPanicked> {
     // Lets other tasks run before and after, as with a real disk.
     tokio::task::yield_now().await;
-    let outcome = catch(work);
+    let outcome = catch_panic(work);
     tokio::task::yield_now().await;
     outcome
 }
 
-fn catch<T>(work: impl FnOnce() -> T) -> Result<T, WorkPanicked> {
+/// Runs `work` on this thread, and reports a panic as [`blocking`] does.
+///
+/// # Errors
+/// [`WorkPanicked`].
+pub fn catch_panic<T>(work: impl FnOnce() -> T) -> Result<T, WorkPanicked> {
     catch_unwind(AssertUnwindSafe(work)).map_err(|panic| WorkPanicked(format!("panic: {}", panic_text(&*panic))))
 }
 

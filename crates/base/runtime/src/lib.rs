@@ -26,7 +26,8 @@ mod trusted_time;
 
 pub use backoff::Backoff;
 pub use blocking::{
-    WorkPanicked, background, blocking, keep_to_one_thread, keeps_to_one_thread, long_work, lower_priority, panic_text,
+    WorkPanicked, background, blocking, catch_panic, keep_to_one_thread, keeps_to_one_thread, long_work,
+    lower_priority, panic_text,
 };
 pub use clock::Clock;
 pub use hybrid::HybridClock;

@@ -9,6 +9,7 @@ use crate::types::{Command, LogId, SnapshotMeta, StoredMembership, Types};
 use crate::wire;
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
+use muster_runtime::catch_panic;
 use muster_storage::{Position, RaftLog, SnapshotFile, Snapshots};
 use openraft::storage::{EntryResponder, RaftStateMachine, Snapshot};
 use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
@@ -19,6 +20,9 @@ use std::time::Duration;
 
 /// Largest number of entries per call of [`StateMachine::apply`].
 const APPLY_ENTRIES_MAX: usize = 1024;
+/// Commands of up to this total size, about 50 registrations, are applied on the calling thread. On a busy machine, the switches to another
+/// thread and back take longer than that work.
+const IN_PLACE_BYTES_MAX: usize = 8 << 10;
 /// Pause before the next attempt to write a snapshot to a full disk.
 const DISK_FULL_PAUSE: Duration = Duration::from_secs(10);
 
@@ -153,7 +157,12 @@ impl RaftStateMachine<Types> for Applier {
             let (machine, asked) = (self.machine.clone(), commands.len());
             let (term, index) = (last.leader_id.term, last.index);
             let span = tracing::debug_span!("apply", term, index, commands = asked);
-            let answers = blocking(move || span.in_scope(|| machine.apply(commands, applied))).await;
+            let bytes: usize = commands.iter().map(|entry| entry.command.len()).sum();
+            let apply = move || span.in_scope(|| machine.apply(commands, applied));
+            let answers = match bytes <= IN_PLACE_BYTES_MAX {
+                true => catch_panic(apply).unwrap_or_else(|panicked| Err(panicked.into())),
+                false => blocking(apply).await,
+            };
             let answers = self.guarded(answers, index).await?;
             if answers.len() != asked {
                 return Err(io::Error::other(format!(

@@ -10,7 +10,7 @@ use crate::raft::{Raft, current, current_term};
 use crate::types::{ClientWriteError, Command, Fatal, WriteResult};
 use crate::wire::{self, Commands, CommittedMessage, MembersMessage, Operation, Outcome, Request, Response};
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, OptionFuture};
 use futures_util::stream::{FuturesUnordered, Stream, StreamExt};
 use muster_model::MemberId;
 use muster_runtime::Clock;
@@ -21,6 +21,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot};
+use tokio::time::sleep_until;
 
 /// Largest number of commands in a batch.
 const BATCH_COMMANDS_MAX: usize = 1024;
@@ -30,6 +31,9 @@ const BATCH_BYTES_MAX: usize = 1 << 20;
 const LOCAL_BATCHES_MAX: usize = 64;
 /// Batches under way to the leader. The limit is low, so that commands are collected meanwhile.
 const REMOTE_BATCHES_MAX: usize = 8;
+/// While a batch is under way to the leader, the next one waits for its answer, but at most this long. A call takes more CPU time than a
+/// command, and the leader would mostly hold the commands until its current round of replication ends.
+const FORWARD_LINGER: Duration = Duration::from_millis(10);
 
 /// A command that waits to be proposed.
 pub(crate) struct Proposal {
@@ -53,9 +57,14 @@ impl Batcher {
     pub(crate) async fn run(self, mut waiting: mpsc::Receiver<Proposal>) {
         let mut under_way: FuturesUnordered<BoxFuture<'static, ()>> = FuturesUnordered::new();
         let mut batch = Vec::new();
+        let mut linger_until: Option<Instant> = None;
         loop {
             let leads = self.leader.leader() == Some(self.transport.local());
-            let batches_max = if leads { LOCAL_BATCHES_MAX } else { REMOTE_BATCHES_MAX };
+            let batches_max = match (leads, linger_until) {
+                (true, _) => LOCAL_BATCHES_MAX,
+                (false, Some(_)) => 1,
+                (false, None) => REMOTE_BATCHES_MAX,
+            };
             tokio::select! {
                 count = waiting.recv_many(&mut batch, BATCH_COMMANDS_MAX), if under_way.len() < batches_max => {
                     if count == 0 {
@@ -64,8 +73,10 @@ impl Batcher {
                     for part in split(std::mem::take(&mut batch)) {
                         under_way.push(self.submit(part));
                     }
+                    linger_until = (!leads).then(|| self.clock.now() + FORWARD_LINGER);
                 }
                 Some(()) = under_way.next() => {}
+                Some(()) = OptionFuture::from(linger_until.map(|until| sleep_until(until.into()))) => linger_until = None,
             }
         }
     }

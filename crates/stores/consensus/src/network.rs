@@ -15,15 +15,16 @@ use crate::wire::{
     TransferRequestMessage, TransferResponseMessage, VoteRequestMessage, VoteResponseMessage,
 };
 use bytes::Bytes;
-use futures_util::future::{Either, select};
+use futures_util::future::{BoxFuture, Either, select};
+use futures_util::stream::{BoxStream, Stream, StreamExt, unfold};
 use muster_model::MemberId;
 use muster_storage::{SnapshotFile, Snapshots};
 use muster_transport::{Error, Route, Transport};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
-use openraft::network::RPCOption;
+use openraft::network::{RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 use prost::Message;
@@ -230,6 +231,23 @@ impl RaftNetworkV2<Types> for Connection {
             return Ok(AppendEntriesResponse::PartialSuccess(request.prev_log_id));
         }
         self.append(&request, within).await
+    }
+
+    /// Sends one request at a time, as openraft does, but yields before each. So Raft first handles the previous response, and the
+    /// request carries the commit index that results from it. Otherwise a follower learns of each commit one round trip later.
+    fn stream_append<'s, S>(
+        &'s mut self,
+        requests: S,
+        option: RPCOption,
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<Types>, RPCError<Types>>>, RPCError<Types>>>
+    where
+        S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
+    {
+        let requests = unfold(requests, |mut requests| async move {
+            tokio::task::yield_now().await;
+            Some((requests.next().await?, requests))
+        });
+        stream_append_sequential(self, requests.boxed(), option)
     }
 
     async fn vote(

@@ -34,7 +34,8 @@ pub trait StateMachine: Send + Sync + 'static {
     fn applied(&self) -> Option<Applied>;
 
     /// Applies committed commands in order, and returns one response for each. Afterwards the state is at `applied`.
-    /// `entries` is empty if only the position or the note changes.
+    /// `entries` is empty if only the position or the note changes. It must not wait for a disk, because small batches run on a thread
+    /// of Raft.
     ///
     /// # Errors
     /// The state machine cannot continue. A command that cannot be carried out is not an error: the response says so.

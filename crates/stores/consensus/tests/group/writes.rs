@@ -1,8 +1,27 @@
 //! Writes and linearizable reads.
 
 use crate::cluster::{Cluster, SOON, command, eventually};
+use bytes::Bytes;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use muster_consensus::{ProposeError, Role};
+use muster_model::MemberId;
+use muster_transport::{HandlerError, Route, Transport};
+use parking_lot::Mutex;
+use std::sync::Arc;
 use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// Proposes the command `busy` each millisecond, whether or not the earlier ones are answered.
+async fn keep_busy(cluster: &Cluster, at: u64) {
+    let (mut ticks, mut open) = (tokio::time::interval(Duration::from_millis(1)), FuturesUnordered::new());
+    loop {
+        tokio::select! {
+            _ = ticks.tick() => open.push(cluster.propose(at, "busy")),
+            Some(_) = open.next() => {}
+        }
+    }
+}
 
 #[tokio::test(start_paused = true)]
 async fn proposals_at_any_member_are_applied_in_one_order_on_all() {
@@ -25,6 +44,52 @@ async fn a_follower_has_applied_what_it_acknowledges() {
         cluster.propose(follower, &number.to_string()).await.unwrap();
         assert_eq!(cluster.nodes[&follower].journal.commands().len(), number + 1);
     }
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_of_a_busy_leader_learns_of_a_commit_with_the_next_request() {
+    const ONE_WAY: Duration = Duration::from_millis(10);
+    let mut cluster = Cluster::started(3).await;
+    let (_, leader) = cluster.remove_crashed_follower().await;
+    let follower = cluster.follower_of(leader);
+    cluster.network.delay(MemberId(leader), MemberId(follower), ONE_WAY);
+    cluster.network.delay(MemberId(follower), MemberId(leader), ONE_WAY);
+    let writes = async {
+        let mut prompt = 0;
+        for text in (0..60).map(|number| number.to_string()) {
+            cluster.propose(leader, &text).await.unwrap();
+            sleep(ONE_WAY * 3 / 2).await;
+            let applied = cluster.nodes[&follower].journal.commands();
+            prompt += usize::from(applied.contains(&command(&text)));
+        }
+        // Not all, because the simulated disk of the leader sometimes takes longer than a round trip.
+        assert!(prompt > 30, "{prompt} of 60");
+    };
+    tokio::select! {
+        () = writes => {}
+        () = keep_busy(&cluster, leader) => {}
+    }
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_collects_commands_while_the_leader_has_not_answered_but_only_for_a_moment() {
+    let cluster = Cluster::started(3).await;
+    let leader = cluster.leader().await;
+    let (begun, calls) = (Instant::now(), Arc::new(Mutex::new(Vec::new())));
+    let noted = calls.clone();
+    let silent = move |_: MemberId, body: Bytes| {
+        if body.windows(4).any(|bytes| bytes == b"busy") {
+            noted.lock().push(begun.elapsed().as_millis());
+        }
+        std::future::pending::<Result<Bytes, HandlerError>>()
+    };
+    let transport = &cluster.nodes[&leader].transport;
+    transport.serve(Route::RaftForward, Arc::new(silent));
+    let busy = keep_busy(&cluster, cluster.follower_of(leader));
+    let _ = tokio::time::timeout(Duration::from_millis(35), busy).await;
+    assert_eq!(*calls.lock(), [0, 10, 20, 30]);
     cluster.stop().await;
 }
 
