@@ -20,9 +20,6 @@ use std::time::Duration;
 
 /// Largest number of entries per call of [`StateMachine::apply`].
 const APPLY_ENTRIES_MAX: usize = 1024;
-/// Commands of up to this total size, about 50 registrations, are applied on the calling thread. On a busy machine, the switches to another
-/// thread and back take longer than that work.
-const IN_PLACE_BYTES_MAX: usize = 8 << 10;
 /// Pause before the next attempt to write a snapshot to a full disk.
 const DISK_FULL_PAUSE: Duration = Duration::from_secs(10);
 
@@ -157,9 +154,9 @@ impl RaftStateMachine<Types> for Applier {
             let (machine, asked) = (self.machine.clone(), commands.len());
             let (term, index) = (last.leader_id.term, last.index);
             let span = tracing::debug_span!("apply", term, index, commands = asked);
-            let bytes: usize = commands.iter().map(|entry| entry.command.len()).sum();
+            let is_quick = machine.is_quick(&commands);
             let apply = move || span.in_scope(|| machine.apply(commands, applied));
-            let answers = match bytes <= IN_PLACE_BYTES_MAX {
+            let answers = match is_quick {
                 true => catch_panic(apply).unwrap_or_else(|panicked| Err(panicked.into())),
                 false => blocking(apply).await,
             };
@@ -179,6 +176,8 @@ impl RaftStateMachine<Types> for Applier {
                     responder.send(answer.unwrap_or_default());
                 }
             }
+            // Otherwise a backlog of quick batches would delay the heartbeats.
+            tokio::task::yield_now().await;
         }
         Ok(())
     }

@@ -34,12 +34,15 @@ pub trait StateMachine: Send + Sync + 'static {
     fn applied(&self) -> Option<Applied>;
 
     /// Applies committed commands in order, and returns one response for each. Afterwards the state is at `applied`.
-    /// `entries` is empty if only the position or the note changes. It must not wait for a disk, because small batches run on a thread
-    /// of Raft.
+    /// `entries` is empty if only the position or the note changes.
     ///
     /// # Errors
     /// The state machine cannot continue. A command that cannot be carried out is not an error: the response says so.
     fn apply(&self, entries: Vec<Entry>, applied: Applied) -> io::Result<Vec<Bytes>>;
+
+    /// Whether `apply` takes about a millisecond at most for these entries, whatever the state is. They are then applied on Raft's own
+    /// thread, which also sends the heartbeats. On a busy machine, the switches to another thread and back would take longer.
+    fn is_quick(&self, entries: &[Entry]) -> bool;
 
     /// Returns a hash of the state as it was after the entry at `index`; `None` if that is not known. Equal states have equal
     /// hashes, on every member and in every version. See [`HashHistory`](crate::HashHistory).

@@ -117,6 +117,11 @@ impl StateMachine for Journal {
         Ok(answers)
     }
 
+    /// Only for single entries, so that the tests use both ways.
+    fn is_quick(&self, entries: &[Entry]) -> bool {
+        entries.len() <= 1
+    }
+
     fn hash_at(&self, index: u64) -> Option<u64> {
         self.0.lock().hashes.at(index)
     }

@@ -130,6 +130,16 @@ impl Command {
         })
     }
 
+    /// Whether `bytes` are a registration, a deregistration or an edit of an instance.
+    pub(crate) fn changes_one_instance(bytes: &[u8]) -> bool {
+        matches!(
+            CommandRecord::decode(bytes).map(|record| record.action),
+            Ok(Some(
+                ActionRecord::Register(_) | ActionRecord::Deregister(_) | ActionRecord::Edit(_)
+            ))
+        )
+    }
+
     /// Whether `bytes` are a transaction with a key or a value above the limits. It cannot be decoded, but it is understood: every
     /// release that knows transactions rejects it.
     pub(crate) fn exceeds_limits(bytes: &[u8]) -> bool {

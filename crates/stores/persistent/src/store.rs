@@ -27,6 +27,8 @@ use tokio::sync::broadcast;
 
 /// Number of batches of changed keys that a slow receiver may fall behind. After that it has to read all keys again.
 const KEY_CHANGES_MAX: usize = 1_024;
+/// Largest size of the commands of a quick batch, which is about 50 registrations.
+const QUICK_BYTES_MAX: usize = 8 << 10;
 
 /// The keys of the key-value table that have changed.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -311,6 +313,12 @@ impl StateMachine for Store {
             self.changes.instance_changed(change);
         }
         Ok(responses)
+    }
+
+    /// Other commands can be short and still take long: a write of a configuration may evict the whole history.
+    fn is_quick(&self, entries: &[Entry]) -> bool {
+        let commands = || entries.iter().map(|entry| &entry.command[..]);
+        commands().map(<[u8]>::len).sum::<usize>() <= QUICK_BYTES_MAX && commands().all(Command::changes_one_instance)
     }
 
     fn hash_at(&self, index: u64) -> Option<u64> {

@@ -1,4 +1,5 @@
-use super::fixture::{Heard, hybrid, instance, key, open, service};
+use super::fixture::{Heard, command, hybrid, instance, key, open, service, store};
+use crate::command::Action;
 use crate::testing::{Failure, InstantGroup};
 use crate::window::CAPACITY;
 use crate::{
@@ -6,7 +7,7 @@ use crate::{
     WriteError,
 };
 use bytes::Bytes;
-use muster_consensus::{ProposeError, StateMachine};
+use muster_consensus::{Entry, ProposeError, StateMachine};
 use muster_model::{ChangeId, ServiceSettings};
 use muster_runtime::{Shutdown, Tasks};
 use muster_storage::SledTables;
@@ -31,6 +32,24 @@ pub(super) fn group(failures: impl IntoIterator<Item = Failure>) -> (tempfile::T
     let group = InstantGroup::new(store, failures);
     persistent.attach_proposer(group.clone());
     (dir, persistent, group)
+}
+
+#[test]
+fn only_a_few_changes_of_instances_are_applied_on_the_thread_of_raft() {
+    let is_quick = |actions: Vec<Action>| {
+        let entries = (1..).zip(actions).map(|(index, action)| Entry {
+            index,
+            command: command(index, action).encode(),
+        });
+        store().0.is_quick(&Vec::from_iter(entries))
+    };
+    let register = Action::Register(service("a"), instance(1));
+    assert!(is_quick(vec![
+        register.clone(),
+        Action::Deregister(service("a"), key(1))
+    ]));
+    assert!(!is_quick(vec![register.clone(); 1_000]));
+    assert!(!is_quick(vec![register, Action::Configure(ConfigWrite::default())]));
 }
 
 #[tokio::test]
