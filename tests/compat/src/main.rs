@@ -40,7 +40,7 @@ use steps::Client;
 /// The port of Nacos and those that `muster dev` adds. gRPC uses each port + 1000, the members + 1001.
 const PORTS: &[u16] = &[8848, 8858, 8868];
 
-/// The most clients that take their steps at the same time. More run in two groups, because they would slow each other down on two cores.
+/// Up to this many clients take their steps in one group. More run in two groups, because they would slow each other down on two cores.
 const ONE_GROUP_MAX: usize = 5;
 
 /// In the order in which they run.

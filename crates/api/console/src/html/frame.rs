@@ -74,8 +74,8 @@ pub(crate) struct ClusterStrip {
     /// Members that answer and are ready.
     pub serving: usize,
     pub leader: Option<u64>,
-    /// The time since this node and the others that answer were last found to have the same instances. `None` if it is alone,
-    /// or if one of them is not ready.
+    /// The time since this node and the others that answer were last found to have the same instances, or since a member came back.
+    /// `None` if this node is alone, or if one of them is not ready.
     pub differs_ms: Option<u64>,
 }
 

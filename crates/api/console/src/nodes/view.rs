@@ -17,7 +17,7 @@ use muster_operations::member_status::MemberStatus;
 #[derive(Clone, Debug)]
 pub(crate) struct NodeRow {
     pub member: MemberStatus,
-    /// The time since it was last found to have the same instances as the node that shows the page.
+    /// The time since the member was last found to have the same instances as the node that shows the page, or since it came back.
     pub differs_ms: Option<u64>,
 }
 

@@ -189,7 +189,7 @@ impl Inner {
             };
             tracing::warn!(
                 %address, %error,
-                "refused a connection to the port for members: the caller does not prove that it is a member; {advice}. Further attempts of this address with this error are not logged for an hour"
+                "refused a connection to the port for members: the caller does not prove that it is a member; {advice}. This warning is not repeated for this address for an hour"
             );
         }
     }

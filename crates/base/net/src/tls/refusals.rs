@@ -11,7 +11,8 @@ const REMEMBERED: Duration = Duration::from_secs(3_600);
 /// Largest number of refusals that are remembered, and so of log lines in this time.
 const REFUSALS_MAX: usize = 100;
 
-/// Remembers refused addresses, so that each is logged once an hour for each cause, and not at each attempt.
+/// Remembers refused addresses, so that each is logged once an hour and not at each attempt. A timeout and a failed proof count
+/// separately, because they need different advice.
 pub(super) struct Refusals {
     refused: HashSet<(IpAddr, ErrorKind)>,
     since: Instant,
