@@ -25,6 +25,15 @@ struct Part {
 /// The arguments of git that print the last commit which has changed the server.
 const LAST_CHANGE: &str = "log -1 --abbrev=8 --format=%h -- crates patches proto Cargo.toml Cargo.lock";
 const SERVER: Column = ("server", "/peer");
+const PERSISTENT_WRITES: &[Column] = &[
+    SERVER,
+    ("writes/s", "/per_second"),
+    ("p99 ms", "/p99_ms"),
+    ("CPU µs per write", "/cpu_us_each"),
+    ("steady writes/s", "/steady_per_second"),
+    ("median ms", "/steady_p50_ms"),
+    ("p99 ms", "/steady_p99_ms"),
+];
 
 const PARTS: &[Part] = &[
     Part {
@@ -107,19 +116,17 @@ const PARTS: &[Part] = &[
                 "three, without health checks",
                 "import --nodes 3 --no-checks --peers muster,etcd",
             ),
-            ("one", "import --peers muster,rnacos"),
         ],
         label: "nodes",
-        columns: &[
-            SERVER,
-            ("writes/s", "/per_second"),
-            ("p99 ms", "/p99_ms"),
-            ("CPU µs per write", "/cpu_us_each"),
-            ("steady writes/s", "/steady_per_second"),
-            ("median ms", "/steady_p50_ms"),
-            ("p99 ms", "/steady_p99_ms"),
-        ],
+        columns: PERSISTENT_WRITES,
         plot: Some(1),
+    },
+    Part {
+        name: "persistent-one-node",
+        runs: &[("", "import --peers muster,rnacos")],
+        label: "",
+        columns: PERSISTENT_WRITES,
+        plot: None,
     },
     Part {
         name: "configs",
