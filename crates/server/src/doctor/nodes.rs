@@ -138,13 +138,17 @@ async fn ask_all(connection: &Connection) -> anyhow::Result<(ClusterStatus, Vec<
     Ok((status, nodes))
 }
 
-/// Whether a fault may have just begun. Then writes fail at healthy members too, and no member has named the cause yet.
+/// Whether a fault may have just begun or ended, so that a second look is needed. At its beginning, writes fail at healthy members too,
+/// and no member has named the cause yet. After a restart, the members need a moment to notice each other.
 fn is_unsettled(nodes: &[Node]) -> bool {
     let answers = || nodes.iter().filter_map(|node| node.told.as_ref().ok());
-    let has_symptom = |node: &Node| {
-        node.told
-            .as_ref()
-            .map_or(node.is_alive, |told| told.write_error.is_some())
+    let runs = |id| nodes.iter().any(|node| Some(node.id) == id && node.told.is_ok());
+    let misses_running_member = |fault: &Fault| fault.cause == "no_answer" && runs(fault.peer);
+    let has_symptom = |node: &Node| match &node.told {
+        Ok(NodeReport {
+            status, write_error, ..
+        }) => write_error.is_some() || !status.quorum || status.faults.iter().any(misses_running_member),
+        Err(_) => node.is_alive || is_starting(node),
     };
     nodes.iter().any(has_symptom) && answers().any(|told| told.status.leader.is_some())
 }
@@ -270,7 +274,7 @@ fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
             Err(reason) if has_no_data(node) => {
                 problems.push(format!("member {id} runs, but has not joined the cluster ({reason})"));
             }
-            Err(reason) if *is_alive => problems.push(format!(
+            Err(reason) if *is_alive || is_starting(node) => problems.push(format!(
                 "member {id} runs, but does not answer this command ({reason}): wait until it is ready, or run the command on a \
                  machine that reaches {address}"
             )),
@@ -293,6 +297,11 @@ fn is_refused_by(caller: Option<u64>, id: u64, nodes: &[Node]) -> bool {
             Ok(told) => told.status.faults.iter().any(|fault| fault.text.contains(&words)),
             Err(reason) => reason.contains(&words),
         })
+}
+
+/// Whether the node runs, but has not loaded its data yet.
+fn is_starting(node: &Node) -> bool {
+    matches!(&node.told, Err(reason) if reason.contains("node is starting"))
 }
 
 /// Whether the node runs on an empty data folder.
@@ -686,6 +695,26 @@ mod tests {
         };
         assert!(is_unsettled(&[failed(Some(2))]));
         assert!(!is_unsettled(&[failed(None)]) && !is_unsettled(&[node(1, |_| {})]));
+    }
+
+    #[test]
+    fn a_cluster_with_a_member_that_has_just_restarted_gets_a_second_look() {
+        let misses_second = || node(1, |told| told.status.faults = vec![fault(2)]);
+        let unseen = |reason: &str| Node {
+            is_alive: false,
+            told: Err(reason.into()),
+            ..node(2, |_| {})
+        };
+        assert!(is_unsettled(&[node(1, |told| told.status.quorum = false)]));
+        assert!(is_unsettled(&[misses_second(), node(2, |_| {})]));
+        assert!(!is_unsettled(&[misses_second(), unseen("connection refused")]));
+        let starting = [misses_second(), unseen("answered 503: this node is starting")];
+        assert!(is_unsettled(&starting));
+        let found = problems(&starting, 0);
+        assert!(
+            found.len() == 1 && found[0].contains("wait until it is ready"),
+            "{found:?}"
+        );
     }
 
     #[test]
