@@ -31,8 +31,8 @@ const PERSISTENT_WRITES: &[Column] = &[
     ("p99 ms", "/p99_ms"),
     ("CPU µs per write", "/cpu_us_each"),
     ("steady writes/s", "/steady_per_second"),
-    ("median ms", "/steady_p50_ms"),
-    ("p99 ms", "/steady_p99_ms"),
+    ("steady median ms", "/steady_p50_ms"),
+    ("steady p99 ms", "/steady_p99_ms"),
 ];
 
 const PARTS: &[Part] = &[
@@ -102,7 +102,7 @@ const PARTS: &[Part] = &[
             ("KB/s", "/kb_per_s"),
             ("first change, ms", "/first_ms"),
             ("removal, median ms", "/removal_p50_ms"),
-            ("at most ms", "/removal_max_ms"),
+            ("removal, longest ms", "/removal_max_ms"),
             ("small service, p99 ms", "/small_p99_ms"),
             ("client's CPU s", "/cpu_s"),
         ],
@@ -141,7 +141,7 @@ const PARTS: &[Part] = &[
             ("reads/s", "/reads_per_second"),
             ("until 1,000 listeners know, median ms", "/all_told_p50_ms"),
             ("socket writes alone, ms", "/floor_ms"),
-            ("content, p99 ms", "/content_p99_ms"),
+            ("until they have the content, p99 ms", "/content_p99_ms"),
         ],
         plot: Some(1),
     },
