@@ -228,7 +228,9 @@ async fn a_leader_acknowledges_nothing_from_the_moment_it_is_cut_off() {
     cluster.leader(SOON).await.unwrap();
     cluster.converged(SOON).await.unwrap();
     for node in cluster.ids() {
-        let listed = cluster.v1(node).list("p").await.unwrap().all;
+        // The old leader was cut off for over 5 s, so it can count as behind, and refuse clients for some seconds (G16).
+        let v1 = cluster.v1(node);
+        let listed = eventually(SOON, "a list", || v1.list("p")).await.unwrap().all;
         let expected = [before.address(), elsewhere.address()].into();
         assert_eq!(
             listed, expected,
