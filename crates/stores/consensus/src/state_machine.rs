@@ -40,7 +40,7 @@ pub trait StateMachine: Send + Sync + 'static {
     /// The state machine cannot continue. A command that cannot be carried out is not an error: the response says so.
     fn apply(&self, entries: Vec<Entry>, applied: Applied) -> io::Result<Vec<Bytes>>;
 
-    /// Whether `apply` takes about a millisecond at most for these entries, whatever the state is. They are then applied on Raft's own
+    /// Whether `apply` takes about a millisecond at most for these entries, and waits for no disk. They are then applied on Raft's own
     /// thread, which also sends the heartbeats. On a busy machine, the switches to another thread and back would take longer.
     fn is_quick(&self, entries: &[Entry]) -> bool;
 
