@@ -61,6 +61,76 @@ pub(crate) fn parse_minimum(text: &str) -> Option<usize> {
     text.parse().ok().map(NonZeroUsize::get)
 }
 
+/// What a site has for a service, apart from the addresses of local instances.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Offer {
+    Nothing,
+    Fresh,
+    /// The site does not answer, so its instances may be dead.
+    Silent,
+}
+
+/// The usable instances that a list has so far.
+#[derive(Clone, Copy)]
+struct Coverage {
+    usable: usize,
+    /// Those that are known to run.
+    living: usize,
+    minimum: usize,
+}
+
+impl Coverage {
+    fn needs(self, offer: Offer) -> bool {
+        let has_too_few = self.usable < self.minimum;
+        match offer {
+            Offer::Nothing => false,
+            Offer::Fresh => has_too_few,
+            // Even one instance that is known to run is better than instances that may be dead.
+            Offer::Silent => has_too_few && self.living == 0,
+        }
+    }
+
+    fn add(&mut self, offer: Offer) {
+        self.usable += 1;
+        self.living += usize::from(offer == Offer::Fresh);
+    }
+}
+
+/// Returns the use of a site that is not needed. `None` if its use stays as it is.
+fn wind_down(before: Option<SiteUse>, offer: Offer, now: Instant) -> Option<SiteUse> {
+    match (before?, offer) {
+        (SiteUse::Ended(_), _) => None,
+        (SiteUse::Needed | SiteUse::OnlyThere, Offer::Fresh) => Some(SiteUse::Ending(now + RETURN_AFTER)),
+        (SiteUse::Ending(until), Offer::Fresh) if now < until => Some(SiteUse::Ending(until)),
+        _ => Some(SiteUse::Ended(now + REMEMBERED)),
+    }
+}
+
+impl SiteCopies {
+    /// Returns the copies of a service that no `local` instance hides.
+    fn offer(&self, service: &ServiceKey, rule: SiteRule, local: &[Arc<Instance>]) -> (Offer, List) {
+        if rule == SiteRule::Local {
+            return (Offer::Nothing, List::new());
+        }
+        let copies = self.copies.of(service).unwrap_or_default();
+        let is_shown = |copy: &&Arc<Instance>| local.binary_search_by(|it| it.key.cmp(&copy.key)).is_err();
+        let shown: List = copies.iter().filter(is_shown).cloned().collect();
+        let offer = match (shown.is_empty(), self.is_silent) {
+            (true, _) => Offer::Nothing,
+            (false, true) => Offer::Silent,
+            (false, false) => Offer::Fresh,
+        };
+        (offer, shown)
+    }
+
+    fn as_listed(&self, copy: Arc<Instance>) -> Arc<Instance> {
+        if self.is_silent {
+            return Arc::new(copy.with_origin(Origin::SilentSite(&self.name)));
+        }
+        copy
+    }
+}
+
 impl Failover {
     /// Returns the copies that a service lists beside its `local` instances. An instance hides those of later sites at its address.
     /// `was_local` says whether the last list had local instances.
@@ -72,59 +142,60 @@ impl Failover {
         was_local: impl Fn() -> bool,
         now: impl FnOnce() -> Instant,
     ) -> List {
-        let (sites, mut chosen) = (self.sites.load(), List::new());
+        let sites = self.sites.load();
         if sites.is_empty() {
-            return chosen;
+            return List::new();
         }
-        let rule = metadata
-            .get(SiteRule::KEY)
-            .and_then(SiteRule::parse)
-            .unwrap_or(*self.default.lock());
-        let minimum = metadata.get(SiteRule::MINIMUM_KEY).and_then(parse_minimum).unwrap_or(1);
-        let mut usable = local.iter().filter(|it| it.is_usable()).count();
-        let (mut taken, now) = (HashSet::new(), now());
-        // The usable instances that are known to run.
-        let mut living = usable;
-        let mut was_failed_over = false;
+        let own_rule = metadata.get(SiteRule::KEY).and_then(SiteRule::parse);
+        let rule = own_rule.unwrap_or(*self.default.lock());
+        let usable = local.iter().filter(|it| it.is_usable()).count();
+        let mut coverage = Coverage {
+            usable,
+            living: usable,
+            minimum: metadata.get(SiteRule::MINIMUM_KEY).and_then(parse_minimum).unwrap_or(1),
+        };
+        // A service that has failed over has run here, also if its last list had only copies.
+        let has_run_here = !local.is_empty() || was_local() || self.has_failed_over(service, &sites);
+        let now = now();
+        let mut taken = HashSet::new();
+        let mut chosen = List::new();
         for site in sites.iter() {
-            let copies = site
-                .copies
-                .of(service)
-                .filter(|_| rule != SiteRule::Local)
-                .unwrap_or_default();
-            let mut shown = copies
-                .iter()
-                .filter(|copy| local.binary_search_by(|it| it.key.cmp(&copy.key)).is_err())
-                .peekable();
-            let is_offered = shown.peek().is_some();
-            let is_fresh = is_offered && !site.is_silent;
-            let (key, mut uses) = ((service.clone(), site.name.clone()), self.uses.lock());
-            let has_failed_over =
-                |site: &SiteCopies| uses.get(&(service.clone(), site.name.clone())) == Some(&SiteUse::Needed);
-            let has_run_here = || was_local() || was_failed_over || sites.iter().any(has_failed_over);
-            let is_needed = is_offered && usable < minimum && (is_fresh || living == 0);
-            let next = match uses.get(&key).copied() {
-                _ if is_fresh && rule == SiteRule::All => SiteUse::Always,
-                _ if is_needed && local.is_empty() && !has_run_here() => SiteUse::OnlyThere,
-                _ if is_needed => SiteUse::Needed,
-                Some(SiteUse::Needed | SiteUse::OnlyThere) if is_fresh => SiteUse::Ending(now + RETURN_AFTER),
-                Some(SiteUse::Ending(until)) if is_fresh && now < until => SiteUse::Ending(until),
-                None | Some(SiteUse::Ended(_)) => continue,
-                Some(_) => SiteUse::Ended(now + REMEMBERED),
+            let (offer, copies) = site.offer(service, rule, local);
+            let decide = |before| match (offer, rule) {
+                (Offer::Fresh, SiteRule::All) => Some(SiteUse::Always),
+                _ if !coverage.needs(offer) => wind_down(before, offer, now),
+                _ if has_run_here => Some(SiteUse::Needed),
+                _ => Some(SiteUse::OnlyThere),
             };
-            was_failed_over |= uses.insert(key, next) == Some(SiteUse::Needed);
-            drop(uses);
-            if !matches!(next, SiteUse::Ended(_)) {
-                for copy in shown.filter(|copy| taken.insert(copy.key.clone())) {
-                    chosen.push(match site.is_silent {
-                        true => Arc::new(copy.with_origin(Origin::SilentSite(&site.name))),
-                        false => copy.clone(),
-                    });
-                    (usable, living) = (usable + 1, living + usize::from(is_fresh));
-                }
+            if let None | Some(SiteUse::Ended(_)) = self.update_use(service, site, decide) {
+                continue;
+            }
+            for copy in copies.into_iter().filter(|copy| taken.insert(copy.key.clone())) {
+                chosen.push(site.as_listed(copy));
+                coverage.add(offer);
             }
         }
         chosen
+    }
+
+    fn has_failed_over(&self, service: &ServiceKey, sites: &[SiteCopies]) -> bool {
+        let uses = self.uses.lock();
+        let is_needed = |site: &SiteCopies| uses.get(&(service.clone(), site.name.clone())) == Some(&SiteUse::Needed);
+        sites.iter().any(is_needed)
+    }
+
+    /// Stores and returns the use that `decide` derives from the last one.
+    fn update_use(
+        &self,
+        service: &ServiceKey,
+        site: &SiteCopies,
+        decide: impl FnOnce(Option<SiteUse>) -> Option<SiteUse>,
+    ) -> Option<SiteUse> {
+        let key = (service.clone(), site.name.clone());
+        let mut uses = self.uses.lock();
+        let next = decide(uses.get(&key).copied())?;
+        uses.insert(key, next);
+        Some(next)
     }
 
     /// Returns the services whose lists change because time has passed, or because the default is new.
