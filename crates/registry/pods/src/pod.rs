@@ -97,30 +97,18 @@ impl PodObject {
         hash(&self.metadata.uid)
     }
 
-    /// Returns `None` for a pod without an address of its own. A finished pod still shows the one that it had.
+    /// Returns `None` for a pod without an address of its own.
     pub fn pod(&self) -> Option<Pod> {
-        let Self { metadata, spec, status } = self;
-        let addresses = status.addresses.iter().filter_map(|it| it.ip.parse().ok());
-        let addresses: Box<[IpAddr]> = addresses.map(|it: IpAddr| it.to_canonical()).collect();
-        if addresses.is_empty() || spec.host_network || matches!(&*status.phase, "Succeeded" | "Failed") {
+        let metadata = &self.metadata;
+        let addresses = self.own_addresses();
+        if addresses.is_empty() {
             return None;
         }
-        let condition = |name: &str| status.conditions.iter().find(|it| it.r#type == name);
-        let is_ready = condition("Ready").is_some_and(|it| it.status == "True");
-        let changed = seconds(condition("Ready").and_then(|it| it.last_transition_time.as_ref()));
-        // Not from what this node has seen, so that a node that has just started judges as the others do.
-        let started = seconds(status.start_time.as_ref());
-        let was_ready = is_ready
-            || changed
-                .zip(started)
-                .is_some_and(|(at, start)| at > start + FIRST_STATUS_SECONDS);
-        // The control plane deletes the pods of a machine that it cannot reach.
-        let is_given_up = condition("DisruptionTarget").is_some_and(|it| it.reason == "DeletionByTaintManager");
-        let is_deleted = metadata.deletion_timestamp.is_some();
-        let state = match (is_deleted, is_ready) {
-            (true, _) => Some(PodState::Terminating),
-            (false, false) => Some(PodState::NotReady),
-            (false, true) => None,
+        let state = self.state();
+        // A terminating pod stays in one period, whatever its probes say.
+        let since = match state {
+            Some(PodState::Terminating) => None,
+            _ => self.status.readiness_changed(),
         };
         Some(Pod {
             id: self.id(),
@@ -128,9 +116,69 @@ impl PodObject {
             addresses,
             created_seconds: seconds(metadata.creation_timestamp.as_ref()).unwrap_or(0),
             state,
-            period: hash((&metadata.uid, state, changed.filter(|_| !is_deleted))),
-            may_serve: was_ready && (!is_deleted || is_given_up),
+            period: hash((&metadata.uid, state, since)),
+            may_serve: self.may_serve(),
             is_exempt: metadata.annotations.follow.as_deref() == Some("false"),
         })
+    }
+
+    fn own_addresses(&self) -> Box<[IpAddr]> {
+        // A finished pod still shows the address that it had.
+        let is_finished = matches!(&*self.status.phase, "Succeeded" | "Failed");
+        if is_finished || self.spec.host_network {
+            return Box::default();
+        }
+        let parsed = self.status.addresses.iter().filter_map(|it| it.ip.parse().ok());
+        parsed.map(|it: IpAddr| it.to_canonical()).collect()
+    }
+
+    fn is_deleted(&self) -> bool {
+        self.metadata.deletion_timestamp.is_some()
+    }
+
+    fn state(&self) -> Option<PodState> {
+        match (self.is_deleted(), self.status.is_ready()) {
+            (true, _) => Some(PodState::Terminating),
+            (false, false) => Some(PodState::NotReady),
+            (false, true) => None,
+        }
+    }
+
+    fn may_serve(&self) -> bool {
+        let is_asked_to_stop = self.is_deleted() && !self.status.is_given_up();
+        self.status.has_been_ready() && !is_asked_to_stop
+    }
+}
+
+impl Status {
+    fn condition(&self, name: &str) -> Option<&Condition> {
+        self.conditions.iter().find(|it| it.r#type == name)
+    }
+
+    fn is_ready(&self) -> bool {
+        self.condition("Ready").is_some_and(|it| it.status == "True")
+    }
+
+    /// In seconds since the Unix epoch.
+    fn readiness_changed(&self) -> Option<i64> {
+        seconds(self.condition("Ready")?.last_transition_time.as_ref())
+    }
+
+    /// From the times in the status, and not from what this node has seen, so that a node that has just started judges as the others do.
+    fn has_been_ready(&self) -> bool {
+        if self.is_ready() {
+            return true;
+        }
+        // A pod starts as not ready. So if it has become not ready later, it was ready in between.
+        match (self.readiness_changed(), seconds(self.start_time.as_ref())) {
+            (Some(changed), Some(started)) => changed > started + FIRST_STATUS_SECONDS,
+            _ => false,
+        }
+    }
+
+    /// Whether the control plane has deleted the pod because it cannot reach its machine.
+    fn is_given_up(&self) -> bool {
+        let disruption = self.condition("DisruptionTarget");
+        disruption.is_some_and(|it| it.reason == "DeletionByTaintManager")
     }
 }
