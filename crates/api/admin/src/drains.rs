@@ -194,7 +194,7 @@ async fn disable(admin: &Admin, caller: &Caller, drain: &Drain) -> Result<(), Fa
     let enabled = list
         .instances
         .iter()
-        .filter(|it| muster_naming::withheld::as_stored(it).enabled && drain.addresses.contains(&it.key));
+        .filter(|it| it.enabled && drain.addresses.contains(&it.key));
     let selection = InstanceSelection {
         kind: None,
         named: Some(enabled.map(|it| (it.kind, it.key.clone())).collect()),

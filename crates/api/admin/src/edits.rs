@@ -10,7 +10,7 @@ use muster_http::endpoint::{Endpoint, WRITE};
 use muster_http::extract::{Caller, Params, RawParams};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
-use muster_model::{Instance, InstanceEdit, MetadataEdit, Weight};
+use muster_model::{InstanceEdit, MetadataEdit, Weight};
 use muster_operations::selection::{parse_addresses, preview, select};
 use muster_wire::{Refusal, parse_metadata};
 use schemars::JsonSchema;
@@ -68,19 +68,21 @@ async fn edit(
     }
     let before = admin.naming.snapshot(&caller, &service)?;
     let selection = select(&before, addresses)?;
-    let after: Vec<Arc<Instance>> = if wanted.dry_run {
-        preview(&admin.naming, &before, &selection, &edit)?
+    let (list, after) = if wanted.dry_run {
+        (before.clone(), preview(&admin.naming, &before, &selection, &edit)?)
     } else {
         let edited = admin.naming.edit_selected(&caller, &service, &selection, &edit);
         edited.await?;
-        admin.naming.snapshot(&caller, &service)?.instances.to_vec()
+        let list = admin.naming.snapshot(&caller, &service)?;
+        (list.clone(), list.instances.to_vec())
     };
-    let rows = after.iter().filter(|instance| selection.contains(instance));
+    let after = after.iter().map(|instance| list.entry(instance));
+    let rows = after.clone().filter(|entry| selection.contains(entry.instance));
     Ok(Json(EditedInstances {
-        instances: rows.map(|instance| instance_row(instance)).collect(),
+        instances: rows.map(instance_row).collect(),
         serving: Serving {
-            before: admin.naming.serving(&before.instances) as u64,
-            after: admin.naming.serving(&after) as u64,
+            before: admin.naming.serving(before.entries()) as u64,
+            after: admin.naming.serving(after) as u64,
         },
     }))
 }

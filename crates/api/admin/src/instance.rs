@@ -80,7 +80,7 @@ async fn explain(
     let why = why(&admin.naming, &snapshot, instance, lease.as_ref(), &checks);
     let check = failed_checks::newest(&checks);
     Ok(Json(Explanation {
-        instance: instance_row(instance),
+        instance: instance_row(snapshot.entry(instance)),
         used: why.is_used(),
         reason: why.as_str().to_owned(),
         explanation: why.to_string(),
@@ -107,14 +107,18 @@ async fn find(
     Params(Host { host }): Params<Host>,
 ) -> Result<Json<Found>, Failure> {
     let found = at_host(&admin.naming, &caller, host.trim())?;
-    let rows = found.iter().map(|(service, instance)| FoundInstance {
-        namespace: service.namespace().to_string(),
-        group: service.group().to_string(),
-        name: service.name().to_string(),
-        instance: instance_row(instance),
-    });
+    let mut rows = Vec::new();
+    for (service, instance) in &found {
+        let list = admin.naming.snapshot(&caller, service)?;
+        rows.push(FoundInstance {
+            namespace: service.namespace().to_string(),
+            group: service.group().to_string(),
+            name: service.name().to_string(),
+            instance: instance_row(list.entry(instance)),
+        });
+    }
     Ok(Json(Found {
-        instances: rows.collect(),
+        instances: rows,
         cut: found.len() == FOUND_MAX,
         // Every member knows all instances, except those that a member without a connection to it has got since.
         members: asked(&answering(&admin.naming)),

@@ -14,9 +14,8 @@ use muster_http::endpoint::{Endpoint, READ};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
-use muster_model::{Edited, Instance, Kind, Metadata, NamespaceId, ServiceKey, ServiceSnapshot};
+use muster_model::{Edited, Instance, Kind, ListEntry, Metadata, NamespaceId, ServiceKey, ServiceSnapshot, Withheld};
 use muster_naming::ServiceFilter;
-use muster_naming::withheld::as_stored;
 use muster_wire::{Checker, Protection, Refusal};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -110,7 +109,7 @@ fn service_row(snapshot: &ServiceSnapshot) -> ServiceSummary {
         name: snapshot.key.name().to_string(),
         instances: snapshot.instances.len() as u64,
         healthy: count(|instance| instance.healthy),
-        enabled: count(|instance| instance.enabled),
+        enabled: snapshot.offered().count() as u64,
         ephemeral: count(|instance| instance.kind == Kind::Ephemeral),
         persistent: count(|instance| instance.kind == Kind::Persistent),
         protected: protection(snapshot).http,
@@ -120,10 +119,7 @@ fn service_row(snapshot: &ServiceSnapshot) -> ServiceSummary {
 
 /// When operators disabled the first of the instances that are still disabled. A later edit of that instance counts instead.
 fn disabled_since_ms(snapshot: &ServiceSnapshot) -> Option<u64> {
-    let disabled = snapshot
-        .instances
-        .iter()
-        .filter(|instance| !as_stored(instance).enabled);
+    let disabled = snapshot.instances.iter().filter(|instance| !instance.enabled);
     let edits = disabled.filter_map(|instance| instance.edited.as_deref());
     let by_operators = edits.filter(|edited| edited.registered.enabled);
     by_operators.map(|edited| edited.by.at_ms).min()
@@ -177,7 +173,7 @@ async fn detail(
         protection: protection(&snapshot),
         metadata: pairs(&snapshot.settings.metadata),
         clusters: clusters.collect(),
-        instances: snapshot.instances.iter().map(|one| exported_row(one)).collect(),
+        instances: snapshot.entries().map(exported_row).collect(),
         subscribers: admin.naming.push().reach(&key, 0).subscribers as u64,
     }))
 }
@@ -194,18 +190,25 @@ async fn instances(
 }
 
 /// `muster export` saves the persistent instances of a service's details, so these must not depend on pods.
-fn exported_row(instance: &Instance) -> InstanceDetail {
-    match instance.kind {
-        Kind::Persistent => instance_row(&as_stored(instance)),
-        Kind::Ephemeral => instance_row(instance),
+fn exported_row(entry: ListEntry<'_>) -> InstanceDetail {
+    match entry.instance.kind {
+        Kind::Persistent => instance_row(ListEntry {
+            withheld: None,
+            ..entry
+        }),
+        Kind::Ephemeral => instance_row(entry),
     }
 }
 
 fn instance_rows(snapshot: &ServiceSnapshot) -> Vec<InstanceDetail> {
-    snapshot.instances.iter().map(|one| instance_row(one)).collect()
+    snapshot.entries().map(instance_row).collect()
 }
 
-pub(crate) fn instance_row(instance: &Instance) -> InstanceDetail {
+pub(crate) fn instance_row(ListEntry { instance, withheld }: ListEntry<'_>) -> InstanceDetail {
+    let mut metadata = pairs(&instance.metadata);
+    if let Some(reason) = withheld {
+        metadata.insert(Withheld::NOTE.to_owned(), reason.to_owned());
+    }
     InstanceDetail {
         ip: instance.key.host.as_str().to_owned(),
         port: instance.key.port,
@@ -214,7 +217,7 @@ pub(crate) fn instance_row(instance: &Instance) -> InstanceDetail {
         weight: instance.weight.get(),
         enabled: instance.enabled,
         healthy: instance.healthy,
-        metadata: pairs(&instance.metadata),
+        metadata,
         edited: instance.edited.as_deref().map(edited),
     }
 }

@@ -109,12 +109,7 @@ pub(crate) fn name_servers<'a>(addresses: impl Iterator<Item = &'a str>, config:
 
 /// The instances that get requests. Unhealthy ones do only if the service has a protection threshold, and it is reached.
 fn used(snapshot: &ServiceSnapshot) -> Vec<&Instance> {
-    let mut used: Vec<&Instance> = snapshot
-        .instances
-        .iter()
-        .map(|one| &**one)
-        .filter(|one| one.enabled)
-        .collect();
+    let mut used: Vec<&Instance> = snapshot.offered().map(|one| &**one).collect();
     let settings = &snapshot.settings;
     let is_protected = settings.protect_threshold > 0.0 && settings.protects_list(used.iter().copied());
     used.retain(|one| (one.healthy || is_protected) && one.weight.get() > 0.0);

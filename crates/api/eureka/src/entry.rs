@@ -5,7 +5,6 @@ use crate::details::{DURATION_S, Details, INTERVAL_S, Port, Texts};
 use crate::status::Status;
 use crate::tree::Node;
 use muster_model::{Instance, ServiceKey};
-use muster_naming::withheld;
 use std::sync::Arc;
 
 /// Metadata with this start is meant for Nacos's clients.
@@ -46,7 +45,6 @@ pub(crate) struct Entry {
     /// The name of the service in upper case.
     pub(crate) app: Arc<str>,
     pub(crate) service: ServiceKey,
-    /// As it is stored, because Eureka's writes and overridden statuses are derived from it.
     pub(crate) instance: Arc<Instance>,
     /// Whether its pod takes no calls.
     pub(crate) is_withheld: bool,
@@ -72,16 +70,13 @@ pub(crate) type Filter<'a> = &'a dyn Fn(&Entry) -> bool;
 
 impl Entry {
     pub(crate) fn new(app: &Arc<str>, service: &ServiceKey, instance: &Arc<Instance>, now_ms: u64) -> Self {
-        let is_withheld = withheld::reason(instance).is_some();
-        let stored = is_withheld.then(|| Arc::new(withheld::as_stored(instance).into_owned()));
-        let instance = stored.as_ref().unwrap_or(instance);
         let own = instance.original_attachment().and_then(Details::parse);
         let is_spare = |own: &Details| instance.key.port == 0 && instance.key == address::spare(&own.id);
         let mut entry = Self {
             app: app.clone(),
             service: service.clone(),
             instance: instance.clone(),
-            is_withheld,
+            is_withheld: false,
             is_own: own.is_some(),
             is_standby: own.as_ref().is_some_and(is_spare),
             is_closed: false,

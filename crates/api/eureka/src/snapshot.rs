@@ -9,7 +9,6 @@ use crate::rendered::ListCache;
 use crate::service_names::app_name;
 use crate::status::{Counts, Status};
 use muster_model::{Instance, InstanceKey, Kind, ServiceKey, ServiceSnapshot};
-use muster_naming::withheld;
 use muster_wire::Protection;
 use rpds::RedBlackTreeMapSync;
 use std::collections::{HashMap, HashSet};
@@ -168,16 +167,18 @@ fn replaced(name: &Arc<str>, before: &[Arc<Entry>], list: &ServiceSnapshot) -> A
     // If no instance of a service is healthy, clients call those that it has, as those of Nacos's HTTP API do.
     let is_protected = Protection::of(list).http;
     let is_usable = |instance: &Instance| instance.healthy || is_protected;
+    let is_withheld = |instance: &Arc<Instance>| list.entry(instance).withheld.is_some();
     let is_same = |entry: &Entry, instance: &Arc<Instance>| {
         entry.is_usable == is_usable(instance)
-            && entry.is_withheld == withheld::reason(instance).is_some()
-            && (Arc::ptr_eq(&entry.instance, instance) || *entry.instance == *withheld::as_stored(instance))
+            && entry.is_withheld == is_withheld(instance)
+            && (Arc::ptr_eq(&entry.instance, instance) || entry.instance == *instance)
     };
     let entry = |instance: &Arc<Instance>| match known.get(&(&instance.key, instance.kind)) {
         Some(entry) if is_same(entry, instance) => (*entry).clone(),
         _ => {
             let mut entry = Entry::new(name, &list.key, instance, list.stamp_ms);
             entry.is_usable = is_usable(instance);
+            entry.is_withheld = is_withheld(instance);
             if let Ok(at) = position(before, &entry) {
                 // Node's client ignores an addition of what it knows.
                 entry.action = Action::Modified;

@@ -22,6 +22,7 @@ mod edit;
 mod encoded_instances;
 mod instance;
 mod instance_change;
+mod list_entry;
 mod member;
 mod metadata;
 mod names;
@@ -50,6 +51,7 @@ pub use date_time::{parse_date_time, utc_date_time};
 pub use edit::{InstanceEdit, MetadataEdit};
 pub use instance::{ClientId, Edited, Editor, Instance, InstanceKey, Kind, Registered, Weight, WeightError};
 pub use instance_change::{ChangeCause, InstanceChange, InstanceEvent, Replaced};
+pub use list_entry::{ListEntry, Withheld};
 pub use member::{Member, MemberError, MemberId, PEER_PORT_OFFSET};
 pub use metadata::Metadata;
 pub use names::{

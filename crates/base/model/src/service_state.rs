@@ -92,9 +92,10 @@ pub struct InstanceCounts {
 impl InstanceCounts {
     pub fn of(snapshot: &ServiceSnapshot) -> Self {
         let mut counts = Self::default();
-        for instance in &snapshot.instances {
+        for entry in snapshot.entries() {
+            let instance = entry.instance;
             let healthy = instance.healthy && !matches!(instance.origin(), Origin::SilentSite(_));
-            let enabled = instance.enabled;
+            let enabled = entry.is_offered();
             counts.at_sites += usize::from(instance.site().is_some());
             counts.total += 1;
             counts.healthy += usize::from(healthy);

@@ -1,7 +1,7 @@
 //! The state of a service at one moment.
 
 use crate::encoded_instances::EncodedInstances;
-use crate::{ClusterName, ClusterSettings, Instance, ServiceKey, ServiceSettings, Trace};
+use crate::{ClusterName, ClusterSettings, Instance, ListEntry, ServiceKey, ServiceSettings, Trace, Withheld};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -102,8 +102,10 @@ pub struct ServiceSnapshot {
     pub stamp_ms: u64,
     /// Whether the service exists. If not, the snapshot is empty.
     pub exists: bool,
-    /// All instances of both kinds, including disabled and unhealthy ones, sorted by address and kind.
+    /// All instances of both kinds, as their clients and operators have set them, sorted by address and kind. Clients get only
+    /// [`ServiceSnapshot::offered`].
     pub instances: Box<[Arc<Instance>]>,
+    pub withheld: Withheld,
     pub settings: Arc<ServiceSettings>,
     /// The latest change in this snapshot. `None` if the service has never changed.
     pub trace: Option<Trace>,
@@ -119,13 +121,33 @@ impl ServiceSnapshot {
             stamp_ms: revision,
             exists: true,
             instances: instances.into_iter().collect(),
+            withheld: Withheld::default(),
             settings: Arc::default(),
             trace: None,
             renders: Renders::default(),
         }
     }
 
-    /// Appends the instances that `is_listed` selects to `out`, each as `encode` writes it.
+    /// Returns the entries of all instances, in their order.
+    pub fn entries(&self) -> impl Iterator<Item = ListEntry<'_>> + Clone {
+        self.instances.iter().map(|instance| self.entry(instance))
+    }
+
+    /// Returns the entry of an instance of this list.
+    pub fn entry<'a>(&'a self, instance: &'a Arc<Instance>) -> ListEntry<'a> {
+        self.withheld.entry(instance)
+    }
+
+    /// Returns the instances that clients get: those that are enabled and not withheld. They can be unhealthy.
+    pub fn offered(&self) -> impl Iterator<Item = &Arc<Instance>> + Clone {
+        self.instances.iter().filter(|instance| self.offers(instance))
+    }
+
+    fn offers(&self, instance: &Instance) -> bool {
+        instance.enabled && self.withheld.reason(instance).is_none()
+    }
+
+    /// Appends the offered instances that `is_listed` selects to `out`, each as `encode` writes it.
     ///
     /// In a large service, `encode` is called only for instances that have changed since the last call with this `format`. So
     /// its bytes may depend only on the instance, the name of the service and the format. There must be few formats.
@@ -136,6 +158,7 @@ impl ServiceSnapshot {
         is_listed: impl Fn(&Instance) -> bool,
         mut encode: impl FnMut(&'a Instance, &mut Vec<u8>),
     ) {
+        let is_listed = |instance: &Instance| self.offers(instance) && is_listed(instance);
         if self.instances.len() >= EncodedInstances::INSTANCES_MIN {
             let encoded = self.renders.instances.get_or_init(Arc::default);
             return encoded.write(&self.instances, format, out, is_listed, encode);

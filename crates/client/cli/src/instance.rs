@@ -6,7 +6,7 @@ use crate::edit::EditCommand;
 use crate::missing::{find_service, note_if_elsewhere};
 use crate::namespace_ids::Intent;
 use crate::output::{Output, Table, counted, note, pairs, yes_or_no};
-use crate::rows::{address_of, name_of, print_rows, silent};
+use crate::rows::{address_of, enabled_cell, name_of, print_rows, silent};
 use crate::signals::stop_requested;
 use crate::targets::Targets;
 use crate::values::{address, cluster, metadata, pair, weight};
@@ -375,7 +375,7 @@ fn print_found(found: &Found, output: &mut Output) -> anyhow::Result<()> {
             address_of(&row.instance),
             row.instance.kind.clone(),
             yes_or_no(row.instance.healthy),
-            yes_or_no(row.instance.enabled),
+            enabled_cell(&row.instance),
             row.instance.weight.to_string(),
         ]);
     }

@@ -1,7 +1,7 @@
 //! Formats what several commands print: names of services, tables of instances, and the causes of changes.
 
 use crate::output::{Output, Table, or_dash, pairs, yes_or_no};
-use muster_model::{GroupName, Host, InstanceKey, NameError};
+use muster_model::{GroupName, Host, InstanceKey, NameError, Withheld};
 use muster_sdk::answers::{AskedMember, Change, InstanceDetail};
 use std::io::{self, IsTerminal};
 
@@ -74,13 +74,20 @@ pub(crate) fn print_rows(instances: &[InstanceDetail], output: &mut Output) -> a
             instance.cluster.clone(),
             instance.kind.clone(),
             yes_or_no(instance.healthy),
-            yes_or_no(instance.enabled),
+            enabled_cell(instance),
             instance.weight.to_string(),
             or_dash(instance.edited.as_ref().map(|edited| &edited.by)),
             metadata_cell(pairs(instance.metadata.iter()), io::stdout().is_terminal()),
         ]);
     }
     output.table(&table)
+}
+
+pub(crate) fn enabled_cell(instance: &InstanceDetail) -> String {
+    if instance.metadata.contains_key(Withheld::NOTE) {
+        return "withheld".to_owned();
+    }
+    yes_or_no(instance.enabled)
 }
 
 /// Files and pipes get all of it, because scripts search it.

@@ -23,7 +23,7 @@ impl HostFormat {
     }
 }
 
-/// Appends a JSON array with the instances that `is_listed` selects.
+/// Appends a JSON array with the offered instances that `is_listed` selects.
 pub(crate) fn write_hosts<'a, H: Serialize>(
     out: &mut Vec<u8>,
     snapshot: &'a ServiceSnapshot,

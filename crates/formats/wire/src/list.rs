@@ -112,10 +112,10 @@ pub(crate) fn protected_in_nacos_2(snapshot: &ServiceSnapshot, clusters: &Cluste
     if *snapshot.settings == ServiceSettings::default() {
         return false;
     }
-    let all = snapshot.instances.iter().map(|one| &**one);
+    let offered = snapshot.offered().map(|one| &**one);
     snapshot
         .settings
-        .protects_list(all.filter(|one| one.enabled && clusters.admit(one)))
+        .protects_list(offered.filter(|one| clusters.admit(one)))
 }
 
 struct List<'a> {
@@ -156,9 +156,8 @@ impl<'a> List<'a> {
         };
         let is_healthy = |instance: &Instance| instance.healthy || self.protected;
         // As in Nacos 1.4, protection comes first, so a protected list is complete.
-        let is_listed = |instance: &Instance| {
-            instance.enabled && self.clusters.admit(instance) && (is_healthy(instance) || !self.filter.healthy_only)
-        };
+        let is_listed =
+            |instance: &Instance| self.clusters.admit(instance) && (is_healthy(instance) || !self.filter.healthy_only);
         write_hosts(
             out,
             self.snapshot,

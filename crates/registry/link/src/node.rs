@@ -126,16 +126,11 @@ impl Node {
 
 /// Returns the instances of which Nacos gets a copy: the ephemeral ones of muster's clients, and those of clients that move.
 pub(crate) fn exported(snapshot: &ServiceSnapshot) -> Vec<Arc<Instance>> {
-    let is_exported = |it: &&Arc<Instance>| it.kind == Kind::Ephemeral && is_own(it);
-    // A disabled copy could come back as the edit of an operator.
-    let is_offered = |it: &&Arc<Instance>| muster_naming::withheld::reason(it).is_none();
-    snapshot
-        .instances
-        .iter()
-        .filter(is_exported)
-        .filter(is_offered)
-        .cloned()
-        .collect()
+    let is_exported = |it: &Instance| it.kind == Kind::Ephemeral && is_own(it);
+    // Nacos can show a withheld instance only as disabled, and that could come back as the edit of an operator.
+    let entries = snapshot.entries().filter(|it| it.withheld.is_none());
+    let instances = entries.map(|it| it.instance);
+    instances.filter(|it| is_exported(it)).cloned().collect()
 }
 
 /// Whether an instance belongs to this cluster, or to a client that moves.

@@ -12,7 +12,7 @@ use crate::queue::Queue;
 use crate::reader::{CONFIGS, Connection, Reader, SERVICES};
 use crate::{Error, accounts, beats, betas, blank, configs, lists, metrics, recheck, restores, services, stored};
 use muster_admin_model::migration::Agreement;
-use muster_model::{ConfigKey, NamespaceId, ServiceKey};
+use muster_model::{ConfigKey, Kind, NamespaceId, ServiceKey};
 use muster_persistent::{KeysChanged, config_name};
 use std::collections::{BTreeMap, HashMap};
 use std::convert::Infallible;
@@ -260,7 +260,11 @@ async fn watch_own_services(link: Connection<'_>) -> Result<Infallible, Error> {
     loop {
         for snapshot in changes.take(|| reader.services.lock().keys().cloned().collect()) {
             let key = &snapshot.key;
-            let own: Vec<_> = snapshot.instances.iter().filter(|it| is_own(it)).cloned().collect();
+            // For Nacos, an ephemeral instance leaves when it is withheld.
+            let present = snapshot
+                .entries()
+                .filter(|it| it.withheld.is_none() || it.instance.kind == Kind::Persistent);
+            let own: Vec<_> = present.map(|it| it.instance).filter(|it| is_own(it)).cloned().collect();
             let is_same = reader
                 .services
                 .lock()

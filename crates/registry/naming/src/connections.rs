@@ -35,7 +35,7 @@ impl Naming {
         mut instances: Vec<Instance>,
     ) -> Result<(), Error> {
         for instance in &mut instances {
-            crate::withheld::remove_echo(instance);
+            crate::withheld::drop_note(&mut instance.metadata);
             self.config().check_instance(instance)?;
         }
         // An empty list is always accepted, even if the service has persistent instances by now.

@@ -133,11 +133,12 @@ impl SiteCopies {
 
 impl Failover {
     /// Returns the copies that a service lists beside its `local` instances. An instance hides those of later sites at its address.
-    /// `was_local` says whether the last list had local instances.
+    /// `usable` counts the local instances that clients can use. `was_local` says whether the last list had local instances.
     pub(crate) fn choose(
         &self,
         service: &ServiceKey,
         local: &[Arc<Instance>],
+        usable: impl FnOnce() -> usize,
         metadata: &Metadata,
         was_local: impl Fn() -> bool,
         now: impl FnOnce() -> Instant,
@@ -148,7 +149,7 @@ impl Failover {
         }
         let own_rule = metadata.get(SiteRule::KEY).and_then(SiteRule::parse);
         let rule = own_rule.unwrap_or(*self.default.lock());
-        let usable = local.iter().filter(|it| it.is_usable()).count();
+        let usable = usable();
         let mut coverage = Coverage {
             usable,
             living: usable,

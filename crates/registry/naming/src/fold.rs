@@ -1,6 +1,6 @@
 //! Combines the instances and settings of a service from both stores into one list. Pure functions.
 
-use muster_model::{Instance, Kind, ServiceSettings, ServiceSnapshot, Stamp};
+use muster_model::{Instance, Kind, ServiceSettings, ServiceSnapshot, Stamp, Withheld};
 use muster_persistent::PersistentService;
 use muster_runtime::CLOCK_ERROR_MS_MAX;
 use std::sync::{Arc, LazyLock};
@@ -22,6 +22,7 @@ pub(crate) struct Content {
     pub(crate) recorded: bool,
     pub(crate) settings: Arc<ServiceSettings>,
     pub(crate) instances: Box<[Arc<Instance>]>,
+    pub(crate) withheld: Withheld,
 }
 
 impl Content {
@@ -40,6 +41,7 @@ impl Content {
             recorded: record.is_some(),
             settings: record.map_or_else(no_settings, |record| record.settings.clone()),
             instances: instances.into_boxed_slice(),
+            withheld: Withheld::default(),
         }
     }
 
@@ -57,6 +59,7 @@ impl Content {
     pub(crate) fn is_shown_by(&self, snapshot: &ServiceSnapshot) -> bool {
         let equal = |(a, b): (&Arc<Instance>, &Arc<Instance>)| Arc::ptr_eq(a, b) || a == b;
         self.exists == snapshot.exists
+            && self.withheld == snapshot.withheld
             && self.instances.len() == snapshot.instances.len()
             && (Arc::ptr_eq(&self.settings, &snapshot.settings) || self.settings == snapshot.settings)
             && self.instances.iter().zip(&snapshot.instances).all(equal)
@@ -92,16 +95,13 @@ pub(crate) fn masks(instances: &[Arc<Instance>], settings: &ServiceSettings) -> 
 
 /// Whether the protection threshold shows unhealthy instances as healthy although others are healthy, by the rule of Nacos 1.4 or
 /// by that of Nacos 2.x.
-pub(crate) fn masks_some(instances: &[Arc<Instance>], settings: &ServiceSettings) -> bool {
-    [false, true].into_iter().any(|ignores_disabled| {
-        let listed = || {
-            instances
-                .iter()
-                .map(|one| &**one)
-                .filter(move |one| one.enabled || !ignores_disabled)
-        };
-        listed().any(|one| one.healthy) && listed().any(|one| !one.healthy) && settings.protects_list(listed())
-    })
+pub(crate) fn masks_some(list: &ServiceSnapshot) -> bool {
+    masks_some_of(list.instances.iter(), &list.settings) || masks_some_of(list.offered(), &list.settings)
+}
+
+fn masks_some_of<'a>(counted: impl Iterator<Item = &'a Arc<Instance>> + Clone, settings: &ServiceSettings) -> bool {
+    let is_mixed = counted.clone().any(|one| one.healthy) && counted.clone().any(|one| !one.healthy);
+    is_mixed && settings.protects_list(counted.map(|one| &**one))
 }
 
 #[cfg(test)]
@@ -126,6 +126,7 @@ mod tests {
             stamp_ms: 1,
             exists: content.exists,
             instances: content.instances,
+            withheld: content.withheld,
             settings: content.settings,
             trace: None,
             renders: Renders::default(),
@@ -175,10 +176,12 @@ mod tests {
                 Arc::new(one)
             };
             let instances: Vec<_> = (0..10).map(one).collect();
-            (
-                masks_some(&instances, &settings),
-                masks_some(&instances, &ServiceSettings::default()),
-            )
+            let plain = ServiceSnapshot::new(service("s"), 1, instances.clone());
+            let protected = ServiceSnapshot {
+                settings: Arc::new(settings.clone()),
+                ..ServiceSnapshot::new(service("s"), 1, instances)
+            };
+            (masks_some(&protected), masks_some(&plain))
         };
         assert_eq!(masked(5, 0), (true, false));
         assert_eq!(masked(6, 0), (false, false));

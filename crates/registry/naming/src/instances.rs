@@ -252,7 +252,7 @@ impl Naming {
         service: &ServiceKey,
         mut instance: Instance,
     ) -> Result<Option<ChangeId>, Error> {
-        crate::withheld::remove_echo(&mut instance);
+        crate::withheld::drop_note(&mut instance.metadata);
         self.config().check_instance(&instance)?;
         match instance.kind {
             Kind::Ephemeral => self.register_ephemeral(context, service, instance),
@@ -361,14 +361,12 @@ impl Naming {
         context: &Context,
         service: &ServiceKey,
         (kind, known): (Kind, Arc<Instance>),
-        edit: InstanceEdit,
+        mut edit: InstanceEdit,
     ) -> Result<Option<ChangeId>, Error> {
         // No operator changes only the attachment. A protocol does, when a client has moved to another server.
         let is_by_operator = edit.attachment.is_none() || edit.enabled.is_some();
-        let edit = InstanceEdit {
-            by: Some(self.editor(context)),
-            ..crate::withheld::without_echo(edit)
-        };
+        edit.by = Some(self.editor(context));
+        crate::withheld::drop_note_of_edit(&mut edit);
         if kind == Kind::Persistent && edit.healthy.is_some() {
             self.refuse_if_checked(service, &known)?;
         }

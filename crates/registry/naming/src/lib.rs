@@ -72,7 +72,7 @@ pub mod testing;
 #[cfg(test)]
 mod tests;
 mod withdrawals;
-pub mod withheld;
+mod withheld;
 
 pub use answers::{Counts, Page, Readiness, ServiceFilter};
 pub use batch::InstanceSelection;

@@ -1,8 +1,7 @@
 //! Withholds instances from lists because of their pods (docs/adr/036-pods.md). The rule is in `muster_pods`.
 
-use crate::withheld::withhold;
 use muster_model::{ChangeCause, ChangeId, Instance, InstanceChange, InstanceEvent, InstanceKey};
-use muster_model::{Kind, MemberId, ServiceKey, Stamp};
+use muster_model::{Kind, MemberId, ServiceKey, Stamp, Withheld};
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::fmt;
@@ -146,8 +145,13 @@ impl PodGate {
         self.index.lock().services.get(&address).cloned().unwrap_or_default()
     }
 
-    /// Withholds instances of the next list of a service. Returns what has changed for clients since the last list.
-    pub(crate) fn apply(&self, service: &ServiceKey, list: &mut [Arc<Instance>], now_ms: u64) -> Vec<InstanceChange> {
+    /// Returns what the next list of a service withholds, and what has changed for clients since the last list.
+    pub(crate) fn apply(
+        &self,
+        service: &ServiceKey,
+        list: &[Arc<Instance>],
+        now_ms: u64,
+    ) -> (Withheld, Vec<InstanceChange>) {
         let addresses = list.iter().filter_map(|it| Some(it.key.host.ip()?.to_canonical()));
         let mut addresses: Vec<_> = addresses.collect();
         addresses.sort_unstable();
@@ -161,7 +165,8 @@ impl PodGate {
             false => self.verdicts.lock().insert(service.clone(), after.clone()),
         };
         let (before, mut changes) = (before.unwrap_or_default(), Vec::new());
-        for instance in list.iter_mut().filter(|it| it.enabled) {
+        let mut withheld = Vec::new();
+        for instance in list.iter().filter(|it| it.enabled) {
             let withholds = |verdict: &&PodVerdict| verdict.effect == PodEffect::Withheld;
             let [old, new] = [&before, &after].map(|verdicts| find(verdicts, instance).filter(withholds));
             match (old, new) {
@@ -170,10 +175,10 @@ impl PodGate {
                 _ => {}
             }
             if let Some(new) = new {
-                *instance = Arc::new(withhold(instance, &new.to_string()));
+                withheld.push((instance.key.clone(), instance.kind, new.to_string()));
             }
         }
-        changes
+        (withheld.into_iter().collect(), changes)
     }
 }
 

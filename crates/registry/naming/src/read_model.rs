@@ -19,7 +19,7 @@ use crate::summaries::Summaries;
 use crate::withdrawals::Withdrawals;
 use crate::{Components, Config, Error};
 use muster_model::{
-    ChangeId, ChangeSink, InstanceChange, InstanceEvent, Renders, ServiceKey, ServiceSnapshot, Stamp, Trace,
+    ChangeId, ChangeSink, InstanceChange, InstanceEvent, Renders, ServiceKey, ServiceSnapshot, Stamp, Trace, Withheld,
 };
 use muster_push::Snapshots;
 use muster_runtime::{HybridClock, long_work};
@@ -203,8 +203,7 @@ impl ReadModel {
     }
 
     pub(crate) fn masks_some(&self, service: &ServiceKey) -> bool {
-        let snapshot = self.snapshot(service);
-        fold::masks_some(&snapshot.instances, &snapshot.settings)
+        fold::masks_some(&self.snapshot(service))
     }
 
     /// Records that a store has changed a service. Must not call a store: the stores call it while they apply a change.
@@ -438,6 +437,7 @@ impl ReadModel {
             stamp_ms,
             exists: false,
             instances: Box::default(),
+            withheld: Withheld::default(),
             settings: fold::no_settings(),
             trace: None,
             renders: Renders::default(),
@@ -456,14 +456,16 @@ impl ReadModel {
         let ephemeral = self.copies.join(&slot.key, components.ephemeral.instances(&slot.key));
         let mut content = Content::join(ephemeral, record.as_deref());
         if let Some(gate) = self.pods.get() {
-            let changes = gate.apply(&slot.key, &mut content.instances, self.hybrid.now_ms());
+            let changes;
+            (content.withheld, changes) = gate.apply(&slot.key, &content.instances, self.hybrid.now_ms());
             changes.iter().for_each(|change| self.remember(change));
         }
         let now = || self.hybrid.clock().now();
         let last = slot.published();
         let was_local = || last.instances.iter().any(|it| it.site().is_none());
         let (local, metadata) = (&content.instances, &content.settings.metadata);
-        content.add(self.failover.choose(&slot.key, local, metadata, was_local, now));
+        let usable = || local.iter().filter(|it| content.withheld.entry(it).is_usable()).count();
+        content.add(self.failover.choose(&slot.key, local, usable, metadata, was_local, now));
         self.keep_if_empty(&slot.key, &mut content, last.exists, folding.trace.is_some());
         let keeps_time = || !self.has_wrong_time(&last, self.hybrid.now_ms());
         if last.revision > 0 && content.is_shown_by(&last) && keeps_time() {
@@ -534,18 +536,19 @@ impl ReadModel {
         );
         let newest_ms = fold::plausible_ms(folding.newest.millis(), now_ms);
         let stamp_ms = fold::next_stamp_ms(now_ms, stamp_ms, Stamp::from_millis(newest_ms));
-        let now = self.hybrid.clock().now();
-        self.withdrawals.note(last, &content.instances, stamp_ms, now);
-        ServiceSnapshot {
+        let next = ServiceSnapshot {
             key: slot.key.clone(),
             revision: revision + 1,
             stamp_ms,
             exists: content.exists,
             renders: last.renders.next(content.instances.len()),
             instances: content.instances,
+            withheld: content.withheld,
             settings: content.settings,
             trace: folding.trace,
-        }
+        };
+        self.withdrawals.note(last, &next, self.hybrid.clock().now());
+        next
     }
 
     fn note_vacancy(&self, slot: &Slot, content: &Content) {

@@ -1,7 +1,6 @@
 //! The latest changes of instances, and who has asked for them.
 
 use crate::pod_gate::is_by_pod;
-use crate::withheld::as_stored;
 use crate::{ChangeRequest, Context, Naming, RecentChanges};
 use muster_model::{ChangeCause, ChangeId, InstanceChange, InstanceKey, Kind, ServiceSnapshot};
 
@@ -43,7 +42,7 @@ impl Naming {
         // A store has a change a moment before the list.
         let mut listed = list.instances.iter();
         let listed = listed.find(|one| one.kind == kind && one.key == *instance);
-        is_known && listed.map(|one| as_stored(one)).as_deref() == stored.as_deref()
+        is_known && listed == stored.as_ref()
     }
 
     /// Remembers which request has made these changes. A request that changes nothing costs nothing.

@@ -3,7 +3,7 @@
 use crate::failover::parse_minimum;
 use crate::journal::List;
 use crate::{Error, Naming, SiteCopies, SiteUse};
-use muster_model::{Instance, Metadata, Origin, ServiceKey, SiteRule};
+use muster_model::{ListEntry, Metadata, Origin, ServiceKey, SiteRule};
 use std::sync::Arc;
 
 impl Naming {
@@ -52,10 +52,10 @@ impl Naming {
     }
 
     /// Counts the instances that clients send requests to. Those of a silent site may be gone, and do not count.
-    pub fn serving(&self, instances: &[Arc<Instance>]) -> usize {
-        let usable = instances.iter().filter(|it| it.is_usable());
+    pub fn serving<'a>(&self, entries: impl Iterator<Item = ListEntry<'a>>) -> usize {
+        let usable = entries.filter(ListEntry::is_usable);
         usable
-            .filter(|it| !matches!(it.origin(), Origin::SilentSite(_)))
+            .filter(|it| !matches!(it.instance.origin(), Origin::SilentSite(_)))
             .count()
     }
 

@@ -1,7 +1,7 @@
 //! One service in the read model.
 
 use arc_swap::ArcSwap;
-use muster_model::{Renders, ServiceKey, ServiceSnapshot, Stamp, Trace};
+use muster_model::{Renders, ServiceKey, ServiceSnapshot, Stamp, Trace, Withheld};
 use parking_lot::{Mutex, MutexGuard};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -63,6 +63,7 @@ impl Slot {
             stamp_ms: 0,
             exists: false,
             instances: Box::default(),
+            withheld: Withheld::default(),
             settings: crate::fold::no_settings(),
             trace: None,
             renders: Renders::default(),

@@ -84,6 +84,7 @@ impl Snapshots for WeakChanges {
                 stamp_ms: 0,
                 exists: false,
                 instances: Box::default(),
+                withheld: muster_model::Withheld::default(),
                 settings: Arc::default(),
                 trace: None,
                 renders: Renders::default(),

@@ -1,6 +1,6 @@
 //! Remembers when addresses have left the lists of this node, so that a drain needs no state of its own.
 
-use muster_model::{Instance, InstanceKey, ServiceKey, ServiceSnapshot};
+use muster_model::{InstanceKey, ServiceKey, ServiceSnapshot};
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::hash::{BuildHasher, RandomState};
@@ -35,11 +35,11 @@ struct State {
 }
 
 impl Withdrawals {
-    /// Notes the addresses that the list `before` offers, and its successor `after` with this stamp does not. Both are sorted.
-    pub(crate) fn note(&self, before: &ServiceSnapshot, after: &[Arc<Instance>], stamp_ms: u64, now: Instant) {
-        let mut offered = after.iter().filter(|it| it.enabled).peekable();
+    /// Notes the addresses that the list `before` offers, and its successor `after` does not.
+    pub(crate) fn note(&self, before: &ServiceSnapshot, after: &ServiceSnapshot, now: Instant) {
+        let mut offered = after.offered().peekable();
         let mut kept: Option<&InstanceKey> = None;
-        for old in before.instances.iter().filter(|it| it.enabled) {
+        for old in before.offered() {
             // Most instances are the same in both lists. An address can also have an instance of the other kind.
             if offered.next_if(|new| Arc::ptr_eq(new, old)).is_some() || kept.is_some_and(|it| *it == old.key) {
                 kept = Some(&old.key);
@@ -47,7 +47,7 @@ impl Withdrawals {
             }
             while offered.next_if(|new| new.key < old.key).is_some() {}
             if offered.peek().is_none_or(|new| new.key != old.key) {
-                self.add(self.hasher.hash_one((&before.key, &old.key)), stamp_ms, now);
+                self.add(self.hasher.hash_one((&before.key, &old.key)), after.stamp_ms, now);
             }
         }
     }
@@ -87,7 +87,7 @@ impl Withdrawals {
 mod tests {
     use super::*;
     use crate::testing::{instance, key, service};
-    use muster_model::Kind;
+    use muster_model::{Instance, Kind};
 
     fn list(instances: &[(&str, Kind, bool)]) -> Vec<Arc<Instance>> {
         let one = |&(address, kind, enabled): &(&str, Kind, bool)| Instance {
@@ -117,7 +117,11 @@ mod tests {
             ("c:1", Kind::Persistent, true),
         ]);
         after.push(before[4].clone());
-        all.note(&ServiceSnapshot::new(service("s"), 1, before), &after, 2, now);
+        all.note(
+            &ServiceSnapshot::new(service("s"), 1, before),
+            &ServiceSnapshot::new(service("s"), 2, after),
+            now,
+        );
         let stamp = |name, address| all.last(&service(name), &[key(address)]).map(|it| it.stamp_ms);
         let stamps = ["a:1", "a:2", "b:1", "c:1", "d:1", "e:1"].map(|address| stamp("s", address));
         assert_eq!(stamps, [Some(2), None, Some(2), None, None, None]);
@@ -128,7 +132,7 @@ mod tests {
     fn a_withdrawal_that_is_forgotten_never_looks_earlier_than_it_was() {
         let (all, now) = (Withdrawals::default(), muster_runtime::Clock::system().now());
         let before = ServiceSnapshot::new(service("s"), 1, list(&[("a:1", Kind::Ephemeral, true)]));
-        all.note(&before, &[], 7, now);
+        all.note(&before, &ServiceSnapshot::new(service("s"), 7, []), now);
         (0..=KEPT_MAX as u64).for_each(|hash| all.add(hash, 3, now));
         let found = all.last(&service("s"), &[key("a:1")]).unwrap();
         assert_eq!((found.stamp_ms, found.is_exact), (7, false));

@@ -41,10 +41,7 @@ impl Observation {
             .and_then(|dns| dns.cached_until(service, addresses));
         let switches = naming.switches();
         let facts = DrainFacts {
-            is_listed: list
-                .instances
-                .iter()
-                .any(|it| it.enabled && addresses.contains(&it.key)),
+            is_listed: list.offered().any(|it| addresses.contains(&it.key)),
             withdrawn_ms_ago: withdrawal.map(|it| ms_between(it.at, now)),
             lost_ms_ago: operations.lost_clients.look(naming, now).map(|at| ms_between(at, now)),
             cached_for_ms: cached_until.map_or(0, |until| ms_between(now, until)),

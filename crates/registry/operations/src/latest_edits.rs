@@ -1,7 +1,6 @@
 //! The latest changes of instances in the console, so that those who have made them can take them back.
 
 use muster_model::{Instance, InstanceEdit, InstanceKey, Kind, MetadataEdit, ServiceKey, ServiceSnapshot};
-use muster_naming::withheld::as_stored;
 use parking_lot::Mutex;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -35,7 +34,6 @@ fn by_key(snapshot: &ServiceSnapshot) -> HashMap<(&InstanceKey, Kind), &Arc<Inst
 
 /// Whether both have the same values in all fields that operators edit.
 fn are_edited_equally(one: &Instance, other: &Instance) -> bool {
-    let (one, other) = (as_stored(one), as_stored(other));
     one.weight == other.weight && one.enabled == other.enabled && one.metadata == other.metadata
 }
 
@@ -64,7 +62,6 @@ impl Edit {
     /// Each instance with the edit that takes this one back.
     pub fn reversed(&self) -> Vec<(Arc<Instance>, InstanceEdit)> {
         let reverse = |(before, after): &(Arc<Instance>, Arc<Instance>)| {
-            let (listed, before, after) = (before, as_stored(before), as_stored(after));
             let is_same = before.metadata == after.metadata;
             let edit = InstanceEdit {
                 weight: Some(before.weight).filter(|weight| *weight != after.weight),
@@ -72,7 +69,7 @@ impl Edit {
                 metadata: (!is_same).then(|| MetadataEdit::Replace(before.metadata.clone())),
                 ..InstanceEdit::default()
             };
-            (listed.clone(), edit)
+            (before.clone(), edit)
         };
         self.instances.iter().map(reverse).collect()
     }

@@ -2,7 +2,6 @@
 
 use crate::error::Error;
 use muster_model::{Instance, InstanceEdit, InstanceKey, ServiceKey, ServiceSnapshot};
-use muster_naming::withheld;
 use muster_naming::{Context, InstanceSelection, Naming};
 use muster_wire::{Refusal, parse_host};
 use std::collections::BTreeSet;
@@ -62,14 +61,7 @@ pub fn preview(
     edit: &InstanceEdit,
 ) -> Result<Vec<Arc<Instance>>, muster_naming::Error> {
     let edited = |instance: &Arc<Instance>| match selection.contains(instance) {
-        true => naming.edited(&withheld::as_stored(instance), edit).map(|edited| {
-            let reason = withheld::reason(instance).filter(|_| edited.enabled);
-            Arc::new(
-                reason
-                    .map(|reason| withheld::withhold(&edited, reason))
-                    .unwrap_or(edited),
-            )
-        }),
+        true => naming.edited(instance, edit).map(Arc::new),
         false => Ok(instance.clone()),
     };
     before.instances.iter().map(edited).collect()

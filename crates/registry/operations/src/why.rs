@@ -2,7 +2,7 @@
 
 use crate::failed_checks::{self, Checks};
 use muster_model::{Edited, HealthChecker, Instance, Kind, Origin, ServiceSnapshot};
-use muster_naming::{LeaseStatus, Naming, PodEffect, PodVerdict, SiteUse, withheld};
+use muster_naming::{LeaseStatus, Naming, PodEffect, PodVerdict, SiteUse};
 use muster_wire::Protection;
 use std::fmt;
 
@@ -105,7 +105,7 @@ pub fn why(
     lease: Option<&LeaseStatus>,
     checks: &Checks,
 ) -> Why {
-    let apart = || apart_from_pod(naming, snapshot, &withheld::as_stored(instance), lease, checks);
+    let apart = || apart_from_pod(naming, snapshot, instance, lease, checks);
     match naming.pod_verdict(&snapshot.key, instance) {
         Some(verdict) if verdict.effect == PodEffect::Withheld => Why::Pod(verdict, None),
         Some(verdict) => Why::Pod(verdict, Some(Box::new(apart()))),
@@ -143,9 +143,8 @@ fn apart_from_pod(
         *cluster = (!is_shared).then(|| instance.cluster.to_string());
         *used = naming.site_use(&snapshot.key, name);
         *usable_here = snapshot
-            .instances
-            .iter()
-            .filter(|it| it.site().is_none() && it.is_usable())
+            .entries()
+            .filter(|it| it.instance.site().is_none() && it.is_usable())
             .count();
     }
     if instance.healthy {

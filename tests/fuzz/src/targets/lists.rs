@@ -52,6 +52,7 @@ fn snapshot(input: &mut Unstructured<'_>) -> Result<ServiceSnapshot> {
         stamp_ms: WALL_MS,
         exists: !instances.is_empty(),
         instances: instances.into(),
+        withheld: muster_model::Withheld::default(),
         settings: Arc::new(ServiceSettings {
             protect_threshold: f32::from(threshold) / 255.0,
             ..ServiceSettings::default()

@@ -58,16 +58,18 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
             .map(|(key, info)| (key.service.clone(), info.app.to_string()))
             .collect();
         let found = at_host(&call.naming, &call.context, host)?;
+        let mut instances = Vec::new();
+        for (service, instance) in &found {
+            let list = call.naming.snapshot(&call.context, service)?;
+            instances.push((service.clone(), instance_row(list.entry(instance))));
+        }
         let view = AddressPage {
             host: host.to_owned(),
             is_cut: found.len() == FOUND_MAX,
             may_write: found
                 .iter()
                 .all(|(service, _)| may(&call, WRITE, Resource::Service(service))),
-            instances: found
-                .into_iter()
-                .map(|(service, instance)| (service, instance_row(&instance)))
-                .collect(),
+            instances,
             more_subscriptions: subscriptions.len().saturating_sub(FOUND_MAX),
             subscriptions: subscriptions.into_iter().take(FOUND_MAX).collect(),
             is_complete: has_all_namespaces && subscribers.is_complete,

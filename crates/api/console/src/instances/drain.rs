@@ -40,13 +40,12 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let _turn = selection::turn(&call, &target).await?;
     let (mut drains, mut services, mut is_enabled) = (Vec::new(), Vec::new(), false);
     for Selection { service, addresses } in chosen {
-        let instances = &call.naming.snapshot(&call.context, &service)?.instances;
-        is_enabled |= instances
-            .iter()
-            .any(|it| muster_naming::withheld::as_stored(it).enabled && addresses.contains(&it.key));
+        let list = call.naming.snapshot(&call.context, &service)?;
+        let instances = &list.instances;
+        is_enabled |= instances.iter().any(|it| it.enabled && addresses.contains(&it.key));
         services.push(Serving {
             service: service.clone(),
-            now: call.naming.serving(instances),
+            now: call.naming.serving(list.entries()),
             total: instances.len(),
         });
         let addresses = addresses.into_iter().collect();

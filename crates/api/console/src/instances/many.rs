@@ -81,13 +81,14 @@ fn effect(call: &Visit, act: BatchAction, chosen: &Selection) -> Result<Effect, 
         // The visitor has not entered the new value yet.
         BatchAction::Weight | BatchAction::Metadata => InstanceEdit::default(),
     };
+    let after = preview(&call.naming, &before, &selection, &edit)?;
     Ok(Effect {
         serving: Serving {
             service: chosen.service.clone(),
-            now: call.naming.serving(&before.instances),
+            now: call.naming.serving(before.entries()),
             total: before.instances.len(),
         },
-        after: call.naming.serving(&preview(&call.naming, &before, &selection, &edit)?),
+        after: call.naming.serving(after.iter().map(|instance| before.entry(instance))),
         changed: chosen.addresses.len(),
     })
 }

@@ -90,16 +90,17 @@ async fn read_question(call: &Visit, request: &InstanceRequest) -> Result<Instan
         service: request.service.clone(),
         key: request.key.clone(),
     })?;
-    let own = call.naming.serving(std::slice::from_ref(instance));
+    let entry = shown.overview.snapshot.entry(instance);
+    let own = call.naming.serving(std::iter::once(entry));
     Ok(InstanceQuestion {
         act: request.act,
         serves: own > 0,
         serving_after: call
             .naming
-            .serving(&shown.overview.snapshot.instances)
+            .serving(shown.overview.snapshot.entries())
             .saturating_sub(own),
         service: shown.row,
-        instance: instance_row(instance),
+        instance: instance_row(entry),
         typed: None,
         refused: None,
     })

@@ -46,7 +46,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
             let lease = call.naming.lease(&call.context, &key, &instance.key)?;
             let checks = failed_checks::of_instance(&call.operations, &call.naming, snapshot, instance).await?;
             let why = muster_operations::why::why(&call.naming, snapshot, instance, lease.as_ref(), &checks);
-            Some((instance_row(instance), why))
+            Some((instance_row(snapshot.entry(instance)), why))
         }
         None => None,
     };

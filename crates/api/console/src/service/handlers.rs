@@ -20,8 +20,8 @@ use hyper::StatusCode;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{
-    Access, Action, HealthChecker, Instance, Metadata, Origin, Resource, ServiceKey, ServiceSnapshot, ServiceState,
-    SiteRule,
+    Access, Action, HealthChecker, Instance, ListEntry, Metadata, Origin, Resource, ServiceKey, ServiceSnapshot,
+    ServiceState, SiteRule,
 };
 use muster_naming::{LeaseStatus, ServiceOverview};
 use muster_operations::failed_checks::Checks;
@@ -101,12 +101,12 @@ async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
     let skipped = (view.page - 1).saturating_mul(ServicePage::SIZE);
     match tab {
         Tab::Instances => {
-            let mut found: Vec<_> = snapshot.instances.iter().filter(|it| is_found(it, search)).collect();
+            let mut found: Vec<_> = snapshot.entries().filter(|it| is_found(*it, search)).collect();
             // The worst first. They are sorted by address already.
-            found.sort_by_key(|instance| (instance.healthy, instance.enabled));
+            found.sort_by_key(|entry| (entry.instance.healthy, entry.is_offered()));
             view.total = found.len();
             let shown = found.into_iter().skip(skipped).take(ServicePage::SIZE);
-            let rows = shown.map(|instance| listed_row(call, snapshot, instance));
+            let rows = shown.map(|entry| listed_row(call, snapshot, entry));
             view.instances = rows.collect::<Result<_, Failure>>()?;
             let visitor = call.naming.editor(&call.context).name;
             let edit = call.operations.edits.find(&visitor, call.server.clock.now(), snapshot);
@@ -140,17 +140,18 @@ async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
 
 /// Whether a subscriber of these clusters gets no usable instance, although there are some. Other sites often have other cluster names.
 fn is_filtered_out(snapshot: &ServiceSnapshot, clusters: &str) -> bool {
-    let mut usable = snapshot.instances.iter().filter(|it| it.is_usable()).peekable();
+    let mut usable = snapshot.offered().filter(|it| it.is_usable()).peekable();
     let is_asked = |name: &str| clusters.split(',').any(|asked| asked == name);
     !clusters.is_empty() && usable.peek().is_some() && !usable.any(|it| is_asked(it.cluster.as_str()))
 }
 
 /// Whether the address contains the text, the metadata has such a pair, or the instance is in this state.
-fn is_found(instance: &Instance, search: &str) -> bool {
+fn is_found(entry: ListEntry<'_>, search: &str) -> bool {
+    let instance = entry.instance;
     match search {
-        "is:healthy" => instance.healthy && instance.enabled,
+        "is:healthy" => instance.healthy && entry.is_offered(),
         "is:unhealthy" => !instance.healthy,
-        "is:disabled" => !instance.enabled,
+        "is:disabled" => !entry.is_offered(),
         _ if instance.key.to_string().contains(search) => true,
         _ => search
             .split_once('=')
@@ -169,11 +170,9 @@ fn registered_by(call: &Visit, instance: &Instance, lease: Option<&LeaseStatus>)
     })
 }
 
-pub(crate) fn instance_row(instance: &Instance) -> InstanceRow {
-    let withheld = muster_naming::withheld::reason(instance).map(str::to_owned);
-    let instance = &*muster_naming::withheld::as_stored(instance);
+pub(crate) fn instance_row(ListEntry { instance, withheld }: ListEntry<'_>) -> InstanceRow {
     InstanceRow {
-        withheld,
+        withheld: withheld.map(str::to_owned),
         address: instance.key.to_string(),
         cluster: instance.cluster.to_string(),
         weight: instance.weight.get(),
@@ -193,13 +192,14 @@ pub(crate) fn instance_row(instance: &Instance) -> InstanceRow {
 }
 
 /// The same with what keeps the instance listed, as this node knows it.
-fn listed_row(call: &Visit, snapshot: &ServiceSnapshot, instance: &Instance) -> Result<InstanceRow, Failure> {
+fn listed_row(call: &Visit, snapshot: &ServiceSnapshot, entry: ListEntry<'_>) -> Result<InstanceRow, Failure> {
+    let instance = entry.instance;
     let lease = call.naming.lease(&call.context, &snapshot.key, &instance.key)?;
     Ok(InstanceRow {
         registered_by: registered_by(call, instance, lease.as_ref()),
         lives_by: Some(why::basis(snapshot, instance, lease.as_ref(), &Checks::new())),
         changed_ms: lease.map(|lease| lease.changed_ms),
-        ..instance_row(instance)
+        ..instance_row(entry)
     })
 }
 

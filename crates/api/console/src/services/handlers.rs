@@ -13,7 +13,7 @@ use muster_http::endpoint::WRITE;
 use muster_http::extract::RawParams;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{Instance, NamespaceId, Origin, Resource, ServiceKey, ServiceOrder, ServiceState};
+use muster_model::{ListEntry, NamespaceId, Origin, Resource, ServiceKey, ServiceOrder, ServiceState};
 use muster_naming::{Overview, OverviewQuery, PodEffect, ServiceOverview, ServiceSearch, SubscriptionCounts};
 use muster_operations::subscriber_counts;
 use muster_wire::Refusal;
@@ -213,9 +213,9 @@ fn pod_cause(call: &Visit, service: &ServiceOverview) -> Option<Cause> {
 }
 
 fn cause(service: &ServiceOverview) -> Cause {
-    let addresses = |is: fn(&Instance) -> bool| {
-        let found = service.snapshot.instances.iter().filter(move |instance| is(instance));
-        found.map(|instance| instance.key.to_string())
+    let addresses = |is: fn(&ListEntry<'_>) -> bool| {
+        let found = service.snapshot.entries().filter(is);
+        found.map(|entry| entry.instance.key.to_string())
     };
     let mut origins = service.snapshot.instances.iter().map(|it| it.origin());
     if let Some(Origin::SilentSite(site)) = origins.find(|it| matches!(it, Origin::SilentSite(_))) {
@@ -229,9 +229,9 @@ fn cause(service: &ServiceOverview) -> Cause {
             .iter()
             .find_map(|it| it.site())
             .map_or(Cause::Nothing, |site| Cause::UsesSite(site.to_owned())),
-        (0, 1) => Cause::Disabled(addresses(|instance| !instance.enabled).collect()),
+        (0, 1) => Cause::Disabled(addresses(|entry| !entry.is_offered()).collect()),
         (0, disabled) => Cause::SomeDisabled(disabled),
-        (1, _) => Cause::Unhealthy(addresses(|instance| !instance.healthy).collect()),
+        (1, _) => Cause::Unhealthy(addresses(|entry| !entry.instance.healthy).collect()),
         (unhealthy, _) => Cause::SomeUnhealthy(unhealthy),
     }
 }

@@ -3,7 +3,7 @@
 use crate::state::Call;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{Instance, NamespaceId, ServiceKey, ServiceName};
+use muster_model::{ListEntry, NamespaceId, ServiceKey, ServiceName};
 use muster_naming::ServiceFilter;
 use muster_wire::{Refusal, v1};
 use schemars::JsonSchema;
@@ -50,9 +50,8 @@ fn targets(call: &Call<'_>, services: &[ServiceKey]) -> Result<Reply, Failure> {
     let mut body = b"[".to_vec();
     for snapshot in call.naming.snapshots(&call.context, services)? {
         for group in snapshot
-            .instances
-            .iter()
-            .filter(|one| one.site().is_none())
+            .entries()
+            .filter(|one| one.instance.site().is_none())
             .filter_map(|one| group(&snapshot.key, one))
         {
             if body.len() > 1 {
@@ -66,7 +65,8 @@ fn targets(call: &Call<'_>, services: &[ServiceKey]) -> Result<Reply, Failure> {
 }
 
 /// `None` if the host is neither an address nor a name. It could contain a path then.
-fn group<'a>(service: &'a ServiceKey, instance: &'a Instance) -> Option<Group<'a>> {
+fn group<'a>(service: &'a ServiceKey, entry: ListEntry<'a>) -> Option<Group<'a>> {
+    let instance = entry.instance;
     let key = &instance.key;
     let target = match key.host.ip() {
         Some(ip) => SocketAddr::new(ip, key.port).to_string(),
@@ -79,7 +79,7 @@ fn group<'a>(service: &'a ServiceKey, instance: &'a Instance) -> Option<Group<'a
         ("__meta_muster_group", service.group().as_str()),
         ("__meta_muster_namespace", service.namespace().as_str()),
         ("__meta_muster_healthy", flag(instance.healthy)),
-        ("__meta_muster_enabled", flag(instance.enabled)),
+        ("__meta_muster_enabled", flag(entry.is_offered())),
     ];
     let mut labels: BTreeMap<_, _> = own.into_iter().map(|(name, value)| (name.into(), value)).collect();
     for (key, value) in instance.metadata.iter() {

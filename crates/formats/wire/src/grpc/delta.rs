@@ -8,7 +8,7 @@
 //! sum of [`instance_hash`] over its list, modulo 2^64, equals `hash`. Otherwise it refuses it, and gets the whole list.
 
 use super::payload::payload;
-use super::service_info::{DIALECT_DELTA, Host, is_listed};
+use super::service_info::{DIALECT_DELTA, Host};
 use crate::hosts::HostFormat;
 use crate::list::{Clusters, protected_in_nacos_2};
 use bytes::Bytes;
@@ -136,8 +136,8 @@ impl<'a> Listed<'a> {
     }
 
     fn instances(&self) -> impl Iterator<Item = &Instance> {
-        let all = self.snapshot.instances.iter().map(|instance| &**instance);
-        all.filter(|instance| is_listed(instance, self.clusters))
+        let offered = self.snapshot.offered().map(|instance| &**instance);
+        offered.filter(|instance| self.clusters.admit(instance))
     }
 
     fn is_healthy(&self, instance: &Instance) -> bool {
@@ -146,7 +146,7 @@ impl<'a> Listed<'a> {
 
     fn hash(&self) -> u64 {
         let (mut hashes, format) = (Vec::new(), HostFormat::Hash.number(self.protected));
-        let is_listed = |instance: &Instance| is_listed(instance, self.clusters);
+        let is_listed = |instance: &Instance| self.clusters.admit(instance);
         self.snapshot
             .write_instances(format, &mut hashes, is_listed, |one, out| {
                 let (address, healthy) = ((one.key.host.as_str(), one.key.port), self.is_healthy(one));

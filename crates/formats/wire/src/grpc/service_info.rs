@@ -183,7 +183,7 @@ fn render(snapshot: &ServiceSnapshot, filter: &InfoFilter<'_>, is_short: bool) -
     } else {
         HostFormat::Grpc
     };
-    let is_shown = |one: &Instance| is_listed(one, &clusters) && (one.healthy || protected || !filter.healthy_only);
+    let is_shown = |one: &Instance| clusters.admit(one) && (one.healthy || protected || !filter.healthy_only);
     let info = Info {
         snapshot,
         filter,
@@ -201,10 +201,6 @@ fn render(snapshot: &ServiceSnapshot, filter: &InfoFilter<'_>, is_short: bool) -
     debug_assert_eq!(brace, Some(b'}'));
     bytes.extend_from_slice(br#","lastRefTime":"#);
     bytes
-}
-
-pub(super) fn is_listed(instance: &Instance, clusters: &Clusters<'_>) -> bool {
-    instance.enabled && clusters.admit(instance)
 }
 
 struct Info<'a> {

@@ -59,7 +59,7 @@ async fn the_copies_of_a_silent_site_are_listed_but_do_not_count_as_serving() {
         site.is_silent = is_silent;
         bed.naming.set_sites(vec![site.clone()]);
         assert_eq!(listed(&bed), "a1");
-        assert_eq!(bed.naming.serving(&bed.snapshot(&service("s")).instances), serving);
+        assert_eq!(bed.naming.serving(bed.snapshot(&service("s")).entries()), serving);
         let state = ServiceOverview::new(bed.snapshot(&service("s")), 0).state;
         assert_eq!(state, [ServiceState::Down, ServiceState::Healthy][serving]);
     }

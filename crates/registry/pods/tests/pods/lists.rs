@@ -1,9 +1,9 @@
 //! The rule in the lists of `naming`.
 
 use crate::{Truth, ready, starting};
-use muster_model::{Instance, InstanceEdit, InstanceEvent, Kind, MetadataEdit};
+use muster_model::{Instance, InstanceEdit, InstanceEvent, Kind, Metadata, MetadataEdit, Weight, Withheld};
 use muster_naming::testing::{Testbed, key, service};
-use muster_naming::{PodVerdict, PodWatches, Pods, withheld};
+use muster_naming::{PodVerdict, PodWatches, Pods};
 use muster_pods::{Table, Trust, judge};
 use parking_lot::Mutex;
 use std::net::IpAddr;
@@ -35,16 +35,20 @@ async fn a_pod_withholds_its_instances_in_all_services_and_leaves_the_edits_of_o
     bed.register(&bed.context(), &a, ADDRESS, Kind::Ephemeral).await;
     bed.naming.follow_pods(known.clone());
     bed.register(&bed.context(), &b, ADDRESS, Kind::Persistent).await;
-    let listed = |service| bed.snapshot(service).instances[0].clone();
     let report = |pod: Truth| {
         let changed = pod.report(&mut known.0.lock());
         bed.naming.pods_changed(&changed);
-        [&a, &b].map(|service| listed(service).enabled)
+        [&a, &b].map(|service| bed.snapshot(service).offered().count() == 1)
     };
-    let original = listed(&a);
+    let original = bed.snapshot(&a).instances[0].clone();
     assert_eq!(report(starting(1)), [false, false]);
-    assert_eq!(withheld::reason(&listed(&a)), Some("pod shop/p1 is not ready"));
-    assert_eq!(*withheld::as_stored(&listed(&a)), *original);
+    let list = bed.snapshot(&a);
+    let entry = list.entries().next().unwrap();
+    assert_eq!(entry.withheld, Some("pod shop/p1 is not ready"));
+    assert_eq!(*entry.instance, original);
+    let mut sent = Vec::new();
+    list.write_instances(0, &mut sent, |_| true, |_, out| out.push(1));
+    assert!(sent.is_empty());
 
     let disable = InstanceEdit {
         enabled: Some(false),
@@ -67,25 +71,44 @@ async fn a_pod_withholds_its_instances_in_all_services_and_leaves_the_edits_of_o
     ]));
 }
 
-#[tokio::test]
-async fn a_tool_that_writes_back_a_withheld_instance_does_not_disable_it() {
+/// Reads a withheld instance, writes it back with a change, and returns it as it is listed when its pod is ready.
+async fn written_back(change: fn(&mut Instance)) -> Arc<Instance> {
     let (bed, known, a) = (Testbed::start(), Arc::new(Known(Table::new(1).into())), service("a"));
     known.0.lock().set_trust(0, Trust::Current);
     starting(1).report(&mut known.0.lock());
     bed.naming.follow_pods(known.clone());
     bed.register(&bed.context(), &a, ADDRESS, Kind::Ephemeral).await;
-    let read = (*bed.snapshot(&a).instances[0]).clone();
-    assert!(!read.enabled);
+    assert_eq!(bed.snapshot(&a).offered().count(), 0);
+
+    let mut read = (*bed.snapshot(&a).instances[0]).clone();
+    read.metadata = Metadata::from_iter([(Withheld::NOTE.to_owned(), "as the admin API shows it".to_owned())]);
     bed.naming.register(&bed.context(), &a, read.clone()).await.unwrap();
+    change(&mut read);
     let edit = InstanceEdit {
         enabled: Some(read.enabled),
+        weight: Some(read.weight),
         metadata: Some(MetadataEdit::Replace(read.metadata)),
         ..InstanceEdit::default()
     };
     let edited = bed.naming.edit(&bed.context(), &a, &key(ADDRESS), None, edit).await;
     edited.unwrap();
+
     let changed = ready(1).report(&mut known.0.lock());
     bed.naming.pods_changed(&changed);
-    let listed = bed.snapshot(&a).instances[0].clone();
+    let list = bed.snapshot(&a);
+    assert_eq!(list.withheld, Withheld::default());
+    list.instances[0].clone()
+}
+
+#[tokio::test]
+async fn a_script_that_writes_back_a_withheld_instance_changes_only_what_it_has_changed() {
+    let listed = written_back(|read| read.weight = Weight::new(2.0).unwrap()).await;
     assert!(listed.enabled && listed.metadata.is_empty(), "{listed:?}");
+    assert_eq!(Ok(listed.weight), Weight::new(2.0));
+}
+
+#[tokio::test]
+async fn a_script_that_writes_back_a_withheld_instance_as_disabled_disables_it() {
+    let listed = written_back(|read| read.enabled = false).await;
+    assert!(!listed.enabled && listed.edited.is_some(), "{listed:?}");
 }

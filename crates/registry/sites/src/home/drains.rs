@@ -24,7 +24,7 @@ const NOTE_CHARS_MAX: usize = 200;
 
 /// Returns what other sites get of a service: the usable originals.
 pub(super) fn exported(snapshot: &ServiceSnapshot) -> List {
-    let originals = snapshot.instances.iter().filter(|it| it.is_usable() && !it.is_copy());
+    let originals = snapshot.offered().filter(|it| it.is_usable() && !it.is_copy());
     let mut bytes = 0;
     originals
         .take_while(|it| {
