@@ -58,9 +58,12 @@ class Watch(KubernetesCase):
         changes = json.loads(call(first, "/nacos/v3/admin/muster/changes"))["changes"]
         self.assertEqual([(it["event"], it["by"]) for it in changes if it["cause"] == "pod"], [("disabled", "shop/a (not ready)")])
 
-        # An operator's edit outlasts the pod's state.
+        # An operator's edit outlasts the pod's state, also from a script that writes back what it has read.
+        [read] = [it for it in json.loads(call(first, "/nacos/v3/admin/muster/instances?serviceName=orders"))["instances"] if it["ip"] == A]
+        self.assertEqual((read["enabled"], read["metadata"]["muster.withheld"]), (True, "pod shop/a is not ready"))
+        written = {"serviceName": "orders", "ip": A, "port": 80, "enabled": "false", "metadata": json.dumps(read["metadata"])}
+        call(first, f"/nacos/v1/ns/instance?{urllib.parse.urlencode(written)}", "PUT")
         edit = f"/nacos/v3/admin/muster/instances?serviceName=orders&addresses={A}:80&enabled="
-        call(first, f"{edit}false", "PUT")
         self.set_ready("a")
         self.set_ready("b", False)
         self.doctor_says(f"{B}:80 of public/DEFAULT_GROUP/orders stays listed")
@@ -81,6 +84,15 @@ class Watch(KubernetesCase):
         self.delete_pod("b", 0)
         expect(A)
         self.assertIn("pod shop/b is gone", self.muster("instance", "why", "orders", f"{B}:80"))
+
+        # The last ready pod is evicted, beside a broken one. It serves until it fails its probe.
+        self.create_pod("broken", B)
+        self.set_ready("broken", False)
+        self.delete_pod("c")
+        self.doctor_says("no other usable instance: pod shop/c is terminating")
+        expect(A)
+        self.set_ready("c", False)
+        expect(B)
 
     def test_a_sick_control_plane_empties_no_list_and_stops_no_node(self) -> None:
         self.create_pod("a", A)

@@ -1,7 +1,7 @@
 //! Withholds instances from lists because of their pods (docs/adr/036-pods.md). The rule is in `muster_pods`.
 
 use muster_model::{ChangeCause, ChangeId, Instance, InstanceChange, InstanceEvent, InstanceKey};
-use muster_model::{Kind, MemberId, ServiceKey, Stamp, Withheld};
+use muster_model::{Kind, MemberId, Origin, ServiceKey, Stamp, Withheld};
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::fmt;
@@ -81,8 +81,20 @@ pub struct PodVerdict {
     pub pod: Arc<str>,
     pub state: PodState,
     pub effect: PodEffect,
+    /// Whether a kept instance gives way to those of other sites. Its pod is about to end, so callers should leave while it still serves.
+    pub yields_to_sites: bool,
     /// Identifies this period of the state. It is the same on all members.
     pub period: u64,
+}
+
+impl PodVerdict {
+    /// Takes away each effect on the list.
+    pub fn only_observe(&mut self) {
+        self.yields_to_sites = false;
+        if self.effect == PodEffect::Withheld {
+            self.effect = PodEffect::Observed;
+        }
+    }
 }
 
 impl fmt::Display for PodVerdict {
@@ -97,6 +109,30 @@ pub(crate) type Verdicts = Vec<((InstanceKey, Kind), PodVerdict)>;
 pub(crate) fn find<'a>(verdicts: &'a Verdicts, instance: &Instance) -> Option<&'a PodVerdict> {
     let at = verdicts.binary_search_by(|((key, kind), _)| (key, *kind).cmp(&(&instance.key, instance.kind)));
     at.ok().map(|at| &verdicts[at].1)
+}
+
+/// Whether an instance spares its service the instances of another site.
+pub(crate) fn covers(verdicts: &Verdicts, instance: &Instance) -> bool {
+    let stays = |verdict: &PodVerdict| verdict.effect != PodEffect::Withheld && !verdict.yields_to_sites;
+    instance.is_usable() && find(verdicts, instance).is_none_or(stays)
+}
+
+/// Withholds the instances that yield to other sites, if the list gets a running instance of their cluster from there.
+pub(crate) fn yield_to(copies: &[Arc<Instance>], local: &[Arc<Instance>], verdicts: &mut Verdicts) {
+    for ((key, kind), verdict) in verdicts.iter_mut().filter(|(_, it)| it.yields_to_sites) {
+        let Ok(at) = local.binary_search_by(|it| (&it.key, it.kind).cmp(&(key, *kind))) else {
+            continue;
+        };
+        let replaces =
+            |copy: &Arc<Instance>| copy.cluster == local[at].cluster && !matches!(copy.origin(), Origin::SilentSite(_));
+        if copies.iter().any(replaces) {
+            verdict.effect = PodEffect::Withheld;
+        }
+    }
+}
+
+fn withholding<'a>(verdicts: &'a Verdicts, instance: &Instance) -> Option<&'a PodVerdict> {
+    find(verdicts, instance).filter(|verdict| verdict.effect == PodEffect::Withheld)
 }
 
 #[derive(Default)]
@@ -145,13 +181,8 @@ impl PodGate {
         self.index.lock().services.get(&address).cloned().unwrap_or_default()
     }
 
-    /// Returns what the next list of a service withholds, and what has changed for clients since the last list.
-    pub(crate) fn apply(
-        &self,
-        service: &ServiceKey,
-        list: &[Arc<Instance>],
-        now_ms: u64,
-    ) -> (Withheld, Vec<InstanceChange>) {
+    /// Judges the local instances of the next list of a service.
+    pub(crate) fn judge(&self, service: &ServiceKey, list: &[Arc<Instance>]) -> Verdicts {
         let addresses = list.iter().filter_map(|it| Some(it.key.host.ip()?.to_canonical()));
         let mut addresses: Vec<_> = addresses.collect();
         addresses.sort_unstable();
@@ -159,24 +190,33 @@ impl PodGate {
         // The index comes first. Then a pod that changes after the judgement marks this service again.
         self.index.lock().set(service, addresses);
         let named = |(at, verdict): (usize, PodVerdict)| ((list[at].key.clone(), list[at].kind), verdict);
-        let after: Arc<Verdicts> = Arc::new(self.pods.judge(list).into_iter().map(named).collect());
+        self.pods.judge(list).into_iter().map(named).collect()
+    }
+
+    /// Stores the final verdicts on `list`. Returns what it withholds, and what has changed for clients since the last list.
+    pub(crate) fn record(
+        &self,
+        service: &ServiceKey,
+        list: &[Arc<Instance>],
+        verdicts: Verdicts,
+        now_ms: u64,
+    ) -> (Withheld, Vec<InstanceChange>) {
+        let after = Arc::new(verdicts);
         let before = match after.is_empty() {
             true => self.verdicts.lock().remove(service),
             false => self.verdicts.lock().insert(service.clone(), after.clone()),
         };
-        let (before, mut changes) = (before.unwrap_or_default(), Vec::new());
+        let before = before.unwrap_or_default();
         let mut withheld = Vec::new();
+        let mut changes = Vec::new();
         for instance in list.iter().filter(|it| it.enabled) {
-            let withholds = |verdict: &&PodVerdict| verdict.effect == PodEffect::Withheld;
-            let [old, new] = [&before, &after].map(|verdicts| find(verdicts, instance).filter(withholds));
-            match (old, new) {
+            let new = withholding(&after, instance);
+            match (withholding(&before, instance), new) {
                 (None, Some(new)) => changes.push(change(service, instance, new, true, now_ms)),
                 (Some(old), None) => changes.push(change(service, instance, old, false, now_ms)),
                 _ => {}
             }
-            if let Some(new) = new {
-                withheld.push((instance.key.clone(), instance.kind, new.to_string()));
-            }
+            withheld.extend(new.map(|verdict| (instance.key.clone(), instance.kind, verdict.to_string())));
         }
         (withheld.into_iter().collect(), changes)
     }

@@ -12,7 +12,7 @@ use crate::fold::{self, Content};
 use crate::listing::Listing;
 use crate::metrics;
 use crate::persistent_changes::PersistentChanges;
-use crate::pod_gate::PodGate;
+use crate::pod_gate::{self, PodGate};
 use crate::polls::Polls;
 use crate::slot::{FoldGuard, MarkOutcome, Slot};
 use crate::summaries::Summaries;
@@ -455,17 +455,8 @@ impl ReadModel {
         let record = components.persistent.service(&slot.key);
         let ephemeral = self.copies.join(&slot.key, components.ephemeral.instances(&slot.key));
         let mut content = Content::join(ephemeral, record.as_deref());
-        if let Some(gate) = self.pods.get() {
-            let changes;
-            (content.withheld, changes) = gate.apply(&slot.key, &content.instances, self.hybrid.now_ms());
-            changes.iter().for_each(|change| self.remember(change));
-        }
-        let now = || self.hybrid.clock().now();
         let last = slot.published();
-        let was_local = || last.instances.iter().any(|it| it.site().is_none());
-        let (local, metadata) = (&content.instances, &content.settings.metadata);
-        let usable = || local.iter().filter(|it| content.withheld.entry(it).is_usable()).count();
-        content.add(self.failover.choose(&slot.key, local, usable, metadata, was_local, now));
+        self.add_pods_and_sites(&mut content, &last);
         self.keep_if_empty(&slot.key, &mut content, last.exists, folding.trace.is_some());
         let keeps_time = || !self.has_wrong_time(&last, self.hybrid.now_ms());
         if last.revision > 0 && content.is_shown_by(&last) && keeps_time() {
@@ -476,6 +467,30 @@ impl ReadModel {
         metrics::FOLDS.published.inc();
         let next = self.next(slot, &last, content, &folding);
         folding.finish(Some(next))
+    }
+
+    /// Withholds instances because of their pods, and adds those of other sites. Each depends on the other: withheld instances can make
+    /// a site necessary, and a site can replace a terminating pod.
+    fn add_pods_and_sites(&self, content: &mut Content, last: &ServiceSnapshot) {
+        let service = &last.key;
+        let local = &content.instances;
+        let gate = self.pods.get();
+        let mut verdicts = gate.map(|gate| gate.judge(service, local)).unwrap_or_default();
+
+        let usable = || local.iter().filter(|it| pod_gate::covers(&verdicts, it)).count();
+        let was_local = || last.instances.iter().any(|it| it.site().is_none());
+        let now = || self.hybrid.clock().now();
+        let copies = self
+            .failover
+            .choose(service, local, usable, &content.settings.metadata, was_local, now);
+
+        if let Some(gate) = gate {
+            pod_gate::yield_to(&copies, local, &mut verdicts);
+            let (withheld, changes) = gate.record(service, local, verdicts, self.hybrid.now_ms());
+            changes.iter().for_each(|change| self.remember(change));
+            content.withheld = withheld;
+        }
+        content.add(copies);
     }
 
     /// Keeps a service listed for a while after its last instance has left. Sends an event when a service is used for the first

@@ -85,8 +85,8 @@ impl Pods for Shared {
     fn judge(&self, instances: &[Arc<Instance>]) -> Vec<(usize, PodVerdict)> {
         let mut verdicts = judge(&self.table.read(), instances);
         for (_, verdict) in &mut verdicts {
-            if self.config.only_observes && verdict.effect == PodEffect::Withheld {
-                verdict.effect = PodEffect::Observed;
+            if self.config.only_observes {
+                verdict.only_observe();
             }
         }
         verdicts

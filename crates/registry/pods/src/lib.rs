@@ -8,7 +8,7 @@
 //! Each node watches for itself, and writes neither to Kubernetes nor to a store. [`Table`] and [`judge`] are pure.
 //!
 //! Guarantees (G19):
-//! - An instance is withheld while its pod is not ready or is terminating.
+//! - An instance is withheld while its pod is not ready or is terminating, unless its service has no better one.
 //! - A fault of Kubernetes empties no list: see [`judge`] and [`Trust`].
 //! - A change of a pod that changes no verdict causes no push.
 

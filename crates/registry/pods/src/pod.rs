@@ -79,6 +79,8 @@ pub struct Pod {
     pub(crate) state: Option<PodState>,
     /// See [`PodVerdict::period`](muster_naming::PodVerdict::period).
     pub(crate) period: u64,
+    /// A terminating pod can be ready.
+    pub(crate) is_ready: bool,
     /// Whether it has been ready, and nobody has asked it to stop. Then it may still serve although Kubernetes says otherwise.
     pub(crate) may_serve: bool,
     pub(crate) is_exempt: bool,
@@ -117,6 +119,7 @@ impl PodObject {
             created_seconds: seconds(metadata.creation_timestamp.as_ref()).unwrap_or(0),
             state,
             period: hash((&metadata.uid, state, since)),
+            is_ready: self.status.is_ready(),
             may_serve: self.may_serve(),
             is_exempt: metadata.annotations.follow.as_deref() == Some("false"),
         })

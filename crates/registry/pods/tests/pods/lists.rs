@@ -2,8 +2,8 @@
 
 use crate::{Truth, ready, starting};
 use muster_model::{Instance, InstanceEdit, InstanceEvent, Kind, Metadata, MetadataEdit, Weight, Withheld};
-use muster_naming::testing::{Testbed, key, service};
-use muster_naming::{PodVerdict, PodWatches, Pods};
+use muster_naming::testing::{Testbed, instance, key, service};
+use muster_naming::{PodVerdict, PodWatches, Pods, SiteCopies};
 use muster_pods::{Table, Trust, judge};
 use parking_lot::Mutex;
 use std::net::IpAddr;
@@ -69,6 +69,28 @@ async fn a_pod_withholds_its_instances_in_all_services_and_leaves_the_edits_of_o
         (InstanceEvent::Enabled, "shop/p1"),
         (InstanceEvent::Disabled, "shop/p1 (not ready)")
     ]));
+}
+
+#[tokio::test]
+async fn the_last_terminating_pod_gives_way_to_another_site_that_answers() {
+    let (bed, known, a) = (Testbed::start(), Arc::new(Known(Table::new(1).into())), service("a"));
+    known.0.lock().set_trust(0, Trust::Current);
+    let mut evicted = ready(1);
+    evicted.is_deleted = true;
+    evicted.report(&mut known.0.lock());
+    bed.naming.follow_pods(known.clone());
+    bed.register(&bed.context(), &a, ADDRESS, Kind::Ephemeral).await;
+    let offered = || -> Vec<_> { bed.snapshot(&a).offered().map(|it| it.key.to_string()).collect() };
+    assert_eq!(offered(), [ADDRESS]);
+
+    let mut site = SiteCopies::new("west");
+    let copy = instance("10.9.0.1:80", Kind::Ephemeral).copied_from("west");
+    bed.naming.set_site_copies(&site, &a, vec![Arc::new(copy)]);
+    bed.naming.set_sites(vec![site.clone()]);
+    assert_eq!(offered(), ["10.9.0.1:80"]);
+    site.is_silent = true;
+    bed.naming.set_sites(vec![site]);
+    assert_eq!(offered(), [ADDRESS, "10.9.0.1:80"]);
 }
 
 /// Reads a withheld instance, writes it back with a change, and returns it as it is listed when its pod is ready.

@@ -96,8 +96,13 @@ fn lists_follow_the_pods_through_reordered_events_reused_addresses_and_lost_watc
                 .collect();
             assert_eq!(table.pods(), live.len(), "{context}");
             let hosts: Vec<u8> = live.iter().map(|pod| pod.host).collect();
-            let serves = |pod: &Truth| pod.is_ready && !pod.is_deleted;
-            let is_listed = |pod: &Truth| serves(pod) || !live.iter().any(serves) && pod.was_ready && !pod.is_deleted;
+            let choices: [fn(&Truth) -> bool; 3] = [
+                |pod| pod.is_ready && !pod.is_deleted,
+                |pod| pod.is_ready,
+                |pod| pod.was_ready && !pod.is_deleted,
+            ];
+            let chosen = choices.into_iter().find(|choice| live.iter().any(choice));
+            let is_listed = |pod: &Truth| chosen.is_some_and(|choice| choice(pod));
             let expected: Vec<u8> = live.iter().filter(|pod| !is_listed(pod)).map(|pod| pod.host).collect();
             assert_eq!(withheld(&table, &hosts), expected, "{context}: {live:?}");
         }
@@ -121,7 +126,7 @@ fn instances_without_a_followed_pod_are_never_withheld() {
 #[test]
 fn a_fault_of_kubernetes_empties_no_list() {
     let (mut unreachable, mut evicted, mut stopped) = (ready(1), ready(2), ready(3));
-    unreachable.is_ready = false;
+    (unreachable.is_ready, evicted.is_ready, stopped.is_ready) = (false, false, false);
     (evicted.is_deleted, evicted.is_given_up, stopped.is_deleted) = (true, true, true);
     let mut table = table(&[unreachable, evicted, stopped, starting(4), ready(5)]);
     assert_eq!(withheld(&table, &[1, 2, 3, 4, 5]), [1, 2, 3, 4]);
@@ -135,6 +140,31 @@ fn a_fault_of_kubernetes_empties_no_list() {
     table.set_trust(0, Trust::Current);
     table.replace(0, Vec::new(), now());
     assert_eq!(withheld(&table, &[1, 2, 3, 4, 5]), [2, 3]);
+}
+
+#[test]
+fn a_service_without_a_ready_pod_falls_back_to_terminating_pods_that_are_still_ready() {
+    let (mut evicted, mut broken) = (ready(1), ready(2));
+    (evicted.is_deleted, broken.is_ready) = (true, false);
+    let mut table = table(&[evicted, broken, starting(3), ready(4)]);
+    assert!(withheld(&table, &[1]).is_empty());
+    assert_eq!(withheld(&table, &[1, 2, 3]), [2, 3]);
+    assert_eq!(withheld(&table, &[1, 2, 3, 4]), [1, 2, 3]);
+
+    let unhealthy = Instance {
+        healthy: false,
+        ..(*at(1)).clone()
+    };
+    assert_eq!(
+        judge(&table, &[Arc::new(unhealthy), at(2)])[1].1.effect,
+        PodEffect::Kept
+    );
+
+    table.set(0, evicted.object().id(), None, now());
+    assert_eq!(withheld(&table, &[1]), [1], "it has ended while it was ready");
+    evicted.is_ready = false;
+    evicted.report(&mut table);
+    assert_eq!(withheld(&table, &[1, 2]), [1], "it shuts down");
 }
 
 #[test]
