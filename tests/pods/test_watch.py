@@ -94,6 +94,23 @@ class Watch(KubernetesCase):
         self.set_ready("c", False)
         expect(B)
 
+    def test_instances_of_another_kubernetes_with_the_same_pod_network_are_named_and_can_be_left_out(self) -> None:
+        def start(*settings: str) -> subprocess.Popen[bytes]:
+            node = self.start_node(self.address, "on", [self.address], *settings)
+            self.ready()
+            for service in ("orders", "billing&namespaceId=test"):
+                metadata = urllib.parse.quote(json.dumps(LONG_LEASE))
+                call(self.address, f"/nacos/v1/ns/instance?serviceName={service}&ip={A}&port=80&metadata={metadata}", "POST")
+            return node
+
+        self.create_pod("a", A)
+        node = start()
+        self.doctor_says(f"{A}, the address of the pod shop/a, has instances in several namespaces")
+        kill(node)
+        start('pods.service_namespaces=["public"]')
+        self.assertEqual([self.listed(self.address), self.listed(self.address, "billing&namespaceId=test")], [[], [A]])
+        self.doctor_says("no problem found")
+
     def test_a_sick_control_plane_empties_no_list_and_stops_no_node(self) -> None:
         self.create_pod("a", A)
         self.create_pod("b", B)

@@ -41,6 +41,17 @@ pub(crate) fn own_status(admin: &Admin, is_shown: impl Fn(&ServiceKey) -> bool) 
         .into_iter()
         .map(|(name, pods)| (name, pods as u64))
         .collect();
+    status.service_namespaces = watches.service_namespaces.iter().map(ToString::to_string).collect();
+    status.sample = watches.sample.iter().map(|id| format!("{id:016x}")).collect();
+    // With the setting, an operator has said which namespaces run in the watched Kubernetes.
+    if status.service_namespaces.is_empty()
+        && let Some((pod, address)) = admin.naming.pod_in_several_namespaces()
+    {
+        status.problems.push(format!(
+            "{address}, the address of the pod {pod}, has instances in several namespaces, so another Kubernetes may have the same pod \
+             network: name the namespaces that run in the watched one in pods.service_namespaces"
+        ));
+    }
     let mut found = Vec::new();
     admin.naming.visit_pod_verdicts(|service, key, verdict| {
         found.extend(is_shown(service).then(|| (service.clone(), key.clone(), verdict.clone())));

@@ -14,7 +14,13 @@ pub struct PodsStatus {
     pub pods: u64,
     /// The namespaces of the setting `pods.namespaces`, each with the number of its pods.
     pub namespaces: BTreeMap<String, u64>,
-    /// A sentence for each watch that fails.
+    /// The setting `pods.service_namespaces`.
+    #[serde(default)]
+    pub service_namespaces: Vec<String>,
+    /// Hashes of the ids of a few watched pods. Members that watch the same pods have some in common.
+    #[serde(default)]
+    pub sample: Vec<String>,
+    /// A sentence for each watch that fails, and for a sign of another Kubernetes with the same pod network.
     pub problems: Vec<String>,
     /// The instances whose pods take no calls, as far as the caller may read them.
     pub instances: Vec<PodInstance>,

@@ -1,7 +1,7 @@
 //! Withholds instances from lists because of their pods (docs/adr/036-pods.md). The rule is in `muster_pods`.
 
 use muster_model::{ChangeCause, ChangeId, Instance, InstanceChange, InstanceEvent, InstanceKey};
-use muster_model::{Kind, MemberId, Origin, ServiceKey, Stamp, Withheld};
+use muster_model::{Kind, MemberId, NamespaceId, Origin, ServiceKey, Stamp, Withheld};
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::fmt;
@@ -14,11 +14,17 @@ pub(crate) const ORIGIN: MemberId = MemberId(u32::MAX as u64);
 
 /// What this node knows about pods. No method may call [`Naming`](crate::Naming).
 pub trait Pods: Send + Sync + 'static {
+    /// Whether the instances of a namespace run in the watched Kubernetes. Another one can have pods with the same addresses.
+    fn follows(&self, namespace: &NamespaceId) -> bool;
+
     /// Judges the instances of one service. Returns the positions of those whose pods take no calls, in ascending order.
     fn judge(&self, instances: &[Arc<Instance>]) -> Vec<(usize, PodVerdict)>;
 
     /// Notes a new registration at an address. Returns whether that changes the verdicts there.
     fn registered(&self, address: IpAddr) -> bool;
+
+    /// Returns the running pod that has an address, as `NAMESPACE/NAME`.
+    fn pod_at(&self, address: IpAddr) -> Option<Arc<str>>;
 
     fn status(&self) -> PodWatches;
 }
@@ -30,6 +36,10 @@ pub struct PodWatches {
     pub pods: usize,
     /// Each watched namespace with the number of its pods. Empty if all are watched.
     pub namespaces: Vec<(String, usize)>,
+    /// The namespaces of services whose instances follow pods. Empty if all do.
+    pub service_namespaces: Vec<NamespaceId>,
+    /// The lowest ids of the watched pods. Members that watch the same pods have some in common.
+    pub sample: Vec<u64>,
     /// A sentence for each watch that fails.
     pub problems: Vec<String>,
 }
@@ -181,8 +191,22 @@ impl PodGate {
         self.index.lock().services.get(&address).cloned().unwrap_or_default()
     }
 
+    /// Returns the addresses that have instances in several namespaces, in ascending order.
+    pub(crate) fn addresses_in_several_namespaces(&self) -> Vec<IpAddr> {
+        let is_shared = |services: &[ServiceKey]| services.iter().any(|it| it.namespace() != services[0].namespace());
+        let index = self.index.lock();
+        let shared = index.services.iter().filter(|(_, services)| is_shared(services));
+        let mut addresses: Vec<_> = shared.map(|(address, _)| *address).collect();
+        drop(index);
+        addresses.sort_unstable();
+        addresses
+    }
+
     /// Judges the local instances of the next list of a service.
     pub(crate) fn judge(&self, service: &ServiceKey, list: &[Arc<Instance>]) -> Verdicts {
+        if !self.pods.follows(service.namespace()) {
+            return Verdicts::new();
+        }
         let addresses = list.iter().filter_map(|it| Some(it.key.host.ip()?.to_canonical()));
         let mut addresses: Vec<_> = addresses.collect();
         addresses.sort_unstable();

@@ -3,6 +3,7 @@
 use crate::Naming;
 use crate::pod_gate::{self, PodGate, PodVerdict, PodWatches, Pods};
 use muster_model::{Instance, InstanceKey, ServiceKey};
+use std::collections::HashSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -25,6 +26,29 @@ impl Naming {
     /// `None` if the lists do not follow pods.
     pub fn pod_watches(&self) -> Option<PodWatches> {
         Some(self.model().pods.get()?.pods.status())
+    }
+
+    /// Returns a watched pod, with its address, at which healthy instances of several namespaces are registered. An application uses one
+    /// namespace, so the others probably run in another Kubernetes with the same pod network. Reads many services.
+    pub fn pod_in_several_namespaces(&self) -> Option<(Arc<str>, IpAddr)> {
+        let gate = self.model().pods.get()?;
+        self.model().fold_all();
+        gate.addresses_in_several_namespaces().into_iter().find_map(|address| {
+            let pod = gate.pods.pod_at(address)?;
+            let mut services = gate.services_at(address);
+            services.retain(|service| self.runs_at(service, address));
+            let namespaces: HashSet<_> = services.iter().map(ServiceKey::namespace).collect();
+            (namespaces.len() > 1).then_some((pod, address))
+        })
+    }
+
+    /// An unhealthy instance does not count, because an earlier pod with this address may have left it behind.
+    fn runs_at(&self, service: &ServiceKey, address: IpAddr) -> bool {
+        let is_there = |it: &Instance| it.key.host.ip().is_some_and(|ip| ip.to_canonical() == address);
+        let list = self.model().snapshot(service);
+        list.instances
+            .iter()
+            .any(|it| it.healthy && !it.is_copy() && is_there(it))
     }
 
     /// Returns the verdict on an instance of the newest list, if its pod takes no calls.

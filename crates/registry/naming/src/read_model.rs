@@ -80,6 +80,7 @@ impl ChangeSink for Changes {
     fn instance_changed(&self, change: &InstanceChange) {
         self.0.remember(change);
         if let (Some(gate), InstanceEvent::Joined) = (self.0.pods.get(), change.event)
+            && gate.pods.follows(change.service.namespace())
             && let Some(address) = change.instance.host.ip().map(|it| it.to_canonical())
             && gate.pods.registered(address)
         {

@@ -5,7 +5,7 @@ use crate::api::{Api, Change, Error, Event, PODS_MAX, too_many};
 use crate::metrics;
 use crate::rule::judge;
 use crate::table::{Table, Trust};
-use muster_model::Instance;
+use muster_model::{Instance, NamespaceId};
 use muster_naming::{Naming, PodEffect, PodVerdict, PodWatches, Pods};
 use muster_runtime::{Backoff, Clock, TaskKind, Tasks};
 use parking_lot::RwLock;
@@ -27,6 +27,8 @@ pub struct Config {
     pub access: Access,
     /// Empty: all namespaces.
     pub namespaces: Vec<String>,
+    /// The namespaces of services whose instances run in the watched Kubernetes. Empty: all.
+    pub service_namespaces: Vec<NamespaceId>,
     /// Whether to judge instances without withholding them.
     pub only_observes: bool,
 }
@@ -82,6 +84,15 @@ impl Shared {
 }
 
 impl Pods for Shared {
+    fn follows(&self, namespace: &NamespaceId) -> bool {
+        let named = &self.config.service_namespaces;
+        named.is_empty() || named.contains(namespace)
+    }
+
+    fn pod_at(&self, address: IpAddr) -> Option<Arc<str>> {
+        self.table.read().pod_at(address)
+    }
+
     fn judge(&self, instances: &[Arc<Instance>]) -> Vec<(usize, PodVerdict)> {
         let mut verdicts = judge(&self.table.read(), instances);
         for (_, verdict) in &mut verdicts {
@@ -105,6 +116,8 @@ impl Pods for Shared {
             only_observes: self.config.only_observes,
             pods: table.pods(),
             namespaces: named.map(|(watch, name)| (name, table.pods_of(watch))).collect(),
+            service_namespaces: self.config.service_namespaces.clone(),
+            sample: table.sample(),
             problems: watches
                 .filter_map(|(it, namespace)| self.problem(it, namespace.as_deref()))
                 .collect(),

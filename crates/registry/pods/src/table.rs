@@ -2,7 +2,7 @@
 
 use crate::pod::Pod;
 use muster_naming::PodState;
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -13,6 +13,7 @@ const GONE_FOR: Duration = Duration::from_secs(600);
 const REPORTED_WITHIN: Duration = Duration::from_secs(30);
 /// The most pods that are remembered after they have gone.
 const GONE_MAX: usize = 50_000;
+const SAMPLE_PODS: usize = 16;
 
 /// How far the pods of a watch can be believed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -26,7 +27,7 @@ pub enum Trust {
 
 struct Watch {
     trust: Trust,
-    pods: HashMap<u64, Arc<Pod>>,
+    pods: BTreeMap<u64, Arc<Pod>>,
     /// The ids of pods at whose address a successor may have registered. When such a pod is gone, its address is not withheld.
     /// Each entry has the time at which it expires, which is set once the watch works.
     succeeded: HashMap<u64, Option<Instant>>,
@@ -44,7 +45,7 @@ impl Table {
     pub fn new(watches: usize) -> Self {
         let watch = |_| Watch {
             trust: Trust::Stale,
-            pods: HashMap::new(),
+            pods: BTreeMap::new(),
             succeeded: HashMap::new(),
         };
         Self {
@@ -60,6 +61,22 @@ impl Table {
 
     pub(crate) fn pods_of(&self, watch: usize) -> usize {
         self.watches[watch].pods.len()
+    }
+
+    /// Returns the lowest ids of pods. Ids are hashes, so a deployment replaces only some of them.
+    pub(crate) fn sample(&self) -> Vec<u64> {
+        let working = self.watches.iter().filter(|watch| watch.trust == Trust::Current);
+        let lowest = working.flat_map(|watch| watch.pods.keys().take(SAMPLE_PODS));
+        let mut ids: Vec<u64> = lowest.copied().collect();
+        ids.sort_unstable();
+        ids.truncate(SAMPLE_PODS);
+        ids
+    }
+
+    /// Returns the name of the pod that runs at an address.
+    pub fn pod_at(&self, address: IpAddr) -> Option<Arc<str>> {
+        let (pod, _) = self.at(address)?;
+        (pod.state != Some(PodState::Gone)).then(|| pod.name.clone())
     }
 
     /// Returns the pod that has an address, or has had it last.

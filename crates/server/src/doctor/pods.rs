@@ -10,45 +10,96 @@ const NAMED_MAX: usize = 20;
 /// Returns the problems and the notes.
 pub(super) async fn examine(members: &[(u64, Client)]) -> (Vec<String>, Vec<String>) {
     let answers = join_all(members.iter().map(|(id, client)| client.pods_of(*id))).await;
-    let (mut problems, mut watching, mut modes) = (Vec::new(), Vec::<PodsStatus>::new(), Vec::new());
+    let mut problems = Vec::new();
+    let mut statuses = Vec::new();
     for ((id, _), answer) in members.iter().zip(answers) {
         match answer {
             Ok(status) => {
                 problems.extend(status.problems.iter().map(|it| format!("at member {id}, {it}")));
-                let namespaces: Vec<_> = status.namespaces.keys().map(String::as_str).collect();
-                let scope = (!namespaces.is_empty()).then(|| format!(" for {}", namespaces.join(" and ")));
-                modes.push((id, format!("{}{}", status.mode, scope.unwrap_or_default())));
-                watching.extend((status.mode != "off").then_some(status));
+                statuses.push((*id, status));
             }
             // An earlier release does not follow pods.
-            Err(error) if error.is_not_found() => modes.push((id, "off".to_owned())),
+            Err(error) if error.is_not_found() => statuses.push((*id, off())),
             Err(error) => problems.push(format!("the pods cannot be examined at member {id}: {error}")),
         }
     }
-    if modes.windows(2).any(|pair| pair[0].1 != pair[1].1) {
-        let modes: Vec<_> = modes
-            .iter()
-            .map(|(id, mode)| format!("{mode} at member {id}"))
-            .collect();
-        problems.push(format!(
-            "pods.mode is {}: use the same pods.mode and pods.namespaces on all",
-            modes.join(", ")
-        ));
-    }
-    let Some(status) = watching.iter().min_by_key(|status| status.problems.len()) else {
+    problems.extend(different_settings(&statuses).or_else(|| different_clusters(&statuses)));
+    let watching = statuses
+        .iter()
+        .map(|(_, status)| status)
+        .filter(|status| status.mode != "off");
+    let Some(status) = watching.min_by_key(|status| status.problems.len()) else {
         return (problems, Vec::new());
     };
-    let (kept, others): (Vec<_>, Vec<_>) = status.instances.iter().partition(|it| it.effect == "kept");
-    problems.extend(kept.iter().take(NAMED_MAX).map(|it| sentence(it)));
-    let (count, more) = (status.instances.len(), if status.cut { " or more" } else { "" });
+    let kept = status.instances.iter().filter(|it| it.effect == "kept");
+    problems.extend(kept.take(NAMED_MAX).map(sentence));
+    (problems, notes(status))
+}
+
+fn off() -> PodsStatus {
+    let mut status = PodsStatus::default();
+    "off".clone_into(&mut status.mode);
+    status
+}
+
+fn settings(status: &PodsStatus) -> String {
+    let mut parts = vec![status.mode.clone()];
+    if !status.namespaces.is_empty() {
+        let namespaces: Vec<_> = status.namespaces.keys().map(String::as_str).collect();
+        parts.push(format!("for {}", namespaces.join(" and ")));
+    }
+    if !status.service_namespaces.is_empty() {
+        parts.push(format!(
+            "with the services of {}",
+            status.service_namespaces.join(" and ")
+        ));
+    }
+    parts.join(" ")
+}
+
+fn different_settings(statuses: &[(u64, PodsStatus)]) -> Option<String> {
+    if statuses
+        .windows(2)
+        .all(|pair| settings(&pair[0].1) == settings(&pair[1].1))
+    {
+        return None;
+    }
+    let each = statuses
+        .iter()
+        .map(|(id, status)| format!("{} at member {id}", settings(status)));
+    Some(format!(
+        "pods.mode is {}: use the same pods.mode, pods.namespaces and pods.service_namespaces on all",
+        each.collect::<Vec<_>>().join(", ")
+    ))
+}
+
+/// Finds two members with the same settings that have no pod in common.
+fn different_clusters(statuses: &[(u64, PodsStatus)]) -> Option<String> {
+    let mut sampled = statuses.iter().filter(|(_, status)| !status.sample.is_empty());
+    let (first, of_first) = sampled.next()?;
+    let (other, _) = sampled.find(|(_, status)| !status.sample.iter().any(|id| of_first.sample.contains(id)))?;
+    Some(format!(
+        "members {first} and {other} watch different Kubernetes clusters, so their lists differ, and with the same pod network each \
+         withholds instances of the other: let all members watch the same one, or make each Kubernetes a site"
+    ))
+}
+
+fn notes(status: &PodsStatus) -> Vec<String> {
+    let count = status.instances.len();
+    let more = if status.cut { " or more" } else { "" };
     let mut notes = vec![format!(
         "pods.mode is {}; watched pods: {}; instances in pods that take no calls: {count}{more}",
         status.mode, status.pods
     )];
     let empty = status.namespaces.iter().filter(|(_, pods)| **pods == 0);
     notes.extend(empty.map(|(name, _)| format!("no pod runs in the namespace {name}: check pods.namespaces")));
-    notes.extend(others.iter().take(NAMED_MAX).map(|it| sentence(it)));
-    (problems, notes)
+    let others = status.instances.iter().filter(|it| it.effect != "kept");
+    notes.extend(others.take(NAMED_MAX).map(sentence));
+    if count > 0 && status.service_namespaces.is_empty() {
+        let advice = "if one of these instances runs in another Kubernetes with the same pod network, set pods.service_namespaces";
+        notes.push(advice.to_owned());
+    }
+    notes
 }
 
 fn sentence(it: &PodInstance) -> String {
@@ -61,4 +112,24 @@ fn sentence(it: &PodInstance) -> String {
         "{} of {}/{}/{} {effect}: pod {} is {}",
         it.address, it.namespace, it.group, it.name, it.pod, it.state
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn members_without_a_common_pod_watch_different_clusters() {
+        let differ = |samples: &[&[&str]]| {
+            let status = |sample: &&[&str]| {
+                let mut status = PodsStatus::default();
+                status.sample = sample.iter().map(|id| (*id).to_owned()).collect();
+                status
+            };
+            different_clusters(&(1..).zip(samples.iter().map(status)).collect::<Vec<_>>())
+        };
+        assert_eq!(differ(&[&["a", "b"], &["b", "c"], &[]]), None);
+        let problem = differ(&[&[], &["a", "b"], &["c"]]).unwrap();
+        assert!(problem.starts_with("members 2 and 3 watch different"), "{problem}");
+    }
 }

@@ -2,6 +2,7 @@
 
 use super::section::section;
 use anyhow::anyhow;
+use muster_model::{NameError, NamespaceId};
 use muster_pods::{Access, Config};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
@@ -29,6 +30,9 @@ section! {
         kubeconfig: Option<PathBuf> = None,
         /// The namespaces of Kubernetes whose pods are watched. Empty: all.
         namespaces: Vec<String> = Vec::new(),
+        /// The namespaces of muster whose applications run in the watched Kubernetes. Instances in other namespaces are never withheld.
+        /// Set it if [another Kubernetes](kubernetes.md#several-kubernetes-clusters) has the same pod network. Empty: all.
+        service_namespaces: Vec<String> = Vec::new(),
     }
 }
 
@@ -38,7 +42,22 @@ impl PodsSettings {
         let is_name = |name: &String| (1..=63).contains(&name.len()) && name.bytes().all(is_allowed);
         let is_right = self.namespaces.len() <= NAMESPACES_MAX && self.namespaces.iter().all(is_name);
         let rule = || format!("must be at most {NAMESPACES_MAX} names of lowercase letters, digits and -");
-        (!is_right).then(|| ("pods.namespaces", rule()))
+        if !is_right {
+            return Some(("pods.namespaces", rule()));
+        }
+        let error = self.service_namespaces().err()?;
+        Some(("pods.service_namespaces", error.to_string()))
+    }
+
+    fn service_namespaces(&self) -> Result<Vec<NamespaceId>, NameError> {
+        let mut ids = self
+            .service_namespaces
+            .iter()
+            .map(|id| NamespaceId::parse(id))
+            .collect::<Result<Vec<_>, _>>()?;
+        ids.sort();
+        ids.dedup();
+        Ok(ids)
     }
 
     /// Returns `None` if the mode is off.
@@ -64,6 +83,7 @@ impl PodsSettings {
         Ok(Some(Config {
             access: access?,
             namespaces,
+            service_namespaces: self.service_namespaces()?,
             only_observes: self.mode == PodsMode::Observe,
         }))
     }

@@ -1,8 +1,10 @@
 //! The rule in the lists of `naming`.
 
 use crate::{Truth, ready, starting};
-use muster_model::{Instance, InstanceEdit, InstanceEvent, Kind, Metadata, MetadataEdit, Weight, Withheld};
-use muster_naming::testing::{Testbed, instance, key, service};
+use muster_model::{
+    Instance, InstanceEdit, InstanceEvent, Kind, Metadata, MetadataEdit, NamespaceId, Weight, Withheld,
+};
+use muster_naming::testing::{Testbed, instance, key, service, service_in};
 use muster_naming::{PodVerdict, PodWatches, Pods, SiteCopies};
 use muster_pods::{Table, Trust, judge};
 use parking_lot::Mutex;
@@ -14,6 +16,14 @@ const ADDRESS: &str = "10.0.0.1:80";
 struct Known(Mutex<Table>);
 
 impl Pods for Known {
+    fn follows(&self, namespace: &NamespaceId) -> bool {
+        namespace.as_str() != "elsewhere"
+    }
+
+    fn pod_at(&self, address: IpAddr) -> Option<Arc<str>> {
+        self.0.lock().pod_at(address)
+    }
+
     fn judge(&self, instances: &[Arc<Instance>]) -> Vec<(usize, PodVerdict)> {
         judge(&self.0.lock(), instances)
     }
@@ -91,6 +101,53 @@ async fn the_last_terminating_pod_gives_way_to_another_site_that_answers() {
     site.is_silent = true;
     bed.naming.set_sites(vec![site]);
     assert_eq!(offered(), [ADDRESS, "10.9.0.1:80"]);
+}
+
+#[tokio::test]
+async fn the_instances_of_another_kubernetes_neither_follow_nor_replace_the_pods_at_their_addresses() {
+    let (bed, known, a) = (Testbed::start(), Arc::new(Known(Table::new(1).into())), service("a"));
+    known.0.lock().set_trust(0, Trust::Current);
+    starting(1).report(&mut known.0.lock());
+    bed.naming.follow_pods(known.clone());
+    bed.register(&bed.context(), &a, ADDRESS, Kind::Ephemeral).await;
+    known.0.lock().set(0, starting(1).object().id(), None, crate::now());
+
+    let other = service_in("elsewhere", "g", "a");
+    bed.register(&bed.context(), &other, ADDRESS, Kind::Ephemeral).await;
+    assert_eq!([&a, &other].map(|it| bed.snapshot(it).offered().count()), [0, 1]);
+}
+
+#[tokio::test]
+async fn a_pod_with_healthy_instances_in_two_followed_namespaces_is_found() {
+    let (bed, known) = (Testbed::start(), Arc::new(Known(Table::new(1).into())));
+    known.0.lock().set_trust(0, Trust::Current);
+    ready(1).report(&mut known.0.lock());
+    bed.naming.follow_pods(known);
+    let test = service_in("test", "g", "a");
+    for (service, address) in [
+        (service("a"), ADDRESS),
+        (service("b"), ADDRESS),
+        (service_in("elsewhere", "g", "a"), ADDRESS),
+        (service("a"), "10.9.0.1:80"),
+        (test.clone(), "10.9.0.1:80"),
+    ] {
+        bed.register(&bed.context(), &service, address, Kind::Ephemeral).await;
+    }
+    assert_eq!(bed.naming.pod_in_several_namespaces(), None);
+    bed.register(&bed.context(), &test, ADDRESS, Kind::Ephemeral).await;
+    assert_eq!(
+        bed.naming.pod_in_several_namespaces(),
+        Some(("shop/p1".into(), [10, 0, 0, 1].into()))
+    );
+    let left_behind = InstanceEdit {
+        healthy: Some(false),
+        ..InstanceEdit::default()
+    };
+    bed.naming
+        .edit(&bed.context(), &test, &key(ADDRESS), None, left_behind)
+        .await
+        .unwrap();
+    assert_eq!(bed.naming.pod_in_several_namespaces(), None);
 }
 
 /// Reads a withheld instance, writes it back with a change, and returns it as it is listed when its pod is ready.
