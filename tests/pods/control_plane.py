@@ -3,14 +3,16 @@
 import base64
 import contextlib
 import http.client
+import http.server
 import json
 import os
 import ssl
 import subprocess
+import threading
 import time
 from typing import Any
 
-from testkit import Case, call, eventually, node_arguments
+from testkit import Case, call, eventually, node_arguments, send
 
 MUSTER = os.environ["MUSTER"]
 PODS = "/api/v1/namespaces/shop/pods"
@@ -19,6 +21,50 @@ ROLES = "/apis/rbac.authorization.k8s.io/v1/clusterroles"
 
 def timestamp(seconds_ago: int = 0) -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - seconds_ago))
+
+
+class SlowProxy(http.server.ThreadingHTTPServer):
+    """Passes requests on to the API server. It delays the pages of lists, and can let a watch expire."""
+
+    def __init__(self, case: "KubernetesCase", page_seconds: float) -> None:
+        super().__init__(("127.0.0.1", 6444), Forwarder)
+        self.to_server = case.tls
+        self.page_seconds = page_seconds
+        self.pages = 0
+        self.expires_next_watch = False
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(case.folder / "api.crt", case.folder / "api.key")
+        self.socket = tls.wrap_socket(self.socket, server_side=True)
+        kubeconfig = case.folder / "kubeconfig"
+        kubeconfig.write_text(kubeconfig.read_text().replace("127.0.0.1:6443", "127.0.0.1:6444"))
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+        case.addCleanup(self.server_close)
+        case.addCleanup(self.shutdown)
+
+
+class Forwarder(http.server.BaseHTTPRequestHandler):
+    server: SlowProxy
+
+    def do_GET(self) -> None:
+        proxy = self.server
+        if "watch=1" in self.path and proxy.expires_next_watch:
+            proxy.expires_next_watch = False
+            self.send_error(410)
+            return
+        if "limit=500" in self.path:
+            time.sleep(proxy.page_seconds)
+            proxy.pages += 1
+        connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=proxy.to_server, timeout=60)
+        with contextlib.closing(connection), contextlib.suppress(OSError, http.client.HTTPException):
+            connection.request("GET", self.path, headers={"Authorization": self.headers["Authorization"]})
+            response = connection.getresponse()
+            self.send_response(response.status)
+            self.end_headers()
+            while data := response.read1(1 << 16):
+                self.wfile.write(data)
+
+    def log_message(self, *_: object) -> None:
+        pass
 
 
 class KubernetesCase(Case):
@@ -95,6 +141,23 @@ class KubernetesCase(Case):
         status = {"phase": "Running", "startTime": started, "podIP": ip, "podIPs": [{"ip": ip}]}
         conditions = [{"type": "Ready", "status": "False", "lastTransitionTime": started}]
         self.api("PATCH", f"{PODS}/{name}/status", {"status": status | {"conditions": conditions}})
+
+    def copy_pod(self, original: str, copies: int) -> None:
+        """Writes copies with other names and addresses directly into etcd, which is a hundred times faster."""
+        pod = self.api("GET", f"{PODS}/{original}")
+        del pod["metadata"]["resourceVersion"]
+        pod["spec"]["containers"][0]["env"] = [{"name": "PADDING", "value": "x" * 2_000}]
+
+        def put(number: int) -> object:
+            name, ip = f"orders-7d9c6b5f4d-{number:05}", f"10.245.{number // 250}.{number % 250}"
+            pod["metadata"] |= {"name": name, "uid": f"uid-{number}"}
+            pod["status"] |= {"podIP": ip, "podIPs": [{"ip": ip}]}
+            key, value = (base64.b64encode(text.encode()).decode() for text in (f"/registry/pods/shop/{name}", json.dumps(pod)))
+            return {"request_put": {"key": key, "value": value}}
+
+        for first in range(0, copies, 100):
+            body = json.dumps({"success": [put(number) for number in range(first, first + 100)]})
+            self.assertEqual(send(2379, "POST", "/v3/kv/txn", body=body).status, 200)
 
     def set_ready(self, name: str, is_ready: bool = True) -> None:
         conditions = [{"type": "Ready", "status": str(is_ready), "lastTransitionTime": timestamp()}]

@@ -1,6 +1,5 @@
 """Lists follow the pods of a real API server, and survive its faults."""
 
-import base64
 import json
 import re
 import signal
@@ -9,8 +8,8 @@ import time
 import urllib.parse
 from pathlib import Path
 
-from control_plane import MUSTER, PODS, KubernetesCase
-from testkit import LONG_LEASE, call, kill, send
+from control_plane import MUSTER, PODS, KubernetesCase, SlowProxy
+from testkit import LONG_LEASE, call, kill
 
 A, B, MACHINE, OUTSIDE = "10.244.0.2", "10.244.0.3", "10.244.0.9", "10.244.1.1"
 
@@ -162,19 +161,35 @@ class Watch(KubernetesCase):
         self.start_etcd("emptied")
         expect(A, B)
 
+    def test_a_slow_list_lists_no_withheld_pod_and_delays_no_change(self) -> None:
+        # These pods are on the last of 11 pages, and a list takes longer than the 45 s after which a silent watch is stale.
+        for name, ip in (("x", A), ("y", B), ("z", MACHINE)):
+            self.create_pod(name, ip)
+        self.set_ready("y")
+        self.set_ready("z")
+        self.copy_pod("x", 5_000)
+        proxy = SlowProxy(self, page_seconds=4.5)
+        self.start_cluster("on")
+        for ip in (A, B, MACHINE):
+            self.register(ip)
+        self.assertEqual(self.listed(self.address), [B, MACHINE])
+
+        proxy.expires_next_watch = True
+        self.until(True, lambda: proxy.pages > 11)
+        self.delete_pod("z")
+        self.until([B], lambda: self.listed(self.address))
+        self.assertLess(proxy.pages, 22)
+
+        def is_listed_again() -> bool:
+            self.assertEqual(self.listed(self.address), [B])
+            return proxy.pages == 22
+
+        self.until(True, is_listed_again)
+        self.doctor_says("no problem found")
+        self.assertEqual(self.listed(self.address), [B])
+
     def test_20000_pods_take_at_most_20_mib_and_irrelevant_updates_change_no_list(self) -> None:
         self.create_pod("a", A)
-        pod = self.api("GET", f"{PODS}/a")
-        del pod["metadata"]["resourceVersion"]
-        pod["spec"]["containers"][0]["env"] = [{"name": "PADDING", "value": "x" * 2_000}]
-
-        # Directly into etcd, which is a hundred times faster.
-        def put(number: int) -> object:
-            name, ip = f"orders-7d9c6b5f4d-{number:05}", f"10.245.{number // 250}.{number % 250}"
-            pod["metadata"] |= {"name": name, "uid": f"uid-{number}"}
-            pod["status"] |= {"podIP": ip, "podIPs": [{"ip": ip}]}
-            key, value = (base64.b64encode(text.encode()).decode() for text in (f"/registry/pods/shop/{name}", json.dumps(pod)))
-            return {"request_put": {"key": key, "value": value}}
 
         def resident_mib() -> float:
             return int(re.findall(r"RssAnon:\s*(\d+)", Path(f"/proc/{self.nodes[0].pid}/status").read_text())[0]) / 1024
@@ -185,9 +200,7 @@ class Watch(KubernetesCase):
         self.start_cluster("off")
         without = resident_mib()
         kill(self.nodes[0])
-        for first in range(0, 20_000, 100):
-            body = json.dumps({"success": [put(number) for number in range(first, first + 100)]})
-            self.assertEqual(send(2379, "POST", "/v3/kv/txn", body=body).status, 200)
+        self.copy_pod("a", 20_000)
         self.start_cluster("on")
         while self.metric("muster_pods_watched") < 20_001:
             self.assertLess(self.metric("muster_pods_watch_age_seconds"), 600, self.logs())

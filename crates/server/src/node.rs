@@ -227,7 +227,8 @@ impl Node {
         let starting = apis::starting(listeners.collector.is_some());
         listeners.http.load(core.naming.clone(), starting);
         udp.receive_acks(core.push.clone(), &tasks);
-        let pods = pods.map(|config| Follower::start(config, core.naming.clone(), clock.clone(), &tasks));
+        let pods =
+            pods.map(|(access, config)| Follower::start(access, config, core.naming.clone(), clock.clone(), &tasks));
         let node = Self {
             clock,
             tasks,

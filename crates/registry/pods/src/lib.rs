@@ -14,14 +14,19 @@
 
 mod access;
 mod api;
+mod contact;
 mod follower;
+mod known;
 pub mod metrics;
 mod pod;
+mod reflector;
 mod rule;
 mod table;
 
 pub use access::Access;
-pub use follower::{Config, Follower};
+pub use api::{ApiServer, Error, Event, Page};
+pub use follower::Follower;
+pub use known::Config;
 pub use pod::{Pod, PodObject};
 pub use rule::judge;
 pub use table::{Table, Trust};

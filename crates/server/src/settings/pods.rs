@@ -64,7 +64,7 @@ impl PodsSettings {
     ///
     /// # Errors
     /// The kubeconfig is wrong, or there is none and the node has no service account.
-    pub fn config(&self) -> anyhow::Result<Option<Config>> {
+    pub fn config(&self) -> anyhow::Result<Option<(Access, Config)>> {
         if self.mode == PodsMode::Off {
             return Ok(None);
         }
@@ -80,11 +80,11 @@ impl PodsSettings {
         let mut namespaces = self.namespaces.clone();
         namespaces.sort();
         namespaces.dedup();
-        Ok(Some(Config {
-            access: access?,
+        let config = Config {
             namespaces,
             service_namespaces: self.service_namespaces()?,
             only_observes: self.mode == PodsMode::Observe,
-        }))
+        };
+        Ok(Some((access?, config)))
     }
 }

@@ -3,6 +3,7 @@
 mod kubeconfig;
 mod lists;
 mod rule;
+mod watch;
 
 use muster_pods::{PodObject, Table};
 use serde_json::json;

@@ -4,7 +4,7 @@ use crate::{Truth, now, ready, starting};
 use muster_model::{Instance, Kind};
 use muster_naming::testing::instance;
 use muster_naming::{PodEffect, PodState};
-use muster_pods::{Table, Trust, judge};
+use muster_pods::{Pod, Table, Trust, judge};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::VecDeque;
@@ -19,6 +19,13 @@ fn table(pods: &[Truth]) -> Table {
     table.set_trust(0, Trust::Current);
     pods.iter().for_each(|pod| drop(pod.report(&mut table)));
     table
+}
+
+fn replace(table: &mut Table, pods: Vec<Pod>) -> Vec<IpAddr> {
+    table.begin_list(0);
+    let mut changed = table.add_listed(0, pods, now());
+    changed.extend(std::iter::from_fn(|| table.forget_missing(0, now())).flatten());
+    changed
 }
 
 fn at(host: u8) -> Arc<Instance> {
@@ -77,7 +84,7 @@ fn lists_follow_the_pods_through_reordered_events_reused_addresses_and_lost_watc
                 pods.iter_mut().for_each(|(.., events)| events.clear());
                 let listed = pods.iter().filter(|it| it.1).filter_map(|it| it.0.object().pod());
                 let listed: Vec<_> = listed.collect();
-                checked(&mut |table| table.replace(0, listed.clone(), now()));
+                checked(&mut |table| replace(table, listed.clone()));
                 checked(&mut |table| table.set_trust(0, Trust::Current));
             }
             loop {
@@ -138,7 +145,7 @@ fn a_fault_of_kubernetes_empties_no_list() {
     assert!(withheld(&table, &[3, 4, 5]).is_empty());
     // The API server has lost its data.
     table.set_trust(0, Trust::Current);
-    table.replace(0, Vec::new(), now());
+    replace(&mut table, Vec::new());
     assert_eq!(withheld(&table, &[1, 2, 3, 4, 5]), [2, 3]);
 }
 
@@ -179,6 +186,16 @@ fn a_pod_that_is_gone_withholds_its_address_until_a_new_registration_or_for_ten_
     assert_eq!(withheld(&table, &[1, 2, 3]), [2]);
     table.expire(now() + Duration::from_secs(600));
     assert!(withheld(&table, &[1, 2, 3]).is_empty());
+}
+
+#[test]
+fn missing_pods_are_forgotten_in_batches_and_a_pod_that_an_event_has_added_stays() {
+    let mut table = table(&(1..=250).map(ready).collect::<Vec<_>>());
+    table.begin_list(0);
+    table.add_listed(0, ready(1).object().pod(), now());
+    ready(251).report(&mut table);
+    let batches = std::iter::from_fn(|| table.forget_missing(0, now())).count();
+    assert_eq!((batches, table.pods()), (3, 2));
 }
 
 #[test]
