@@ -168,11 +168,13 @@ class Watch(KubernetesCase):
         self.set_ready("y")
         self.set_ready("z")
         self.copy_pod("x", 5_000)
+        # The server's cache has caught up when it answers.
+        self.api("GET", f"{PODS}?limit=1")
         proxy = SlowProxy(self, page_seconds=4.5)
         self.start_cluster("on")
         for ip in (A, B, MACHINE):
             self.register(ip)
-        self.assertEqual(self.listed(self.address), [B, MACHINE])
+        self.assertEqual(self.listed(self.address), [B, MACHINE], self.logs())
 
         proxy.expires_next_watch = True
         self.until(True, lambda: proxy.pages > 11)

@@ -11,8 +11,8 @@ use muster_runtime::{Clock, TaskKind, Tasks};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// A node that starts gives up on a first list whose next page has not come within this time.
-const NEXT_PAGE_WITHIN: Duration = Duration::from_secs(10);
+/// How long a node that starts waits for a server that has not answered yet, or whose requests fail.
+const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 /// The longest wait for the first lists. It is enough for 150,000 pods at 400 ms a page.
 const FIRST_LISTS_WITHIN: Duration = Duration::from_secs(120);
 const TICK: Duration = Duration::from_secs(1);
@@ -60,12 +60,21 @@ impl Follower {
         self.update_trust();
     }
 
-    /// Returns when the wait ends unless another page comes. `None` if all first lists are complete.
+    /// Returns when the wait ends unless a contact changes. `None` if all first lists are complete.
     fn deadline(&self, contacts: &[Contact]) -> Option<Instant> {
         let started = self.known.started;
-        let listing = contacts.iter().filter(|contact| contact.awaits_first_list());
-        let last_page = listing.map(|contact| contact.confirmed().unwrap_or(started)).max()?;
-        Some((last_page + NEXT_PAGE_WITHIN).min(started + FIRST_LISTS_WITHIN))
+        let latest = started + FIRST_LISTS_WITHIN;
+        let of_watch = |contact: &Contact| match (contact.confirmed(), contact.error()) {
+            (None, _) => started + ANSWER_WITHIN,
+            (Some(last_page), Some(_)) => latest.min(last_page + ANSWER_WITHIN),
+            // A slow page is no failure. If the server hangs, the request times out.
+            (Some(_), None) => latest,
+        };
+        contacts
+            .iter()
+            .filter(|contact| contact.awaits_first_list())
+            .map(of_watch)
+            .max()
     }
 
     fn update_trust(&self) {

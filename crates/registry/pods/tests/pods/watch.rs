@@ -19,6 +19,8 @@ struct State {
     log: Vec<(Truth, bool)>,
     /// Watches from earlier versions have expired.
     oldest: usize,
+    /// How much longer than usual a page takes.
+    delay: Duration,
     list_error: Option<Error>,
     watch_error: Option<Error>,
     /// How many lists have begun, apart from probes.
@@ -62,7 +64,8 @@ impl ApiServer for Server {
         };
         if limit > 1 {
             self.0.lock().lists += usize::from(at == 0);
-            sleep(PAGE_TAKES).await;
+            let delay = self.0.lock().delay;
+            sleep(PAGE_TAKES + delay).await;
         }
         let pods = self.0.lock().pods_at(version);
         Ok(Page {
@@ -170,7 +173,10 @@ fn deleted(number: u8) -> Truth {
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_starts_waits_as_long_as_pages_come() {
-    let world = World::listed().await;
+    let world = World::start().await;
+    pass(60).await;
+    world.state.lock().delay = Duration::from_secs(12);
+    world.follower.first_lists().await;
     assert_eq!(world.offered("a"), [8, 9]);
     assert_eq!(world.problems(), "");
 }
