@@ -77,9 +77,20 @@ struct Coverage {
     /// Those that are known to run.
     living: usize,
     minimum: usize,
+    /// Whether this node has seen the service running at its own site.
+    has_run_here: bool,
 }
 
 impl Coverage {
+    fn new(usable_here: usize, metadata: &Metadata, has_run_here: bool) -> Self {
+        Self {
+            usable: usable_here,
+            living: usable_here,
+            minimum: metadata.get(SiteRule::MINIMUM_KEY).and_then(parse_minimum).unwrap_or(1),
+            has_run_here,
+        }
+    }
+
     fn needs(self, offer: Offer) -> bool {
         let has_too_few = self.usable < self.minimum;
         match offer {
@@ -96,7 +107,19 @@ impl Coverage {
     }
 }
 
-/// Returns the use of a site that is not needed. `None` if its use stays as it is.
+/// Returns how a service uses a site from now on. `None` if it stays unused.
+fn next_use(before: Option<SiteUse>, offer: Offer, rule: SiteRule, so_far: Coverage, now: Instant) -> Option<SiteUse> {
+    if offer == Offer::Fresh && rule == SiteRule::All {
+        return Some(SiteUse::Always);
+    }
+    match (so_far.needs(offer), so_far.has_run_here) {
+        (true, true) => Some(SiteUse::Needed),
+        (true, false) => Some(SiteUse::OnlyThere),
+        (false, _) => wind_down(before, offer, now),
+    }
+}
+
+/// Returns the use of a site that is not needed.
 fn wind_down(before: Option<SiteUse>, offer: Offer, now: Instant) -> Option<SiteUse> {
     match (before?, offer) {
         (SiteUse::Ended(_), _) => None,
@@ -149,25 +172,15 @@ impl Failover {
         }
         let own_rule = metadata.get(SiteRule::KEY).and_then(SiteRule::parse);
         let rule = own_rule.unwrap_or(*self.default.lock());
-        let usable = usable();
-        let mut coverage = Coverage {
-            usable,
-            living: usable,
-            minimum: metadata.get(SiteRule::MINIMUM_KEY).and_then(parse_minimum).unwrap_or(1),
-        };
         // A service that has failed over has run here, also if its last list had only copies.
         let has_run_here = !local.is_empty() || was_local() || self.has_failed_over(service, &sites);
+        let mut coverage = Coverage::new(usable(), metadata, has_run_here);
         let now = now();
         let mut taken = HashSet::new();
         let mut chosen = List::new();
         for site in sites.iter() {
             let (offer, copies) = site.offer(service, rule, local);
-            let decide = |before| match (offer, rule) {
-                (Offer::Fresh, SiteRule::All) => Some(SiteUse::Always),
-                _ if !coverage.needs(offer) => wind_down(before, offer, now),
-                _ if has_run_here => Some(SiteUse::Needed),
-                _ => Some(SiteUse::OnlyThere),
-            };
+            let decide = |before| next_use(before, offer, rule, coverage, now);
             if let None | Some(SiteUse::Ended(_)) = self.update_use(service, site, decide) {
                 continue;
             }

@@ -68,7 +68,7 @@ pub enum PodEffect {
     Withheld,
     /// It would be withheld, but the node only observes.
     Observed,
-    /// It stays listed, because the service has no other usable instance.
+    /// It stays listed, because the service has no better instance.
     Kept,
 }
 
