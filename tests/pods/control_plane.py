@@ -43,10 +43,12 @@ class SlowProxy(http.server.ThreadingHTTPServer):
 
 
 class Forwarder(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
     server: SlowProxy
 
     def do_GET(self) -> None:
         proxy = self.server
+        self.close_connection = True
         if "watch=1" in self.path and proxy.expires_next_watch:
             proxy.expires_next_watch = False
             self.send_error(410)
@@ -59,9 +61,12 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
             connection.request("GET", self.path, headers={"Authorization": self.headers["Authorization"]})
             response = connection.getresponse()
             self.send_response(response.status)
+            self.send_header("Transfer-Encoding", "chunked")
+            self.send_header("Connection", "close")
             self.end_headers()
             while data := response.read1(1 << 16):
-                self.wfile.write(data)
+                self.wfile.write(b"%x\r\n%b\r\n" % (len(data), data))
+            self.wfile.write(b"0\r\n\r\n")
 
     def log_message(self, *_: object) -> None:
         pass
