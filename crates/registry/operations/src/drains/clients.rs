@@ -123,26 +123,7 @@ fn departed(left: &[Record<'_>], connected: &[Record<'_>], times: Times) -> Vec<
 
 /// A subscriber that polls any member, and gets datagrams from each that it has polled. The ack or the answer of one member is enough.
 fn subscriber(records: &[Record<'_>], times: Times) -> Standing {
-    let behind = || {
-        records
-            .iter()
-            .filter(|it| !it.client.has_acked && !it.client.was_answered)
-    };
-    // Such clients apply the list that arrives last, so an old one of another member must have arrived before.
-    let old_ago = behind()
-        .filter_map(|it| Some(it.facts.withdrawn_ms_ago?.max(it.client.seen_ms_ago)))
-        .min();
-    let is_last = |ago: u64| old_ago.is_none_or(|old_ago| ago.saturating_add(ANSWER_MS) < old_ago);
-    // Java ignores the first answer after a push.
-    let ignores_answer = behind().any(|pushed| {
-        let acked_ago = pushed.client.seen_ms_ago;
-        acked_ago < pushed.asked_ago() && records.iter().filter(|it| it.asked_ago() < acked_ago).count() < 2
-    });
-    let confirms = |it: &Record<'_>| {
-        let has_answer = it.client.was_answered && !ignores_answer && it.asked_ago() >= ANSWER_MS;
-        it.client.has_acked && is_last(it.client.seen_ms_ago) || has_answer && is_last(it.asked_ago())
-    };
-    if records.iter().any(confirms) {
+    if has_new_list(records) {
         return Standing::Confirmed(1);
     }
     let latest = records
@@ -155,7 +136,56 @@ fn subscriber(records: &[Record<'_>], times: Times) -> Standing {
         _ => overdue_after(latest.facts.poll_every_ms).saturating_sub(latest.client.seen_ms_ago),
     };
     // One that polls rarely still acknowledges. A lost datagram is repeated after a second.
-    latest.not_confirmed(Some(overdue_in.max((3 * ANSWER_MS).saturating_sub(times.changed_ago))))
+    let repeat_acked_in = (3 * ANSWER_MS).saturating_sub(times.changed_ago);
+    latest.not_confirmed(Some(overdue_in.max(repeat_acked_in)))
+}
+
+/// Whether a subscriber with datagrams certainly uses a list without the instances.
+///
+/// Such a client applies the list that arrives last. So a new list of one member counts only if every old list of the other members had
+/// arrived before it.
+fn has_new_list(records: &[Record<'_>]) -> bool {
+    let old_list_ago = last_old_list_ago(records);
+    let came_last = |ago: u64| old_list_ago.is_none_or(|old_ago| ago.saturating_add(ANSWER_MS) < old_ago);
+
+    let has_last_push = records
+        .iter()
+        .any(|it| it.client.has_acked && came_last(it.client.seen_ms_ago));
+    if has_last_push {
+        return true;
+    }
+    if ignores_last_answer(records) {
+        return false;
+    }
+    records.iter().any(|it| {
+        let has_arrived = it.asked_ago() >= ANSWER_MS;
+        it.client.was_answered && has_arrived && came_last(it.asked_ago())
+    })
+}
+
+/// The records of the members from which the subscriber has no new list.
+fn without_new_list<'r, 'a>(records: &'r [Record<'a>]) -> impl Iterator<Item = &'r Record<'a>> {
+    records
+        .iter()
+        .filter(|it| !it.client.has_acked && !it.client.was_answered)
+}
+
+/// When a member has last sent the subscriber a list with the instances, at the latest.
+fn last_old_list_ago(records: &[Record<'_>]) -> Option<u64> {
+    // That was before the member has withdrawn them, and not after its last contact with the subscriber.
+    without_new_list(records)
+        .filter_map(|it| Some(it.facts.withdrawn_ms_ago?.max(it.client.seen_ms_ago)))
+        .min()
+}
+
+/// Java ignores the first answer after a push. Only the member that has pushed knows that, so the others count their answers wrongly.
+fn ignores_last_answer(records: &[Record<'_>]) -> bool {
+    without_new_list(records).any(|pushed| {
+        let acked_ago = pushed.client.seen_ms_ago;
+        let has_acked_since_poll = acked_ago < pushed.asked_ago();
+        let polls_since_ack = records.iter().filter(|it| it.asked_ago() < acked_ago).count();
+        has_acked_since_poll && polls_since_ack < 2
+    })
 }
 
 /// The time without a request after which a client with this interval counts as gone.
