@@ -94,7 +94,7 @@ pub use namespaces::{Namespace, random_namespace_id};
 pub use naming::Naming;
 pub use overview::{Overview, OverviewQuery, ServiceOverview, SubscriptionCounts};
 pub use pod_gate::{PodEffect, PodState, PodVerdict, PodWatches, Pods, is_by_pod};
-pub use polls::{POLL, POLLS_KEPT, Poller, Pollers};
+pub use polls::{POLL, Poller, Pollers};
 pub use probes::{FailedProbe, ProbeError, ProbeTargets};
 pub use read_model::Changes;
 pub use service_search::ServiceSearch;

@@ -8,14 +8,12 @@ use std::hash::{BuildHasher, RandomState};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-/// How many requests of a client are remembered.
-pub const POLLS_KEPT: usize = 16;
 /// Every client that polls has asked after this time. Eureka's clients and APISIX ask every 30 s, and an answer takes a moment.
 pub const POLL: Duration = Duration::from_secs(32);
 /// A client is forgotten after this time without a request. By default, a drain waits as long, and then still names the client.
 const KEPT: Duration = Duration::from_secs(120);
 const SHARDS: usize = 16;
-/// For each shard. An entry takes about 350 bytes, and at most 650.
+/// For each shard. An entry has two texts of at most 256 bytes.
 const POLLERS_MAX: usize = 4_096;
 /// What is kept of the texts that a client sends, in characters.
 const TEXT_CHARS_MAX: usize = 64;
@@ -28,36 +26,14 @@ pub struct Poller {
     pub clusters: Box<str>,
     /// Since then, it has never paused for longer than [`POLL`].
     pub since: Instant,
-    /// A long pause of the last [`POLL`]. With many processes, it can lie before the requests that are remembered.
-    pub pause: Duration,
-    paused_until: Instant,
-    last: Instant,
-    /// The milliseconds between the requests, the newest first. `u32::MAX` where there was none.
-    gaps_ms: [u32; POLLS_KEPT - 1],
+    pub last: Instant,
 }
 
 impl Poller {
-    /// The times of the last requests, the newest first.
-    pub fn times(&self) -> impl Iterator<Item = Instant> {
-        let gaps = self.gaps_ms.iter().take_while(|ms| **ms < u32::MAX);
-        let earlier = gaps.scan(self.last, |time, ms| {
-            *time = time.checked_sub(Duration::from_millis((*ms).into()))?;
-            Some(*time)
-        });
-        std::iter::once(self.last).chain(earlier)
-    }
-
     fn asked(&mut self, now: Instant) {
-        let gap = now.saturating_duration_since(self.last);
-        if gap > POLL {
-            (self.since, self.pause) = (now, Duration::ZERO);
-        } else if gap >= self.pause / 2 || now > self.paused_until + POLL {
-            (self.pause, self.paused_until) = (gap, now);
+        if now > self.last + POLL {
+            self.since = now;
         }
-        // Rounded up, because a request must never look later than it was.
-        let gap_ms = gap.as_micros().div_ceil(1_000);
-        self.gaps_ms.copy_within(..POLLS_KEPT - 2, 1);
-        self.gaps_ms[0] = u32::try_from(gap_ms).unwrap_or(u32::MAX);
         self.last = self.last.max(now);
     }
 }
@@ -102,10 +78,7 @@ impl Polls {
                     agent: shortened(agent),
                     clusters: shortened(clusters),
                     since: now,
-                    pause: Duration::ZERO,
-                    paused_until: now,
                     last: now,
-                    gaps_ms: [u32::MAX; POLLS_KEPT - 1],
                 });
             }
         }
@@ -137,27 +110,16 @@ mod tests {
     const SOURCE: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
 
     #[test]
-    fn the_last_requests_of_each_client_are_remembered_for_their_service() {
+    fn a_client_is_remembered_for_its_service_with_its_requests_since_the_last_long_pause() {
         let (polls, begun) = (Polls::default(), muster_runtime::Clock::system().now());
-        let at = |second| begun + Duration::from_secs(second);
-        (0..20).for_each(|second| polls.note(&service("a"), SOURCE, "python", "", at(second)));
-        polls.note(&service("b"), SOURCE, "python", "", begun);
-        let times = |name| polls.of(&service(name)).known[0].times().collect::<Vec<_>>();
-        assert_eq!(times("a"), (4..20).rev().map(at).collect::<Vec<_>>());
-        assert_eq!(times("b"), [begun]);
-    }
-
-    #[test]
-    fn the_pause_between_the_rounds_of_many_processes_is_remembered() {
-        let (polls, begun) = (Polls::default(), muster_runtime::Clock::system().now());
-        let ask = |ms| {
-            polls.note(&service("a"), SOURCE, "python", "", begun + Duration::from_millis(ms));
-            let poller = polls.of(&service("a")).known.remove(0);
-            ((poller.since - begun).as_millis(), poller.pause.as_millis())
+        let ask = |name, second| {
+            polls.note(&service(name), SOURCE, "python", "", begun + Duration::from_secs(second));
+            let poller = polls.of(&service(name)).known.remove(0);
+            ((poller.since - begun).as_secs(), (poller.last - begun).as_secs())
         };
-        let rounds = (0..20).flat_map(|round| (0..21).map(move |process| round * 7_000 + process * 100));
-        assert!(rounds.map(ask).skip(21).all(|record| record == (0, 5_000)));
-        assert_eq!(ask(200_000), (200_000, 0));
+        assert_eq!([ask("a", 0), ask("a", 30), ask("a", 62)], [(0, 0), (0, 30), (0, 62)]);
+        assert_eq!(ask("b", 63), (63, 63));
+        assert_eq!(ask("a", 95), (95, 95));
     }
 
     #[test]

@@ -97,9 +97,8 @@ impl Observation {
             address: poller.source.to_string(),
             clusters: poller.clusters.to_string(),
             agent: poller.agent.to_string(),
-            asked_ms_ago: poller.times().map(|at| ms_between(at, self.now)).collect(),
+            asked_ms_ago: vec![ms_between(poller.last, self.now)],
             since_ms_ago: ms_between(poller.since, self.now),
-            pause_ms: poller.pause.as_millis() as u64,
             ..DrainClient::default()
         }));
 
@@ -113,6 +112,10 @@ impl Observation {
         self.facts.is_cut = self.facts.clients.len() < needed;
         // Whoever may read the service can make up pollers, so too many of them only cost the time in which all have asked again.
         self.facts.has_unknown |= self.facts.clients.len() < with_pollers;
+    }
+
+    pub(crate) fn has_pollers(&self) -> bool {
+        self.facts.clients.iter().any(|it| it.kind() == Kind::Polls)
     }
 
     fn subscriber(&self, status: &SubscriptionStatus) -> DrainClient {

@@ -228,6 +228,8 @@ fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Resul
         let mut seen = Observation::of_list(operations, service, &addresses)?;
         if query.drain {
             seen.add_clients(naming, service);
+            // From one request, a member of 0.4.0 would conclude that the client does not poll. This makes it wait a whole round.
+            seen.facts.has_unknown |= !query.needs_only_last_poll && seen.has_pollers();
             head.drain = Some(seen.facts);
             let subscribers = Subscribers::new();
             return Ok(MemberSubscriptions { subscribers, head });

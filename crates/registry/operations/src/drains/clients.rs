@@ -6,7 +6,6 @@ use crate::drain_times::{ANSWER, POLL, RECONNECT};
 use crate::proto::{DrainClient, DrainClientKind as ClientKind, DrainFacts};
 use muster_admin_model::drains::{Blocker, Kind, Reason, WATCH_APP};
 use muster_model::MemberId;
-use muster_naming::POLLS_KEPT;
 use std::collections::BTreeMap;
 
 const ANSWER_MS: u64 = ANSWER.as_millis() as u64;
@@ -193,80 +192,39 @@ fn overdue_after(interval_ms: u64) -> u64 {
     interval_ms.saturating_add(interval_ms / 2 + ANSWER_MS)
 }
 
-/// The clients at one address that only poll. `None` if they have asked once, or had stopped before the drain.
+/// The clients at one address that only poll. `None` if the drain need not wait for them.
+///
+/// Any number of processes can share an address, and their requests look alike. So no request confirms anything, and the drain waits
+/// until even the slowest process must have asked again.
 fn poller(records: &[Record<'_>], times: Times) -> Option<Standing> {
-    let mut asked: Vec<u64> = records.iter().flat_map(|it| it.client.asked_ms_ago.clone()).collect();
-    asked.sort_unstable();
-    let in_a_row = asked.windows(2).take_while(|pair| pair[1] - pair[0] <= POLL_MS).count() + 1;
-    asked.truncate(in_a_row.min(POLLS_KEPT));
-    let (last, first) = (*asked.first()?, *asked.last()?);
-    let longest_gap = asked.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0);
-    let since = records.iter().map(|it| it.client.since_ms_ago).fold(first, u64::max);
-    // So many requests have come that the remembered ones may be only a part of a round. Each member sees longer pauses than there are.
-    let is_partial = asked.len() == POLLS_KEPT && first - last < POLL_MS;
-    let pauses = records.iter().map(|it| it.client.pause_ms).filter(|ms| *ms > 0);
-    let pause = is_partial.then(|| pauses.min().unwrap_or(0));
-    let (since, pause) = pause.map_or((first, longest_gap), |pause| (since, pause.max(longest_gap)));
-    let (processes, gone_after) = if since - last >= 2 * ANSWER_MS {
-        match processes(&asked, pause, is_partial) {
-            // With many processes at one address, the next pause can be longer than any before.
-            None => (None, overdue_after(pause).max(POLL_MS)),
-            count => (count, overdue_after(pause)),
-        }
-    } else if times
-        .lost_ago
-        .is_some_and(|lost_ago| lost_ago <= first.saturating_add(POLL_MS))
-    {
-        // Its earlier requests may have gone to the member whose records are lost.
-        (Some(1), POLL_MS)
-    } else {
+    let latest = records.iter().min_by_key(|it| it.asked_ago())?;
+    if !is_polling(records, latest.asked_ago(), times) {
         return None;
-    };
-    let answered = asked
-        .iter()
-        .filter(|ago| (ANSWER_MS..times.changed_ago).contains(ago))
-        .count();
-    let all_have_asked = match processes {
-        Some(count) => answered >= count || first < times.changed_ago || answered > 0 && times.changed_ago >= POLL_MS,
-        None => since < times.changed_ago || last < times.changed_ago && times.changed_ago >= POLL_MS,
-    };
-    if all_have_asked {
-        return Some(Standing::Confirmed(processes.unwrap_or(1)));
     }
-    let (record, gone_in) = (&records[0], gone_after.saturating_sub(last));
-    let (text, ms) = match processes {
-        None if gone_in > 0 && times.changed_ago < POLL_MS => (
-            "polls so often that it may be many processes, which have not all asked again",
-            POLL_MS - times.changed_ago,
-        ),
-        _ => ("polls, and has not asked again", gone_in),
+    let round_ends_in = POLL_MS.saturating_sub(times.changed_ago);
+    let has_asked_again = latest.asked_ago() < times.changed_ago;
+    let text = match (round_ends_in, has_asked_again) {
+        (0, true) => return Some(Standing::Confirmed(1)),
+        (0, false) => "polls, and has not asked again",
+        _ => "polls, and its processes may not all have asked again",
     };
-    let text = format!("client {} {text}", record.client.address);
-    let awaited = record.awaited(Kind::Poller, Reason::NotAsked, text, Some(ms));
-    (last.saturating_sub(gone_after) <= times.changed_ago).then_some(awaited)
+    let text = format!("client {} {text}", latest.client.address);
+    Some(latest.awaited(Kind::Poller, Reason::NotAsked, text, Some(round_ends_in)))
 }
 
-/// Estimates how many processes share an address. With `n` of them, every `n`th request comes after the same time. Without such a
-/// rhythm, it is the largest number that can have asked twice each. `None` if there can be any number, because the requests are only a
-/// part of a round and not those of a steady loop.
-fn processes(asked: &[u64], pause: u64, is_partial: bool) -> Option<usize> {
-    let has_rhythm = |count: &usize| {
-        // Among the requests of many processes, a few periods can be equal by chance.
-        let may_be_chance = is_partial || asked.len() == POLLS_KEPT && *count > 1;
-        let checked = if may_be_chance { asked.len() - count } else { count + 1 };
-        let periods = (0..checked).map(|at| asked[at + count] - asked[at]);
-        let (shortest, longest) = (periods.clone().min().unwrap_or(0), periods.max().unwrap_or(0));
-        // Timers are a little late, by different times.
-        longest > 0 && longest.max(pause) - shortest <= longest / 50
-    };
-    let is_steady = pause > 0 && asked.windows(2).all(|pair| pause <= 3 * (pair[1] - pair[0]));
-    let by_rhythm = (1..=(asked.len() - 1) / 2).find(has_rhythm);
-    // If earlier requests are forgotten, each one of the last round can be that of another process.
-    let in_round = asked.iter().filter(|ago| **ago - asked[0] < POLL_MS).count();
-    let most = if asked.len() == POLLS_KEPT && !is_partial {
-        in_round
-    } else {
-        0
-    };
-    by_rhythm.or((is_steady || !is_partial).then_some(most.max(asked.len() / 2)))
+/// Whether a client asks repeatedly, and had not stopped before the drain. `last_ago` is its last request at any member.
+fn is_polling(records: &[Record<'_>], last_ago: u64, times: Times) -> bool {
+    let had_stopped = last_ago > times.changed_ago.saturating_add(POLL_MS);
+    if had_stopped {
+        return false;
+    }
+    let round_began_ago = last_ago.saturating_add(POLL_MS);
+    // Its earlier requests may have gone to the member whose records are lost.
+    if times.lost_ago.is_some_and(|lost_ago| lost_ago <= round_began_ago) {
+        return true;
+    }
+    // A client can ask another member each time. Requests within one second are one look, as those of a script are.
+    let of_last_round = records.iter().filter(|it| it.asked_ago() <= round_began_ago);
+    let first_ago = of_last_round.map(|it| it.asked_ago().max(it.client.since_ms_ago)).max();
+    first_ago.is_some_and(|first_ago| first_ago - last_ago >= 2 * ANSWER_MS)
 }

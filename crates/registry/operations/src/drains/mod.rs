@@ -51,6 +51,7 @@ impl Drain {
         let (naming, addresses) = (&operations.parts.naming, self.addresses.iter());
         let query = Query {
             drain: true,
+            needs_only_last_poll: true,
             ..Query::exactly(&self.service, addresses.map(InstanceKey::to_string).collect())
         };
         let responses = by_member(operations, naming, &query, None).await?;

@@ -6,8 +6,6 @@ use crate::proto::{DrainClient, DrainClientKind as ClientKind, DrainFacts};
 use crate::subscribers::MemberSubscriptions;
 use muster_admin_model::drains::{Kind, Overrides, Reason, Verdict, WATCH_APP};
 use muster_model::MemberId;
-use rand::rngs::StdRng;
-use rand::{RngExt, SeedableRng};
 use std::time::Duration;
 
 const IGNORING: Overrides = Overrides {
@@ -79,11 +77,13 @@ fn outcome(members: &[DrainFacts]) -> (bool, usize, usize) {
     (verdict.safe_to_stop, verdict.confirmed, verdict.unconfirmed.len())
 }
 
-fn polls(withdrawn_ms_ago: u64, asked_ms_ago: &[u64]) -> (bool, usize, usize) {
-    outcome(&[member(
-        withdrawn_ms_ago,
-        &[client(ClientKind::Polls, "h", asked_ms_ago)],
-    )])
+/// A client that has asked one member from `since_ms_ago` until `last_ms_ago`.
+fn poller(last_ms_ago: u64, since_ms_ago: u64) -> DrainClient {
+    DrainClient {
+        since_ms_ago,
+        agent: "python".to_owned(),
+        ..client(ClientKind::Polls, "h", &[last_ms_ago])
+    }
 }
 
 #[test]
@@ -150,89 +150,38 @@ fn a_subscriber_that_leaves_during_the_drain_is_waited_for_until_it_is_back_or_n
 }
 
 #[test]
-fn a_client_that_has_asked_repeatedly_is_waited_for_until_it_asks_again_or_is_named() {
-    assert_eq!(polls(100, &[3_000, 10_000]), (false, 0, 0));
-    assert_eq!(polls(5_000, &[500, 7_500, 14_500]), (true, 1, 0));
-    assert_eq!(polls(5_000, &[11_000, 18_000]), (true, 0, 1));
-    assert_eq!(polls(100, &[29_000, 59_000]), (false, 0, 0));
-    assert_eq!(polls(100, &[20_000, 27_000]), (true, 0, 0), "it had stopped before");
+fn a_client_that_polls_is_waited_for_a_whole_round_however_often_it_asks() {
+    let (waiting, confirmed, named, ignored) = ((false, 0, 0), (true, 1, 0), (true, 0, 1), (true, 0, 0));
+    for (case, changed, last, since, expected) in [
+        ("it has not asked again", 100, 3_000, 10_000, waiting),
+        ("another process may not have", 31_999, 500, 90_000, waiting),
+        ("it asks every 30 s", 100, 29_000, 59_000, waiting),
+        ("all processes have asked", 32_000, 500, 90_000, confirmed),
+        ("it has stopped during the drain", 32_000, 33_000, 40_000, named),
+        ("it had stopped before", 100, 32_101, 40_000, ignored),
+        ("it has asked once", 100, 3_000, 3_000, ignored),
+        ("a script has asked twice", 100, 3_000, 3_999, ignored),
+    ] {
+        assert_eq!(outcome(&[member(changed, &[poller(last, since)])]), expected, "{case}");
+    }
 }
 
 #[test]
-fn single_requests_delay_nothing_unless_a_member_has_lost_the_earlier_ones() {
-    for asked in [&[3_000][..], &[3_000, 3_010], &[3_000, 60_000]] {
-        assert_eq!(polls(100, asked), (true, 0, 0));
-    }
+fn a_single_request_delays_a_drain_if_a_member_may_have_lost_the_earlier_ones() {
     let after_restart = |lost_ms_ago| {
-        let mut restarted = member(100, &[client(ClientKind::Polls, "h", &[10_000])]);
+        let mut restarted = member(100, &[poller(10_000, 10_000)]);
         restarted.lost_ms_ago = Some(lost_ms_ago);
         waits(&judge(&[restarted]))
     };
-    assert_eq!(after_restart(35_000), [(Kind::Poller, Reason::NotAsked, Some(22_000))]);
+    assert_eq!(after_restart(35_000), [(Kind::Poller, Reason::NotAsked, Some(31_900))]);
     assert_eq!(after_restart(43_000), []);
 }
 
 #[test]
 fn the_polls_of_a_client_at_all_members_count_together() {
-    let at = |asked| member(5_000, &[client(ClientKind::Polls, "h", &[asked])]);
-    assert_eq!(outcome(&[at(6_000), at(13_000)]), (false, 0, 0));
-    assert_eq!(outcome(&[at(1_000), at(8_000), at(15_000)]), (true, 1, 0));
-}
-
-#[test]
-fn processes_that_poll_from_one_address_must_all_have_asked() {
-    let asked: Vec<u64> = (0..5)
-        .flat_map(|round| [600, 1_600, 2_600].map(|ms| ms + round * 7_000))
-        .collect();
-    assert_eq!(polls(2_000, &asked), (false, 0, 0));
-    assert_eq!(polls(3_000, &asked), (true, 3, 0));
-}
-
-/// The record of processes at one address, which ask at these times of each round and have done so for a minute.
-fn crowd(offsets: &[u64], round_ms: u64, now: u64) -> DrainClient {
-    let rounds = (0..=now / round_ms).flat_map(|round| offsets.iter().map(move |offset| round * round_ms + offset));
-    let mut asked: Vec<u64> = rounds.filter_map(|at| now.checked_sub(at)).collect();
-    asked.sort_unstable();
-    DrainClient {
-        since_ms_ago: asked[asked.len() - 1],
-        pause_ms: asked.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap(),
-        ..client(ClientKind::Polls, "h", &asked[..asked.len().min(16)])
-    }
-}
-
-#[test]
-fn any_number_of_processes_at_one_address_has_asked_before_it_is_safe() {
-    // With seed 278, the polls of a crowd have a rhythm by chance.
-    check_crowds((0..24).chain([278]));
-}
-
-#[test]
-#[ignore = "slow: 300 crowds"]
-fn any_number_of_processes_at_one_address_has_asked_before_it_is_safe_with_further_seeds() {
-    check_crowds(24..300);
-}
-
-fn check_crowds(seeds: impl Iterator<Item = u64>) {
-    for seed in seeds {
-        let mut random = StdRng::seed_from_u64(seed);
-        let (count, round_ms) = (random.random_range(9..200), [7_000, 10_000, 30_000][seed as usize % 3]);
-        let offsets: Vec<u64> = match seed % 4 {
-            0 => vec![0; count as usize],
-            1 => (0..count).map(|process| process * round_ms / 2 / count).collect(),
-            _ => (0..count).map(|_| random.random_range(0..round_ms)).collect(),
-        };
-        let changed = 90_000 + random.random_range(0..round_ms);
-        let is_safe = |ago: &u64| outcome(&[member(*ago, &[crowd(&offsets, round_ms, changed + ago)])]).0;
-        let safe_after = (0..=32_000).step_by(500).find(is_safe).expect("it ends within 32 s");
-        let asks_after = |offset: &u64| round_ms - (changed - offset) % round_ms;
-        assert!(offsets.iter().map(asks_after).max() <= Some(safe_after), "seed {seed}");
-    }
-}
-
-#[test]
-fn one_quick_loop_is_not_taken_for_many_processes() {
-    let after = |ago| outcome(&[member(ago, &[crowd(&[0, 90, 220], 300, 60_000)])]).0;
-    assert!(!after(0) && after(1_500));
+    let at = |asked| member(5_000, &[poller(asked, asked)]);
+    assert_eq!(outcome(&[at(6_000), at(36_000)]), (false, 0, 0));
+    assert_eq!(outcome(&[at(6_000), at(60_000)]), (true, 0, 0), "two single looks");
 }
 
 #[test]
