@@ -18,6 +18,7 @@ use muster_operations::{Dns, Operations};
 use muster_sites::Sites;
 use muster_transport::Transport;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The parts of a node that has loaded its state.
 pub struct Parts {
@@ -30,6 +31,8 @@ pub struct Parts {
     pub eureka: Arc<LazyEureka>,
     /// Whether clients may have lists from an earlier run of this node.
     pub may_have_served: bool,
+    /// How long the load balancers of callers cache a list.
+    pub caller_cache: Duration,
     /// Each of these is `None` if it is off.
     pub connections: Option<Arc<dyn ConnectionList>>,
     pub balancer: Option<Arc<Balancer>>,
@@ -61,6 +64,7 @@ impl States {
             polling: parts.eureka.clone(),
             dns: parts.dns,
             balancer: parts.balancer,
+            caller_cache: parts.caller_cache,
         }));
         if parts.may_have_served {
             operations.lost_clients.note_restart(server.clock.now());

@@ -158,6 +158,7 @@ struct Node {
     core: Core,
     transport: Arc<dyn Transport>,
     deadlines: Deadlines,
+    caller_cache: Duration,
     leave_file: PathBuf,
     client_tls: [ClientTls; 2],
     /// `None` if the lists do not follow pods.
@@ -236,6 +237,7 @@ impl Node {
             core,
             transport,
             deadlines,
+            caller_cache: settings.drains.caller_cache(),
             leave_file,
             client_tls: settings.tls.demands(),
             pods,
@@ -303,6 +305,7 @@ impl Node {
             sites,
             eureka,
             may_have_served: core.consensus.founding_level().is_none(),
+            caller_cache: self.caller_cache,
             connections: Some(Arc::new(connections.clone())),
             balancer: core.balance(),
             dns: dns.map(|dns| dns.open(naming.clone(), auth.clone())),

@@ -77,13 +77,10 @@ async fn a_eureka_client_of_one_application_delays_no_other_drain() {
         assert_eq!(ask(&one, "GET", "/apps/A", "", "").await.status, 200);
         tokio::time::sleep(std::time::Duration::from_millis(pause_ms)).await;
     }
-    for (address, named) in [("10.0.0.7:80", Some("Eureka")), ("10.0.0.8:80", None)] {
-        let answer = one
-            .call("PUT", &format!("{DRAIN}?addresses={address}&timeout=20"))
-            .await;
-        assert_eq!(answer.status, 200, "{}", answer.body);
-        assert_eq!(answer.json()["unconfirmed"][0]["detail"].as_str(), named);
-    }
+    let polled = one.call("PUT", &format!("{DRAIN}?addresses=10.0.0.7:80&timeout=0")).await;
+    assert!(polled.status == 409 && polled.body.contains("(Eureka)"), "{}", polled.body);
+    let other = one.call("PUT", &format!("{DRAIN}?addresses=10.0.0.8:80&timeout=20")).await;
+    assert_eq!(other.status, 200, "{}", other.body);
 }
 
 #[tokio::test]
@@ -178,6 +175,8 @@ async fn a_drain_with_a_mistake_is_refused_and_disables_nothing() {
         ("addresses=", 400),
         ("addresses=10.0.0.7", 400),
         ("addresses=10.0.0.7:80&timeout=601", 400),
+        ("addresses=10.0.0.7:80&callerCache=601", 400),
+        ("addresses=10.0.0.7:80&callerCache=35s", 400),
         ("addresses=10.0.0.7:80&serviceName=", 400),
         ("addresses=10.0.0.7:80&namespaceId=test", 400),
         ("addresses=10.0.0.7:80,10.0.0.9:80", 404),
@@ -245,11 +244,11 @@ async fn a_client_that_polls_another_member_is_waited_for_and_one_request_is_not
     let verdict = one
         .call(
             "GET",
-            &format!("{DRAIN}?serviceName=svc&addresses=10.0.0.7:80&timeout=60"),
+            &format!("{DRAIN}?serviceName=svc&addresses=10.0.0.7:80"),
         )
         .await
         .json();
-    let named: Vec<_> = verdict["unconfirmed"]
+    let named: Vec<_> = verdict["blockers"]
         .as_array()
         .unwrap()
         .iter()

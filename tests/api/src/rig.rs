@@ -237,6 +237,8 @@ impl Rig {
             connections,
             dns: None,
             may_have_served: false,
+            // Tests that are about caches name a time.
+            caller_cache: Duration::ZERO,
             balancer: None,
             collector: self.collector.clone(),
         };

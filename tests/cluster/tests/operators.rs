@@ -365,7 +365,10 @@ async fn an_instance_is_safe_to_stop_only_when_every_subscriber_on_every_node_ha
     assert!(said.contains("waiting up to"), "{said}");
     assert_eq!(cluster.v1(2).list("drained").await.unwrap().all.len(), 1);
     subscribers[2].set_mute(false);
-    let (done, said) = muster(&cluster, &[&drain[..5], &["30"]].concat()).await;
+    // The subscribers say that they are Java, so they may be Spring applications.
+    let (done, said) = muster(&cluster, &drain).await;
+    assert!(!done && said.contains("may have cached the old list"), "{said}");
+    let (done, said) = muster(&cluster, &[&drain[..5], &["30", "--caller-cache", "1"]].concat()).await;
     assert!(
         done && said.contains("safe to stop: 10.6.0.4:80; 3 subscribers"),
         "{said}"
@@ -417,7 +420,7 @@ async fn all_instances_of_a_host_are_drained_and_enabled_with_one_command() {
         shown.await.unwrap();
     };
     shown(2).await;
-    let drain = ["instance", "drain", "--host", "10.6.0.7"];
+    let drain = ["instance", "drain", "--host", "10.6.0.7", "--caller-cache", "0"];
     let (done, said) = muster(&cluster, &[&drain[..], &["--dry-run"]].concat()).await;
     for service in ["one", "two"] {
         let effect = format!("{service} that would get requests: 1, before: 2");
@@ -431,7 +434,7 @@ async fn all_instances_of_a_host_are_drained_and_enabled_with_one_command() {
     let (done, said) = muster(&cluster, &["instance", "enable", "--host", "10.6.0.7"]).await;
     assert!(done, "{said}");
     shown(2).await;
-    let (done, said) = muster(&cluster, &["instance", "drain", "two", "--all"]).await;
+    let (done, said) = muster(&cluster, &["instance", "drain", "two", "--all", "--caller-cache", "0"]).await;
     assert!(
         done && said.contains("nobody serves public/DEFAULT_GROUP/two"),
         "{said}"

@@ -328,7 +328,7 @@ fn a_reader_delays_only_the_drains_of_what_it_may_read_and_can_be_forgotten() {
 
 #[test]
 #[ignore = "slow: it simulates several minutes"]
-fn safe_to_stop_is_true_of_each_kind_of_client_and_comes_within_two_seconds() {
+fn safe_to_stop_is_true_of_each_kind_of_client_also_of_one_with_a_cache() {
     run(8, "sites", &["--episodes", "drain-callers"]);
 }
 

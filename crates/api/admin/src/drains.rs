@@ -14,6 +14,7 @@ use muster_http::routes::Routes;
 use muster_model::{InstanceEdit, InstanceKey, Resource, ServiceKey};
 use muster_naming::{Context, InstanceSelection};
 use muster_operations::Error;
+use muster_operations::drain_times::CALLER_CACHE_MAX;
 use muster_operations::drains::{Drain, wait};
 use muster_operations::selection::{FOUND_MAX, parse_addresses};
 use muster_runtime::Permit;
@@ -24,15 +25,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-const TIMEOUT_S: u64 = 120;
-const TIMEOUT_S_MAX: u64 = 600;
+const TIMEOUT: Duration = Duration::from_secs(120);
+const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 /// The most blockers in the text of an error.
 const NAMED_MAX: usize = 20;
 
 /// They also take a password, so that a script needs no other request.
 pub(crate) fn routes() -> Routes<Admin> {
     // The last look at the members and sites takes some seconds at worst.
-    let within = Duration::from_secs(TIMEOUT_S_MAX + 10);
+    let within = TIMEOUT_MAX + Duration::from_secs(10);
     Routes::new()
         .route(
             Endpoint::put("/v3/admin/muster/drain", WRITE, drain)
@@ -54,24 +55,46 @@ pub(crate) fn routes() -> Routes<Admin> {
 }
 
 #[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 struct DrainParams {
     /// host:port of the instances, separated by commas
     addresses: String,
     /// how many seconds to wait until it is safe, at most 600; if absent, 120 for PUT and 0 for GET
     #[schemars(range(max = 600))]
     timeout: Option<u64>,
+    /// for how many seconds the load balancers of callers cache a list, at most 600; if absent, as `drains.caller_cache_ms` says
+    #[schemars(range(max = 600))]
+    caller_cache: Option<u64>,
+}
+
+/// How a drain is judged.
+struct Terms {
+    timeout: Duration,
+    caller_cache: Option<Duration>,
+    overrides: Overrides,
 }
 
 impl DrainParams {
-    fn checked(&self, default_s: u64) -> Result<(BTreeSet<InstanceKey>, Duration), Refusal> {
-        match self.timeout.unwrap_or(default_s) {
-            seconds @ ..=TIMEOUT_S_MAX => Ok((parse_addresses(&self.addresses)?, Duration::from_secs(seconds))),
-            seconds => Err(Refusal::Text(format!(
-                "timeout is at most {TIMEOUT_S_MAX} seconds, not {seconds}"
-            ))),
-        }
+    fn checked(&self, default_timeout: Duration, overrides: Overrides) -> Result<(BTreeSet<InstanceKey>, Terms), Refusal> {
+        let terms = Terms {
+            timeout: seconds("timeout", self.timeout, TIMEOUT_MAX)?.unwrap_or(default_timeout),
+            caller_cache: seconds("callerCache", self.caller_cache, CALLER_CACHE_MAX)?,
+            overrides,
+        };
+        Ok((parse_addresses(&self.addresses)?, terms))
     }
 }
+
+fn seconds(name: &str, given: Option<u64>, longest: Duration) -> Result<Option<Duration>, Refusal> {
+    let most = longest.as_secs();
+    match given {
+        Some(seconds) if seconds > most => Err(Refusal::Text(format!("{name} is at most {most} seconds, not {seconds}"))),
+        _ => Ok(given.map(Duration::from_secs)),
+    }
+}
+
+/// The drained addresses of each service.
+type Services = BTreeMap<ServiceKey, Vec<InstanceKey>>;
 
 /// Checks that the caller may ask about a drain: whoever registers instances must learn when it may stop them. Returns whether it may
 /// not read the service.
@@ -91,13 +114,11 @@ async fn verdict(
     Params(params): Params<DrainParams>,
     Params(overrides): Params<Overrides>,
 ) -> Result<Json<Verdict>, Failure> {
-    let (addresses, timeout) = params.checked(0)?;
+    let (addresses, terms) = params.checked(Duration::ZERO, overrides)?;
     only_writes(&admin, &caller, &service)?;
     let _turn = turn(&admin, &caller, Resource::Service(&service))?;
-    let addresses = addresses.into_iter().collect();
-    judge(&admin, &caller, &[Drain { service, addresses }], overrides, timeout)
-        .await
-        .map(Json)
+    let services = Services::from([(service, addresses.into_iter().collect())]);
+    judge(&admin, &caller, services, &terms).await.map(Json)
 }
 
 async fn drain(
@@ -107,10 +128,10 @@ async fn drain(
     Params(params): Params<DrainParams>,
     Params(overrides): Params<Overrides>,
 ) -> Result<Json<Verdict>, Failure> {
-    let (addresses, timeout) = params.checked(TIMEOUT_S)?;
+    let (addresses, terms) = params.checked(TIMEOUT, overrides)?;
     let _turn = turn(&admin, &caller, Resource::Anything)?;
-    let drains = match service {
-        Some(service) => vec![in_service(&admin, &caller, service, addresses)?],
+    let services = match service {
+        Some(service) => in_service(&admin, &caller, service, addresses)?,
         None => {
             // The search is expensive. Who may only read is refused after it, with the name of the service.
             if !caller.context.caller.allows(READ, Resource::Anything) {
@@ -120,10 +141,10 @@ async fn drain(
             admin.server.listings.in_turn(caller.source, search).await??
         }
     };
-    for drain in &drains {
-        disable(&admin, &caller, drain).await?;
+    for (service, addresses) in &services {
+        disable(&admin, &caller, service, addresses).await?;
     }
-    let verdict = judge(&admin, &caller, &drains, overrides, timeout).await?;
+    let verdict = judge(&admin, &caller, services, &terms).await?;
     if verdict.safe_to_stop {
         return Ok(Json(verdict));
     }
@@ -146,7 +167,7 @@ fn in_service(
     caller: &Caller,
     service: ServiceKey,
     addresses: BTreeSet<InstanceKey>,
-) -> Result<Drain, Failure> {
+) -> Result<Services, Failure> {
     let list = admin.naming.snapshot(caller, &service)?;
     for address in &addresses {
         let was_listed = || {
@@ -159,19 +180,18 @@ fn in_service(
             return Err(Error::NotFound(format!("service {service} has no instance {address}")).into());
         }
     }
-    let addresses = addresses.into_iter().collect();
-    Ok(Drain { service, addresses })
+    Ok(Services::from([(service, addresses.into_iter().collect())]))
 }
 
 /// Fails if the caller sees an instance at one of the addresses that it may not change. "Safe" would not be true of that one.
-fn in_all_services(admin: &Admin, caller: &Caller, addresses: &BTreeSet<InstanceKey>) -> Result<Vec<Drain>, Failure> {
+fn in_all_services(admin: &Admin, caller: &Caller, addresses: &BTreeSet<InstanceKey>) -> Result<Services, Failure> {
     let (naming, unrestricted) = (&admin.naming, Context::unrestricted(caller.received, caller.deadline));
     let found = naming.instances_at(&unrestricted, |key| addresses.contains(key), FOUND_MAX)?;
     if found.len() == FOUND_MAX {
         return Err(Refusal::Text("there are too many instances at these addresses: name a service".to_owned()).into());
     }
     let (mut services, mut missing, writable) =
-        (BTreeMap::<_, Vec<_>>::new(), addresses.clone(), naming.visible(caller));
+        (Services::new(), addresses.clone(), naming.visible(caller));
     for (service, instance) in found {
         if writable.contains(&service) || caller.context.caller.allows(READ, Resource::Service(&service)) {
             naming.check_write(caller, Resource::Service(&service))?;
@@ -182,19 +202,16 @@ fn in_all_services(admin: &Admin, caller: &Caller, addresses: &BTreeSet<Instance
     if let Some(address) = missing.first() {
         return Err(Error::NotFound(format!("there is no instance at {address}")).into());
     }
-    Ok(services
-        .into_iter()
-        .map(|(service, addresses)| Drain { service, addresses })
-        .collect())
+    Ok(services)
 }
 
 /// Leaves out the instances that are disabled already, so that a repeated request only goes on waiting.
-async fn disable(admin: &Admin, caller: &Caller, drain: &Drain) -> Result<(), Failure> {
-    let list = admin.naming.snapshot(caller, &drain.service)?;
+async fn disable(admin: &Admin, caller: &Caller, service: &ServiceKey, addresses: &[InstanceKey]) -> Result<(), Failure> {
+    let list = admin.naming.snapshot(caller, service)?;
     let enabled = list
         .instances
         .iter()
-        .filter(|it| it.enabled && drain.addresses.contains(&it.key));
+        .filter(|it| muster_naming::withheld::as_stored(it).enabled && addresses.contains(&it.key));
     let selection = InstanceSelection {
         kind: None,
         named: Some(enabled.map(|it| (it.kind, it.key.clone())).collect()),
@@ -211,7 +228,7 @@ async fn disable(admin: &Admin, caller: &Caller, drain: &Drain) -> Result<(), Fa
     };
     admin
         .naming
-        .edit_selected(&context, &drain.service, &selection, &edit)
+        .edit_selected(&context, service, &selection, &edit)
         .await?;
     Ok(())
 }
@@ -229,24 +246,20 @@ fn turn(admin: &Admin, caller: &Caller, drained: Resource<'_>) -> Result<Permit,
     permit.map_err(|_| unavailable("too many drains are waiting"))
 }
 
-async fn judge(
-    admin: &Admin,
-    caller: &Caller,
-    drains: &[Drain],
-    overrides: Overrides,
-    timeout: Duration,
-) -> Result<Verdict, Failure> {
-    let waiting = wait(
-        &admin.operations,
-        &*admin.sites,
-        drains,
-        overrides,
-        caller.received + timeout,
-    );
+async fn judge(admin: &Admin, caller: &Caller, services: Services, terms: &Terms) -> Result<Verdict, Failure> {
+    let drain = |(service, addresses)| Drain {
+        service,
+        addresses,
+        caller_cache: terms.caller_cache,
+    };
+    let drains: Vec<_> = services.into_iter().map(drain).collect();
+    let give_up = caller.received + terms.timeout;
+    let waiting = wait(&admin.operations, &*admin.sites, &drains, terms.overrides, give_up);
     let mut verdict = tokio::select! {
         verdict = Box::pin(waiting) => verdict?,
         () = admin.server.stopping.begun() => return Err(unavailable("the node is stopping: send the request to another one")),
     };
+    verdict.caller_cache = terms.caller_cache.map(|cache| cache.as_secs());
     // The caller may have lost a permission while it has waited.
     let mut context = caller.context.clone();
     admin.naming.renew_rights(&mut context);

@@ -54,9 +54,9 @@ async fn list(
         of_members.for_each(|told| told.subscribers.values_mut().for_each(leave_out_details));
     }
     let mut members = released::told(&told);
-    let drain = Drain { service, addresses };
+    let drain = Drain { service, addresses, caller_cache: None };
     if !drain.addresses.is_empty() {
-        released::add_pollers(
+        released::add_blockers(
             &mut members,
             &drain.verdict(&admin.operations, None, Overrides::default()).await?,
         );

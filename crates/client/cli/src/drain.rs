@@ -24,6 +24,7 @@ pub(crate) async fn run(
     targets: Targets,
     patience: Duration,
     overrides: Overrides,
+    caller_cache: Option<Duration>,
     connection: &Connection,
     client: &Client,
     output: &mut Output,
@@ -32,6 +33,9 @@ pub(crate) async fn run(
     for place in 0..selected.len() {
         let drain = disable(&mut selected[place], client, output).await;
         drains.extend(drain.with_context(|| unfinished(selected[place..].iter().map(|it| &it.service)))?);
+    }
+    if let Some(cache) = caller_cache {
+        drains = drains.into_iter().map(|it| it.with_caller_cache(cache)).collect();
     }
     let verdict = wait(&mut drains, overrides, client, Instant::now() + patience).await?;
     let addresses: BTreeSet<_> = selected

@@ -92,19 +92,24 @@ pub enum InstanceCommand {
         /// The host, or host:port
         host: String,
     },
-    /// Disable instances, and wait until every subscriber knows, so that they can be stopped
+    /// Disable instances, and wait until no caller uses them, so that they can be stopped
     Drain {
         #[command(flatten)]
         targets: Targets,
         /// How long to wait, in seconds
         #[arg(long, default_value_t = 120)]
         timeout: u64,
-        /// Succeed although another site cannot confirm, for example because it is lost. It first gets up to 45 s
+        /// Succeed although another site cannot confirm, for example because it is lost. It first gets up to 45 s, and the
+        /// time of --caller-cache
         #[arg(long)]
         ignore_sites: bool,
         /// Succeed although a member is down. Its clients first get 32 s to turn to another one
         #[arg(long)]
         ignore_members: bool,
+        /// How long the load balancers of callers cache a list, in seconds, or 0 if they do not [default: the servers' setting
+        /// `drains.caller_cache_ms`, which is 35 s as in Spring Cloud]
+        #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(..=600))]
+        caller_cache: Option<u64>,
     },
     #[command(flatten)]
     Edit(EditCommand),
@@ -200,6 +205,7 @@ pub(crate) async fn run(
             timeout,
             ignore_sites,
             ignore_members,
+            caller_cache,
         } => {
             let overrides = muster_sdk::drains::Overrides {
                 ignore_members,
@@ -209,6 +215,7 @@ pub(crate) async fn run(
                 targets,
                 Duration::from_secs(timeout),
                 overrides,
+                caller_cache.map(Duration::from_secs),
                 connection,
                 client,
                 output,

@@ -20,6 +20,7 @@ pub struct Drain {
     client: Client,
     service: ServiceKey,
     addresses: Vec<InstanceKey>,
+    caller_cache_s: Option<u64>,
     /// For servers up to version 0.3.0, which give no verdict.
     confirmations: Confirmations,
 }
@@ -36,18 +37,28 @@ impl Client {
             client: self.clone(),
             service: service.clone(),
             addresses: addresses.to_vec(),
+            caller_cache_s: None,
             confirmations,
         })
     }
 }
 
 impl Drain {
+    /// Sets how long the load balancers of callers cache a list, in place of the servers' setting `drains.caller_cache_ms`. The time is
+    /// rounded up to seconds. With it, [`verdict`](Self::verdict) fails at a server before version 0.5.0.
+    #[must_use]
+    pub fn with_caller_cache(mut self, cache: Duration) -> Self {
+        self.caller_cache_s = Some(cache.as_secs().saturating_add(u64::from(cache.subsec_nanos() > 0)));
+        self
+    }
+
     /// Returns the verdict. With `waits`, it first waits up to a second for the instances to become safe.
     ///
     /// If no server answers, that is a blocker, too: the drain goes on when one is back.
     ///
     /// # Errors
-    /// [`Error::Refused`] with a status of 4xx, which a retry would not change.
+    /// [`Error::Refused`] with a status of 4xx, which a retry would not change. [`Error::BadAnswer`] if the server does not
+    /// know [`with_caller_cache`](Self::with_caller_cache).
     pub async fn verdict(&mut self, overrides: Overrides, waits: bool) -> Result<Verdict, Error> {
         let wait = if waits { STEP } else { Duration::ZERO };
         let answer = match self.ask(overrides, wait).await {
@@ -61,6 +72,11 @@ impl Drain {
                 let blocker = Blocker::new(Kind::Other, Reason::Silent, "", error.to_string());
                 Ok(Verdict::new(0, vec![blocker], Vec::new()))
             }
+            // The server has not waited for that time, so its "safe" would be false.
+            Ok(verdict) if verdict.caller_cache != self.caller_cache_s => Err(Error::BadAnswer {
+                server: "the cluster".to_owned(),
+                reason: "a node before version 0.5.0 cannot wait for the caches of callers".to_owned(),
+            }),
             verdict => verdict,
         }
     }
@@ -73,6 +89,7 @@ impl Drain {
             ("ignoreMembers", overrides.ignore_members.to_string()),
             ("ignoreSites", overrides.ignore_sites.to_string()),
         ]);
+        parameters.extend(self.caller_cache_s.map(|seconds| ("callerCache", seconds.to_string())));
         let (path, timeout) = ("/v3/admin/muster/drain", self.client.timeout + wait);
         let answer = self
             .client

@@ -18,7 +18,7 @@ const ROWS_MAX: usize = 1_000;
 pub struct Overrides {
     /// only name a member that is down, once its clients have had 32 s to turn to another one
     pub ignore_members: bool,
-    /// only name a site that is silent, or has not confirmed within 45 s
+    /// only name a site that is silent, or has not confirmed within 45 s plus the cache time of callers
     pub ignore_sites: bool,
 }
 
@@ -37,6 +37,9 @@ pub struct Verdict {
     pub unconfirmed: Vec<Blocker>,
     /// The number of rows that these two lists leave out.
     pub omitted: usize,
+    /// Repeats the parameter `callerCache`, which servers before version 0.5.0 ignore.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub caller_cache: Option<u64>,
 }
 
 /// Something that may still send calls to the instances.
@@ -146,6 +149,7 @@ impl Verdict {
             blockers,
             unconfirmed,
             omitted,
+            caller_cache: None,
         }
     }
 

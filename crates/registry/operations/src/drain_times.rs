@@ -7,3 +7,7 @@ use std::time::Duration;
 pub const ANSWER: Duration = Duration::from_millis(500);
 /// Who has lost its connection is back after this time: a subscriber, a site, or the caller of a drain.
 pub const RECONNECT: Duration = Duration::from_secs(10);
+/// A cache is filled a moment after its list was read, and a call starts a moment after its instance was chosen.
+pub(crate) const CACHE_MARGIN: Duration = Duration::from_secs(1);
+/// The longest cache of callers that a setting or a request can name.
+pub const CALLER_CACHE_MAX: Duration = Duration::from_secs(600);

@@ -11,6 +11,7 @@
 
 pub mod ask_members;
 pub mod balance;
+mod caching_callers;
 pub mod change_progress;
 pub mod config_listeners;
 mod drain_facts;

@@ -1,6 +1,7 @@
 //! What a node remembers for operators, and its connection to the other members.
 
 use crate::balance::Balancer;
+use crate::caching_callers::ConfirmationTimes;
 use crate::last_hour::LastHour;
 use crate::latest_edits::LatestEdits;
 use crate::lost_clients::LostClients;
@@ -45,6 +46,8 @@ pub struct Parts {
     pub dns: Option<Arc<dyn Dns>>,
     /// `None` if the node has no gRPC server.
     pub balancer: Option<Arc<Balancer>>,
+    /// How long the load balancers of callers cache a list, unless a drain says otherwise.
+    pub caller_cache: Duration,
 }
 
 /// The state of operations on one node.
@@ -53,6 +56,7 @@ pub struct Operations {
     pub last_hour: LastHour,
     pub lost_clients: LostClients,
     pub parts: Parts,
+    pub(crate) confirmation_times: ConfirmationTimes,
     pub(crate) peer_counts: PeerCountsCache,
 }
 
@@ -64,6 +68,7 @@ impl Operations {
             last_hour: LastHour::default(),
             lost_clients: LostClients::default(),
             parts,
+            confirmation_times: ConfirmationTimes::default(),
             peer_counts: PeerCountsCache::new(PEER_COUNTS_KEPT),
         }
     }

@@ -227,7 +227,7 @@ fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Resul
         // The list first: what a subscriber has acknowledged can then only look older than it is.
         let mut seen = Observation::of_list(operations, service, &addresses)?;
         if query.drain {
-            seen.add_clients(naming, service);
+            seen.add_clients(operations, service, &addresses);
             // From one request, a member of 0.4.0 would conclude that the client does not poll. This makes it wait a whole round.
             seen.facts.has_unknown |= !query.needs_only_last_poll && seen.has_pollers();
             head.drain = Some(seen.facts);
@@ -541,6 +541,7 @@ mod tests {
             polling: Arc::new(NoPolling),
             dns: None,
             balancer: None,
+            caller_cache: Duration::ZERO,
         });
         let told = decode(encode(&local_state(&operations, &bed.naming, &query).unwrap()), &query).unwrap();
         let (told, head) = (told.subscribers, told.head);

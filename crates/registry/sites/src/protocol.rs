@@ -115,6 +115,9 @@ impl Name {
 pub(crate) struct Drain {
     pub(crate) service: Name,
     pub(crate) addresses: BTreeSet<String>,
+    /// How long the callers cache a list, if the drain says so. Sites before version 0.5.0 ignore it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) caller_cache_ms: Option<u64>,
 }
 
 impl Drain {

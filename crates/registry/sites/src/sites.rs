@@ -178,8 +178,7 @@ impl Readers for Sites {
     fn facts<'a>(&'a self, drain: &'a Drain) -> BoxFuture<'a, Vec<SiteFacts>> {
         Box::pin(async move {
             let Some(node) = &self.0 else { return Vec::new() };
-            let addresses: Vec<_> = drain.addresses.iter().map(ToString::to_string).collect();
-            drains::facts(&node.parts, &node.feed.drains, &drain.service, &addresses).await
+            drains::facts(&node.parts, &node.feed.drains, drain).await
         })
     }
 }

@@ -79,6 +79,7 @@ impl Settings {
         wrong.extend(issuers::check(&self.access.issuers, self.access.issuer.as_deref()));
         wrong.extend(self.backup.check(&self.data_dir));
         wrong.extend(self.dns.check());
+        wrong.extend(self.drains.check());
         wrong.extend(self.ldap.check());
         wrong.extend(self.pods.check());
         wrong.extend(self.tls.check());

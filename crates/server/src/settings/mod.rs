@@ -7,6 +7,7 @@
 mod backup;
 mod check;
 mod dns;
+mod drains;
 mod egress;
 mod issuers;
 mod layers;

@@ -2,6 +2,7 @@
 
 use super::backup::BackupSettings;
 use super::dns::DnsSettings;
+use super::drains::DrainsSettings;
 use super::egress::EgressSettings;
 use super::issuers::IssuerSettings;
 use super::layers::Layers;
@@ -40,6 +41,7 @@ fn sections() -> Vec<(&'static str, &'static [&'static str], &'static [Field])> 
         "membership": MembershipSettings,
         "push": PushSettings,
         "naming": NamingSettings,
+        "drains": DrainsSettings,
         "pods": PodsSettings,
         "config_store": ConfigStoreSettings,
         "backup": BackupSettings,

@@ -2,6 +2,7 @@
 
 use super::backup::BackupSettings;
 use super::dns::DnsSettings;
+use super::drains::DrainsSettings;
 use super::egress::EgressSettings;
 use super::issuers::IssuerSettings;
 use super::ldap::LdapSettings;
@@ -98,6 +99,7 @@ section! {
         membership: MembershipSettings = MembershipSettings::default(),
         push: PushSettings = PushSettings::default(),
         naming: NamingSettings = NamingSettings::default(),
+        drains: DrainsSettings = DrainsSettings::default(),
         pods: PodsSettings = PodsSettings::default(),
         config_store: ConfigStoreSettings = ConfigStoreSettings::default(),
         backup: BackupSettings = BackupSettings::default(),

@@ -40,6 +40,7 @@ pub(crate) fn http(input: &[u8]) {
             connections: None,
             dns: None,
             may_have_served: false,
+            caller_cache: std::time::Duration::ZERO,
             balancer: None,
             collector: Some(Arc::new(Collector::new(muster_collector::Config::default()))),
         };

@@ -12,6 +12,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 pub(super) const SERVICE: &str = "shop";
+/// How long Spring Cloud's load balancer caches a list.
+pub(super) const CACHE: Duration = Duration::from_secs(35);
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(super) enum Way {
@@ -29,6 +31,8 @@ pub(super) struct Caller {
     pub(super) way: Way,
     pub(super) address: SocketAddr,
     list: Option<Arc<ServiceSnapshot>>,
+    /// The list that its load balancer uses, and when that expires. `None` if it has no cache.
+    cache: Option<(Option<Arc<ServiceSnapshot>>, Instant)>,
     /// When it next polls or connects.
     due: Instant,
     /// The answer to a poll, and when it arrives.
@@ -44,6 +48,7 @@ impl Caller {
             way,
             address: ([127, 8, site as u8, host], 1_000).into(),
             list: None,
+            cache: None,
             due: Instant::now() + Duration::from_millis(starts_in_ms),
             answer: None,
             was_pushed: false,
@@ -51,8 +56,19 @@ impl Caller {
         }
     }
 
+    /// Gives it the cache of Spring Cloud's load balancer.
+    pub(super) fn with_cache(mut self) -> Self {
+        self.cache = Some((None, self.due));
+        self
+    }
+
+    fn agent(&self) -> &'static str {
+        if self.cache.is_some() { "Nacos-Java-Client" } else { "caller" }
+    }
+
     pub(super) fn uses(&self, port: u16) -> bool {
-        let mut instances = self.list.iter().flat_map(|list| &list.instances);
+        let list = self.cache.as_ref().map_or(&self.list, |(cached, _)| cached);
+        let mut instances = list.iter().flat_map(|list| &list.instances);
         instances.any(|it| it.enabled && it.key.port == port)
     }
 
@@ -90,6 +106,11 @@ impl Caller {
         if let Some((list, _)) = self.answer.take_if(|(_, arrives)| *arrives <= now) {
             self.list = Some(list);
         }
+        if let Some((cached, expires)) = &mut self.cache
+            && (*expires <= now || cached.is_none())
+        {
+            (*cached, *expires) = (self.list.clone(), now + CACHE);
+        }
         let is_dead =
             |(place, node, _): &(Place, Arc<Node>, _)| nodes.get(place).is_none_or(|it| !Arc::ptr_eq(it, node));
         if self.connection.as_ref().is_some_and(is_dead) {
@@ -117,7 +138,7 @@ impl Caller {
             Way::Datagrams { .. } => (self.subscribe(&nodes[&place], &context, Target::Udp(self.address)), 10),
             Way::Polls { seconds } => {
                 let list = naming.snapshot(&context, &service(SERVICE)).expect("it may read all");
-                naming.note_poll(&context, &list, "poller", "");
+                naming.note_poll(&context, &list, self.agent(), "");
                 (list, seconds)
             }
         };
@@ -134,7 +155,7 @@ impl Caller {
             target,
         };
         let info = SubscriptionInfo {
-            agent: "caller".into(),
+            agent: self.agent().into(),
             app: "".into(),
             principal: Principal::clone(&context.caller.principal),
             datagram_bytes_max: usize::MAX,

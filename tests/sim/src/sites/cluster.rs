@@ -167,6 +167,8 @@ impl Clusters {
             polling: Arc::new(Pollers(place.0)),
             dns: None,
             balancer: None,
+            // The drains with such callers name a time.
+            caller_cache: Duration::ZERO,
         }));
         if core.consensus.founding_level().is_none() {
             operations.lost_clients.note_restart(self.clock.now());

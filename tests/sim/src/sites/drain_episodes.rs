@@ -1,6 +1,6 @@
 //! Drains at `east`, with callers at `east` and `west` (G13).
 
-use super::callers::{Caller, SERVICE, Way};
+use super::callers::{CACHE, Caller, SERVICE, Way};
 use super::cluster::{EAST, NORTH, WEST, Weather};
 use super::stage::{PASSWORD, Stage, grant, seconds};
 use anyhow::{Result, ensure};
@@ -52,6 +52,7 @@ impl Stage {
         let drain = Drain {
             service: service(name),
             addresses: vec![key(&format!("east:{port}"))],
+            caller_cache: (name == SERVICE).then_some(CACHE),
         };
         let end = Instant::now() + Duration::from_secs(seconds);
         loop {
@@ -176,7 +177,7 @@ impl Stage {
         self.is_drained_at_once("pay", Weather::Calm).await
     }
 
-    /// "Safe" is never false. Without faults of nodes or networks, it comes within 2 s after the last caller has dropped the instance.
+    /// "Safe" is never false. It comes at most one round of polls and one cache time after the change, or after the end of a fault.
     pub(super) async fn drain_callers(&self, has_faults: bool) -> Result<()> {
         let mut faults = vec![Fault::None, Fault::ConnectionsEnd, Fault::CallerEnds];
         if has_faults {
@@ -246,7 +247,10 @@ impl Stage {
             let ways = quick.into_iter().chain(slow.into_iter().filter(|_| self.below(3) == 0));
             for (host, way) in (1..).zip(ways) {
                 let starts_in_ms = self.below(10_000);
-                all.push(Caller::new(site, way, host, starts_in_ms));
+                let caller = Caller::new(site, way, host, starts_in_ms);
+                // A cache behind polls hides all other callers, so it is rare.
+                let has_cache = host == 1 || way != Way::Connection && self.below(12) == 0;
+                all.push(if has_cache { caller.with_cache() } else { caller });
                 // A second process on the same host.
                 if way == (Way::Polls { seconds: 7 }) && self.below(2) == 0 {
                     all.push(Caller::new(site, way, host, starts_in_ms + self.below(3_000)));
@@ -276,7 +280,7 @@ impl Stage {
         callers
             .borrow_mut()
             .extend((fault == Fault::CallerEnds).then_some(short_lived));
-        sleep(Duration::from_millis(32_000 + self.below(10_000))).await;
+        sleep(CACHE + Duration::from_millis(32_000 + self.below(10_000))).await;
         ensure!(
             callers.borrow().iter().all(|it| it.uses(port)),
             "not all callers have the instance"
@@ -309,7 +313,7 @@ impl Stage {
                     .filter(|it| it.site == EAST)
                     .for_each(|it| it.disconnect(self));
             }
-            let verdict = self.wait(SERVICE, port, Overrides::default(), 120).await?;
+            let verdict = self.wait(SERVICE, port, Overrides::default(), 180).await?;
             ensure!(verdict.safe_to_stop, "it does not end: {verdict:?}");
             let users: Vec<_> = callers
                 .borrow()
@@ -322,20 +326,15 @@ impl Stage {
         };
         let (healed, drained) = tokio::join!(striking, draining);
         let (begun, safe, verdict) = drained?;
-        let known = match fault {
-            Fault::None | Fault::ConnectionsEnd => used_at.get(),
-            // Its next poll is overdue.
-            Fault::CallerEnds => begun + Duration::from_millis(15_500),
-            // A member that has come back withdraws the instance late, and the slowest caller asks every 30 s.
-            Fault::InnerCut(_) | Fault::Cut => healed + Duration::from_secs(10 + 32),
-            Fault::Restart(_) | Fault::LostDatagrams => healed.max(begun) + Duration::from_secs(32),
+        let calm = match fault {
+            Fault::None | Fault::ConnectionsEnd | Fault::CallerEnds => begun,
+            // A member that has come back withdraws the instance late.
+            Fault::InnerCut(_) | Fault::Cut => healed + Duration::from_secs(10),
+            Fault::Restart(_) | Fault::LostDatagrams => healed.max(begun),
         };
-        let late = safe.saturating_duration_since(known.max(used_at.get()));
+        let late = safe.saturating_duration_since(calm + Duration::from_secs(32) + CACHE);
         tracing::info!(?fault, took = ?(safe - begun), after_last_use = ?(safe - used_at.get()), "drained");
-        ensure!(
-            late <= Duration::from_secs(2),
-            "it is safe {late:?} after that could be known: {verdict:?}"
-        );
+        ensure!(late <= Duration::from_secs(3), "it is safe {late:?} late: {verdict:?}");
         if let Some(ended) = ended {
             let is_named = verdict
                 .unconfirmed

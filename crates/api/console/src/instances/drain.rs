@@ -49,7 +49,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
             total: instances.len(),
         });
         let addresses = addresses.into_iter().collect();
-        drains.push(Drain { service, addresses });
+        drains.push(Drain { service, addresses, caller_cache: None });
     }
     let at_once = call.context.received;
     let mut verdict = wait(&call.operations, &*call.sites, &drains, Overrides::default(), at_once).await?;
@@ -168,7 +168,8 @@ fn reason(texts: Texts, blocker: &Blocker) -> &str {
         (_, Reason::ClientsLost) => texts.clients_lost(),
         (_, Reason::ClientsMoving) => texts.clients_moving(),
         (_, Reason::ClientsUnknown) => texts.clients_unknown(),
-        (_, Reason::Cached) => texts.answer_cached(),
+        (Kind::Dns, Reason::Cached) => texts.answer_cached(),
+        (_, Reason::Cached) => texts.list_cached(),
         (_, Reason::NotConfirmed) => texts.not_confirmed(),
         (_, Reason::NotAsked) => texts.not_asked_again(),
         (_, Reason::Left) => texts.has_left(),

@@ -33,6 +33,7 @@ texts! {
     clients_moving "It has just asked subscribers to move." "该节点刚要求订阅者迁移。"
     clients_unknown "It has not recorded all its clients, because it runs an older version or has too many." "该节点版本较旧或客户端过多，未能记录全部客户端。"
     answer_cached "Resolvers may have cached its DNS answer." "解析器可能仍缓存着它的 DNS 应答。"
+    list_cached "It may still use the old list from its own cache." "它可能仍在使用自己缓存的旧列表。"
     not_asked_again "It polls, and learns of the change only when it asks again." "它通过轮询获取列表，再次查询时才会得知变更。"
     has_left "It has left without confirming. If it still runs, it may use its old list." "它未确认就已离开。如果仍在运行，可能还在使用旧列表。"
     site_unconfirmed "This site has not confirmed. Its clients may still use the instance." "该站点尚未确认，其客户端可能仍在使用此实例。"

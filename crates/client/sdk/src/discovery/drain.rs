@@ -14,6 +14,10 @@ use tokio::time::{Instant, sleep, timeout};
 
 /// The default of `NamingBuilder::drain_wait`.
 const WAIT: Duration = Duration::from_secs(15);
+/// The longest wait for a blocker that names its end, as long as that of `muster instance drain`.
+const WAIT_MAX: Duration = Duration::from_secs(120);
+/// The time for the verdict that follows the end of the last blocker.
+const LAST_VERDICT: Duration = Duration::from_secs(3);
 
 /// The result of a drain: whether the subscribers have confirmed that they no longer list the instance.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,7 +43,8 @@ impl Registration {
     /// First it disables the instances. Then it waits until all subscribers have a list without them, as `muster instance drain` does:
     ///
     /// - With muster, the wait usually takes milliseconds.
-    /// - Clients that poll need up to 32 s, and so do all clients shortly after a node was restarted or removed.
+    /// - Clients that poll need 32 s, and so do all clients shortly after a node was restarted or removed.
+    /// - Callers in Java need 36 s more, because Spring Cloud's load balancer caches the list.
     /// - Other servers, such as Nacos, do not report confirmations, so the wait always takes 15 s.
     ///
     /// [`NamingBuilder::drain_wait`](crate::NamingBuilder::drain_wait) changes how long this function waits.
@@ -101,18 +106,21 @@ impl Registration {
     }
 }
 
-/// Returns how long to wait for these blockers. `own` is what the program says.
-fn patience(own: Option<Duration>, blockers: &[Blocker]) -> Duration {
-    let needs_time = |it: &Blocker| it.ends_in_ms.is_some() || matches!(it.kind, Kind::Poller | Kind::Site);
-    own.unwrap_or(if blockers.iter().any(needs_time) {
-        PATIENCE
-    } else {
-        WAIT
-    })
+/// Returns how long to wait in all for these blockers, which remain after `elapsed`. `own` is what the program says.
+fn patience(own: Option<Duration>, blockers: &[Blocker], elapsed: Duration) -> Duration {
+    if let Some(own) = own {
+        return own;
+    }
+    let needed = |blocker: &Blocker| match (blocker.ends_in_ms, blocker.kind) {
+        (Some(ms), _) => (elapsed + Duration::from_millis(ms) + LAST_VERDICT).clamp(PATIENCE, WAIT_MAX),
+        (None, Kind::Poller | Kind::Site) => PATIENCE,
+        (None, _) => WAIT,
+    };
+    blockers.iter().map(needed).max().unwrap_or(WAIT)
 }
 
 async fn confirmed_within(mut drain: Drain, own: Option<Duration>) -> Drained {
-    let (begun, mut wait) = (Instant::now(), patience(own, &[]));
+    let (begun, mut wait) = (Instant::now(), patience(own, &[], Duration::ZERO));
     let mut missing = Vec::new();
     // The first request does not wait, so that even a short `drain_wait` tells what is missing.
     let mut answer = Ok(drain.verdict(Overrides::default(), false).await);
@@ -123,7 +131,7 @@ async fn confirmed_within(mut drain: Drain, own: Option<Duration>) -> Drained {
                 return Drained::Confirmed { subscribers };
             }
             Ok(verdict) => {
-                wait = wait.max(patience(own, &verdict.blockers));
+                wait = wait.max(patience(own, &verdict.blockers, begun.elapsed()));
                 missing = verdict.blockers.iter().map(ToString::to_string).collect();
             }
             // The instance must go on serving, because subscribers may not have its change yet.
@@ -151,9 +159,19 @@ mod tests {
     fn a_drain_waits_longer_for_clients_that_poll_unless_the_program_says_how_long() {
         let seconds = |own: Option<u64>, kind| {
             let blocker = Blocker::new(kind, Reason::NotConfirmed, "", String::new());
-            patience(own.map(Duration::from_secs), &[blocker]).as_secs()
+            patience(own.map(Duration::from_secs), &[blocker], Duration::ZERO).as_secs()
         };
         let all = [(None, Kind::Subscriber), (None, Kind::Poller), (Some(5), Kind::Poller)];
         assert_eq!(all.map(|(own, kind)| seconds(own, kind)), [15, 45, 5]);
+    }
+
+    #[test]
+    fn a_drain_waits_for_the_end_that_a_blocker_names_but_not_for_ever() {
+        let seconds = |ends_in_s: u64| {
+            let mut blocker = Blocker::new(Kind::Poller, Reason::Cached, "", String::new());
+            blocker.ends_in_ms = Some(ends_in_s * 1_000);
+            patience(None, &[blocker], Duration::from_secs(10)).as_secs()
+        };
+        assert_eq!([1, 58, 600].map(seconds), [45, 71, 120]);
     }
 }

@@ -45,24 +45,9 @@ impl Record<'_> {
             .unwrap_or(self.client.seen_ms_ago)
     }
 
-    /// What stays the same when a client connects again.
-    fn program(&self) -> (&str, &str, &str) {
-        let DrainClient {
-            address, agent, app, ..
-        } = self.client;
-        (address.rsplit_once(':').map_or(address, |(host, _)| host), agent, app)
-    }
-
     fn awaited(&self, kind: Kind, reason: Reason, text: String, ms: Option<u64>) -> Standing {
-        let DrainClient {
-            address, agent, app, ..
-        } = self.client;
-        let mut blocker = Blocker::new(kind, reason, address, text);
-        blocker.detail = match (agent.as_str(), app.as_str()) {
-            ("", "") => None,
-            (agent, "") => Some(agent.to_owned()),
-            (agent, app) => Some(format!("{agent}, app {app}")),
-        };
+        let mut blocker = Blocker::new(kind, reason, &self.client.address, text);
+        blocker.detail = detail(self.client);
         Standing::Awaited(blocker, ms)
     }
 
@@ -75,27 +60,64 @@ impl Record<'_> {
     }
 }
 
+/// What stays the same when a client connects again: its host, its user agent and its application.
+pub(super) fn program(client: &DrainClient) -> (&str, &str, &str) {
+    let host = client.address.rsplit_once(':').map_or(&*client.address, |(host, _)| host);
+    (host, &client.agent, &client.app)
+}
+
+/// What a client says about itself.
+pub(super) fn detail(client: &DrainClient) -> Option<String> {
+    match (client.agent.as_str(), client.app.as_str()) {
+        ("", "") => None,
+        (agent, "") => Some(agent.to_owned()),
+        (agent, app) => Some(format!("{agent}, app {app}")),
+    }
+}
+
+fn records<'a>(members: &[(MemberId, &'a DrainFacts)], kind: ClientKind) -> Vec<Record<'a>> {
+    let mut records = Vec::new();
+    for &(member, facts) in members {
+        let of_kind = facts.clients.iter().filter(|client| client.kind() == kind);
+        records.extend(of_kind.map(|client| Record { member, facts, client }));
+    }
+    records
+}
+
 /// Leaves out the connected subscribers that have confirmed, because the members count those.
 pub(super) fn standings(members: &[(MemberId, &DrainFacts)], times: Times) -> Vec<Standing> {
-    let (mut connected, mut left) = (Vec::new(), Vec::new());
-    let (mut subscribers, mut pollers) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
-    for &(member, facts) in members {
-        for client in &facts.clients {
-            let (record, key) = (Record { member, facts, client }, (&client.address, &client.clusters));
-            match client.kind() {
-                ClientKind::Connected => connected.push(record),
-                ClientKind::Left => left.push(record),
-                ClientKind::Datagrams => subscribers.entry(key).or_default().push(record),
-                ClientKind::Polls => pollers.entry((key, &client.agent)).or_default().push(record),
-            }
-        }
-    }
-    let mut all = departed(&left, &connected, times);
+    let connected = records(members, ClientKind::Connected);
+    let mut all = departed(&records(members, ClientKind::Left), &connected, times);
     let silent = connected.iter().filter(|it| !it.client.has_acked);
     all.extend(silent.map(|it| it.not_confirmed(None)));
+
+    let mut subscribers = BTreeMap::<_, Vec<_>>::new();
+    for record in records(members, ClientKind::Datagrams) {
+        let key = (&record.client.address, &record.client.clusters);
+        subscribers.entry(key).or_default().push(record);
+    }
     all.extend(subscribers.values().map(|records| subscriber(records, times)));
-    all.extend(pollers.values().filter_map(|records| poller(records, times)));
+    all.extend(last_polls(members, times).iter().map(|last| poller(last, times)));
     all
+}
+
+/// The clients that only poll, and that the drain waits for.
+pub(super) fn pollers<'a>(members: &[(MemberId, &'a DrainFacts)], times: Times) -> Vec<&'a DrainClient> {
+    last_polls(members, times).iter().map(|it| it.client).collect()
+}
+
+/// For each of the [`pollers`], the record of the member that it has asked last.
+fn last_polls<'a>(members: &[(MemberId, &'a DrainFacts)], times: Times) -> Vec<Record<'a>> {
+    let mut by_client = BTreeMap::<_, Vec<_>>::new();
+    for record in records(members, ClientKind::Polls) {
+        let key = (&record.client.address, &record.client.clusters, &record.client.agent);
+        by_client.entry(key).or_default().push(record);
+    }
+    let last_poll = |records: Vec<Record<'a>>| {
+        let last = *records.iter().min_by_key(|it| it.asked_ago())?;
+        is_polling(&records, last.asked_ago(), times).then_some(last)
+    };
+    by_client.into_values().filter_map(last_poll).collect()
 }
 
 /// The subscribers that have lost their connections during the drain. Each new subscription of the same program stands for one of them.
@@ -104,11 +126,11 @@ fn departed(left: &[Record<'_>], connected: &[Record<'_>], times: Times) -> Vec<
     let mut returned = BTreeMap::<_, usize>::new();
     let timed = connected.iter().filter(|it| !it.client.asked_ms_ago.is_empty());
     for record in timed.filter(|it| is_during(it.asked_ago())) {
-        *returned.entry(record.program()).or_default() += 1;
+        *returned.entry(program(record.client)).or_default() += 1;
     }
     let mut missing = Vec::new();
     for record in left.iter().filter(|it| is_during(it.client.seen_ms_ago)) {
-        match returned.get_mut(&record.program()) {
+        match returned.get_mut(&program(record.client)) {
             Some(count @ 1..) => *count -= 1,
             _ => {
                 let text = format!("subscriber {} has left without confirming", record.client.address);
@@ -192,24 +214,20 @@ fn overdue_after(interval_ms: u64) -> u64 {
     interval_ms.saturating_add(interval_ms / 2 + ANSWER_MS)
 }
 
-/// The clients at one address that only poll. `None` if the drain need not wait for them.
+/// The clients at one address that only poll.
 ///
 /// Any number of processes can share an address, and their requests look alike. So no request confirms anything, and the drain waits
 /// until even the slowest process must have asked again.
-fn poller(records: &[Record<'_>], times: Times) -> Option<Standing> {
-    let latest = records.iter().min_by_key(|it| it.asked_ago())?;
-    if !is_polling(records, latest.asked_ago(), times) {
-        return None;
-    }
+fn poller(latest: &Record<'_>, times: Times) -> Standing {
     let round_ends_in = POLL_MS.saturating_sub(times.changed_ago);
     let has_asked_again = latest.asked_ago() < times.changed_ago;
     let text = match (round_ends_in, has_asked_again) {
-        (0, true) => return Some(Standing::Confirmed(1)),
+        (0, true) => return Standing::Confirmed(1),
         (0, false) => "polls, and has not asked again",
         _ => "polls, and its processes may not all have asked again",
     };
     let text = format!("client {} {text}", latest.client.address);
-    Some(latest.awaited(Kind::Poller, Reason::NotAsked, text, Some(round_ends_in)))
+    latest.awaited(Kind::Poller, Reason::NotAsked, text, Some(round_ends_in))
 }
 
 /// Whether a client asks repeatedly, and had not stopped before the drain. `last_ago` is its last request at any member.

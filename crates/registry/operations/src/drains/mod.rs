@@ -3,6 +3,7 @@
 //! A drain has no state. Each member always knows when an address has left its lists, and which lists its clients have got. So any
 //! node can give the verdict at any time: it collects the facts of all members and sites, and passes them to a pure function.
 
+mod caches;
 mod clients;
 pub mod released;
 #[cfg(test)]
@@ -32,6 +33,8 @@ const SERVICES_AT_ONCE: usize = 16;
 pub struct Drain {
     pub service: ServiceKey,
     pub addresses: Vec<InstanceKey>,
+    /// How long the load balancers of the service's callers cache a list. `None`: as the settings say.
+    pub caller_cache: Option<Duration>,
 }
 
 /// The other sites that read this cluster.
@@ -76,7 +79,12 @@ impl Drain {
             Some(sites) => sites.facts(self).await,
             None => Vec::new(),
         };
-        let mut verdict = verdict::verdict(&Facts { members, sites }, overrides);
+        let facts = Facts {
+            members,
+            sites,
+            caller_cache: self.caller_cache.unwrap_or(operations.parts.caller_cache),
+        };
+        let mut verdict = verdict::verdict(&facts, overrides);
         verdict.unconfirmed.extend(is_linked.then(|| {
             let text = "the subscribers at the linked Nacos were not asked".to_owned();
             Blocker::new(Kind::Nacos, Reason::ClientsUnknown, "Nacos", text)

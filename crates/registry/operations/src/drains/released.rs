@@ -47,10 +47,12 @@ pub fn told(members: &Members) -> Vec<MemberSubscribers> {
     members.iter().map(member).collect()
 }
 
-/// Lets a released command wait for the clients that poll, as it waits for those of Eureka.
-pub fn add_pollers(members: &mut [MemberSubscribers], verdict: &Verdict) {
+/// Lets a released command wait for what it does not know: for clients that poll as for those of Eureka, and for the caches of load
+/// balancers as for those of DNS.
+pub fn add_blockers(members: &mut [MemberSubscribers], verdict: &Verdict) {
     if let Some(member) = members.iter_mut().find(|it| it.error.is_none()) {
         member.polled |= verdict.blockers.iter().any(|it| it.kind == drains::Kind::Poller);
+        member.shows |= verdict.blockers.iter().any(|it| it.reason == drains::Reason::Cached);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::verdict::{Facts, Silence, verdict};
 use super::{SiteFacts, SiteState, released};
-use crate::proto::{DrainClient, DrainClientKind as ClientKind, DrainFacts};
+use crate::proto::{CachingCaller, DrainCaches, DrainClient, DrainClientKind as ClientKind, DrainFacts};
 use crate::subscribers::MemberSubscriptions;
 use muster_admin_model::drains::{Kind, Overrides, Reason, Verdict, WATCH_APP};
 use muster_model::MemberId;
@@ -18,6 +18,7 @@ fn member(withdrawn_ms_ago: u64, clients: &[DrainClient]) -> DrainFacts {
         withdrawn_ms_ago: Some(withdrawn_ms_ago),
         poll_every_ms: 10_000,
         clients: clients.to_vec(),
+        caches: Some(DrainCaches::default()),
         ..DrainFacts::default()
     }
 }
@@ -55,6 +56,7 @@ fn facts(members: &[DrainFacts]) -> Facts {
     Facts {
         members: (1..).map(MemberId).zip(members.iter().cloned().map(Ok)).collect(),
         sites: Vec::new(),
+        caller_cache: Duration::ZERO,
     }
 }
 
@@ -267,4 +269,86 @@ fn a_site_that_has_not_confirmed_is_only_named_on_request() {
     assert_eq!(with(SiteState::Waiting, 44, IGNORING), (false, 0));
     assert_eq!(with(SiteState::Left, 0, Overrides::default()), (true, 1));
     assert_eq!(with(SiteState::Confirmed, 0, Overrides::default()), (true, 0));
+}
+
+/// When the last blocker ends, if callers cache a list for 35 s.
+fn with_caches(members: &[DrainFacts]) -> Option<u64> {
+    let facts = Facts {
+        caller_cache: Duration::from_secs(35),
+        ..facts(members)
+    };
+    let verdict = verdict(&facts, Overrides::default());
+    waits(&verdict).iter().map(|(.., ends_in)| ends_in.unwrap()).max()
+}
+
+/// A member that has withdrawn the instances 20 s ago, with one caller that has a cache.
+fn caching(confirmed_ms_ago: Option<u64>, is_new: bool) -> DrainFacts {
+    let caller = CachingCaller {
+        client: Some(client(ClientKind::Connected, "h:2", &[0])),
+        confirmed_ms_ago,
+        is_new,
+        subscribed_ms_ago: 5_000,
+    };
+    DrainFacts {
+        caches: Some(DrainCaches { callers: vec![caller] }),
+        ..member(20_000, &[])
+    }
+}
+
+#[test]
+fn the_cache_of_a_subscriber_counts_from_its_confirmation_or_from_the_end_of_a_round() {
+    let ends = [Some(19_000), Some(35_999), Some(36_000), None].map(|confirmed| with_caches(&[caching(confirmed, false)]));
+    assert_eq!(ends, [Some(17_000), Some(1), None, Some(48_000)]);
+    let without_caches = judge(&[caching(None, false)]);
+    assert!(without_caches.safe_to_stop);
+}
+
+#[test]
+fn the_cache_of_a_new_subscriber_counts_only_if_it_may_have_had_another_connection() {
+    let left = |address| member(20_000, &[client(ClientKind::Left, address, &[21_000])]);
+    let restarted = |lost_ms_ago| DrainFacts {
+        lost_ms_ago: Some(lost_ms_ago),
+        ..member(20_000, &[])
+    };
+    for (case, other_member, ends) in [
+        ("it has just started", member(20_000, &[]), None),
+        ("another program has left", left("other:1"), None),
+        ("it has left another member", left("h:1"), Some(31_000)),
+        ("a member has lost its clients", restarted(37_000), Some(31_000)),
+        ("that was too long before", restarted(37_001), None),
+    ] {
+        assert_eq!(with_caches(&[caching(Some(5_000), true), other_member]), ends, "{case}");
+    }
+}
+
+#[test]
+fn the_cache_of_a_client_that_polls_counts_from_the_end_of_a_round() {
+    let eureka = |lost_ms_ago| DrainFacts {
+        eureka_lag_ms: Some(1_000),
+        lost_ms_ago,
+        ..member(60_000, &[])
+    };
+    assert_eq!(with_caches(&[eureka(None)]), Some(9_000));
+    assert_eq!(with_caches(&[eureka(Some(40_000))]), Some(29_000), "the lost member may have lagged");
+    let polling = |agent: &str| {
+        let agent = agent.to_owned();
+        member(60_000, &[DrainClient { agent, ..poller(1_000, 90_000) }])
+    };
+    assert_eq!(with_caches(&[polling("Java/17")]), Some(8_000));
+    assert_eq!(with_caches(&[polling("python")]), None);
+}
+
+#[test]
+fn all_clients_of_a_member_that_tells_nothing_about_caches_count_as_having_one() {
+    let older = |confirmed| DrainFacts {
+        caches: None,
+        confirmed,
+        ..member(60_000, &[])
+    };
+    assert_eq!([0, 1].map(|confirmed| with_caches(&[older(confirmed)])), [None, Some(8_000)]);
+    let overflowed = DrainFacts {
+        has_unknown: true,
+        ..member(60_000, &[])
+    };
+    assert_eq!(with_caches(&[overflowed]), Some(8_000));
 }

@@ -1,7 +1,8 @@
 //! Turns the facts of members and sites into a verdict. Pure. All times are milliseconds before or after the moment of the facts.
 
+use super::caches;
 use super::clients::{self, POLL_MS, Standing, Times};
-use crate::drain_times::RECONNECT;
+use crate::drain_times::{CACHE_MARGIN, RECONNECT};
 use crate::proto::DrainFacts;
 use muster_admin_model::drains::{Blocker, Kind, Overrides, PATIENCE, Reason, Verdict};
 use muster_model::MemberId;
@@ -11,6 +12,8 @@ use std::time::Duration;
 pub(super) struct Facts {
     pub(super) members: BTreeMap<MemberId, Result<DrainFacts, Silence>>,
     pub(super) sites: Vec<SiteFacts>,
+    /// How long the load balancers of callers cache a list. Zero if they do not.
+    pub(super) caller_cache: Duration,
 }
 
 /// A member that has not answered.
@@ -65,6 +68,10 @@ pub(super) fn verdict(facts: &Facts, overrides: Overrides) -> Verdict {
         changed_ago: withdrawals.min().unwrap_or(u64::MAX),
         lost_ago: losses.min(),
     };
+    let cache = match facts.caller_cache {
+        Duration::ZERO => Duration::ZERO,
+        cache => cache + CACHE_MARGIN,
+    };
     let mut found = Findings::default();
     for (id, member) in &facts.members {
         match member {
@@ -73,7 +80,7 @@ pub(super) fn verdict(facts: &Facts, overrides: Overrides) -> Verdict {
         }
     }
     for site in &facts.sites {
-        found.site(site, overrides.ignore_sites);
+        found.site(site, overrides.ignore_sites, cache);
     }
     let mut confirmed = answers.iter().map(|(_, it)| it.confirmed as usize).sum();
     for standing in clients::standings(&answers, times) {
@@ -82,6 +89,8 @@ pub(super) fn verdict(facts: &Facts, overrides: Overrides) -> Verdict {
             Standing::Awaited(blocker, ms) => found.wait_then_name(blocker, ms),
         }
     }
+    let cached = caches::blockers(&answers, times, cache.as_millis() as u64);
+    found.blockers.extend(cached);
     Verdict::new(confirmed, found.blockers, found.unconfirmed)
 }
 
@@ -148,10 +157,11 @@ impl Findings {
         self.wait_then_name(blocker, down_ms.map(|ms| POLL_MS.saturating_sub(ms)));
     }
 
-    fn site(&mut self, site: &SiteFacts, is_ignored: bool) {
+    fn site(&mut self, site: &SiteFacts, is_ignored: bool, cache: Duration) {
         let (reason, text, patience) = match site.state {
             SiteState::Confirmed => return,
-            SiteState::Waiting => (Reason::NotConfirmed, "has not confirmed", PATIENCE),
+            // The site waits for the caches of its own callers.
+            SiteState::Waiting => (Reason::NotConfirmed, "has not confirmed", PATIENCE + cache),
             SiteState::Silent => (
                 Reason::Silent,
                 "has not confirmed, because it has stopped reading",

@@ -199,9 +199,9 @@ pub(crate) fn report(parts: &Parts, drains: &Mutex<Drains>, drain: &Drain) -> Op
 pub(crate) async fn facts(
     parts: &Parts,
     drains: &Mutex<Drains>,
-    service: &ServiceKey,
-    addresses: &[String],
+    asked: &muster_operations::drains::Drain,
 ) -> Vec<SiteFacts> {
+    let (service, addresses) = (&asked.service, &asked.addresses);
     let mut readers = readers::all(parts);
     readers.retain(|(_, reader)| reader.may_have(parts, Resource::Service(service)));
     if readers.is_empty() || addresses.is_empty() {
@@ -209,7 +209,8 @@ pub(crate) async fn facts(
     }
     let drain = Drain {
         service: Name::of(service),
-        addresses: addresses.iter().cloned().collect(),
+        addresses: addresses.iter().map(ToString::to_string).collect(),
+        caller_cache_ms: asked.caller_cache.map(|cache| cache.as_millis() as u64),
     };
     let (own, request) = (report(parts, drains, &drain), PeerRequest::Drain(drain));
     let others = parts
@@ -246,6 +247,7 @@ mod tests {
         Drain {
             service: Name::of(&service("a")),
             addresses: [address].into(),
+            caller_cache_ms: None,
         }
     }
 

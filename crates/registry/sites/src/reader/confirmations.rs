@@ -6,8 +6,10 @@ use crate::protocol::{DRAINS_MAX, Drain};
 use futures_util::future::join_all;
 use muster_admin_model::drains::{Overrides, Verdict};
 use muster_admin_model::sites::SiteDrain;
+use muster_operations::drain_times::CALLER_CACHE_MAX;
 use muster_operations::selection::address;
 use muster_operations::{Operations, drains};
+use std::time::Duration;
 
 /// The results and the notes for the next request, by the ids of the drains. A drain that still waits has no result.
 #[derive(Default)]
@@ -46,6 +48,7 @@ async fn verdict(parts: &Parts, site: &Site, operations: &Operations, drain: &Dr
     let listed = parts.naming.snapshot(&parts.context(), &service).ok()?;
     let mut addresses: Vec<_> = drain.addresses.iter().filter_map(|it| address(it)).collect();
     addresses.retain(|address| listed.instances.binary_search_by(|it| it.key.cmp(address)).is_err());
-    let drain = drains::Drain { service, addresses };
+    let caller_cache = drain.caller_cache_ms.map(|ms| Duration::from_millis(ms).min(CALLER_CACHE_MAX));
+    let drain = drains::Drain { service, addresses, caller_cache };
     drain.verdict(operations, None, Overrides::default()).await.ok()
 }
