@@ -1,6 +1,6 @@
 //! The admin API and the console say when an instance can be stopped.
 
-use super::eureka::ask;
+use super::eureka::{self, ask};
 use super::eureka_servers::eventually;
 use super::pages::{OWN, post};
 use super::rig::{JAVA, Rig};
@@ -255,4 +255,72 @@ async fn a_client_that_polls_another_member_is_waited_for_and_one_request_is_not
         .map(|it| &it["detail"])
         .collect();
     assert_eq!(named, ["muster-sdk:v0.4.0"], "{verdict}");
+}
+
+#[tokio::test]
+async fn a_subscriber_in_java_delays_a_drain_by_the_cache_time_after_it_has_confirmed() {
+    let (one, _two) = two_members().await;
+    one.register("svc", "10.0.0.7:80", Kind::Ephemeral).await;
+    subscribe(&one, "10.0.0.1").await;
+    one.call("PUT", &format!("{DRAIN}?addresses=10.0.0.7:80&timeout=0")).await;
+    let verdict = async |seconds: u64| {
+        let path = format!("{DRAIN}?serviceName=svc&addresses=10.0.0.7:80&callerCache={seconds}");
+        one.call("GET", &path).await.json()
+    };
+    eventually("the subscriber has confirmed", async || {
+        subscribe(&one, "10.0.0.1").await;
+        verdict(0).await["safe_to_stop"] == true
+    })
+    .await;
+    let cached = verdict(600).await;
+    let blocker = &cached["blockers"][0];
+    assert_eq!([&blocker["name"], &blocker["reason"]], ["10.0.0.1:50000", "cached"]);
+    assert!(blocker["ends_in_ms"].is_u64() && cached["caller_cache"] == 600, "{cached}");
+}
+
+async fn is_offered(rig: &Rig, service: &str) -> bool {
+    let path = format!("/v1/ns/instance/list?serviceName={service}");
+    !rig.call("GET", &path).await.json()["hosts"].as_array().unwrap().is_empty()
+}
+
+/// Drains, and registers again as a restarted process does. `true` is the drain of the process, and `false` that of an operator.
+async fn check_restarts(rig: &Rig, service: &str, address: &str, register: impl AsyncFn()) {
+    register().await;
+    for (drains, is_back) in [
+        (&[true][..], true),
+        (&[true, true], true),
+        (&[false, true], false),
+        (&[true, false], false),
+    ] {
+        for until_restart in drains {
+            let path = format!("{DRAIN}?addresses={address}&timeout=0&untilRestart={until_restart}");
+            assert_eq!(rig.call("PUT", &path).await.status, 409, "the other member is silent");
+        }
+        assert!(!is_offered(rig, service).await, "{drains:?}");
+        register().await;
+        assert_eq!(is_offered(rig, service).await, is_back, "{drains:?}");
+        let enable = format!("/v3/admin/muster/instances?serviceName={service}&enabled=true");
+        assert_eq!(rig.call("PUT", &enable).await.status, 200);
+    }
+}
+
+#[tokio::test]
+async fn the_drain_of_a_process_ends_at_its_restart_and_that_of_an_operator_does_not() {
+    for kind in [Kind::Ephemeral, Kind::Persistent] {
+        let rig = Rig::open().await;
+        check_restarts(&rig, "svc", "10.0.0.7:80", async || {
+            rig.register("svc", "10.0.0.7:80", kind).await;
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn the_drain_of_an_eureka_client_ends_at_its_restart_and_that_of_an_operator_does_not() {
+    let rig = Rig::open().await;
+    check_restarts(&rig, "order-svc", "10.0.0.1:8080", async || {
+        let registered = eureka::post(&rig, "ORDER-SVC", &eureka::spring("10.0.0.1", 8080)).await;
+        assert_eq!(registered.status, 204);
+    })
+    .await;
 }

@@ -11,7 +11,7 @@ use muster_http::endpoint::{Endpoint, READ, WRITE};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
-use muster_model::{InstanceEdit, InstanceKey, Resource, ServiceKey};
+use muster_model::{Instance, InstanceEdit, InstanceKey, Resource, ServiceKey};
 use muster_naming::{Context, InstanceSelection};
 use muster_operations::Error;
 use muster_operations::drain_times::CALLER_CACHE_MAX;
@@ -65,6 +65,14 @@ struct DrainParams {
     /// for how many seconds the load balancers of callers cache a list, at most 600; if absent, as `drains.caller_cache_ms` says
     #[schemars(range(max = 600))]
     caller_cache: Option<u64>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct DisableParams {
+    /// the next registration at an address enables its instance again; for a process that drains itself
+    #[serde(default)]
+    until_restart: bool,
 }
 
 /// How a drain is judged.
@@ -125,6 +133,7 @@ async fn drain(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     OptionalService(service): OptionalService,
+    Params(DisableParams { until_restart }): Params<DisableParams>,
     Params(params): Params<DrainParams>,
     Params(overrides): Params<Overrides>,
 ) -> Result<Json<Verdict>, Failure> {
@@ -142,7 +151,7 @@ async fn drain(
         }
     };
     for (service, addresses) in &services {
-        disable(&admin, &caller, service, addresses).await?;
+        disable(&admin, &caller, service, addresses, until_restart).await?;
     }
     let verdict = judge(&admin, &caller, services, &terms).await?;
     if verdict.safe_to_stop {
@@ -205,21 +214,28 @@ fn in_all_services(admin: &Admin, caller: &Caller, addresses: &BTreeSet<Instance
     Ok(services)
 }
 
-/// Leaves out the instances that are disabled already, so that a repeated request only goes on waiting.
-async fn disable(admin: &Admin, caller: &Caller, service: &ServiceKey, addresses: &[InstanceKey]) -> Result<(), Failure> {
+/// Leaves out the instances that the edit would not change, so that a repeated request only goes on waiting.
+async fn disable(
+    admin: &Admin,
+    caller: &Caller,
+    service: &ServiceKey,
+    addresses: &[InstanceKey],
+    until_restart: bool,
+) -> Result<(), Failure> {
+    let edit = match until_restart {
+        true => InstanceEdit::disable_until_restart(),
+        false => InstanceEdit {
+            enabled: Some(false),
+            ..InstanceEdit::default()
+        },
+    };
+    // An operator's drain makes that of the process last.
+    let is_changed = |it: &Instance| it.enabled || it.is_disabled_until_restart() && !until_restart;
     let list = admin.naming.snapshot(caller, service)?;
-    let enabled = list
-        .instances
-        .iter()
-        .filter(|it| muster_naming::withheld::as_stored(it).enabled && addresses.contains(&it.key));
+    let changed = list.instances.iter().filter(|it| addresses.contains(&it.key) && is_changed(it));
     let selection = InstanceSelection {
         kind: None,
-        named: Some(enabled.map(|it| (it.kind, it.key.clone())).collect()),
-    };
-    let edit = InstanceEdit {
-        enabled: Some(false),
-        by: Some(admin.naming.editor(caller)),
-        ..InstanceEdit::default()
+        named: Some(changed.map(|it| (it.kind, it.key.clone())).collect()),
     };
     // Without a leader, the write must not take the whole time of the drain.
     let context = Context {

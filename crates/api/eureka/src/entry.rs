@@ -131,7 +131,8 @@ impl Entry {
 
     /// The status that an operator has set, with any protocol.
     pub(crate) fn overridden(&self) -> Option<Status> {
-        let enabled = self.instance.enabled;
+        // A process that has drained itself sets no status, which the next process would inherit.
+        let enabled = self.instance.as_restarted().enabled;
         let is_switched = !self.is_standby && enabled != (self.details.resulting_status() == Status::Up);
         match is_switched {
             true if enabled => Some(Status::Up).filter(|up| *up != self.details.status),

@@ -4,7 +4,8 @@
 //! again, for example after a reconnect. It ends when the client registers another weight, state, cluster or metadata, and
 //! when the instance leaves.
 
-use crate::{Edited, Editor, Instance, Metadata, Registered, Weight};
+use crate::{Edited, Editor, Instance, Kind, Metadata, Registered, Weight};
+use std::borrow::Cow;
 use std::sync::Arc;
 
 /// New values for the fields of an instance. `None` keeps the current value.
@@ -106,14 +107,21 @@ impl InstanceEdit {
 impl Instance {
     /// Returns `self` with the changes that operators have made to `known`, the instance that is listed now. `None` if there are
     /// none, or if the client does not register the same values as before.
+    ///
+    /// A drain [until the restart](Instance::is_disabled_until_restart) of an ephemeral instance is no such change.
     pub fn with_edits_of(&self, known: &Instance) -> Option<Instance> {
+        let known = match known.kind {
+            Kind::Ephemeral => known.as_restarted(),
+            // Members of all releases must get the same result from the Raft log. So the drain is ended by a write of its own.
+            Kind::Persistent => Cow::Borrowed(known),
+        };
         let repeats = |mark: &Arc<Edited>| {
             mark.registered.is_shown_by(self) && self.cluster == known.cluster && self.key == known.key
         };
         known.edited.as_ref().filter(|mark| repeats(mark)).map(|_| Instance {
             healthy: self.healthy,
             attachment: self.attachment.clone(),
-            ..known.clone()
+            ..Instance::clone(&known)
         })
     }
 }
@@ -121,7 +129,7 @@ impl Instance {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{ClusterName, Host, InstanceKey, Kind};
+    use crate::{ClusterName, Host, InstanceKey};
 
     fn registered() -> Instance {
         let mut instance = Instance::new(InstanceKey::new(Host::parse("h").unwrap(), 1), Kind::Ephemeral);

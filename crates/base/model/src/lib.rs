@@ -38,6 +38,7 @@ mod site;
 mod snapshot;
 mod timings;
 mod token_scope;
+mod until_restart;
 
 pub use access::{Access, Action};
 pub use caller::{

@@ -260,11 +260,33 @@ impl Naming {
                 self.refuse_other_kind(service, Kind::Persistent)?;
                 self.model().room_for(service)?;
                 self.room_for_persistent(service, &instance.key)?;
+                let restarted = self.end_drain_of_process(context, service, &instance.key).await?;
                 let registered = self.persistent().register(service, instance, context.deadline).await?;
                 self.remember_request(context, ChangeCause::Request, registered);
-                Ok(registered)
+                Ok(registered.or(restarted))
             }
         }
+    }
+
+    /// Enables a persistent instance that was disabled until its restart. The ephemeral store does that as a part of the registration.
+    async fn end_drain_of_process(
+        &self,
+        context: &Context,
+        service: &ServiceKey,
+        key: &InstanceKey,
+    ) -> Result<Option<ChangeId>, Error> {
+        let known = self.find(service, key, Some(Kind::Persistent));
+        if !known.is_some_and(|(_, known)| known.is_disabled_until_restart()) {
+            return Ok(None);
+        }
+        let edit = self.persistent().edit(service, key, InstanceEdit::restart(), context.deadline);
+        let enabled = match edit.await.map_err(Error::from) {
+            // Another member has deregistered it meanwhile.
+            Err(Error::InstanceNotFound { .. } | Error::ServiceNotFound(_)) => None,
+            outcome => outcome?,
+        };
+        self.remember_request(context, ChangeCause::Request, enabled);
+        Ok(enabled)
     }
 
     /// Checks that there is room for this persistent instance. Some more may be registered while others are being applied.
@@ -367,6 +389,7 @@ impl Naming {
         let is_by_operator = edit.attachment.is_none() || edit.enabled.is_some();
         edit.by = Some(self.editor(context));
         crate::withheld::drop_note_of_edit(&mut edit);
+        let edit = edit.fitted_to(&known);
         if kind == Kind::Persistent && edit.healthy.is_some() {
             self.refuse_if_checked(service, &known)?;
         }

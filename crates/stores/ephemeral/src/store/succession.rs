@@ -8,10 +8,14 @@ use std::sync::Arc;
 /// Returns what is listed when a connection gets the lease of `known` without a new registration: `published`, with what operators
 /// have changed. The connection may belong to a replica with other values, so each change is made again.
 pub(super) fn published_over(published: Arc<Instance>, known: &InstanceState) -> Arc<Instance> {
-    let Some((known, mark)) = known.edited().and_then(|known| Some((known, known.edited.as_ref()?))) else {
+    // A process that has drained itself has not drained its replicas.
+    let Some(known) = known.edited().map(|known| known.as_restarted()) else {
         return published;
     };
-    if let Some(kept) = published.with_edits_of(known) {
+    let Some(mark) = &known.edited else {
+        return published;
+    };
+    if let Some(kept) = published.with_edits_of(&known) {
         return Arc::new(kept);
     }
     let registered = &mark.registered;

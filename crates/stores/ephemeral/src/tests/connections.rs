@@ -597,6 +597,34 @@ async fn an_operators_edit_stays_when_the_connection_to_another_node_takes_over(
     assert!(nodes.iter().all(is_disabled));
 }
 
+#[tokio::test(start_paused = true)]
+async fn the_drain_of_a_process_ends_with_it_wherever_the_next_process_connects() {
+    for (next_node, is_old_closed) in [(0, true), (1, true), (0, false), (1, false)] {
+        let nodes = ready_cluster(&Network::new(), 2).await;
+        let s = service("a");
+        nodes[0].publish(ONE, &s, &[1]);
+        let drain = InstanceEdit {
+            by: by_anna(false).by,
+            ..InstanceEdit::disable_until_restart()
+        };
+        nodes[0].store.edit(&s, &key(1), drain).unwrap();
+        millis(20).await;
+        assert!(!nodes[1].store.instance(&s, &key(1)).unwrap().enabled);
+        if is_old_closed {
+            nodes[0].end(ONE);
+        }
+        seconds(1).await;
+        nodes[next_node].publish(TWO, &s, &[1]);
+        seconds(1).await;
+        nodes[0].end(ONE);
+        seconds(3).await;
+        for node in &nodes {
+            let listed = node.store.instance(&s, &key(1)).unwrap();
+            assert_eq!(*listed, instance(1), "{next_node} {is_old_closed}");
+        }
+    }
+}
+
 /// The client has moved to another node and deregisters there what it had published at the first one.
 #[tokio::test(start_paused = true)]
 async fn an_operators_edit_ends_when_the_client_deregisters_at_another_node() {
