@@ -77,9 +77,17 @@ async fn a_eureka_client_of_one_application_delays_no_other_drain() {
         assert_eq!(ask(&one, "GET", "/apps/A", "", "").await.status, 200);
         tokio::time::sleep(std::time::Duration::from_millis(pause_ms)).await;
     }
-    let polled = one.call("PUT", &format!("{DRAIN}?addresses=10.0.0.7:80&timeout=0")).await;
-    assert!(polled.status == 409 && polled.body.contains("(Eureka)"), "{}", polled.body);
-    let other = one.call("PUT", &format!("{DRAIN}?addresses=10.0.0.8:80&timeout=20")).await;
+    let polled = one
+        .call("PUT", &format!("{DRAIN}?addresses=10.0.0.7:80&timeout=0"))
+        .await;
+    assert!(
+        polled.status == 409 && polled.body.contains("(Eureka)"),
+        "{}",
+        polled.body
+    );
+    let other = one
+        .call("PUT", &format!("{DRAIN}?addresses=10.0.0.8:80&timeout=20"))
+        .await;
     assert_eq!(other.status, 200, "{}", other.body);
 }
 
@@ -242,10 +250,7 @@ async fn a_client_that_polls_another_member_is_waited_for_and_one_request_is_not
             .await;
     }
     let verdict = one
-        .call(
-            "GET",
-            &format!("{DRAIN}?serviceName=svc&addresses=10.0.0.7:80"),
-        )
+        .call("GET", &format!("{DRAIN}?serviceName=svc&addresses=10.0.0.7:80"))
         .await
         .json();
     let named: Vec<_> = verdict["blockers"]
@@ -262,7 +267,8 @@ async fn a_subscriber_in_java_delays_a_drain_by_the_cache_time_after_it_has_conf
     let (one, _two) = two_members().await;
     one.register("svc", "10.0.0.7:80", Kind::Ephemeral).await;
     subscribe(&one, "10.0.0.1").await;
-    one.call("PUT", &format!("{DRAIN}?addresses=10.0.0.7:80&timeout=0")).await;
+    one.call("PUT", &format!("{DRAIN}?addresses=10.0.0.7:80&timeout=0"))
+        .await;
     let verdict = async |seconds: u64| {
         let path = format!("{DRAIN}?serviceName=svc&addresses=10.0.0.7:80&callerCache={seconds}");
         one.call("GET", &path).await.json()
@@ -275,12 +281,18 @@ async fn a_subscriber_in_java_delays_a_drain_by_the_cache_time_after_it_has_conf
     let cached = verdict(600).await;
     let blocker = &cached["blockers"][0];
     assert_eq!([&blocker["name"], &blocker["reason"]], ["10.0.0.1:50000", "cached"]);
-    assert!(blocker["ends_in_ms"].is_u64() && cached["caller_cache"] == 600, "{cached}");
+    assert!(
+        blocker["ends_in_ms"].is_u64() && cached["caller_cache"] == 600,
+        "{cached}"
+    );
 }
 
 async fn is_offered(rig: &Rig, service: &str) -> bool {
     let path = format!("/v1/ns/instance/list?serviceName={service}");
-    !rig.call("GET", &path).await.json()["hosts"].as_array().unwrap().is_empty()
+    !rig.call("GET", &path).await.json()["hosts"]
+        .as_array()
+        .unwrap()
+        .is_empty()
 }
 
 /// Drains, and registers again as a restarted process does. `true` is the drain of the process, and `false` that of an operator.

@@ -83,7 +83,11 @@ struct Terms {
 }
 
 impl DrainParams {
-    fn checked(&self, default_timeout: Duration, overrides: Overrides) -> Result<(BTreeSet<InstanceKey>, Terms), Refusal> {
+    fn checked(
+        &self,
+        default_timeout: Duration,
+        overrides: Overrides,
+    ) -> Result<(BTreeSet<InstanceKey>, Terms), Refusal> {
         let terms = Terms {
             timeout: seconds("timeout", self.timeout, TIMEOUT_MAX)?.unwrap_or(default_timeout),
             caller_cache: seconds("callerCache", self.caller_cache, CALLER_CACHE_MAX)?,
@@ -96,7 +100,9 @@ impl DrainParams {
 fn seconds(name: &str, given: Option<u64>, longest: Duration) -> Result<Option<Duration>, Refusal> {
     let most = longest.as_secs();
     match given {
-        Some(seconds) if seconds > most => Err(Refusal::Text(format!("{name} is at most {most} seconds, not {seconds}"))),
+        Some(seconds) if seconds > most => Err(Refusal::Text(format!(
+            "{name} is at most {most} seconds, not {seconds}"
+        ))),
         _ => Ok(given.map(Duration::from_secs)),
     }
 }
@@ -199,8 +205,7 @@ fn in_all_services(admin: &Admin, caller: &Caller, addresses: &BTreeSet<Instance
     if found.len() == FOUND_MAX {
         return Err(Refusal::Text("there are too many instances at these addresses: name a service".to_owned()).into());
     }
-    let (mut services, mut missing, writable) =
-        (Services::new(), addresses.clone(), naming.visible(caller));
+    let (mut services, mut missing, writable) = (Services::new(), addresses.clone(), naming.visible(caller));
     for (service, instance) in found {
         if writable.contains(&service) || caller.context.caller.allows(READ, Resource::Service(&service)) {
             naming.check_write(caller, Resource::Service(&service))?;
@@ -232,7 +237,10 @@ async fn disable(
     // An operator's drain makes that of the process last.
     let is_changed = |it: &Instance| it.enabled || it.is_disabled_until_restart() && !until_restart;
     let list = admin.naming.snapshot(caller, service)?;
-    let changed = list.instances.iter().filter(|it| addresses.contains(&it.key) && is_changed(it));
+    let changed = list
+        .instances
+        .iter()
+        .filter(|it| addresses.contains(&it.key) && is_changed(it));
     let selection = InstanceSelection {
         kind: None,
         named: Some(changed.map(|it| (it.kind, it.key.clone())).collect()),
@@ -242,10 +250,7 @@ async fn disable(
         deadline: admin.server.clock.now() + admin.server.config.write_timeout,
         ..caller.context.clone()
     };
-    admin
-        .naming
-        .edit_selected(&context, service, &selection, &edit)
-        .await?;
+    admin.naming.edit_selected(&context, service, &selection, &edit).await?;
     Ok(())
 }
 

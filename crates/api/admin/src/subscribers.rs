@@ -54,7 +54,11 @@ async fn list(
         of_members.for_each(|told| told.subscribers.values_mut().for_each(leave_out_details));
     }
     let mut members = released::told(&told);
-    let drain = Drain { service, addresses, caller_cache: None };
+    let drain = Drain {
+        service,
+        addresses,
+        caller_cache: None,
+    };
     if !drain.addresses.is_empty() {
         released::add_blockers(
             &mut members,

@@ -65,10 +65,7 @@ impl InstanceEdit {
         let is_drain = self.metadata == Some(MetadataEdit::Merge(mark()));
         if is_drain && !known.enabled {
             // With the mark, an operator's disable would end at the restart.
-            return Self {
-                metadata: None,
-                ..self
-            };
+            return Self { metadata: None, ..self };
         }
         if !known.is_disabled_until_restart() {
             return self;

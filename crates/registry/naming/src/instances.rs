@@ -279,7 +279,9 @@ impl Naming {
         if !known.is_some_and(|(_, known)| known.is_disabled_until_restart()) {
             return Ok(None);
         }
-        let edit = self.persistent().edit(service, key, InstanceEdit::restart(), context.deadline);
+        let edit = self
+            .persistent()
+            .edit(service, key, InstanceEdit::restart(), context.deadline);
         let enabled = match edit.await.map_err(Error::from) {
             // Another member has deregistered it meanwhile.
             Err(Error::InstanceNotFound { .. } | Error::ServiceNotFound(_)) => None,

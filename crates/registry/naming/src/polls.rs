@@ -113,7 +113,13 @@ mod tests {
     fn a_client_is_remembered_for_its_service_with_its_requests_since_the_last_long_pause() {
         let (polls, begun) = (Polls::default(), muster_runtime::Clock::system().now());
         let ask = |name, second| {
-            polls.note(&service(name), SOURCE, "python", "", begun + Duration::from_secs(second));
+            polls.note(
+                &service(name),
+                SOURCE,
+                "python",
+                "",
+                begun + Duration::from_secs(second),
+            );
             let poller = polls.of(&service(name)).known.remove(0);
             ((poller.since - begun).as_secs(), (poller.last - begun).as_secs())
         };

@@ -7,7 +7,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::Instant;
 
-/// 1 MiB. With 20 withdrawals a second, each is remembered for 27 minutes.
+/// 1.25 MiB. With 20 withdrawals a second, each is remembered for 27 minutes.
 const KEPT_MAX: usize = 32_768;
 
 /// The moment since which no list of this node offers some addresses to clients.
@@ -18,6 +18,8 @@ pub struct Withdrawal {
     pub at: Instant,
     /// False if the withdrawal may have been earlier, or the addresses were never listed.
     pub is_exact: bool,
+    /// For how long the list had not changed before. 0 if that is unknown.
+    pub quiet_ms: u32,
 }
 
 #[derive(Default)]
@@ -28,8 +30,8 @@ pub(crate) struct Withdrawals {
 
 #[derive(Default)]
 struct State {
-    /// The hash of service and address, the stamp and the time. The oldest comes first. Equal hashes only make a withdrawal look later.
-    latest: VecDeque<(u64, u64, Instant)>,
+    /// By the hash of service and address. The oldest comes first. Equal hashes only make a withdrawal look later.
+    latest: VecDeque<(u64, Withdrawal)>,
     /// Not earlier than any withdrawal that is forgotten.
     forgotten: Option<Withdrawal>,
 }
@@ -37,6 +39,12 @@ struct State {
 impl Withdrawals {
     /// Notes the addresses that the list `before` offers, and its successor `after` does not.
     pub(crate) fn note(&self, before: &ServiceSnapshot, after: &ServiceSnapshot, now: Instant) {
+        let withdrawal = Withdrawal {
+            stamp_ms: after.stamp_ms,
+            at: now,
+            is_exact: true,
+            quiet_ms: u32::try_from(after.stamp_ms.saturating_sub(before.stamp_ms)).unwrap_or(u32::MAX),
+        };
         let mut offered = after.offered().peekable();
         let mut kept: Option<&InstanceKey> = None;
         for old in before.offered() {
@@ -47,23 +55,24 @@ impl Withdrawals {
             }
             while offered.next_if(|new| new.key < old.key).is_some() {}
             if offered.peek().is_none_or(|new| new.key != old.key) {
-                self.add(self.hasher.hash_one((&before.key, &old.key)), after.stamp_ms, now);
+                self.add(self.hasher.hash_one((&before.key, &old.key)), withdrawal);
             }
         }
     }
 
-    fn add(&self, hash: u64, stamp_ms: u64, now: Instant) {
+    fn add(&self, hash: u64, withdrawal: Withdrawal) {
         let mut state = self.state.lock();
         if state.latest.len() == KEPT_MAX
-            && let Some((_, stamp_ms, at)) = state.latest.pop_front()
+            && let Some((_, oldest)) = state.latest.pop_front()
         {
             state.forgotten = Some(Withdrawal {
-                stamp_ms: state.forgotten.map_or(stamp_ms, |it| it.stamp_ms.max(stamp_ms)),
-                at,
+                stamp_ms: state.forgotten.map_or(0, |it| it.stamp_ms).max(oldest.stamp_ms),
+                at: oldest.at,
                 is_exact: false,
+                quiet_ms: 0,
             });
         }
-        state.latest.push_back((hash, stamp_ms, now));
+        state.latest.push_back((hash, withdrawal));
     }
 
     pub(crate) fn last(&self, service: &ServiceKey, addresses: &[InstanceKey]) -> Option<Withdrawal> {
@@ -74,12 +83,7 @@ impl Withdrawals {
             .latest
             .iter()
             .rfind(|(hash, ..)| sorted.binary_search(hash).is_ok());
-        let exact = found.map(|&(_, stamp_ms, at)| Withdrawal {
-            stamp_ms,
-            at,
-            is_exact: true,
-        });
-        exact.or(state.forgotten)
+        found.map(|(_, withdrawal)| *withdrawal).or(state.forgotten)
     }
 }
 
@@ -133,7 +137,9 @@ mod tests {
         let (all, now) = (Withdrawals::default(), muster_runtime::Clock::system().now());
         let before = ServiceSnapshot::new(service("s"), 1, list(&[("a:1", Kind::Ephemeral, true)]));
         all.note(&before, &ServiceSnapshot::new(service("s"), 7, []), now);
-        (0..=KEPT_MAX as u64).for_each(|hash| all.add(hash, 3, now));
+        let first = all.last(&service("s"), &[key("a:1")]).unwrap();
+        assert_eq!(first.quiet_ms, 6);
+        (0..=KEPT_MAX as u64).for_each(|hash| all.add(hash, Withdrawal { stamp_ms: 3, ..first }));
         let found = all.last(&service("s"), &[key("a:1")]).unwrap();
         assert_eq!((found.stamp_ms, found.is_exact), (7, false));
         assert_eq!(all.state.lock().latest.len(), KEPT_MAX);

@@ -4,6 +4,7 @@
 //! goes on calling the old instances until the cache expires. No request shows that a cache exists, so this module goes by what a
 //! caller says about itself. If that leaves a doubt, the caller has a cache.
 
+use crate::drain_times::ANSWER;
 use muster_model::{Instance, InstanceKey, ServiceKey, ServiceSnapshot};
 use parking_lot::Mutex;
 use std::collections::HashMap;
@@ -12,6 +13,8 @@ use std::time::{Duration, Instant};
 
 /// The metadata with which Spring Cloud Alibaba registers an instance.
 const SPRING_CLOUD: (&str, &str) = ("preserved.register.source", "SPRING_CLOUD");
+/// After its first ten changes, Dubbo applies at most one change of a list in this time (`delay-notification`).
+const DUBBO_PAUSE: Duration = Duration::from_secs(5);
 /// The most drains that [`ConfirmationTimes`] remembers. Further drains can take longer, and stay safe.
 const DRAINS_MAX: usize = 10_000;
 /// A drain is forgotten when nobody has asked about it for this time.
@@ -51,6 +54,16 @@ impl Audience {
             Self::DubboApplication => registers_as_spring(),
             // A Spring application need not register, so no Java client is known to have no cache.
             Self::Anybody => true,
+        }
+    }
+
+    /// How long Dubbo's callers can hold back a change that follows the one before after `quiet`.
+    pub(crate) fn dubbo_delay(self, quiet: Duration) -> Duration {
+        // The change before can have been held back, too.
+        let is_pausing = quiet < 2 * DUBBO_PAUSE;
+        match self {
+            Self::DubboInterface | Self::DubboApplication if is_pausing => DUBBO_PAUSE + ANSWER,
+            _ => Duration::ZERO,
         }
     }
 }
@@ -157,6 +170,16 @@ mod tests {
             let found = audience.may_cache(agent, || registers_as_spring);
             assert_eq!(found, may_cache, "{audience:?} {agent:?} {registers_as_spring}");
         }
+    }
+
+    #[test]
+    fn dubbo_delays_a_drain_only_shortly_after_another_change() {
+        let delay = |audience: Audience, quiet_ms| audience.dubbo_delay(Duration::from_millis(quiet_ms)).as_millis();
+        assert_eq!(
+            [9_999, 10_000].map(|ms| delay(Audience::DubboInterface, ms)),
+            [5_500, 0]
+        );
+        assert_eq!(delay(Audience::Anybody, 0), 0);
     }
 
     #[test]

@@ -81,7 +81,10 @@ impl Observation {
         let (departures, pollers) = (naming.push().departures(service), naming.pollers(service));
         let all_confirmed_at = self.all_confirmed_at(operations, service, addresses, &subscribers);
         let callers = self.caching_callers(naming, &subscribers, &departures.subscribers, all_confirmed_at);
-        self.facts.caches = Some(DrainCaches { callers });
+        self.facts.caches = Some(DrainCaches {
+            callers,
+            dubbo_delay_ms: self.dubbo_delay_ms(&subscribers),
+        });
 
         let withdrawn = self.withdrawal.map(|it| it.at);
         let is_recent = |time: Instant, margin| withdrawn.is_some_and(|at| time + margin >= at);
@@ -141,7 +144,8 @@ impl Observation {
         subscribers: &[SubscriptionStatus],
     ) -> Option<Instant> {
         let withdrawn = self.withdrawal?.at;
-        let is_awaited = |it: &SubscriptionStatus| connection_of(it).is_some() && !self.is_new(it) && !self.has_acked(it);
+        let is_awaited =
+            |it: &SubscriptionStatus| connection_of(it).is_some() && !self.is_new(it) && !self.has_acked(it);
         if subscribers.iter().any(is_awaited) {
             return None;
         }
@@ -199,6 +203,14 @@ impl Observation {
             _ => status.asked + POLL,
         };
         latest.min(status.last_seen)
+    }
+
+    fn dubbo_delay_ms(&self, subscribers: &[SubscriptionStatus]) -> u64 {
+        let Some(withdrawal) = self.withdrawal.filter(|_| !subscribers.is_empty()) else {
+            return 0;
+        };
+        let quiet = Duration::from_millis(withdrawal.quiet_ms.into());
+        ms_between(self.now, withdrawal.at + self.audience.dubbo_delay(quiet))
     }
 
     fn may_cache(&self, naming: &Naming, status: &SubscriptionStatus) -> bool {

@@ -1,4 +1,4 @@
-// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: c0e4d58c2a9a8639
+// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: 5a6b4306931a7087
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -26,6 +26,9 @@ pub struct SubscribersQuery {
     /// The response to an exact query has the facts for a drain of `addresses`, and no records. Members up to 0.3.0 ignore it.
     #[prost(bool, tag = "8")]
     pub drain: bool,
+    /// The sender needs only the last request of a client that polls. Members of 0.4.0 need more, and do not set this.
+    #[prost(bool, tag = "9")]
+    pub needs_only_last_poll: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SubscribersHead {
@@ -83,6 +86,33 @@ pub struct DrainFacts {
     pub poll_every_ms: u64,
     #[prost(message, repeated, tag = "11")]
     pub clients: ::prost::alloc::vec::Vec<DrainClient>,
+    /// Members before 0.5.0 send none.
+    #[prost(message, optional, tag = "12")]
+    pub caches: ::core::option::Option<DrainCaches>,
+}
+/// The subscribers of one member that may use a list for longer than their client has it.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DrainCaches {
+    /// Of the callers that are not new, only the last one to confirm, and one without a connection.
+    #[prost(message, repeated, tag = "1")]
+    pub callers: ::prost::alloc::vec::Vec<CachingCaller>,
+    /// How long Dubbo's callers may still hold the change back.
+    #[prost(uint64, tag = "2")]
+    pub dubbo_delay_ms: u64,
+}
+/// A subscriber that may have the cache of a load balancer.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CachingCaller {
+    #[prost(message, optional, tag = "1")]
+    pub client: ::core::option::Option<DrainClient>,
+    /// It has had a list without the instances for at least this time. Absent if it has no connection.
+    #[prost(uint64, optional, tag = "2")]
+    pub confirmed_ms_ago: ::core::option::Option<u64>,
+    /// It has never got the instances from this member.
+    #[prost(bool, tag = "3")]
+    pub is_new: bool,
+    #[prost(uint64, tag = "4")]
+    pub subscribed_ms_ago: u64,
 }
 /// A client as one member knows it. Several members can know the same one.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -106,14 +136,12 @@ pub struct DrainClient {
     /// Its last request or ack, or the end of its connection.
     #[prost(uint64, tag = "8")]
     pub seen_ms_ago: u64,
-    /// Its last polls, the newest first. On a connection, the start of the subscription.
+    /// Its last poll; members of 0.4.0 add earlier ones. On a connection, the start of the subscription.
     #[prost(uint64, repeated, tag = "9")]
     pub asked_ms_ago: ::prost::alloc::vec::Vec<u64>,
-    /// For a client that only polls: when it began to ask regularly, and its longest recent pause. Both can lie before `asked_ms_ago`.
+    /// For a client that only polls: when it began to ask without a long pause.
     #[prost(uint64, tag = "10")]
     pub since_ms_ago: u64,
-    #[prost(uint64, tag = "11")]
-    pub pause_ms: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SubscriberRecord {

@@ -63,7 +63,11 @@ impl Caller {
     }
 
     fn agent(&self) -> &'static str {
-        if self.cache.is_some() { "Nacos-Java-Client" } else { "caller" }
+        if self.cache.is_some() {
+            "Nacos-Java-Client"
+        } else {
+            "caller"
+        }
     }
 
     pub(super) fn uses(&self, port: u16) -> bool {

@@ -49,7 +49,11 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
             total: instances.len(),
         });
         let addresses = addresses.into_iter().collect();
-        drains.push(Drain { service, addresses, caller_cache: None });
+        drains.push(Drain {
+            service,
+            addresses,
+            caller_cache: None,
+        });
     }
     let at_once = call.context.received;
     let mut verdict = wait(&call.operations, &*call.sites, &drains, Overrides::default(), at_once).await?;

@@ -33,11 +33,17 @@ pub(super) fn blockers(members: &[(MemberId, &DrainFacts)], times: Times, cache_
     for &(id, facts) in members {
         if has_untold_callers(facts) {
             let text = format!("member {id} cannot tell which of its clients cache the list");
-            found.push((Blocker::new(Kind::Member, Reason::ClientsUnknown, id, text), after_round(0)));
+            found.push((
+                Blocker::new(Kind::Member, Reason::ClientsUnknown, id, text),
+                after_round(0),
+            ));
         }
         if let Some(lag_ms) = facts.eureka_lag_ms {
             let text = "the load balancers of Eureka clients may have cached the old list".to_owned();
-            found.push((Blocker::new(Kind::Poller, Reason::Cached, "Eureka", text), after_round(lag_ms)));
+            found.push((
+                Blocker::new(Kind::Poller, Reason::Cached, "Eureka", text),
+                after_round(lag_ms),
+            ));
         }
         for caller in facts.caches.iter().flat_map(|caches| &caches.callers) {
             let Some(client) = &caller.client else { continue };

@@ -62,7 +62,10 @@ impl Record<'_> {
 
 /// What stays the same when a client connects again: its host, its user agent and its application.
 pub(super) fn program(client: &DrainClient) -> (&str, &str, &str) {
-    let host = client.address.rsplit_once(':').map_or(&*client.address, |(host, _)| host);
+    let host = client
+        .address
+        .rsplit_once(':')
+        .map_or(&*client.address, |(host, _)| host);
     (host, &client.agent, &client.app)
 }
 

@@ -201,6 +201,10 @@ fn what_cannot_confirm_is_waited_for_until_a_known_time() {
         lost_ms_ago: Some(30_000),
         cached_for_ms: 4_000,
         eureka_lag_ms: Some(1_000),
+        caches: Some(DrainCaches {
+            callers: Vec::new(),
+            dubbo_delay_ms: 3_000,
+        }),
         ..member(20_000, &[])
     };
     assert_eq!(
@@ -208,6 +212,7 @@ fn what_cannot_confirm_is_waited_for_until_a_known_time() {
         [
             (Kind::Member, Reason::ClientsLost, Some(2_000)),
             (Kind::Dns, Reason::Cached, Some(4_000)),
+            (Kind::Subscriber, Reason::Cached, Some(3_000)),
             (Kind::Poller, Reason::NotAsked, Some(23_000)),
         ]
     );
@@ -290,14 +295,18 @@ fn caching(confirmed_ms_ago: Option<u64>, is_new: bool) -> DrainFacts {
         subscribed_ms_ago: 5_000,
     };
     DrainFacts {
-        caches: Some(DrainCaches { callers: vec![caller] }),
+        caches: Some(DrainCaches {
+            callers: vec![caller],
+            dubbo_delay_ms: 0,
+        }),
         ..member(20_000, &[])
     }
 }
 
 #[test]
 fn the_cache_of_a_subscriber_counts_from_its_confirmation_or_from_the_end_of_a_round() {
-    let ends = [Some(19_000), Some(35_999), Some(36_000), None].map(|confirmed| with_caches(&[caching(confirmed, false)]));
+    let ends =
+        [Some(19_000), Some(35_999), Some(36_000), None].map(|confirmed| with_caches(&[caching(confirmed, false)]));
     assert_eq!(ends, [Some(17_000), Some(1), None, Some(48_000)]);
     let without_caches = judge(&[caching(None, false)]);
     assert!(without_caches.safe_to_stop);
@@ -329,10 +338,20 @@ fn the_cache_of_a_client_that_polls_counts_from_the_end_of_a_round() {
         ..member(60_000, &[])
     };
     assert_eq!(with_caches(&[eureka(None)]), Some(9_000));
-    assert_eq!(with_caches(&[eureka(Some(40_000))]), Some(29_000), "the lost member may have lagged");
+    assert_eq!(
+        with_caches(&[eureka(Some(40_000))]),
+        Some(29_000),
+        "the lost member may have lagged"
+    );
     let polling = |agent: &str| {
         let agent = agent.to_owned();
-        member(60_000, &[DrainClient { agent, ..poller(1_000, 90_000) }])
+        member(
+            60_000,
+            &[DrainClient {
+                agent,
+                ..poller(1_000, 90_000)
+            }],
+        )
     };
     assert_eq!(with_caches(&[polling("Java/17")]), Some(8_000));
     assert_eq!(with_caches(&[polling("python")]), None);
@@ -345,7 +364,10 @@ fn all_clients_of_a_member_that_tells_nothing_about_caches_count_as_having_one()
         confirmed,
         ..member(60_000, &[])
     };
-    assert_eq!([0, 1].map(|confirmed| with_caches(&[older(confirmed)])), [None, Some(8_000)]);
+    assert_eq!(
+        [0, 1].map(|confirmed| with_caches(&[older(confirmed)])),
+        [None, Some(8_000)]
+    );
     let overflowed = DrainFacts {
         has_unknown: true,
         ..member(60_000, &[])

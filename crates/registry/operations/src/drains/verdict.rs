@@ -142,6 +142,11 @@ impl Findings {
             let ms = POLL_MS.saturating_add(lag).saturating_sub(changed_ago);
             self.wait(Blocker::new(Kind::Poller, Reason::NotAsked, "Eureka", text), Some(ms));
         }
+        if let Some(caches) = &facts.caches {
+            let text = "Dubbo's callers may apply the change late, because it follows another one".to_owned();
+            let blocker = Blocker::new(Kind::Subscriber, Reason::Cached, "Dubbo", text);
+            self.wait(blocker, Some(caches.dubbo_delay_ms));
+        }
         let text = format!("resolvers may have cached a DNS answer of member {id}");
         self.wait(
             Blocker::new(Kind::Dns, Reason::Cached, id, text),

@@ -48,7 +48,13 @@ async fn verdict(parts: &Parts, site: &Site, operations: &Operations, drain: &Dr
     let listed = parts.naming.snapshot(&parts.context(), &service).ok()?;
     let mut addresses: Vec<_> = drain.addresses.iter().filter_map(|it| address(it)).collect();
     addresses.retain(|address| listed.instances.binary_search_by(|it| it.key.cmp(address)).is_err());
-    let caller_cache = drain.caller_cache_ms.map(|ms| Duration::from_millis(ms).min(CALLER_CACHE_MAX));
-    let drain = drains::Drain { service, addresses, caller_cache };
+    let caller_cache = drain
+        .caller_cache_ms
+        .map(|ms| Duration::from_millis(ms).min(CALLER_CACHE_MAX));
+    let drain = drains::Drain {
+        service,
+        addresses,
+        caller_cache,
+    };
     drain.verdict(operations, None, Overrides::default()).await.ok()
 }
