@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# Tests `pods.mode` with a real kube-apiserver and etcd: `run.sh MUSTER [TEST...]`, such as `test_watch` or `test_deployment`.
-# Needs root for a network namespace, micromamba and openssl. test_deployment also needs JDK 17 and Maven.
+# Tests `pods.mode` with a real kube-apiserver and etcd, and the preStop hook: `run.sh MUSTER [TEST...]`, such as `test_watch`.
+# Needs root for a network namespace, micromamba and openssl. test_deployment and test_hook also need JDK 17 and Maven.
 set -euo pipefail
 MUSTER=$(realpath "$1")
 shift
 cd "$(dirname "$0")"
 root=$(realpath ../..)
-[ $# -gt 0 ] || set -- test_watch test_deployment
+[ $# -gt 0 ] || set -- test_watch test_deployment test_hook
 python3 "$root/deploy/check_kubernetes.py" --install
-if [[ $* == *test_deployment* ]]; then
-  ../compat/install.sh spring dubbo
+if [[ $* == *test_deployment* || $* == *test_hook* ]]; then
+  ../compat/install.sh spring eureka-spring dubbo
 fi
 export MUSTER PATH=$root/target/tools/kubernetes/bin:$PATH:/usr/sbin PYTHONPATH=$root/tests/testkit PYTHONDONTWRITEBYTECODE=1
 # The addresses of the pods are on loopback, and there is no other route.

@@ -1,119 +1,67 @@
-"""Replaces all providers of an application under steady calls, with the recipe of docs/kubernetes.md.
+"""Replaces all providers of applications under steady calls, with the recipe of docs/kubernetes.md.
 
-The test does what the kubelet and a Deployment do. One node follows the pods and the other does not, and each has a caller.
+The test does what the kubelet and a Deployment do. One node follows the pods and the other does not, and each has its own callers.
 """
 
-import subprocess
-import threading
 import time
-from collections import Counter
-from collections.abc import Callable
-from pathlib import Path
+from concurrent.futures import ThreadPoolExecutor
 
+from applications import DUBBO, EUREKA, SPRING, Caller, Provider, Stack, compile_sources
 from control_plane import KubernetesCase
-from testkit import call, eventually
 
-HERE = Path(__file__).resolve().parent
-CACHE = HERE.parent / "compat/.cache"
-JAVA = ["java", "-Xmx128m", "-Xss512k", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Duser.home=.", "-Djdk.net.hosts.file=hosts"]
 REPLICAS = 2
-# minReadySeconds, and the sleep in preStop.
-RECIPE_SECONDS = 40
-# Longer than the 35 s for which Spring keeps a list. Otherwise the caller without the pods can miss the cold providers by chance.
-WARM_UP_SECONDS = 40
-STARTS_WITHIN_SECONDS = 600
-
-
-def answer(port: int) -> str:
-    try:
-        return call(f"127.0.0.1:{port}", "/who")
-    except OSError:
-        return "failed"
 
 
 class Deployment(KubernetesCase):
-    def compile(self, source: str, libraries: str) -> str:
-        """Returns the class path."""
-        (self.folder / "hosts").write_text(f"127.0.0.1 localhost\n10.244.0.1 {subprocess.getoutput('hostname')}\n")
-        subprocess.run(["javac", "-proc:none", "-cp", libraries, "-d", self.folder, HERE / source], check=True)
-        return f"{self.folder}:{libraries}"
+    def test_no_call_fails_while_the_pods_of_each_kind_of_application_are_replaced(self) -> None:
+        self.on, self.off = self.start_cluster("on", "off")
+        stacks = [SPRING, EUREKA, DUBBO]
+        for stack in stacks:
+            compile_sources(self, stack)
+        with ThreadPoolExecutor() as threads:
+            list(threads.map(self.replace_all, stacks))
 
-    def replace_all(self, service: str, provider: Callable[[str, str, int], list[str]], caller: Callable[[str, int], list[str]]) -> None:
-        """`provider` and `caller` return the arguments of Java. Both get a node and a port, and the provider also its address."""
-        on, off = self.start_cluster("on", "off")
-        ports = {on: self.port + 1, off: self.port + 2}
-        answers: dict[str, Counter[str]] = {on: Counter(), off: Counter()}
+    def start_pods(self, stack: Stack, version: int, warm_up_seconds: int) -> list[Provider]:
+        pods = [Provider(self, stack, [self.on], f"v{version}-{number}") for number in range(REPLICAS)]
+        for pod in pods:
+            self.create_pod(pod.name, pod.ip)
+            pod.start()
+        for pod in pods:
+            pod.wait_until_listed(self.off)
+        time.sleep(warm_up_seconds)
+        for pod in pods:
+            pod.end_warm_up()
+            self.set_ready(pod.name)
+        return pods
 
-        def start(version: int, warm_up_seconds: int) -> dict[str, subprocess.Popen[bytes]]:
-            pods = {f"v{version}-{number}": f"10.244.{version}.{number + 1}" for number in range(REPLICAS)}
-            processes = {}
-            for number, (name, ip) in enumerate(pods.items()):
-                self.create_pod(name, ip)
-                self.environment["DUBBO_IP_TO_REGISTRY"] = ip
-                processes[name] = self.start(name, *JAVA, f"-Dpod={name}", *provider(on, ip, 8000 + 10 * version + number))
-            del self.environment["DUBBO_IP_TO_REGISTRY"]
-            eventually("the providers register", lambda: set(pods.values()) <= set(self.listed(off, service)), STARTS_WITHIN_SECONDS, 1)
-            time.sleep(warm_up_seconds)
-            for name in pods:
-                (self.folder / f"{name}.ready").touch()
-                self.set_ready(name)
-            return processes
+    def delete_pods(self, pods: list[Provider], sleep_seconds: int) -> None:
+        for pod in pods:
+            self.delete_pod(pod.name, sleep_seconds + 30)
+        time.sleep(sleep_seconds)
+        for pod in pods:
+            pod.process.terminate()
+        for pod in pods:
+            pod.process.wait(120)
+            self.delete_pod(pod.name, 0)
 
-        for node, port in ports.items():
-            self.start(f"caller-{port}", *JAVA, *caller(node, port))
-        old, ends = start(1, 0), threading.Event()
-        for port in ports.values():
-            eventually("calls succeed", lambda port=port: all(answer(port) in old for _ in range(10)), STARTS_WITHIN_SECONDS, 1)
+    def replace_all(self, stack: Stack) -> None:
+        old = self.start_pods(stack, 1, warm_up_seconds=0)
+        following = [Caller(self, stack, [self.on], name) for name in stack.callers]
+        unaware = [Caller(self, stack, [self.off], name) for name in stack.callers]
+        for caller in following + unaware:
+            caller.wait_until_it_calls(old)
+            caller.calling.start()
 
-        def keep_calling(node: str) -> None:
-            while not ends.wait(0.1):
-                answers[node][answer(ports[node])] += 1
-
-        self.addCleanup(ends.set)
-        threads = [threading.Thread(target=keep_calling, args=[node]) for node in ports]
-        for thread in threads:
-            thread.start()
-        new = start(2, WARM_UP_SECONDS)
-        time.sleep(RECIPE_SECONDS)
-        for name in old:
-            self.delete_pod(name, 70)
-        time.sleep(RECIPE_SECONDS)
-        for process in old.values():
-            process.terminate()
-        for name, process in old.items():
-            process.wait(120)
-            self.delete_pod(name, 0)
+        # Longer than the callers keep a list. Otherwise those without the pods can miss the cold providers by chance.
+        new = self.start_pods(stack, 2, warm_up_seconds=stack.recipe_seconds)
+        time.sleep(stack.recipe_seconds)
+        self.delete_pods(old, stack.recipe_seconds)
         time.sleep(5)
-        ends.set()
-        for thread in threads:
-            thread.join()
-        for mode, node in (("on", on), ("off", off)):
-            print(f"{mode}: {answers[node]['failed']} of {answers[node].total()} calls failed")
-        self.assertEqual(set(+answers[on]), {*old, *new}, answers)
-        self.assertGreater(answers[off]["failed"], 0)
 
-    def test_spring_cloud(self) -> None:
-        classes = self.compile("SpringApp.java", f"{CACHE}/spring/lib/*")
-        nacos, route = "--spring.cloud.nacos", "--spring.cloud.gateway.server.webflux.routes[0]"
-
-        def settings(name: str, node: str, port: int) -> list[str]:
-            return [f"--spring.application.name={name}", f"--server.port={port}", f"{nacos}.discovery.server-addr={node}"]
-
-        def provider(node: str, ip: str, port: int) -> list[str]:
-            return ["-cp", classes, "pods.SpringApp", *settings("orders", node, port), f"{nacos}.discovery.ip={ip}"]
-
-        def gateway(node: str, port: int) -> list[str]:
-            main = ["-cp", f"{CACHE}/spring/classes:{CACHE}/spring-gateway/lib/*", "compat.Gateway"]
-            routes = [f"{route}.id=orders", f"{route}.uri=lb://orders", f"{route}.predicates[0]=Path=/**"]
-            without_configurations = [f"{nacos}.config.enabled=false", f"{nacos}.config.import-check.enabled=false"]
-            return [*main, *settings("gateway", node, port), *routes, *without_configurations]
-
-        self.replace_all("orders", provider, gateway)
-
-    def test_dubbo(self) -> None:
-        main = ["-cp", self.compile("DubboApp.java", f"{CACHE}/dubbo/3.3/lib/*"), "pods.DubboApp"]
-        self.replace_all(
-            "provider",
-            lambda node, _, port: [*main, "provider", f"nacos://{node}", str(port)],
-            lambda node, port: [*main, "consumer", f"nacos://{node}", str(port)],
-        )
+        for callers, mode in ((following, "on"), (unaware, "off")):
+            for caller in callers:
+                caller.stop_calling(f"pods.mode {mode}")
+        for caller in following:
+            self.assertEqual(set(+caller.answers), {pod.name for pod in old + new}, f"{caller.name}: {caller.answers}")
+        for caller in unaware:
+            self.assertGreater(caller.answers["failed"], 0, caller.name)

@@ -28,6 +28,8 @@ from testkit import LONG_LEASE, Server, call, eventually, free_port, node_argume
 HERE, FOLDER = Path(__file__).resolve().parent, CACHE / "drains"
 CLIENTS = ["node", "python1", "java1", "java2", "go", "python"]
 SERVICE = "shop"
+# These programs use their lists directly. The wait for caches would hide a drain that ends before one of them has the new list.
+NO_CACHES = "drains.caller_cache_ms=0"
 # The time for the calls that are under way when an instance becomes safe to stop.
 FINISH_SECONDS = 0.5
 # After a stop, the calls go on until every client has polled again.
@@ -78,7 +80,7 @@ def commands(kinds: list[str]) -> dict[str, list[Any]]:
         found["node"] = ["node", HERE / "app.js", CACHE / "node"]
     if "python1" in kinds:
         servers.install("python-1.0")
-        # Two processes with one address, which the nodes can tell apart only by the times of their requests.
+        # Two processes with one address, which the nodes cannot tell apart.
         found["python1"] = found["python1-again"] = [CACHE / "python-1.0/bin/python", HERE / "app.py"]
     return found
 
@@ -90,7 +92,7 @@ class Scenario:
         self.addresses = [f"127.0.0.1:{port}" for port in ports]
         self.nodes = []
         for port, address in zip(ports, self.addresses, strict=True):
-            self.nodes.append(Server([muster, *node_arguments(address, "data", members=self.addresses)], port, FOLDER / str(port)))
+            self.nodes.append(Server([muster, *node_arguments(address, "data", [NO_CACHES], self.addresses)], port, FOLDER / str(port)))
             stack.callback(self.nodes[-1].kill)
         for node in self.nodes:
             node.wait()
