@@ -4,6 +4,7 @@
 //! change twice. They close the connection in between, usually after they have registered over it. So its end is not taken for a
 //! departure before the client had the time to register elsewhere.
 
+use super::delayed_releases::{DelayedRelease, Departure};
 use super::record::{InstanceState, Record, Release};
 use super::{Applied, Store};
 use crate::time::MonotonicMs;
@@ -16,16 +17,25 @@ impl Store {
 
     /// Removes the instances that nobody has registered again in time. One that was edited meanwhile stays until its lease ends.
     pub(crate) fn release_delayed(&self, now: MonotonicMs) -> Vec<Applied> {
-        let release = |(hash, (registration, _))| {
-            let mut leaf = self.leaf(hash);
-            let record = self.record(hash)?;
-            let state = record.state();
-            (state.version == registration).then(|| self.release(&mut leaf, record, Release::of(&state), now))
-        };
-        self.delayed_releases
-            .take_due(now)
-            .into_iter()
-            .filter_map(release)
+        let due = self.delayed_releases.take_due(now).into_iter();
+        due.filter_map(|(hash, delayed)| self.release_late(hash, &delayed, now))
             .collect()
+    }
+
+    fn release_late(&self, hash: u64, delayed: &DelayedRelease, now: MonotonicMs) -> Option<Applied> {
+        let mut leaf = self.leaf(hash);
+        let record = self.record(hash)?;
+        let state = record.state();
+        if state.version != delayed.registration {
+            return None;
+        }
+        let release = match delayed.departure {
+            Departure::ConnectionEnded => Release::of(&state),
+            Departure::Deregistered => Release {
+                registration: state.version,
+                edited: None,
+            },
+        };
+        Some(self.release(&mut leaf, record, release, now))
     }
 }

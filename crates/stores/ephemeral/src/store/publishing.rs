@@ -1,6 +1,7 @@
 //! Publishes and unpublishes the instances of client connections.
 
 use super::capacity::{Reservation, bulk, bulk_of_all, room_for};
+use super::delayed_releases::{DelayedRelease, Departure};
 use super::record::{Body, InstanceState, Release, Removal, key_hash};
 use super::succession::published_over;
 use super::{Applied, Store};
@@ -27,6 +28,17 @@ pub(crate) enum Unpublish {
     Suspect,
     /// The connection took it over with a list that was then refused. It gets its previous state back.
     Restore(InstanceState),
+}
+
+impl Unpublish {
+    /// `None` if the instance stays listed.
+    fn departure(&self) -> Option<Departure> {
+        match self {
+            Self::Deregister => Some(Departure::Deregistered),
+            Self::Release | Self::ReleaseAt(_) => Some(Departure::ConnectionEnded),
+            Self::LetExpire | Self::Suspect | Self::Restore(_) => None,
+        }
+    }
 }
 
 /// The instances of an ended connection that are still to be unpublished.
@@ -271,9 +283,9 @@ impl Store {
         }
         let client_beat = self.publications.take_client_beat(hash);
         let listed = listed?;
-        if !matches!(how, Unpublish::Restore(_) | Unpublish::LetExpire | Unpublish::Suspect)
+        if let Some(departure) = how.departure()
             && !sends_beats(client_beat, listed, now)
-            && let Some(handed_over) = self.hand_over(&mut leaf, &record, now)
+            && let Some(handed_over) = self.hand_over(&mut leaf, &record, departure, now)
         {
             return Some(handed_over);
         }
@@ -300,7 +312,12 @@ impl Store {
             }
             Unpublish::ReleaseAt(due) => {
                 record.lease.beat(now);
-                self.delayed_releases.add(hash, state.version, *due);
+                let release = DelayedRelease {
+                    registration: state.version,
+                    due: *due,
+                    departure: Departure::ConnectionEnded,
+                };
+                self.delayed_releases.add(hash, release);
                 return None;
             }
             Unpublish::Release => return Some(self.release(&mut leaf, record, Release::of(&state), now)),

@@ -10,6 +10,7 @@
 //! | has answered, at another member | stays listed: that member reports itself as a *standby* each second, and gets the lease |
 //! | is in doubt | is removed, and *parked* in that connection: it is listed again if the client answers |
 
+use super::delayed_releases::{DelayedRelease, Departure};
 use super::digest::Leaf;
 use super::record::{Body, Holder, InstanceState, Phase, Record, key_hash};
 use super::succession::published_over;
@@ -160,15 +161,25 @@ impl Store {
     }
 
     /// Gives the lease of a record to a standby, if there is one. The record is released if that member does not take it.
-    pub(super) fn hand_over(&self, leaf: &mut Leaf, record: &Arc<Record>, now: MonotonicMs) -> Option<Applied> {
+    pub(super) fn hand_over(
+        &self,
+        leaf: &mut Leaf,
+        record: &Arc<Record>,
+        departure: Departure,
+        now: MonotonicMs,
+    ) -> Option<Applied> {
         let (member, at) = self.standbys.reported.lock().remove(&record.hash)?;
         if now.since_ms(at) > REPORT_COUNTS_MS {
             return None;
         }
         let state = self.continued(&record.state(), Body::Listed(record.listed()?), Holder::new(member));
         record.lease.beat(now);
-        self.delayed_releases
-            .add(record.hash, state.version, MonotonicMs(now.0 + HANDOVER_MS));
+        let release = DelayedRelease {
+            registration: state.version,
+            due: MonotonicMs(now.0 + HANDOVER_MS),
+            departure,
+        };
+        self.delayed_releases.add(record.hash, release);
         Some(self.replace(leaf, record, state))
     }
 

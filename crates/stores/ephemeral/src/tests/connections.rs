@@ -1239,6 +1239,34 @@ async fn an_address_leaves_within_two_seconds_when_both_replicas_deregister_toge
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_operators_edit_ends_when_both_replicas_have_deregistered_and_stays_when_their_connections_have_ended() {
+    for (order, pause_ms) in [([0, 1], 0), ([1, 0], 0), ([0, 1], 500), ([1, 0], 500)] {
+        for deregisters in [true, false] {
+            let nodes = ready_cluster(&Network::new(), 2).await;
+            let s = service("a");
+            for node in &nodes {
+                node.publish(ONE, &s, &[1]);
+                millis(20).await;
+            }
+            nodes[0].store.confirm(ONE);
+            nodes[1].store.edit(&s, &key(1), by_anna(false)).unwrap();
+            seconds(2).await;
+            for node in order.map(|at| &nodes[at]) {
+                match deregisters {
+                    true => drop(node.store.withdraw(ONE, &s, &key(1))),
+                    false => node.end(ONE),
+                }
+                millis(pause_ms).await;
+            }
+            seconds(3).await;
+            nodes[0].publish(TWO, &s, &[1]);
+            let is_enabled = nodes[0].store.instance(&s, &key(1)).unwrap().enabled;
+            assert_eq!(is_enabled, deregisters, "{order:?} after {pause_ms} ms");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_address_is_healthy_while_one_of_its_replicas_answers() {
     let nodes = ready_cluster(&Network::new(), 1).await;
     let (s, node) = (service("a"), &nodes[0]);
