@@ -13,6 +13,7 @@ import sys
 import tempfile
 from collections.abc import Hashable
 from pathlib import Path
+from typing import Any
 
 import yaml
 
@@ -57,6 +58,20 @@ extraVolumeMounts: [{ name: ldap, mountPath: /etc/muster/ldap }]
 podLabels: { team: platform, app: other }
 podAnnotations: { prometheus.io/scrape: "false" }
 resources: { limits: { memory: 128Mi } }
+"""
+NUMBERS = """
+podLabels: &texts { day: 20261231, new: false }
+podAnnotations: *texts
+service: { annotations: *texts }
+ingress: { enabled: true, host: registry.example, annotations: *texts }
+serviceMonitor: { enabled: true, labels: *texts }
+extraEnv: [{ name: DAY, value: 20261231 }]
+"""
+PROBES = """
+tlsSecret: muster-tls
+livenessProbe: { timeoutSeconds: 5 }
+readinessProbe: { tcpSocket: { port: grpc } }
+startupProbe: { failureThreshold: 60 }
 """
 
 
@@ -132,13 +147,113 @@ def check_more_options(manifest: str) -> None:
             sys.exit(f"with more options, the chart creates {got} instead of {expected}")
 
 
+def write_parent(folder: str, values: object) -> None:
+    """Writes a chart with these values, which has muster's chart as a subchart."""
+    shutil.copytree(CHART, Path(folder, "charts/muster"))
+    dependency = {"name": "muster", "version": "*", "condition": "muster.enabled"}
+    about = {"apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": [dependency]}
+    Path(folder, "Chart.yaml").write_text(yaml.safe_dump(about))
+    Path(folder, "values.yaml").write_text(yaml.safe_dump(values))
+
+
+def rendered(*options: str, values: str = "", chart: Path | str = CHART) -> dict[tuple[str, str], Any]:
+    """Returns the objects of the release `muster`."""
+    return objects(run("helm", "template", "muster", chart, *options, "--values", "-", text=values))
+
+
+def pod_of(found: dict[tuple[str, str], Any], kind: str = "StatefulSet", name: str = "muster") -> Any:
+    return found[kind, name]["spec"]["template"]["spec"]
+
+
+def node_of(found: dict[tuple[str, str], Any]) -> Any:
+    return pod_of(found)["containers"][0]
+
+
+def expect(what: str, got: object, expected: object) -> None:
+    if got != expected:
+        sys.exit(f"{what}: the chart creates {got} instead of {expected}")
+
+
+def check_ambient_mode() -> None:
+    """Checks that all pods can reach the port through which Istio's ambient mode tunnels."""
+    rules = rendered()["NetworkPolicy", "muster"]["spec"]["ingress"]
+    open_ports = [port for rule in rules if "from" not in rule for port in rule["ports"]]
+    expect("the port 15008 is open", {"port": 15008, "protocol": "TCP"} in open_ports, True)
+
+
+def check_users() -> None:
+    """Checks that neither nodes nor jobs name a user where the cluster assigns one."""
+
+    def ids(found: dict[tuple[str, str], Any]) -> list[object]:
+        node, job = pod_of(found)["securityContext"], pod_of(found, "Job", "muster-secrets")["securityContext"]
+        return [node.get("runAsUser"), node.get("fsGroup"), job.get("runAsUser"), job.get("fsGroup")]
+
+    fixed, assigned = [8848, 8848, 8848, None], [None] * 4
+    with_job, on_openshift = "--set=generateSecrets=true", "--api-versions=security.openshift.io/v1"
+    expect("the default ids", ids(rendered(with_job)), fixed)
+    expect("the ids on OpenShift", ids(rendered(with_job, on_openshift)), assigned)
+    expect("fixed ids on OpenShift", ids(rendered(with_job, on_openshift, "--set=fixedUser=true")), fixed)
+    home = {"name": "HOME", "value": "/var/lib/muster"}
+    expect("an assigned user has a home", home in node_of(rendered(on_openshift))["env"], True)
+    for values in [{"fixedUser": False}, {"pod": {"securityContext": {"runAsUser": "null", "fsGroup": "null"}}}]:
+        with tempfile.TemporaryDirectory() as parent:
+            write_parent(parent, {"muster": {"fullnameOverride": "muster", "generateSecrets": True, **values}})
+            expect(f"the ids with {values} in a parent chart", ids(rendered(chart=parent)), assigned)
+
+
+def check_numbers() -> None:
+    """Checks that numbers and booleans become texts where Kubernetes needs those. Helm gives flags and files different types."""
+    for tag in ["20261231", "20261231235959", "0"]:
+        expect("the image of a flag", node_of(rendered(f"--set=imageTag={tag}"))["image"], f"muster:{tag}")
+        expect("the image of a file", node_of(rendered(values=f"imageTag: {tag}"))["image"], f"muster:{tag}")
+    # YAML has lost the spelling of these tags.
+    for tag in ["1.10", "1234e56"]:
+        done = subprocess.run(["helm", "template", CHART, "--values=-"], input=f"imageTag: {tag}", capture_output=True, text=True)
+        expect(f"the tag {tag} is refused", done.returncode != 0 and "imageTag" in done.stderr, True)
+    found = rendered(values=NUMBERS)
+    pod = found["StatefulSet", "muster"]["spec"]["template"]["metadata"]
+    others = [found[kind, "muster"]["metadata"] for kind in ("Service", "Ingress", "ServiceMonitor")]
+    for texts in [pod["labels"], pod["annotations"], others[0]["annotations"], others[1]["annotations"], others[2]["labels"]]:
+        expect("labels and annotations", (texts["day"], texts["new"]), ("20261231", "false"))
+    expect("a variable", node_of(found)["env"][-1], {"name": "DAY", "value": "20261231"})
+
+
+def check_probes() -> None:
+    """Checks that values change single fields of a probe, replace its handler, add a probe and remove one."""
+    node = node_of(rendered(values=PROBES))
+    live = {"httpGet": {"path": "/health/live", "port": "http", "scheme": "HTTPS"}, "periodSeconds": 5, "failureThreshold": 6}
+    expect("the liveness probe", node["livenessProbe"], live | {"timeoutSeconds": 5})
+    expect("the startup probe", node["startupProbe"], live | {"failureThreshold": 60})
+    expect("the readiness probe", node["readinessProbe"], {"tcpSocket": {"port": "grpc"}, "periodSeconds": 2})
+    node = node_of(rendered("--set=livenessProbe.enabled=false"))
+    expect("the probes", [key for key in node if key.endswith("Probe")], ["readinessProbe"])
+
+
+def check_ip_versions() -> None:
+    """Runs the start script with a fake muster. check_kubernetes.py runs it with real nodes."""
+    own = "--set=settings.MUSTER_LISTEN=192.0.2.7:8848"
+    for options, addresses, expected in [
+        ([], "192.0.2.7", "0.0.0.0:8848"),
+        ([], "2001:db8::7", "[::]:8848"),
+        ([], "192.0.2.7,2001:db8::7", "[::]:8848"),
+        ([own], "192.0.2.7,2001:db8::7", "192.0.2.7:8848"),
+    ]:
+        node = node_of(rendered(*options))
+        variables = {variable["name"]: variable.get("value", "") for variable in node["env"]}
+        with tempfile.TemporaryDirectory() as folder:
+            Path(folder, "muster").write_text('#!/bin/sh\necho "$MUSTER_LISTEN"\n')
+            Path(folder, "muster").chmod(0o755)
+            variables |= {"PATH": f"{folder}:{os.environ['PATH']}", "HOSTNAME": "muster-0", "NODE_ADDRESSES": addresses}
+            listen = subprocess.check_output(node["command"] + node["args"], env=variables, text=True)
+        expect(f"the listener of a pod at {addresses}", listen.strip(), expected)
+    service = rendered("--set=service.ipFamilyPolicy=PreferDualStack,service.ipFamilies={IPv6,IPv4}")["Service", "muster"]["spec"]
+    expect("the Service", (service["ipFamilyPolicy"], service["ipFamilies"]), ("PreferDualStack", ["IPv6", "IPv4"]))
+
+
 def check_subchart() -> None:
     """Checks that a parent can switch the chart off, and that neither names nor selectors are those of the parent's release."""
     with tempfile.TemporaryDirectory() as parent:
-        shutil.copytree(CHART, Path(parent, "charts/muster"))
-        dependency = {"name": "muster", "version": "*", "condition": "muster.enabled"}
-        about = {"apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": [dependency]}
-        Path(parent, "Chart.yaml").write_text(yaml.safe_dump(about))
+        write_parent(parent, {})
         for value, name in [("enabled=true", "shop-muster"), ("fullnameOverride=shop", "shop"), ("enabled=false", None)]:
             expected = objects(run("helm", "template", name, CHART)) if name else {}
             if objects(run("helm", "template", "shop", parent, "--set", f"muster.{value}")) != expected:
@@ -212,6 +327,12 @@ def main():
         manifests.append(run("helm", "template", "muster", CHART, "--values", "-", text=MORE_OPTIONS))
         check_more_options(manifests[-1])
         check_subchart()
+        check_ambient_mode()
+        check_users()
+        check_numbers()
+        check_probes()
+        check_ip_versions()
+        manifests.append(run("helm", "template", "muster", CHART, "--values", "-", text=PROBES))
     else:
         print("skipped: the templates of the chart, because helm is not installed")
     if shutil.which("kubernetes-validate"):

@@ -54,6 +54,9 @@ spec:
         - { port: http, protocol: TCP }
         - { port: grpc, protocol: TCP }
         - { port: push, protocol: UDP }
+    # Istio's ambient mode tunnels all connections through this port. Without Istio, nothing listens there.
+    - ports:
+        - { port: 15008, protocol: TCP }
     # Only other nodes can connect to the port for members.
     - from:
         - podSelector:
@@ -121,6 +124,7 @@ spec:
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
+        # On OpenShift, remove these two lines, and set the variable HOME to /var/lib/muster.
         runAsUser: 8848
         fsGroup: 8848
         # Otherwise Kubernetes gives the group access to all files at each start, and muster takes it away again with a warning.
@@ -147,6 +151,7 @@ spec:
           command: ["/bin/sh", "-c"]
           # A node that kubectl has added is not in the list of members, and appends itself. A new node joins the running cluster. The names
           # get the namespace, so that they resolve in all others. exec replaces the shell, so that the node receives SIGTERM.
+          # [::] accepts IPv4 too, but a kernel without IPv6 refuses it. So a node listens there only if its pod has an IPv6 address.
           args:
             - |
               id=$(( ${HOSTNAME##*-} + 1 ))
@@ -158,9 +163,13 @@ spec:
               case $MUSTER_MEMBERS in
                 *,*) export MUSTER_JOIN=true ;;
               esac
+              case $NODE_ADDRESSES in
+                *:*) export MUSTER_LISTEN='[::]:8848' ;;
+              esac
               exec muster server --id "$id"
           env:
             - { name: NODE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: NODE_ADDRESSES, valueFrom: { fieldRef: { fieldPath: status.podIPs } } }
             # Clients have to log in. docs/kubernetes.md shows how to create the first administrator.
             # For a running fleet, begin with the value observe.
             - { name: MUSTER_ACCESS__MODE, value: enforced }

@@ -18,7 +18,7 @@ scaling: true
 
 # The image that deploy/Dockerfile builds.
 image: muster
-# If set, it replaces the tag in `image`.
+# If set, it replaces the tag in `image`. Write a tag such as "1.0" or "0123" in quotes, because YAML reads it as another number.
 imageTag: ""
 imagePullPolicy: IfNotPresent
 
@@ -47,6 +47,9 @@ service:
   # any ports for LoadBalancer. With the usual range of node ports, it can be 30000 to 31767.
   nodePort: null
   loadBalancerSourceRanges: []
+  # In a dual-stack cluster, PreferDualStack gives the Service an address of each IP version. Empty: the cluster's first version.
+  ipFamilyPolicy: ""
+  ipFamilies: []
 
 # The console and the HTTP APIs under a host name. gRPC clients use the Service, because an Ingress does not keep their connections apart.
 ingress:
@@ -92,15 +95,25 @@ resources: {}
 spreadOverZones: true
 
 # More fields of the pods, such as imagePullSecrets, nodeSelector, affinity and securityContext. They are merged with those of the chart:
-# lists are appended, and null removes a field.
+# lists are appended, and null removes a field. In the values.yaml of a parent chart, write "null" in quotes.
 pod: {}
+
+# Whether the pods run with the user and the group 8848. With false, the cluster must assign them, as OpenShift does. auto is false on
+# OpenShift, unless the nodes already run with these ids, and true elsewhere.
+fixedUser: auto
+
+# Changes of the probes, in the format of Kubernetes, such as { timeoutSeconds: 5 }. `enabled: false` removes a probe. The nodes have a
+# startup probe only if this value is not empty. Its defaults are those of the liveness probe.
+livenessProbe: {}
+readinessProbe: {}
+startupProbe: {}
 
 # The disk of each node. An empty class is the default class of the cluster. You cannot change these values later.
 storage:
   size: 10Gi
   class: ""
 
-# Only other nodes can connect to the port for members.
+# Only other nodes can connect to the port for members. In Istio's ambient mode, all pods of the mesh can, and need the cluster key.
 networkPolicy: true
 
 # Creates a ServiceMonitor for the Prometheus operator.

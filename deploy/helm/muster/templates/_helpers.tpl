@@ -16,12 +16,15 @@ name of the release keep it, because their disks and addresses depend on it.
   {{- end }}
 {{- end }}
 
-{{/* Takes two maps, and merges the second into the first: lists are appended, other values replaced, and null removes a key. */}}
+{{/*
+Takes two maps, and merges the second into the first: lists are appended, other values replaced, and null removes a key. The text "null"
+does that too, because Helm 4 drops the nulls in the values.yaml of a parent chart.
+*/}}
 {{- define "muster.merge" }}
   {{- $into := first . }}
   {{- range $key, $value := last . }}
     {{- $old := get $into $key }}
-    {{- if kindIs "invalid" $value }}
+    {{- if or (kindIs "invalid" $value) (eq (toString $value) "null") }}
       {{- $_ := unset $into $key }}
     {{- else if and (kindIs "map" $old) (kindIs "map" $value) }}
       {{- include "muster.merge" (list $old $value) }}
@@ -33,12 +36,70 @@ name of the release keep it, because their disks and addresses depend on it.
   {{- end }}
 {{- end }}
 
+{{/* A value as text. Helm reads the numbers of a file as floating-point numbers, and would print 20261231 as 2.0261231e+07. */}}
+{{- define "muster.text" }}
+  {{- if kindIs "string" . }}
+    {{- . }}
+  {{- else }}
+    {{- toJson . }}
+  {{- end }}
+{{- end }}
+
+{{/* Labels or annotations as JSON. Kubernetes accepts only texts there, but `--set a=1` gives a number, and `--set a=false` a boolean. */}}
+{{- define "muster.texts" }}
+  {{- $texts := dict }}
+  {{- range $key, $value := . }}
+    {{- if not (kindIs "invalid" $value) }}
+      {{- $_ := set $texts $key (include "muster.text" $value) }}
+    {{- end }}
+  {{- end }}
+  {{- toJson $texts }}
+{{- end }}
+
 {{/* The image, with the value imageTag. */}}
 {{- define "muster.image" }}
-  {{- if .Values.imageTag }}
-    {{- regexReplaceAll "(:[^:/@]+)?(@.*)?$" .Values.image "" }}:{{ .Values.imageTag }}
+  {{- $tag := include "muster.text" .Values.imageTag }}
+  {{- if not (has $tag (list "" "null")) }}
+    {{- regexReplaceAll "(:[^:/@]+)?(@.*)?$" .Values.image "" }}:{{ $tag }}
   {{- else }}
     {{- .Values.image }}
+  {{- end }}
+{{- end }}
+
+{{/*
+"true" if the pods name their user and group, or nothing. OpenShift refuses such pods, and assigns ids from the range of the namespace.
+Nodes that already run with the chart's ids keep them, because another user could not use their files.
+*/}}
+{{- define "muster.hasFixedUser" }}
+  {{- $wanted := toString .Values.fixedUser }}
+  {{- if eq $wanted "true" }}
+    {{- true }}
+  {{- else if eq $wanted "false" }}
+  {{- else if not (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}
+    {{- true }}
+  {{- else }}
+    {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "muster.name" .) }}
+    {{- $namesUser := dig "spec" "template" "spec" "securityContext" "runAsUser" 0 $live | int | eq 8848 }}
+    {{- $hasPods := dig "status" "replicas" 0 $live | int | ne 0 }}
+    {{- $isStopped := dig "spec" "replicas" 1 $live | int | eq 0 }}
+    {{- /* Without pods that it should have, OpenShift has refused them. */}}
+    {{- if and $namesUser (or $hasPods $isStopped) }}
+      {{- true }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{/* Takes the chart's probe and the user's changes. Returns the merged probe as JSON, or nothing if `enabled` is false. */}}
+{{- define "muster.probe" }}
+  {{- $probe := first . }}
+  {{- $changes := last . | default dict }}
+  {{- /* Kubernetes refuses a probe with two handlers. */}}
+  {{- if pick $changes "exec" "tcpSocket" "grpc" }}
+    {{- $_ := unset $probe "httpGet" }}
+  {{- end }}
+  {{- include "muster.merge" (list $probe (omit $changes "enabled")) }}
+  {{- if dig "enabled" true $changes }}
+    {{- toJson $probe }}
   {{- end }}
 {{- end }}
 

@@ -1,8 +1,9 @@
-{{/* The pod of a node, before the value `pod` is merged into it. Takes Values, name, settings and https. */}}
+{{/* The pod of a node, before the value `pod` is merged into it. Takes Values, name, settings, https and hasFixedUser. */}}
 {{- define "muster.pod" }}
 {{- $name := .name }}
 {{- $settings := .settings }}
 {{- $https := .https }}
+{{- $choosesListen := eq (get $settings "MUSTER_LISTEN" | toString) "0.0.0.0:8848" }}
 # Otherwise Kubernetes sets variables such as MUSTER_PORT, and muster refuses to start because of an unknown setting.
 enableServiceLinks: false
 {{- if or .Values.scaling (include "muster.podsMode" .) }}
@@ -14,8 +15,10 @@ automountServiceAccountToken: false
 terminationGracePeriodSeconds: 60
 securityContext:
   runAsNonRoot: true
+  {{- if .hasFixedUser }}
   runAsUser: 8848
   fsGroup: 8848
+  {{- end }}
   # Otherwise Kubernetes gives the group access to all files at each start, and muster takes it away again with a warning.
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
@@ -42,6 +45,7 @@ containers:
     command: ["/bin/sh", "-c"]
     # A node that kubectl has added is not in the list of members, and appends itself. A new node joins the running cluster. The names
     # get the namespace, so that they resolve in all others. exec replaces the shell, so that the node receives SIGTERM.
+    # [::] accepts IPv4 too, but a kernel without IPv6 refuses it. So a node listens there only if its pod has an IPv6 address.
     args:
       - |
         id=$(( ${HOSTNAME##*-} + 1 ))
@@ -55,15 +59,20 @@ containers:
           *,*) export MUSTER_JOIN=true ;;
         esac
         {{- end }}
+        {{- if $choosesListen }}
+        case $NODE_ADDRESSES in
+          *:*) export MUSTER_LISTEN='[::]:8848' ;;
+        esac
+        {{- end }}
         exec muster server --id "$id"
     env:
       - { name: NODE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+      - { name: NODE_ADDRESSES, valueFrom: { fieldRef: { fieldPath: status.podIPs } } }
       {{- range $key, $value := $settings }}
-      {{- /* Helm reads numbers as floating-point numbers, and `quote` writes 4000000 as "4e+06". */}}
-      - { name: {{ $key }}, value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }} }
+      - { name: {{ $key }}, value: {{ include "muster.text" $value | quote }} }
       {{- end }}
       {{- range .Values.extraEnv }}
-      - {{ toJson . }}
+      - {{ merge (pick . "value" | include "muster.texts" | fromJson) (omit . "value") | toJson }}
       {{- end }}
     envFrom:
       - configMapRef: { name: {{ $name }}-members }
@@ -94,13 +103,23 @@ containers:
       {{- range (include "muster.optionalPorts" . | fromYaml).ports }}
       - { name: {{ .name }}, containerPort: {{ .port }}, protocol: {{ .protocol }} }
       {{- end }}
-    livenessProbe:
-      httpGet: { path: /health/live, port: http{{ if $https }}, scheme: HTTPS{{ end }} }
-      periodSeconds: 5
-      failureThreshold: 6
-    readinessProbe:
-      httpGet: { path: /health/ready, port: http{{ if $https }}, scheme: HTTPS{{ end }} }
-      periodSeconds: 2
+    {{- $port := dict "port" "http" }}
+    {{- if $https }}
+      {{- $_ := set $port "scheme" "HTTPS" }}
+    {{- end }}
+    {{- $live := dict "httpGet" (merge (dict "path" "/health/live") $port) "periodSeconds" 5 "failureThreshold" 6 }}
+    {{- $ready := dict "httpGet" (merge (dict "path" "/health/ready") $port) "periodSeconds" 2 }}
+    {{- if .Values.startupProbe }}
+    {{- with include "muster.probe" (list (deepCopy $live) .Values.startupProbe) }}
+    startupProbe: {{ . }}
+    {{- end }}
+    {{- end }}
+    {{- with include "muster.probe" (list $live .Values.livenessProbe) }}
+    livenessProbe: {{ . }}
+    {{- end }}
+    {{- with include "muster.probe" (list $ready .Values.readinessProbe) }}
+    readinessProbe: {{ . }}
+    {{- end }}
     {{- /* Not in values.yaml, where Helm would merge the requests with limits that can be lower. */}}
     resources:
       {{- .Values.resources | default (dict "requests" (dict "cpu" "100m" "memory" "256Mi")) | toYaml | nindent 6 }}

@@ -10,7 +10,7 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: {{ $name }}
-  annotations: {{ mergeOverwrite $annotations (.Values.ingress.annotations | default dict) | toJson }}
+  annotations: {{ mergeOverwrite $annotations (include "muster.texts" .Values.ingress.annotations | fromJson) | toJson }}
 spec:
   {{- with .Values.ingress.className }}
   ingressClassName: {{ . }}

@@ -16,6 +16,9 @@ spec:
         {{- range (include "muster.optionalPorts" . | fromYaml).ports }}
         - { port: {{ .name }}, protocol: {{ .protocol }} }
         {{- end }}
+    # Istio's ambient mode tunnels all connections through this port. Without Istio, nothing listens there.
+    - ports:
+        - { port: 15008, protocol: TCP }
     # Only other nodes can connect to the port for members.
     - from:
         - podSelector:

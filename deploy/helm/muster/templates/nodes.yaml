@@ -10,6 +10,11 @@
   "MUSTER_LOG__FORMAT" "json"
   "MUSTER_PEER__CLUSTER_KEY" "/etc/muster/cluster/cluster.key"
 }}
+{{- $hasFixedUser := include "muster.hasFixedUser" . }}
+{{- if not $hasFixedUser }}
+  {{- /* An assigned user has the home folder /, where `muster login` cannot store its token. */}}
+  {{- $_ := set $settings "HOME" "/var/lib/muster" }}
+{{- end }}
 {{- if .Values.tlsSecret }}
   {{- $_ := set $settings "MUSTER_TLS__CERTIFICATE" "/etc/muster/tls/tls.crt" }}
   {{- $_ := set $settings "MUSTER_TLS__KEY" "/etc/muster/tls/tls.key" }}
@@ -48,7 +53,7 @@
 {{- if $https }}
   {{- $_ := set $annotations "prometheus.io/scheme" "https" }}
 {{- end }}
-{{- $pod := include "muster.pod" (dict "Values" .Values "name" $name "settings" $settings "https" $https) | fromYaml }}
+{{- $pod := include "muster.pod" (dict "Values" .Values "name" $name "settings" $settings "https" $https "hasFixedUser" $hasFixedUser) | fromYaml }}
 {{- with $pod.Error }}
   {{- fail . }}
 {{- end }}
@@ -76,10 +81,10 @@ spec:
   template:
     metadata:
       labels:
-        {{- merge (dict "app" $name) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
+        {{- merge (dict "app" $name) (include "muster.texts" .Values.podLabels | fromJson) | toYaml | nindent 8 }}
       # Prometheus needs a login for /metrics: set basic_auth in its scrape configuration.
       annotations:
-        {{- mergeOverwrite $annotations (.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
+        {{- mergeOverwrite $annotations (include "muster.texts" .Values.podAnnotations | fromJson) | toYaml | nindent 8 }}
     spec:
       {{- toYaml $pod | nindent 6 }}
   volumeClaimTemplates:

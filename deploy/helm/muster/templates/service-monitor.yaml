@@ -5,7 +5,7 @@ kind: ServiceMonitor
 metadata:
   name: {{ $name }}
   labels:
-    {{- mergeOverwrite (dict "app" $name) (.Values.serviceMonitor.labels | default dict) | toYaml | nindent 4 }}
+    {{- mergeOverwrite (dict "app" $name) (include "muster.texts" .Values.serviceMonitor.labels | fromJson) | toYaml | nindent 4 }}
 spec:
   selector:
     matchLabels: { app: {{ $name }} }

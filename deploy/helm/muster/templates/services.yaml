@@ -25,11 +25,17 @@ metadata:
   name: {{ $name }}
   labels: { app: {{ $name }} }
   {{- with $service.annotations }}
-  annotations: {{ toJson . }}
+  annotations: {{ include "muster.texts" . }}
   {{- end }}
 spec:
   {{- if ne $type "ClusterIP" }}
   type: {{ $type }}
+  {{- end }}
+  {{- with $service.ipFamilyPolicy }}
+  ipFamilyPolicy: {{ . }}
+  {{- end }}
+  {{- with $service.ipFamilies }}
+  ipFamilies: {{ toJson . }}
   {{- end }}
   {{- with $service.loadBalancerSourceRanges }}
   loadBalancerSourceRanges: {{ toJson . }}
