@@ -13,7 +13,7 @@ use muster_model::{Caller, ConnectionId, Principal};
 use muster_naming::{Ending, Naming};
 use muster_net::connections::ConnectionInfo;
 use muster_net::silence;
-use muster_runtime::{Clock, Quota};
+use muster_runtime::{Clock, Locality, Quota};
 use muster_wire::grpc::{
     Ack, CLIENT_DETECTION_MEMBERS, CLIENT_DETECTION_REQUEST, CONNECT_RESET_REQUEST, SETUP_ACK, SETUP_ACK_REQUEST,
     connect_reset_members,
@@ -288,7 +288,8 @@ impl Connection {
     /// Clients that do not find their own address report the loopback, which does not count.
     pub(crate) fn reported_ip(&self) -> Option<IpAddr> {
         let ip: IpAddr = self.with_setup(|setup| setup.client_ip.parse().ok())?;
-        (!ip.is_unspecified() && (!ip.is_loopback() || self.peer.ip().is_loopback())).then_some(ip)
+        let is_local = Locality::of(self.peer.ip()) == Locality::Local;
+        (!ip.is_unspecified() && (!ip.is_loopback() || is_local)).then_some(ip)
     }
 
     /// Whether a stream was set up for naming.

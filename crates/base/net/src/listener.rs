@@ -35,10 +35,15 @@ pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
 }
 
 /// Waits for the next connection. After a failure it calls `log`, pauses and tries again. Cancel safe.
+///
+/// A listener on `[::]` also accepts IPv4. Such a peer is returned with its IPv4 address, so that it has one name on every listener.
 pub async fn incoming(listener: &TcpListener, log: impl Fn(io::Error)) -> (TcpStream, SocketAddr) {
     loop {
         match listener.accept().await {
-            Ok(accepted) => return accepted,
+            Ok((stream, mut peer)) => {
+                peer.set_ip(peer.ip().to_canonical());
+                return (stream, peer);
+            }
             Err(error) => log(error),
         }
         tokio::time::sleep(ACCEPT_PAUSE).await;

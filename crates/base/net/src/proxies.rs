@@ -5,7 +5,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use hyper::HeaderMap;
 use muster_model::Networks;
-use muster_runtime::Backoff;
+use muster_runtime::{Backoff, Locality};
 use ppp::{v1, v2};
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
@@ -131,7 +131,7 @@ pub(crate) fn warn_of_unnamed_proxy(stream: &TcpStream, first: [u8; 4]) {
 
 /// Clients on the machine of the node have more rights. The loopback of a proxy elsewhere is not that machine.
 fn is_credible(client: IpAddr, proxy: IpAddr) -> bool {
-    !client.to_canonical().is_loopback() || proxy.to_canonical().is_loopback()
+    Locality::of(client) == Locality::Remote || Locality::of(proxy) != Locality::Remote
 }
 
 /// Returns the sender of a request: the last address that is not a named proxy. What comes before it is the word of the client.

@@ -5,6 +5,7 @@
 //! - [`Tasks`] spawns tasks, decides what a panic means, and lets the shutdown wait for them.
 //! - [`Threads`] is a separate tokio runtime, for tasks that must not wait behind others.
 //! - [`Quota`] limits the concurrent use of a resource, in total and for each source address.
+//! - [`Locality`] says whether a connection comes from a program of this machine.
 //! - [`Backoff`] gives the growing pauses between attempts.
 //! - [`files`] writes the files that users name in commands.
 //! - [`system`] has everything that differs between Linux, macOS and Windows.
@@ -17,6 +18,7 @@ mod blocking;
 mod clock;
 pub mod files;
 mod hybrid;
+mod locality;
 mod metric;
 mod quota;
 pub mod system;
@@ -31,6 +33,7 @@ pub use blocking::{
 };
 pub use clock::Clock;
 pub use hybrid::HybridClock;
+pub use locality::Locality;
 pub use quota::{Full, Permit, Quota, Source, SourceShare};
 pub use tasks::{Shutdown, TaskKind, Tasks};
 pub use threads::Threads;

@@ -1,5 +1,6 @@
 //! Limits how much of something exists at the same time: in total, and for each source address.
 
+use crate::Locality;
 use muster_model::Networks;
 use parking_lot::Mutex;
 use std::collections::HashMap;
@@ -21,14 +22,12 @@ pub struct SourceShare {
 }
 
 impl Default for SourceShare {
-    /// Half of each limit, and any number of requests. This machine is exempt, because a proxy on it forwards the requests of all
-    /// clients.
+    /// Half of each limit, and any number of requests. The programs of this machine are exempt.
     fn default() -> Self {
-        let loopback = ["127.0.0.0/8", "::1"].map(str::to_owned);
         Self {
             percent: 50,
             requests_per_second_max: 0,
-            exempt: Networks::parse(&loopback).expect("both are networks"),
+            exempt: Networks::parse(&Locality::local_networks()).expect("an address is a network"),
             proxies: Networks::default(),
         }
     }

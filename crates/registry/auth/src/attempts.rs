@@ -4,7 +4,7 @@
 //! random. Successful logins do not count: many services can share an address and a user.
 
 use muster_model::Networks;
-use muster_runtime::Source;
+use muster_runtime::{Locality, Source};
 use std::hash::{BuildHasher, Hash};
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -103,7 +103,9 @@ impl Attempts {
     /// Returns what failures are counted for: a source address, or a single user behind a gateway. So a client behind a gateway
     /// can lock out only the user whose password it guesses, and only behind that gateway.
     fn of_source<'u>(&self, user: &'u str, source: IpAddr) -> (Source, Option<&'u str>) {
-        (source.into(), self.gateways.contain(source).then_some(user))
+        // All clients of a sidecar have its address. Otherwise one of them with an old password would lock out the rest.
+        let is_gateway = self.gateways.contain(source) || Locality::of(source) == Locality::Forwarded;
+        (source.into(), is_gateway.then_some(user))
     }
 
     /// Returns how long a login has to wait, or `None` if it may be tried now.
@@ -196,6 +198,14 @@ mod tests {
         assert!(attempts.wait("ann", source("10.0.0.1"), NOW_MS).is_some());
         assert_eq!(attempts.wait("ben", source("10.0.0.1"), NOW_MS), None);
         assert_eq!(attempts.wait("ann", source("10.0.1.1"), NOW_MS), None);
+    }
+
+    #[test]
+    fn a_client_behind_a_sidecar_locks_out_only_its_own_user() {
+        let attempts = Attempts::new(Networks::default());
+        fail(&attempts, "ann", "127.0.0.6", PER_SOURCE_MAX);
+        assert!(attempts.wait("ann", source("127.0.0.6"), NOW_MS).is_some());
+        assert_eq!(attempts.wait("ben", source("127.0.0.6"), NOW_MS), None);
     }
 
     #[test]

@@ -127,8 +127,9 @@ section! {
         /// is missing until the client connects again or is restarted. 0: no limit.
         requests_per_second_max: u32 = 0,
         /// The networks without these limits, as CIDR blocks. Add the addresses of proxies and gateways through which many
-        /// clients connect. Failed logins from there count for each user separately. By default this machine.
-        exempt: Vec<String> = vec!["127.0.0.0/8".to_owned(), "::1".to_owned()],
+        /// clients connect. Failed logins from there count for each user separately. By default the programs of this machine, but not
+        /// a [sidecar](proxies.md#sidecars-and-other-proxies-on-the-machine).
+        exempt: Vec<String> = muster_runtime::Locality::local_networks(),
         /// The proxies that tell the addresses of their clients, as CIDR blocks. Each must add to `X-Forwarded-For`, or use the PROXY
         /// protocol: otherwise its clients can choose their addresses. Audit, limits and lists then have the client. The proxies
         /// themselves are exempt.

@@ -16,5 +16,6 @@ mod papers;
 mod process;
 mod reload;
 mod settings;
+mod sidecars;
 mod snapshots;
 mod tls;
