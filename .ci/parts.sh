@@ -57,6 +57,7 @@ part_features() {
 part_tools() {
   step languages install_java_and_go
   step programs tests/compat/install.sh yaml nacos-3.1.0 java java2 go2 python-3 eureka-python dubbo
+  step directory tests/ldap/install.sh
   step tools .ci/isolate cargo xtask marked tools
 }
 

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// The same data is written under each of these names, so that it is in the snapshot, in the checkpoint and in the log alone.
-pub(crate) const PARTS: [&str; 3] = ["snapshot", "checkpoint", "log"];
+pub const PARTS: [&str; 3] = ["snapshot", "checkpoint", "log"];
 
 /// `{}` is the name of the part.
 const SERVICE_WRITES: &[&str] = &[
@@ -119,6 +119,9 @@ const LEVEL_4_READS: &[&str] = &[
     "GET /api/v2/traces?serviceName={}-long&endTs=1700000001000&lookback=2000",
 ];
 
+/// Shows the people of the [directory](crate::directory), with the roles from their groups.
+const LEVEL_5_READS: &[&str] = &["GET /nacos/v3/auth/user/list?pageNo=1&pageSize=100"];
+
 /// Shows the other site. Only its name, its servers, the user and the followed configurations are stored.
 const SITES_READ: &str = "GET /nacos/v3/admin/muster/sites";
 
@@ -184,6 +187,7 @@ pub(crate) async fn read(api: &Api, program: &Program) -> anyhow::Result<Content
         .chain(if program.has_records() { RECORD_READS } else { &[] })
         .chain(if program.has_level_3() { LEVEL_3_READS } else { &[] })
         .chain(if program.has_level_4() { LEVEL_4_READS } else { &[] })
+        .chain(if program.has_level_5() { LEVEL_5_READS } else { &[] })
     {
         for request in PARTS.map(|part| request.replace("{}", part)) {
             let mut answer = api.ok(&request).await?;
@@ -268,7 +272,7 @@ pub async fn check(api: &Api, content: &Content) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn compare(path: &str, expected: &Value, actual: &Value, found: &mut Vec<String>) {
+pub(crate) fn compare(path: &str, expected: &Value, actual: &Value, found: &mut Vec<String>) {
     match (expected, actual) {
         (Value::Object(members), Value::Object(_)) => {
             for (name, member) in members {

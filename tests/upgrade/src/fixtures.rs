@@ -2,12 +2,15 @@
 
 use crate::api::{Api, WITHIN};
 use crate::content::{self, Content, PARTS};
+use crate::contexts;
+use crate::directory::Directory;
 use crate::nacos;
 use crate::program::{Program, output};
 use crate::site::Site;
 use anyhow::{Context, ensure};
 use muster_testkit::{Cluster, eventually};
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -15,6 +18,8 @@ use std::process::Command;
 /// The data folder of a node that was killed.
 pub const DATA: &str = "data.tar.gz";
 const CONTENT: &str = "content.json";
+/// The id of the cluster, as the log shows it.
+pub const CLUSTER_ID: &str = "cluster-id";
 pub const BACKUP: &str = "backup";
 pub const ENCRYPTED_BACKUP: &str = "backup.encrypted";
 pub const BACKUP_KEY: &str = "backup.key";
@@ -43,6 +48,9 @@ async fn record_plain(program: &Program, folder: &Path) -> anyhow::Result<()> {
     }
     if program.has_command("export") {
         fs::write(folder.join(EXPORT), program.ask(&api, &["export"])?)?;
+    }
+    if program.has_level_5() {
+        contexts::record(program, &api, folder)?;
     }
     cluster.kill(1).await?;
     pack(&cluster.node(1).data_dir, &folder.join(DATA))
@@ -73,9 +81,16 @@ async fn record_encrypted(program: &Program, folder: &Path) -> anyhow::Result<()
 /// Starts a node with `flags`, writes all parts, and records its answers in `folder`. Returns the node and its administrator.
 async fn fill(program: &Program, flags: &[String], folder: &Path) -> anyhow::Result<(Cluster, Api)> {
     let has_records = program.has_records();
+    let directory = if program.has_level_5() {
+        Some(Directory::start().await?)
+    } else {
+        None
+    };
+    let of_directory = directory.as_ref().map(Directory::flags).unwrap_or_default();
     let with = |flag| {
         let collector = program.has_level_3().then_some(COLLECTOR);
-        Vec::from_iter(flags.iter().map(String::as_str).chain(collector).chain(flag))
+        let always = flags.iter().chain(&of_directory).map(String::as_str);
+        Vec::from_iter(always.chain(collector).chain(flag))
     };
     let mut cluster = program
         .cluster(1, &with(Some("--set=raft.snapshot_every_entries=10")))
@@ -98,6 +113,9 @@ async fn fill(program: &Program, flags: &[String], folder: &Path) -> anyhow::Res
         let logins = content::write(api, number, program).await?;
         if let Some(site) = &site {
             site.share(program, api, PARTS[number]).await?;
+        }
+        if let Some(directory) = &directory {
+            directory.enter(api, PARTS[number]).await?;
         }
         anyhow::Ok(logins)
     };
@@ -123,7 +141,19 @@ async fn fill(program: &Program, flags: &[String], folder: &Path) -> anyhow::Res
     let line = |(request, answer)| format!("{}: {answer}", json!(request));
     let lines: Vec<String> = content.iter().map(line).collect();
     fs::write(folder.join(CONTENT), format!("{{\n{}\n}}\n", lines.join(",\n")))?;
+    if program.has_level_5() {
+        let ids = Vec::from_iter(cluster_ids(&cluster.node(1).log()));
+        ensure!(ids.len() == 1, "the node has logged the cluster ids {ids:?}");
+        fs::write(folder.join(CLUSTER_ID), format!("{}\n", ids[0]))?;
+    }
     Ok((cluster, api))
+}
+
+/// Returns the cluster ids that a node has logged while it refused nodes without that id.
+pub fn cluster_ids(log: &str) -> BTreeSet<String> {
+    let is_wanted = |line: &&str| line.contains("cluster of this node") && line.contains("is_strict=true");
+    let quoted = log.lines().filter(is_wanted).filter_map(|line| line.split('"').nth(1));
+    quoted.map(str::to_owned).collect()
 }
 
 /// Writes until a snapshot contains everything that was written before.

@@ -4,12 +4,15 @@
 //!
 //! - [`interfaces`] lists what a program offers: commands, settings, routes, answers, metrics and the items of the SDK.
 //! - [`fixtures`] makes a release write a data folder, backups and an export. [`content`] says what they contain.
+//! - [`directory`] lets people log in through LDAP, and [`contexts`] has the files of the command line.
 //! - [`rolling`] upgrades a cluster of a release node by node while [`load`] writes, and rolls it back.
 //!
 //! `cargo test` needs only the folders. `cargo xtask upgrade` builds the released programs for the rest.
 
 pub mod api;
 pub mod content;
+pub mod contexts;
+pub mod directory;
 pub mod fixtures;
 pub mod interfaces;
 mod isolation;

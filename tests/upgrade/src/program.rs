@@ -1,9 +1,10 @@
 //! A `muster` program of any version.
 
-use crate::api::Api;
+use crate::api::{Api, PASSWORD};
 use crate::isolation;
 use anyhow::{Context, ensure};
 use muster_testkit::{Cluster, Node, cluster_prepared};
+use std::io::{Seek, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -62,6 +63,25 @@ impl Program {
         self.has_command("site")
     }
 
+    /// Whether the program has cluster ids, logins through LDAP, and contexts.
+    pub fn has_level_5(&self) -> bool {
+        self.has_command("context")
+    }
+
+    /// Runs a command as a user with the folder `home`, who types [`PASSWORD`] if it asks. Returns its output.
+    ///
+    /// # Errors
+    /// Fails if the exit code is not 0.
+    pub fn run_at_home(&self, home: &Path, line: &str) -> anyhow::Result<String> {
+        let mut typed = tempfile::tempfile()?;
+        writeln!(typed, "{PASSWORD}")?;
+        typed.rewind()?;
+        let mut command = Command::new(&self.path);
+        // A variable such as MUSTER_SERVER would replace the context.
+        command.args(line.split(' ')).env_clear().env("HOME", home);
+        output_with(command.current_dir(home), typed.into())
+    }
+
     /// Runs a command that asks no server, and returns its output.
     ///
     /// # Errors
@@ -102,12 +122,16 @@ impl Program {
 
 /// Runs a command and returns its standard output.
 pub(crate) fn output(command: &mut Command) -> anyhow::Result<String> {
+    output_with(command, Stdio::null())
+}
+
+fn output_with(command: &mut Command, input: Stdio) -> anyhow::Result<String> {
     let line = format!(
         "{:?} {:?}",
         command.get_program(),
         command.get_args().collect::<Vec<_>>()
     );
-    let ended = command.stdin(Stdio::null()).output().context(line.clone())?;
+    let ended = command.stdin(input).output().context(line.clone())?;
     let error = String::from_utf8_lossy(&ended.stderr);
     ensure!(ended.status.success(), "{line}: {}: {error}", ended.status);
     Ok(String::from_utf8(ended.stdout)?)

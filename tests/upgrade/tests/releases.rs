@@ -3,9 +3,11 @@
 use anyhow::{Context, ensure};
 use muster_testkit::eventually;
 use muster_upgrade::api::{Api, WITHIN};
-use muster_upgrade::content::{self, Content};
+use muster_upgrade::content::{self, Content, PARTS};
+use muster_upgrade::contexts::{self, CONTEXTS};
+use muster_upgrade::directory::{self, Directory};
 use muster_upgrade::fixtures::{
-    self, BACKUP, BACKUP_KEY, COLLECTOR, DATA, ENCRYPTED, ENCRYPTED_BACKUP, EXPORT, SCHEDULED, STORAGE_KEY,
+    self, BACKUP, BACKUP_KEY, CLUSTER_ID, COLLECTOR, DATA, ENCRYPTED, ENCRYPTED_BACKUP, EXPORT, SCHEDULED, STORAGE_KEY,
 };
 use muster_upgrade::interfaces::{self, Interfaces, SETTINGS, statuses};
 use muster_upgrade::program::Program;
@@ -200,8 +202,20 @@ fn open_data_folders(change: impl Fn(&Path) -> std::io::Result<()> + Sync) -> an
         standalone.stop().await?;
         standalone.start().await?;
         check_content(standalone.api(), &content).await?;
-        clean_log(&standalone).map(drop)
+        check_cluster_id(fixture, &clean_log(&standalone)?)
     })
+}
+
+/// With another id, the members that are not yet upgraded would refuse the node.
+fn check_cluster_id(fixture: &Path, log: &str) -> anyhow::Result<()> {
+    let file = fixture.join(CLUSTER_ID);
+    if !file.exists() {
+        return Ok(());
+    }
+    let released = BTreeSet::from([fs::read_to_string(file)?.trim().to_owned()]);
+    let logged = fixtures::cluster_ids(log);
+    ensure!(logged == released, "the cluster id is {logged:?}, not {released:?}");
+    Ok(())
 }
 
 #[test]
@@ -235,6 +249,34 @@ fn the_first_encrypted_format_opens_and_folders_keep_their_content_when_their_ke
         Program::current()?
             .run(&["doctor", "--data-dir", &folder, "--key", &text(file.path())])
             .map(drop)
+    })
+}
+
+#[test]
+#[ignore = "tools: needs slapd, which tests/ldap/install.sh unpacks"]
+fn the_people_of_every_release_log_in_through_ldap_as_the_same_users() -> anyhow::Result<()> {
+    // Cluster ids and LDAP have come with the same release.
+    check_each(&fixtures_with(CLUSTER_ID)?, async |fixture| {
+        let directory = Directory::start().await?;
+        let flags = [fixtures::key_flags(fixture), directory.flags()].concat();
+        let standalone = open(fixture, &flags, |_| Ok(())).await?;
+        let content = fixtures::content(fixture)?;
+        check_content(standalone.api(), &content).await?;
+        for part in PARTS {
+            standalone.api().log_in(&directory::staying(part)).await?;
+        }
+        // A login that did not find its user would have created one, or lost the role that an administrator has given.
+        check_content(standalone.api(), &content).await
+    })
+}
+
+#[test]
+fn the_contexts_of_every_release_are_listed_and_lead_to_their_cluster_and_namespace() -> anyhow::Result<()> {
+    let program = Program::current()?;
+    check_each(&fixtures_with(CONTEXTS)?, async |release| {
+        let standalone = open(release, &[], |_| Ok(())).await?;
+        check_content(standalone.api(), &fixtures::content(release)?).await?;
+        contexts::check(&program, &standalone.api(), release)
     })
 }
 
