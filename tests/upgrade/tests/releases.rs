@@ -202,19 +202,26 @@ fn open_data_folders(change: impl Fn(&Path) -> std::io::Result<()> + Sync) -> an
         standalone.stop().await?;
         standalone.start().await?;
         check_content(standalone.api(), &content).await?;
-        check_cluster_id(fixture, &clean_log(&standalone)?)
+        check_cluster_id(fixture, &standalone).await?;
+        clean_log(&standalone).map(drop)
     })
 }
 
 /// With another id, the members that are not yet upgraded would refuse the node.
-fn check_cluster_id(fixture: &Path, log: &str) -> anyhow::Result<()> {
+async fn check_cluster_id(fixture: &Path, standalone: &Standalone) -> anyhow::Result<()> {
     let file = fixture.join(CLUSTER_ID);
     if !file.exists() {
         return Ok(());
     }
-    let released = BTreeSet::from([fs::read_to_string(file)?.trim().to_owned()]);
-    let logged = fixtures::cluster_ids(log);
-    ensure!(logged == released, "the cluster id is {logged:?}, not {released:?}");
+    // From this level on, the replicated state has an id.
+    let status = standalone.api().ok("GET /nacos/v3/admin/muster/cluster").await?;
+    ensure!(status["feature_level"]["cluster"].as_u64() >= Some(5), "{status}");
+    // A node logs each change of its id, also if it has not found the id in its folder and takes that of the state.
+    let (released, log) = (fs::read_to_string(file)?, standalone.node.log());
+    for line in log.lines().filter(|line| line.contains("cluster of this node")) {
+        let is_kept = line.contains(released.trim()) && line.contains("is_strict=true");
+        ensure!(is_kept, "the cluster id was {released}: {line}");
+    }
     Ok(())
 }
 
