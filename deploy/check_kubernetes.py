@@ -4,22 +4,25 @@
 Kubernetes runs on this machine, in namespaces that end with the command. This needs root, micromamba, target/tools/debian,
 and the Debian packages buildah, containerd, containernetworking-plugins, dnsmasq-base, python3-yaml and runc. The programs of
 Kubernetes come from conda-forge, and are installed to target/tools/kubernetes (800 MB). `.ci/run --full kubernetes` prepares and runs this.
-With --install instead of PROGRAM, it only installs them.
+With --install instead of PROGRAM, it only installs them. With --without-kubelet before PROGRAM, it runs only the checks that need no
+containers: upgrades against the API server, and nodes with IPv4 and IPv6. These need only root, micromamba and python3-yaml.
 """
 
 import base64
 import json
 import os
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
+from typing import Any
 
 # Otherwise the import writes to this folder.
 sys.dont_write_bytecode = True
-from check import CHART, run
+from check import CHART, node_of, rendered, run
 from check_packages import TARGET, build_image
 
 TOOLS = TARGET / "tools/kubernetes"
@@ -113,7 +116,7 @@ spec:
 """
 
 # The last release, whose chart is upgraded.
-RELEASE = "6573792d"
+RELEASE = "953a5942"
 # The address of the cluster in other namespaces.
 ADDRESS = "muster.default.svc"
 # A pod that keeps itself registered with the command line. It is ready while a file exists.
@@ -194,8 +197,7 @@ def create_keys():
     Path("admin.conf").write_text(json.dumps(settings))
 
 
-def start_kubernetes(folder):
-    """Starts the parts of Kubernetes one by one, because kubeadm needs images from the internet."""
+def start_api(folder: Path) -> None:
     create_keys()
     os.environ["KUBECONFIG"] = str(folder / "admin.conf")
     start("etcd", "etcd", "--data-dir=etcd", "--unsafe-no-fsync")
@@ -217,6 +219,11 @@ def start_kubernetes(folder):
         "--authorization-mode=RBAC",
     )
     until("the API is ready", lambda: succeeds("kubectl", "get", "--raw", "/readyz"))
+
+
+def start_kubernetes(folder):
+    """Starts the parts of Kubernetes one by one, because kubeadm needs images from the internet."""
+    start_api(folder)
     own = ["--kubeconfig=admin.conf"]
     controllers = ["--service-account-private-key-file=pods.key", "--root-ca-file=ca.crt", "--leader-elect=false"]
     start("controllers", "kube-controller-manager", *own, *controllers)
@@ -368,9 +375,158 @@ def check(folder):
     run("kubectl", "rollout", "restart", "statefulset/muster")
     rolled_out()
     expect_members([1, 2, 3, 4, 5])
+    run("helm", "upgrade", *chart, "--set", "nodes=3")
+    expect_members([1, 2, 3])
     run("kubectl", "scale", "statefulset/muster", "--replicas=1")
     expect_members([1])
     print(muster("doctor"))
+
+
+def get(*what: str) -> Any:
+    """Returns an object of the API, or None."""
+    return json.loads(run("kubectl", "get", *what, "--ignore-not-found", "--output=json") or "null")
+
+
+def run_job(name: str) -> None:
+    """Does the work of the kubelet and of the controller: runs the script of a job with the token of its account, and reports success."""
+    pod = get("job", name)["spec"]["template"]["spec"]
+    account = Path("/run/secrets/kubernetes.io/serviceaccount")
+    account.mkdir(parents=True, exist_ok=True)
+    (account / "token").write_text(run("kubectl", "create", "token", pod["serviceAccountName"]).strip())
+    (account / "namespace").write_text("default")
+    shutil.copy("ca.crt", account)
+    Path(".curlrc").write_text("connect-to = kubernetes.default.svc:443:127.0.0.1:6443\n")
+    [container] = pod["containers"]
+    subprocess.run(container["command"] + container["args"], env={"PATH": os.environ["PATH"], "CURL_HOME": "."}, check=True)
+    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    conditions = [{"type": kind, "status": "True"} for kind in ("SuccessCriteriaMet", "Complete")]
+    set_status("job", name, {"startTime": now, "completionTime": now, "succeeded": 1, "conditions": conditions})
+
+
+def set_status(kind: str, name: str, status: dict[str, object]) -> None:
+    run("kubectl", "patch", kind, name, "--subresource=status", "--type=merge", "--patch", json.dumps({"status": status}))
+
+
+def upgrade_without_kubelet(release: str, *options: str) -> bool:
+    """Upgrades a release to this chart. Returns whether that has needed the job that releases the number of replicas."""
+    job = f"{release}-replicas"
+    helm = subprocess.Popen(["helm", "upgrade", release, CHART, *options], stdout=subprocess.DEVNULL)
+    until("the upgrade ends or waits for its job", lambda: helm.poll() is not None or get("job", job))
+    has_job = helm.poll() is None
+    if has_job:
+        run_job(job)
+    if helm.wait(SECONDS_MAX):
+        sys.exit(f"helm upgrade {' '.join(options)} failed")
+    return has_job
+
+
+def check_upgrade_after_scaling() -> None:
+    """Checks that an upgrade sets the value `nodes`, whoever has changed the number of replicas."""
+    run("helm", "install", "muster", "deploy/helm/muster")
+    scale = ["scale", "statefulset/muster", "--replicas=5"]
+    patch = ["patch", "statefulset/muster", "--patch", '{"spec":{"replicas":7}}']
+    for change, options, replicas, needs_job in [
+        (scale, ["--reuse-values"], 3, True),
+        ([], ["--set=nodes=1"], 1, False),
+        (scale, ["--set=nodes=5"], 5, False),
+        # Helm and kubectl now own the field together.
+        ([], ["--set=nodes=3"], 3, True),
+        (patch, ["--set=nodes=5,imageTag=20261231"], 5, True),
+        # Scaling to 0 leaves the field without an owner.
+        (["scale", "statefulset/muster", "--replicas=0"], ["--reuse-values"], 5, False),
+    ]:
+        if change:
+            run("kubectl", *change)
+        has_job = upgrade_without_kubelet("muster", *options)
+        found = (get("statefulset/muster")["spec"]["replicas"], has_job)
+        if found != (replicas, needs_job):
+            sys.exit(f"after {change} and an upgrade with {options}, the replicas and the use of the job are {found}")
+    print("ok: upgrades after kubectl scale", flush=True)
+
+
+def check_upgrade_on_openshift() -> None:
+    """Checks that nodes which run as the user 8848 keep that user, and that nodes which OpenShift has refused lose it."""
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
+    names = {"plural": "securitycontextconstraints", "kind": "SecurityContextConstraints"}
+    definition = {
+        "apiVersion": "apiextensions.k8s.io/v1",
+        "kind": "CustomResourceDefinition",
+        "metadata": {"name": "securitycontextconstraints.security.openshift.io"},
+        "spec": {"group": "security.openshift.io", "scope": "Cluster", "names": names, "versions": [version]},
+    }
+    run("kubectl", "create", "-f", "-", text=json.dumps(definition))
+    until("the API is that of OpenShift", lambda: "security.openshift.io/v1" in run("kubectl", "api-versions"))
+    for release, pods, expected in [("running", 3, 8848), ("refused", 0, None)]:
+        run("helm", "install", release, "deploy/helm/muster")
+        set_status("statefulset", release, {"replicas": pods})
+        upgrade_without_kubelet(release)
+        user = get("statefulset", release)["spec"]["template"]["spec"]["securityContext"].get("runAsUser")
+        if user != expected:
+            sys.exit(f"on OpenShift, the {release} nodes get the user {user}")
+    print("ok: upgrades on OpenShift", flush=True)
+
+
+def create_pod_network(name: str, addresses: list[str]) -> None:
+    """Creates a network namespace at the bridge `pods`. Without an IPv6 address, IPv6 is off there."""
+    run("ip", "netns", "add", name)
+    run("ip", "link", "add", name, "master", "pods", "up", "type", "veth", "peer", "name", "eth0", "netns", name)
+    if not any(":" in address for address in addresses):
+        run("ip", "netns", "exec", name, "sysctl", "-q", "net.ipv6.conf.all.disable_ipv6=1")
+    for address in addresses:
+        network = [f"{address}/64", "nodad"] if ":" in address else [f"{address}/24"]
+        run("ip", "-n", name, "address", "add", *network, "dev", "eth0")
+    for device in ("lo", "eth0"):
+        run("ip", "-n", name, "link", "set", device, "up")
+
+
+def check_cluster_at(case: str, patterns: list[str]) -> None:
+    """Starts three nodes with the script and the variables of the chart, and uses them at each of their addresses."""
+    objects = rendered()
+    node, folder = node_of(objects), Path(case).resolve()
+    folder.mkdir()
+    (folder / "cluster.key").touch(0o600)
+    (folder / "cluster.key").write_text(run("./muster", "key", "new"))
+    pods = [[pattern.format(number + 2) for pattern in patterns] for number in range(3)]
+    # A headless Service has the addresses of the cluster's first IP version.
+    (folder / "hosts").write_text("".join(f"{pod[0]} muster-{number}.muster-peers.default.svc\n" for number, pod in enumerate(pods)))
+    os.environ["HOME"] = str(folder)
+    nodes = []
+    for number, addresses in enumerate(pods):
+        create_pod_network(f"{case}-{number}", addresses)
+        variables = {variable["name"]: variable.get("value") for variable in node["env"]} | objects["ConfigMap", "muster-members"]["data"]
+        variables |= {"HOSTNAME": f"muster-{number}", "NODE_NAMESPACE": "default", "NODE_ADDRESSES": ",".join(addresses)}
+        variables |= {"MUSTER_DATA_DIR": folder / str(number), "MUSTER_PEER__CLUSTER_KEY": folder / "cluster.key"}
+        variables |= {"PATH": f"{Path.cwd()}:{os.environ['PATH']}"}
+        in_pod = ["ip", "netns", "exec", f"{case}-{number}", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', folder / "hosts"]
+        settings = [f"{name}={value}" for name, value in variables.items()]
+        nodes.append(start(f"{case}-{number}", *in_pod, "env", "-i", *settings, *node["command"], *node["args"]))
+    servers = {address: f"[{address}]:8848" if ":" in address else f"{address}:8848" for pod in pods for address in pod}
+    for server in servers.values():
+        until(f"{server} is ready", lambda: succeeds("curl", "-fsS", "--noproxy", "*", f"http://{server}/health/ready"))
+    # As with `kubectl exec`, this needs no token.
+    run("ip", "netns", "exec", f"{case}-0", "./muster", "user", "first-admin", text="secret\n")
+    for address, server in servers.items():
+        os.environ["MUSTER_SERVER"] = server
+        run("./muster", "login", "nacos", text="secret\n")
+        # This write needs a majority.
+        run("./muster", "namespace", "create", f"at-{address.encode().hex()}")
+        socket.create_connection((address, 9848), SECONDS_MAX).close()
+    del os.environ["MUSTER_SERVER"]
+    for process in nodes:
+        process.kill()
+    print(f"ok: nodes at {' and '.join(pods[0])}", flush=True)
+
+
+def check_without_kubelet(folder: Path) -> None:
+    # Commands must reach the nodes directly.
+    os.environ["no_proxy"] = os.environ["NO_PROXY"] = "*"
+    run("ip", "address", "add", "fd00:244::1/64", "dev", "pods", "nodad")
+    check_cluster_at("ipv6", ["fd00:244::1:{}"])
+    check_cluster_at("both", ["10.244.0.{}", "fd00:244::2:{}"])
+    check_cluster_at("ipv4", ["10.244.0.1{}"])
+    start_api(folder)
+    check_upgrade_after_scaling()
+    check_upgrade_on_openshift()
 
 
 def container_cgroups() -> set[Path]:
@@ -393,27 +549,37 @@ def main():
         run("ip", "link", "add", "pods", "type", "bridge")
         run("ip", "address", "add", f"{HOST}/24", "dev", "pods")
         run("ip", "link", "set", "pods", "up")
-        return check(Path.cwd())
+        return check(Path.cwd()) if sys.argv[2] == "with-kubelet" else check_without_kubelet(Path.cwd())
     if not INSTALLED.exists():
         shutil.rmtree(TOOLS, ignore_errors=True)
         run("micromamba", "create", "--quiet", "--yes", "--prefix", TOOLS, "--channel", "conda-forge", *PROGRAMS)
         INSTALLED.touch()
     if sys.argv[1] == "--install":
         return
-    program = Path(sys.argv[1]).resolve()
+    program = Path(sys.argv[-1]).resolve()
+    check_in_namespaces(program, "without-kubelet")
+    if sys.argv[1] != "--without-kubelet":
+        check_in_namespaces(program, "with-kubelet")
+
+
+def check_in_namespaces(program: Path, part: str) -> None:
+    """Runs a part of the checks in a new folder and in new namespaces. Ends the program if they fail."""
     with tempfile.TemporaryDirectory(prefix="kubernetes-", dir=TARGET) as folder:
         os.chdir(folder)
         run("strip", "-o", "muster", program)
         run("git", "-C", TARGET.parent, "archive", f"--output={folder}/release.tar", RELEASE, "deploy/helm")
         run("tar", "--extract", "--file=release.tar")
-        write_images(Path("muster"))
+        if part == "with-kubelet":
+            write_images(Path("muster"))
         namespaces = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
         earlier = container_cgroups()
-        failed = subprocess.run([*namespaces, sys.executable, __file__, "--inside"]).returncode
+        failed = subprocess.run([*namespaces, sys.executable, __file__, "--inside", part]).returncode
         # The containers have ended with the namespace, but their empty cgroups have not.
         for cgroup in sorted(container_cgroups() - earlier, reverse=True):
             cgroup.rmdir()
-    sys.exit(failed)
+        os.chdir(TARGET)
+    if failed:
+        sys.exit(failed)
 
 
 main()
