@@ -43,15 +43,15 @@ impl Audience {
         Self::Anybody
     }
 
-    /// Whether a caller with this user agent may have the cache of a load balancer. `registers_as_spring` looks at what its connection
+    /// Whether a caller with this user agent may have the cache of a load balancer. `may_register_as_spring` looks at what the caller
     /// has registered.
-    pub(crate) fn may_cache(self, agent: &str, registers_as_spring: impl FnOnce() -> bool) -> bool {
+    pub(crate) fn may_cache(self, agent: &str, may_register_as_spring: impl FnOnce() -> bool) -> bool {
         if !may_be_java(agent) {
             return false;
         }
         match self {
             Self::DubboInterface => false,
-            Self::DubboApplication => registers_as_spring(),
+            Self::DubboApplication => may_register_as_spring(),
             // A Spring application need not register, so no Java client is known to have no cache.
             Self::Anybody => true,
         }
@@ -76,7 +76,7 @@ pub(crate) fn is_spring_cloud(instance: &Instance) -> bool {
     instance.metadata.get(SPRING_CLOUD.0) == Some(SPRING_CLOUD.1)
 }
 
-/// Only a user agent that names another program rules Java out. All of Eureka's clients are recorded as "Eureka".
+/// Spring gets its lists from Nacos's client for Java, which names itself. All of Eureka's clients are recorded as "Eureka".
 pub(crate) fn may_be_java(agent: &str) -> bool {
     agent.is_empty() || agent == "Eureka" || agent.to_ascii_lowercase().contains("java")
 }

@@ -11,6 +11,7 @@
 
 pub mod ask_members;
 pub mod balance;
+mod cache_facts;
 mod caching_callers;
 pub mod change_progress;
 pub mod config_listeners;
@@ -40,6 +41,7 @@ pub mod subscribers;
 pub mod switches;
 pub mod webhook;
 pub mod why;
+mod withdrawn_list;
 
 pub use error::Error;
 pub use operations::{Dns, Operations, Parts, Polling};

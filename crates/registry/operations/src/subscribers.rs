@@ -236,7 +236,7 @@ fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Resul
         }
         // Programs up to version 0.3.0 know only these two reasons to wait.
         let facts = seen.facts;
-        head.newest_ms = seen.newest_ms;
+        head.newest_ms = seen.list.newest_ms;
         head.shows = facts.is_listed || facts.cached_for_ms > 0 || facts.is_moving;
         head.polled = facts.eureka_lag_ms.is_some() || facts.lost_ms_ago.is_some_and(|ms| ms < whole_ms(POLL));
     }

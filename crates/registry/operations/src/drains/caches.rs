@@ -103,8 +103,8 @@ impl<'a> Departures<'a> {
     }
 
     fn may_have_returned(&self, caller: &CachingCaller, client: &'a DrainClient) -> bool {
-        // The clients of a lost member are back after one round.
-        let is_soon_after_loss = |lost_ago: u64| lost_ago <= caller.subscribed_ms_ago.saturating_add(POLL_MS);
-        self.programs.contains(&clients::program(client)) || self.lost_ago.is_some_and(is_soon_after_loss)
+        // The clients of a lost member are back after one round. They can be back before the other members notice the loss.
+        let has_come_in_time = |lost_ago: u64| lost_ago <= caller.subscribed_ms_ago.saturating_add(POLL_MS);
+        self.programs.contains(&clients::program(client)) || self.lost_ago.is_some_and(has_come_in_time)
     }
 }

@@ -203,12 +203,15 @@ fn last_old_list_ago(records: &[Record<'_>]) -> Option<u64> {
 }
 
 /// Java ignores the first answer after a push. Only the member that has pushed knows that, so the others count their answers wrongly.
+///
+/// For example, member 1 pushes an old list, and member 2 answers the next poll with a new one. Java keeps the old list. A record has only
+/// the last poll, so two polls at one member count as one here; the drain then waits for a further poll.
 fn ignores_last_answer(records: &[Record<'_>]) -> bool {
     without_new_list(records).any(|pushed| {
         let acked_ago = pushed.client.seen_ms_ago;
         let has_acked_since_poll = acked_ago < pushed.asked_ago();
-        let polls_since_ack = records.iter().filter(|it| it.asked_ago() < acked_ago).count();
-        has_acked_since_poll && polls_since_ack < 2
+        let members_asked_since = records.iter().filter(|it| it.asked_ago() < acked_ago).count();
+        has_acked_since_poll && members_asked_since < 2
     })
 }
 
