@@ -6,7 +6,8 @@ use crate::drain_times::{ANSWER, POLL, RECONNECT};
 use crate::proto::{DrainClient, DrainClientKind as ClientKind, DrainFacts};
 use muster_admin_model::drains::{Blocker, Kind, Reason, WATCH_APP};
 use muster_model::MemberId;
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 const ANSWER_MS: u64 = ANSWER.as_millis() as u64;
 pub(super) const POLL_MS: u64 = POLL.as_millis() as u64;
@@ -123,24 +124,51 @@ fn last_polls<'a>(members: &[(MemberId, &'a DrainFacts)], times: Times) -> Vec<R
     by_client.into_values().filter_map(last_poll).collect()
 }
 
-/// The subscribers that have lost their connections during the drain. Each new subscription of the same program stands for one of them.
+/// The subscribers that have lost their connections with an old list, and are not back.
+///
+/// A client has another port when it is back. So each new subscription of the same program stands for one subscriber that has left.
 fn departed(left: &[Record<'_>], connected: &[Record<'_>], times: Times) -> Vec<Standing> {
-    let is_during = |ago: u64| times.begun_ago.is_some_and(|begun_ago| ago <= begun_ago);
-    let mut returned = BTreeMap::<_, usize>::new();
-    let timed = connected.iter().filter(|it| !it.client.asked_ms_ago.is_empty());
-    for record in timed.filter(|it| is_during(it.asked_ago())) {
-        *returned.entry(program(record.client)).or_default() += 1;
-    }
-    let mut missing = Vec::new();
-    for record in left.iter().filter(|it| is_during(it.client.seen_ms_ago)) {
-        match returned.get_mut(&program(record.client)) {
-            Some(count @ 1..) => *count -= 1,
-            _ => {
-                let text = format!("subscriber {} has left without confirming", record.client.address);
-                let ms = (RECONNECT.as_millis() as u64).saturating_sub(record.client.seen_ms_ago);
-                missing.push(record.awaited(Kind::Subscriber, Reason::Left, text, Some(ms)));
-            }
+    let Some(begun_ago) = times.begun_ago else {
+        return Vec::new();
+    };
+    let reconnect_ms = RECONNECT.as_millis() as u64;
+    let is_during_drain = |ago: u64| ago <= begun_ago;
+
+    // The ages of each program's recent subscriptions, the oldest first.
+    let mut subscriptions = BTreeMap::<_, BTreeSet<(Reverse<u64>, usize)>>::new();
+    for (at, record) in connected.iter().enumerate() {
+        // Members up to 0.3.0 do not tell the age.
+        let age = record.client.asked_ms_ago.first();
+        if let Some(&ago) = age.filter(|ago| **ago <= begun_ago.saturating_add(reconnect_ms)) {
+            subscriptions
+                .entry(program(record.client))
+                .or_default()
+                .insert((Reverse(ago), at));
         }
+    }
+    // The latest departure takes the latest subscription, because an older one is less likely to be its return.
+    let mut left = left.to_vec();
+    left.sort_by_key(|it| it.client.seen_ms_ago);
+    let mut missing = Vec::new();
+    for record in left {
+        let left_ago = record.client.seen_ms_ago;
+        let of_program = subscriptions.entry(program(record.client)).or_default();
+        // A subscription from before the drain cannot be the return of a subscriber that has left during it.
+        let can_be_its_return = |ago: u64| is_during_drain(ago) || !is_during_drain(left_ago);
+        if of_program
+            .last()
+            .is_some_and(|(Reverse(ago), _)| can_be_its_return(*ago))
+        {
+            of_program.pop_last();
+            continue;
+        }
+        let back_in = reconnect_ms.saturating_sub(left_ago);
+        // A program that has ended before the drain is nothing to report.
+        if back_in == 0 && !is_during_drain(left_ago) {
+            continue;
+        }
+        let text = format!("subscriber {} has left without confirming", record.client.address);
+        missing.push(record.awaited(Kind::Subscriber, Reason::Left, text, Some(back_in)));
     }
     missing
 }

@@ -152,6 +152,15 @@ fn a_subscriber_that_leaves_during_the_drain_is_waited_for_until_it_is_back_or_n
 }
 
 #[test]
+fn a_subscriber_that_has_left_just_before_the_drain_gets_the_time_to_come_back() {
+    let left = |ago| client(ClientKind::Left, "h:1", &[ago]);
+    let back = acked(client(ClientKind::Connected, "h:2", &[2_000]), 0);
+    assert_eq!(outcome(&[member(1_000, &[left(3_000)])]), (false, 0, 0));
+    assert_eq!(outcome(&[member(1_000, &[left(3_000), back])]), (true, 0, 0));
+    assert_eq!(outcome(&[member(8_000, &[left(10_000)])]), (true, 0, 0));
+}
+
+#[test]
 fn a_client_that_polls_is_waited_for_a_whole_round_however_often_it_asks() {
     let (waiting, confirmed, named, ignored) = ((false, 0, 0), (true, 1, 0), (true, 0, 1), (true, 0, 0));
     for (case, changed, last, since, expected) in [
