@@ -62,24 +62,29 @@ impl InstanceEdit {
     /// The result names the metadata itself, so that members of all releases apply it in the same way.
     #[must_use]
     pub fn fitted_to(self, known: &Instance) -> Self {
-        let is_drain = self.metadata == Some(MetadataEdit::Merge(mark()));
-        if is_drain && !known.enabled {
+        if self.is_drain_until_restart() {
             // With the mark, an operator's disable would end at the restart.
-            return Self { metadata: None, ..self };
+            let metadata = self.metadata.filter(|_| known.enabled);
+            return Self { metadata, ..self };
         }
-        if !known.is_disabled_until_restart() {
-            return self;
-        }
+        // Only the drain sets the mark. A script can send it back long after the restart, together with a disable that must last.
         let sets_state = self.reset || self.enabled.is_some();
+        let needs_mark = known.is_disabled_until_restart() && !sets_state;
         let metadata = self.apply(known).metadata;
-        let metadata = match sets_state {
-            true => metadata.without_keys_of(&mark()),
-            false => metadata.merged(&mark()),
+        let metadata = match (metadata.get(KEY).is_some(), needs_mark) {
+            (true, true) | (false, false) => return self,
+            (true, false) => metadata.without_keys_of(&mark()),
+            (false, true) => metadata.merged(&mark()),
         };
         Self {
             metadata: Some(MetadataEdit::Replace(metadata)),
             ..self
         }
+    }
+
+    fn is_drain_until_restart(&self) -> bool {
+        let drain = Self::disable_until_restart();
+        self.enabled == drain.enabled && self.metadata == drain.metadata
     }
 }
 
@@ -107,6 +112,11 @@ mod tests {
             },
             "metadata" => InstanceEdit {
                 metadata: Some(MetadataEdit::Replace(other)),
+                ..none
+            },
+            "echo" => InstanceEdit {
+                enabled: Some(false),
+                metadata: Some(MetadataEdit::Replace(mark())),
                 ..none
             },
             "reset" => InstanceEdit { reset: true, ..none },
@@ -137,6 +147,7 @@ mod tests {
             (&["drain", "disable"], false, &["disable"]),
             (&["drain", "disable", "drain"], false, &["disable"]),
             (&["drain", "enable"], true, &[]),
+            (&["drain", "enable", "echo"], false, &["disable"]),
             (&["weight", "drain", "reset"], true, &[]),
         ] {
             let known = after(edits);
