@@ -131,7 +131,12 @@ pub(crate) fn warn_of_unnamed_proxy(stream: &TcpStream, first: [u8; 4]) {
 
 /// Clients on the machine of the node have more rights. The loopback of a proxy elsewhere is not that machine.
 fn is_credible(client: IpAddr, proxy: IpAddr) -> bool {
-    Locality::of(client) == Locality::Remote || Locality::of(proxy) != Locality::Remote
+    match Locality::of(client) {
+        Locality::Remote => true,
+        Locality::Forwarded => Locality::of(proxy) != Locality::Remote,
+        // A sidecar passes on the headers of its clients, which can be anywhere.
+        Locality::Local => Locality::of(proxy) == Locality::Local,
+    }
 }
 
 /// Returns the sender of a request: the last address that is not a named proxy. What comes before it is the word of the client.
@@ -179,6 +184,13 @@ mod tests {
             let found = forwarded_for(peer, &lines.iter().map(header).collect(), &networks("10.0.0.0/24"));
             assert_eq!(found.ip().to_string(), sender, "{lines:?}");
         }
+    }
+
+    #[test]
+    fn a_named_sidecar_cannot_call_its_client_local() {
+        let sidecar = SocketAddr::from(([127, 0, 0, 6], 1));
+        let headers = HeaderMap::from_iter([("x-forwarded-for".parse().unwrap(), "127.0.0.1".parse().unwrap())]);
+        assert_eq!(forwarded_for(sidecar, &headers, &networks("127.0.0.6")), sidecar);
     }
 
     /// Sends `start` and a text byte by byte. Returns the client, and what is left to read.
