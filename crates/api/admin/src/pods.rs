@@ -47,9 +47,9 @@ pub(crate) fn own_status(admin: &Admin, is_shown: impl Fn(&ServiceKey) -> bool) 
     if status.service_namespaces.is_empty()
         && let Some((pod, address)) = admin.naming.pod_in_several_namespaces()
     {
-        status.problems.push(format!(
-            "{address}, the address of the pod {pod}, has instances in several namespaces, so another Kubernetes may have the same pod \
-             network: name the namespaces that run in the watched one in pods.service_namespaces"
+        status.notes.push(format!(
+            "{address}, the address of the pod {pod}, has instances in several namespaces: if some run in another Kubernetes with the \
+             same pod network, name the namespaces that run in the watched one in pods.service_namespaces"
         ));
     }
     let mut found = Vec::new();

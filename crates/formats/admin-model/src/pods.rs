@@ -20,8 +20,11 @@ pub struct PodsStatus {
     /// Hashes of the ids of a few watched pods. Members that watch the same pods have some in common.
     #[serde(default)]
     pub sample: Vec<String>,
-    /// A sentence for each watch that fails, and for a sign of another Kubernetes with the same pod network.
+    /// A sentence for each watch that fails.
     pub problems: Vec<String>,
+    /// A sentence for each sign of another Kubernetes with the same pod network.
+    #[serde(default)]
+    pub notes: Vec<String>,
     /// The instances whose pods take no calls, as far as the caller may read them.
     pub instances: Vec<PodInstance>,
     /// Whether there are more instances.

@@ -28,8 +28,8 @@ impl Naming {
         Some(self.model().pods.get()?.pods.status())
     }
 
-    /// Returns a watched pod, with its address, at which healthy instances of several namespaces are registered. An application uses one
-    /// namespace, so the others probably run in another Kubernetes with the same pod network. Reads many services.
+    /// Returns a watched pod, with its address, at which healthy instances of several namespaces are registered. Most applications use
+    /// one namespace, so the others may run in another Kubernetes with the same pod network. Reads many services.
     pub fn pod_in_several_namespaces(&self) -> Option<(Arc<str>, IpAddr)> {
         let gate = self.model().pods.get()?;
         self.model().fold_all();

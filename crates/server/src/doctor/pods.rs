@@ -91,6 +91,7 @@ fn notes(status: &PodsStatus) -> Vec<String> {
         "pods.mode is {}; watched pods: {}; instances in pods that take no calls: {count}{more}",
         status.mode, status.pods
     )];
+    notes.extend(status.notes.iter().cloned());
     let empty = status.namespaces.iter().filter(|(_, pods)| **pods == 0);
     notes.extend(empty.map(|(name, _)| format!("no pod runs in the namespace {name}: check pods.namespaces")));
     let others = status.instances.iter().filter(|it| it.effect != "kept");
