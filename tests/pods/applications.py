@@ -1,7 +1,7 @@
 """Unchanged applications of Spring Cloud and Dubbo, and steady calls through them. No setting changes how they find or keep instances."""
 
+import contextlib
 import itertools
-import json
 import socket
 import subprocess
 import threading
@@ -14,7 +14,8 @@ from testkit import Case, call, eventually
 
 HERE = Path(__file__).resolve().parent
 CACHE = HERE.parent / "compat/.cache"
-JAVA = ["java", "-Xmx128m", "-Xss512k", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Duser.home=.", "-Djdk.net.hosts.file=hosts"]
+# Many programs start at once. With the same priority, they would starve the nodes.
+JAVA = ["nice", "java", "-Xmx128m", "-Xss512k", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Duser.home=.", "-Djdk.net.hosts.file=hosts"]
 STARTS_WITHIN_SECONDS = 900
 PORTS = itertools.count(7000)
 
@@ -122,12 +123,16 @@ class Provider:
     def end_warm_up(self) -> None:
         (self.case.folder / f"{self.name}.ready").touch()
 
-    def wait_until_listed(self, node: str) -> None:
-        def is_listed() -> bool:
-            hosts = json.loads(call(node, f"/nacos/v1/ns/instance/list?serviceName={self.stack.service}&healthyOnly=true"))["hosts"]
-            return any(host["ip"] == self.ip for host in hosts)
+    def wait_until_registered(self, node: str) -> None:
+        # A drain would take requests for the list for those of a client that polls, and wait longer.
+        path = f"/nacos/v1/ns/instance?serviceName={self.stack.service}&ip={self.ip}&port={self.port}"
 
-        eventually(f"{self.name} is listed", is_listed, STARTS_WITHIN_SECONDS, 1)
+        def is_registered() -> bool:
+            with contextlib.suppress(OSError):
+                return bool(call(node, path))
+            return False
+
+        eventually(f"{self.name} is registered", is_registered, STARTS_WITHIN_SECONDS, 1)
 
 
 class Caller:

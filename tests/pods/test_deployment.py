@@ -27,7 +27,7 @@ class Deployment(KubernetesCase):
             self.create_pod(pod.name, pod.ip)
             pod.start()
         for pod in pods:
-            pod.wait_until_listed(self.off)
+            pod.wait_until_registered(self.off)
         time.sleep(warm_up_seconds)
         for pod in pods:
             pod.end_warm_up()

@@ -68,7 +68,7 @@ class Hook(Case):
             for pod in restarted + new:
                 pod.start()
             for pod in restarted + new:
-                pod.wait_until_listed(NODES[2])
+                pod.wait_until_registered(NODES[2])
             # A deployment, during which the node that answers the hooks fails.
             stopping = threads.map(self.stop_after_hook, deleted)
             time.sleep(1)
