@@ -141,7 +141,7 @@ mod tests {
             metadata: pairs.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect(),
             ..instance(&format!("h:{port}"), Kind::Ephemeral)
         };
-        let instances = (1..).zip(instances).map(with).map(Arc::new).collect();
+        let instances = (1..).zip(instances).map(with).map(Arc::new);
         Audience::of(&ServiceSnapshot::new(service(name), 1, instances))
     }
 
