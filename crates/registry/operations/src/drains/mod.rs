@@ -5,6 +5,8 @@
 
 mod caches;
 mod clients;
+#[cfg(test)]
+mod node_tests;
 pub mod released;
 #[cfg(test)]
 mod tests;
