@@ -14,10 +14,11 @@ from testkit import Case, call, eventually
 
 HERE = Path(__file__).resolve().parent
 CACHE = HERE.parent / "compat/.cache"
-# Many programs start at once. With the same priority, they would starve the nodes.
-JAVA = ["nice", "java", "-Xmx128m", "-Xss512k", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Duser.home=.", "-Djdk.net.hosts.file=hosts"]
-STARTS_WITHIN_SECONDS = 900
+JAVA = ["java", "-Xmx128m", "-Xss512k", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Duser.home=.", "-Djdk.net.hosts.file=hosts"]
+STARTS_WITHIN_SECONDS = 300
 PORTS = itertools.count(7000)
+# Applications that start together starve the nodes and each other, and Spring gives up if its registration takes 3 s.
+STARTING = threading.Semaphore(2)
 
 # Returns the arguments of Java for the nodes of the registry, and the application's own address and port.
 Arguments = Callable[[Sequence[str], str, int], list[str]]
@@ -107,6 +108,20 @@ def compile_sources(case: Case, stack: Stack) -> None:
     subprocess.run(["javac", "-proc:none", "-cp", f"{CACHE}/{stack.libraries}/*", "-d", case.folder / stack.service, *sources], check=True)
 
 
+def start_application(case: Case, name: str, command: list[str], address: tuple[str, int]) -> subprocess.Popen[bytes]:
+    """Returns when the application listens."""
+
+    def listens() -> bool:
+        assert process.poll() is None, f"{name} has ended{case.logs()}"
+        with socket.socket() as connection:
+            return connection.connect_ex(address) == 0
+
+    with STARTING:
+        process = case.start(name, *command)
+        eventually(f"{name} listens", listens, STARTS_WITHIN_SECONDS, 0.5)
+    return process
+
+
 class Provider:
     """The container of a pod. It fails its requests until it has warmed up, and then answers with its name."""
 
@@ -118,7 +133,8 @@ class Provider:
 
     def start(self) -> None:
         arguments = self.stack.provider(self.nodes, self.ip, self.port)
-        self.process = self.case.start(self.name, "env", f"DUBBO_IP_TO_REGISTRY={self.ip}", *JAVA, f"-Dpod={self.name}", *arguments)
+        command = ["env", f"DUBBO_IP_TO_REGISTRY={self.ip}", *JAVA, f"-Dpod={self.name}", *arguments]
+        self.process = start_application(self.case, self.name, command, (self.ip, self.port))
 
     def end_warm_up(self) -> None:
         (self.case.folder / f"{self.name}.ready").touch()
@@ -143,7 +159,8 @@ class Caller:
         self.answers: Counter[str] = Counter()
         self.ends = threading.Event()
         self.calling = threading.Thread(target=self.keep_calling)
-        case.start(f"caller-{self.port}", *JAVA, *stack.callers[name](nodes, "10.244.0.1", self.port))
+        command = [*JAVA, *stack.callers[name](nodes, "10.244.0.1", self.port)]
+        start_application(case, f"caller-{self.port}", command, ("127.0.0.1", self.port))
         case.addCleanup(self.ends.set)
 
     def answer(self) -> str:
