@@ -1,7 +1,7 @@
 //! Tells since when the caching subscribers of this node have had a list without the drained instances. `drains/caches.rs` judges that.
 
 use crate::caching_callers::{Audience, is_spring_cloud};
-use crate::drain_times::{ANSWER, POLL};
+use crate::drain_times::{ANSWER, OUTAGE, POLL, RECONNECT};
 use crate::operations::Operations;
 use crate::proto::{CachingCaller, DrainCaches};
 use crate::withdrawn_list::{WithdrawnList, ms_between};
@@ -28,7 +28,7 @@ enum Cache {
     Irrelevant,
     /// The subscriber has no connection, so the drain waits a fixed time.
     WithoutConnection,
-    /// The subscriber has got the instances from this node, and has confirmed a list without them by this time.
+    /// The subscriber has got the instances from this node, and has a list without them by this time.
     Old(Instant),
     /// The subscriber has come after the withdrawal, and has confirmed its first list by this time.
     New(Instant),
@@ -42,13 +42,13 @@ impl CacheFacts<'_> {
     pub(crate) fn gather(&self, subscribers: &[SubscriptionStatus], departed: &[SubscriptionStatus]) -> DrainCaches {
         let all_confirmed_at = self.all_confirmed_at(subscribers);
         let present = subscribers.iter().filter(|it| self.may_cache(it));
-        // A subscriber that has confirmed and then lost its connection still has its cache. Its registrations are not known any more.
+        let present = present.map(|it| (self.cache_of(it, all_confirmed_at), it));
+        // Their registrations are not known any more.
         let departed = departed
             .iter()
-            .filter(|it| self.list.withdrawal.is_some() && self.audience.may_cache(&it.info.agent, || true));
-        let caches = present
-            .chain(departed)
-            .map(|it| (self.cache_of(it, all_confirmed_at), it));
+            .filter(|it| self.audience.may_cache(&it.info.agent, || true));
+        let departed = departed.map(|it| (self.cache_of_departed(it, all_confirmed_at), it));
+        let caches = present.chain(departed);
         DrainCaches {
             callers: self.deciding_callers(caches),
             dubbo_delay_ms: self.dubbo_delay_ms(subscribers),
@@ -112,6 +112,20 @@ impl CacheFacts<'_> {
             // It has subscribed just after the withdrawal, so it was not among those that had all confirmed.
             Some(_) => Cache::Old(first_list_at),
         }
+    }
+
+    fn cache_of_departed(&self, status: &SubscriptionStatus, all_confirmed_at: Option<Instant>) -> Cache {
+        let (Some(withdrawal), left_at) = (self.list.withdrawal, status.last_seen) else {
+            return Cache::Irrelevant;
+        };
+        if self.list.is_acked_by(status) {
+            return self.cache_of(status, all_confirmed_at);
+        }
+        if left_at + OUTAGE < withdrawal.at {
+            return Cache::Irrelevant;
+        }
+        // It may be about to come back with the old list. If it takes longer, the drain still waits, and then sees its return.
+        Cache::Old(left_at.max(withdrawal.at) + RECONNECT)
     }
 
     /// Returns the callers whose caches can expire last. Only the judge knows which new callers count, so it gets all of those.

@@ -2,7 +2,7 @@
 
 use crate::cache_facts::CacheFacts;
 use crate::caching_callers::Audience;
-use crate::drain_times::{POLL, RECONNECT};
+use crate::drain_times::{OUTAGE, POLL, RECONNECT};
 use crate::operations::Operations;
 use crate::proto::{DrainCaches, DrainClient, DrainClientKind as Kind, DrainFacts};
 use crate::withdrawn_list::{WithdrawnList, ms_between};
@@ -96,7 +96,7 @@ impl Observation {
         let left = departures
             .subscribers
             .iter()
-            .filter(|it| is_recent(it.last_seen, RECONNECT));
+            .filter(|it| is_recent(it.last_seen, OUTAGE));
         let left = left.map(|it| self.list.client(it)).filter(|it| !it.has_acked);
         clients.extend(left.map(|client| DrainClient {
             kind: Kind::Left.into(),

@@ -133,13 +133,15 @@ fn departed(left: &[Record<'_>], connected: &[Record<'_>], times: Times) -> Vec<
     };
     let reconnect_ms = RECONNECT.as_millis() as u64;
     let is_during_drain = |ago: u64| ago <= begun_ago;
+    // A program that has left earlier has probably ended.
+    let is_recent = |ago: u64| ago <= begun_ago.saturating_add(reconnect_ms);
 
     // The ages of each program's recent subscriptions, the oldest first.
     let mut subscriptions = BTreeMap::<_, BTreeSet<(Reverse<u64>, usize)>>::new();
     for (at, record) in connected.iter().enumerate() {
         // Members up to 0.3.0 do not tell the age.
         let age = record.client.asked_ms_ago.first();
-        if let Some(&ago) = age.filter(|ago| **ago <= begun_ago.saturating_add(reconnect_ms)) {
+        if let Some(&ago) = age.filter(|ago| is_recent(**ago)) {
             subscriptions
                 .entry(program(record.client))
                 .or_default()
@@ -147,7 +149,7 @@ fn departed(left: &[Record<'_>], connected: &[Record<'_>], times: Times) -> Vec<
         }
     }
     // The latest departure takes the latest subscription, because an older one is less likely to be its return.
-    let mut left = left.to_vec();
+    let mut left: Vec<_> = left.iter().filter(|it| is_recent(it.client.seen_ms_ago)).collect();
     left.sort_by_key(|it| it.client.seen_ms_ago);
     let mut missing = Vec::new();
     for record in left {
@@ -163,10 +165,6 @@ fn departed(left: &[Record<'_>], connected: &[Record<'_>], times: Times) -> Vec<
             continue;
         }
         let back_in = reconnect_ms.saturating_sub(left_ago);
-        // A program that has ended before the drain is nothing to report.
-        if back_in == 0 && !is_during_drain(left_ago) {
-            continue;
-        }
         let text = format!("subscriber {} has left without confirming", record.client.address);
         missing.push(record.awaited(Kind::Subscriber, Reason::Left, text, Some(back_in)));
     }

@@ -172,15 +172,25 @@ async fn neither_further_changes_nor_callers_that_start_prolong_a_drain() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_cache_of_a_caller_that_reconnects_counts_from_its_return() {
-    let node = Node::start(&[]).await;
-    node.subscribe(1, 1, JAVA);
-    let reconnect = |second: u64| match second {
-        0 => node.bed.naming.push().end(ConnectionId(1)),
-        8 => node.subscribe(2, 1, JAVA),
-        _ => {}
-    };
-    assert!((44..=45).contains(&node.drain(0, reconnect).await));
+async fn the_cache_of_a_caller_that_has_lost_its_connection_counts_from_its_return_also_after_a_long_outage() {
+    for (left_seconds_before, returns_at_second, seconds) in
+        [(0, 3, 46), (0, 20, 56), (60, 3, 46), (60, 20, 56), (130, 200, 0)]
+    {
+        let node = Node::start(&[]).await;
+        node.subscribe(1, 1, JAVA);
+        node.bed.naming.push().end(ConnectionId(1));
+        tokio::time::sleep(Duration::from_secs(left_seconds_before)).await;
+        let reconnect = |second: u64| {
+            if second == returns_at_second {
+                node.subscribe(2, 1, JAVA);
+            }
+        };
+        let taken = node.drain(0, reconnect).await;
+        assert!(
+            (seconds..=seconds + 1).contains(&taken),
+            "{left_seconds_before} {returns_at_second}: {taken}"
+        );
+    }
 }
 
 #[tokio::test(start_paused = true)]

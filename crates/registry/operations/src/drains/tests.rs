@@ -141,7 +141,7 @@ fn a_subscriber_that_leaves_during_the_drain_is_waited_for_until_it_is_back_or_n
     };
     assert_eq!(with(&[left("h:1", 9_999)]), (false, 0));
     assert_eq!(with(&[left("h:1", 10_000)]), (true, 1));
-    assert_eq!(with(&[left("h:1", 12_001)]), (true, 0), "it had left before");
+    assert_eq!(with(&[left("h:1", 22_001)]), (true, 0), "it had left long before");
     assert_eq!(with(&[left("h:1", 900), connected("h:2", 100)]), (true, 0));
     assert_eq!(with(&[left("h:1", 900), connected("other:2", 100)]), (false, 0));
     assert_eq!(with(&[left("h:1", 900), connected("h:2", 13_000)]), (false, 0));
@@ -157,7 +157,7 @@ fn a_subscriber_that_has_left_just_before_the_drain_gets_the_time_to_come_back()
     let back = acked(client(ClientKind::Connected, "h:2", &[2_000]), 0);
     assert_eq!(outcome(&[member(1_000, &[left(3_000)])]), (false, 0, 0));
     assert_eq!(outcome(&[member(1_000, &[left(3_000), back])]), (true, 0, 0));
-    assert_eq!(outcome(&[member(8_000, &[left(10_000)])]), (true, 0, 0));
+    assert_eq!(outcome(&[member(8_000, &[left(10_000)])]), (true, 0, 1));
 }
 
 #[test]
