@@ -176,6 +176,25 @@ async fn one_request_drains_an_address_in_all_services_and_answers_when_it_is_sa
 }
 
 #[tokio::test]
+async fn an_address_that_has_just_deregistered_is_drained_without_the_name_of_its_service() {
+    let (one, _two) = two_members().await;
+    one.register("svc", "10.0.0.7:80", Kind::Ephemeral).await;
+    subscribe(&one, "10.0.0.1").await;
+    let left = one
+        .call("DELETE", "/v1/ns/instance?serviceName=svc&ip=10.0.0.7&port=80")
+        .await;
+    assert_eq!(left.status, 200);
+    let answer = one
+        .call("PUT", &format!("{DRAIN}?addresses=10.0.0.7:80&timeout=0"))
+        .await;
+    assert!(
+        answer.status == 409 && answer.body.contains("10.0.0.1:50000"),
+        "{}",
+        answer.body
+    );
+}
+
+#[tokio::test]
 async fn a_drain_with_a_mistake_is_refused_and_disables_nothing() {
     let rig = Rig::open().await;
     rig.register("svc", "10.0.0.7:80", Kind::Ephemeral).await;

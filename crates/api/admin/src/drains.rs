@@ -27,6 +27,8 @@ use std::time::Duration;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
+/// A drain of an address includes the services that it has left within this time. The documented hook takes no longer.
+const LEFT_LATELY: Duration = Duration::from_secs(150);
 /// The most blockers in the text of an error.
 const NAMED_MAX: usize = 20;
 
@@ -211,6 +213,18 @@ fn in_all_services(admin: &Admin, caller: &Caller, addresses: &BTreeSet<Instance
             naming.check_write(caller, Resource::Service(&service))?;
             missing.remove(&instance.key);
             services.entry(service).or_default().push(instance.key.clone());
+        }
+    }
+    // Callers still use an instance that has just deregistered, or whose client is reconnecting.
+    let is_recent = |withdrawn| caller.received < withdrawn + LEFT_LATELY;
+    for (service, address) in naming.withdrawn_lately(addresses.iter(), is_recent) {
+        // Another application can have had the address before.
+        if caller.context.caller.allows(WRITE, Resource::Service(&service)) {
+            missing.remove(&address);
+            let drained = services.entry(service).or_default();
+            if !drained.contains(&address) {
+                drained.push(address);
+            }
         }
     }
     if let Some(address) = missing.first() {

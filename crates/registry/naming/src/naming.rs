@@ -99,6 +99,18 @@ impl Naming {
         self.0.model.withdrawals.last(service, addresses)
     }
 
+    /// Returns the services from whose lists one of these addresses has left at a recent time, each with that address. Checks no
+    /// permission, and can read the names of all services.
+    pub fn withdrawn_lately<'a>(
+        &self,
+        addresses: impl Iterator<Item = &'a InstanceKey>,
+        is_recent: impl Fn(std::time::Instant) -> bool,
+    ) -> Vec<(ServiceKey, InstanceKey)> {
+        let model = &self.0.model;
+        model.fold_all();
+        model.withdrawals.lately(|| model.services_kept(), addresses, is_recent)
+    }
+
     /// Returns the last health probe of a persistent instance if this member has run it and it has failed.
     ///
     /// # Errors

@@ -2,12 +2,12 @@
 
 use muster_model::{InstanceKey, ServiceKey, ServiceSnapshot};
 use parking_lot::Mutex;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::Instant;
 
-/// 1.25 MiB. With 20 withdrawals a second, each is remembered for 27 minutes.
+/// 1.5 MiB. With 20 withdrawals a second, each is remembered for 27 minutes.
 const KEPT_MAX: usize = 32_768;
 
 /// The moment since which no list of this node offers some addresses to clients.
@@ -30,8 +30,8 @@ pub(crate) struct Withdrawals {
 
 #[derive(Default)]
 struct State {
-    /// By the hash of service and address. The oldest comes first. Equal hashes only make a withdrawal look later.
-    latest: VecDeque<(u64, Withdrawal)>,
+    /// By the hashes of service and address. The oldest comes first. Equal hashes only make a withdrawal look later.
+    latest: VecDeque<((u64, u64), Withdrawal)>,
     /// Not earlier than any withdrawal that is forgotten.
     forgotten: Option<Withdrawal>,
 }
@@ -55,12 +55,16 @@ impl Withdrawals {
             }
             while offered.next_if(|new| new.key < old.key).is_some() {}
             if offered.peek().is_none_or(|new| new.key != old.key) {
-                self.add(self.hasher.hash_one((&before.key, &old.key)), withdrawal);
+                self.add(self.hashes(&before.key, &old.key), withdrawal);
             }
         }
     }
 
-    fn add(&self, hash: u64, withdrawal: Withdrawal) {
+    fn hashes(&self, service: &ServiceKey, address: &InstanceKey) -> (u64, u64) {
+        (self.hasher.hash_one(service), self.hasher.hash_one(address))
+    }
+
+    fn add(&self, hash: (u64, u64), withdrawal: Withdrawal) {
         let mut state = self.state.lock();
         if state.latest.len() == KEPT_MAX
             && let Some((_, oldest)) = state.latest.pop_front()
@@ -76,7 +80,7 @@ impl Withdrawals {
     }
 
     pub(crate) fn last(&self, service: &ServiceKey, addresses: &[InstanceKey]) -> Option<Withdrawal> {
-        let mut sorted: Vec<u64> = addresses.iter().map(|it| self.hasher.hash_one((service, it))).collect();
+        let mut sorted: Vec<_> = addresses.iter().map(|it| self.hashes(service, it)).collect();
         sorted.sort_unstable();
         let state = self.state.lock();
         let found = state
@@ -84,6 +88,33 @@ impl Withdrawals {
             .iter()
             .rfind(|(hash, ..)| sorted.binary_search(hash).is_ok());
         found.map(|(_, withdrawal)| *withdrawal).or(state.forgotten)
+    }
+
+    /// Returns each of `services` that has withdrawn one of the addresses at a recent time, with that address.
+    pub(crate) fn lately<'a>(
+        &self,
+        services: impl FnOnce() -> Vec<ServiceKey>,
+        addresses: impl Iterator<Item = &'a InstanceKey>,
+        is_recent: impl Fn(Instant) -> bool,
+    ) -> Vec<(ServiceKey, InstanceKey)> {
+        let addresses: HashMap<_, _> = addresses.map(|it| (self.hasher.hash_one(it), it)).collect();
+        let mut by_service = HashMap::<u64, BTreeSet<&InstanceKey>>::new();
+        let state = self.state.lock();
+        for ((service, address), _) in state.latest.iter().rev().take_while(|(_, it)| is_recent(it.at)) {
+            if let Some(address) = addresses.get(address) {
+                by_service.entry(*service).or_default().insert(address);
+            }
+        }
+        drop(state);
+        if by_service.is_empty() {
+            return Vec::new();
+        }
+        let mut found = Vec::new();
+        for service in services() {
+            let withdrawn = by_service.get(&self.hasher.hash_one(&service)).into_iter().flatten();
+            found.extend(withdrawn.map(|address| (service.clone(), (*address).clone())));
+        }
+        found
     }
 }
 
@@ -139,7 +170,7 @@ mod tests {
         all.note(&before, &ServiceSnapshot::new(service("s"), 7, []), now);
         let first = all.last(&service("s"), &[key("a:1")]).unwrap();
         assert_eq!(first.quiet_ms, 6);
-        (0..=KEPT_MAX as u64).for_each(|hash| all.add(hash, Withdrawal { stamp_ms: 3, ..first }));
+        (0..=KEPT_MAX as u64).for_each(|hash| all.add((hash, 0), Withdrawal { stamp_ms: 3, ..first }));
         let found = all.last(&service("s"), &[key("a:1")]).unwrap();
         assert_eq!((found.stamp_ms, found.is_exact), (7, false));
         assert_eq!(all.state.lock().latest.len(), KEPT_MAX);
