@@ -126,6 +126,7 @@ fn lines(blockers: &[Blocker], lines_max: usize) -> impl Iterator<Item = String>
 fn advice(blocker: &Blocker) -> &'static str {
     match (blocker.kind, blocker.reason, blocker.ends_in_ms) {
         (Kind::Member, Reason::Silent, None) => "; start it, or add --ignore-members if it is down",
+        (Kind::Member, Reason::StillListed, _) => "; if it was enabled or has registered again, repeat the command",
         (Kind::Site, Reason::NotConfirmed, _) => "",
         (Kind::Site, _, None) => "; add --ignore-sites if it is lost",
         _ => "",
