@@ -87,7 +87,7 @@ extraVolumeMounts: []
 podLabels: {}
 podAnnotations: {}
 
-# CPU and memory of each node, in the format of Kubernetes. docs/performance.md shows how much a node needs. Empty: requests
+# CPU and memory of each node, in the format of Kubernetes. docs/sizing.md shows how much a node needs. Empty: requests
 # of 100m and 256Mi, and no limits.
 resources: {}
 
