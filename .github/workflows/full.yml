@@ -1,0 +1,47 @@
+# Runs each part of the full run as a job of its own. Start it by hand before a release.
+# This workflow is linted with actionlint, but has not run on GitHub yet.
+name: full
+
+on:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      parts: ${{ steps.list.outputs.parts }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        shell: bash
+        run: |
+          parts=$(.ci/run --list | jq --raw-input . | jq --slurp --compact-output .)
+          echo "parts=$parts" >> "$GITHUB_OUTPUT"
+
+  part:
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.list.outputs.parts) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    # .ci/run installs packages of Debian 12, and needs root and privileges for network namespaces.
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The tests of upgrades build earlier releases from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run --full "$PART"
+        env:
+          PART: ${{ matrix.part }}

@@ -1,0 +1,26 @@
+# Runs the gate for each change. The checks themselves are in .ci/run.
+# This workflow is linted with actionlint, but has not run on GitHub yet.
+name: gate
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  gate:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    # .ci/run installs packages of Debian 12, and needs root and privileges for network namespaces.
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run
