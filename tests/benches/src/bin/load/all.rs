@@ -271,7 +271,6 @@ pub(crate) struct All {
 impl All {
     pub(crate) fn run(self) -> Result<()> {
         std::fs::create_dir_all("tests/benches/results")?;
-        let mut first_commit = None;
         for part in PARTS {
             let file = format!("tests/benches/results/{}.json", part.name);
             if !self.page && (self.parts.is_empty() || self.parts.iter().any(|name| name == part.name)) {
@@ -279,9 +278,7 @@ impl All {
                 std::fs::write(&file, format!("{result:#}\n")).with_context(|| file.clone())?;
             }
             if Path::new(&file).exists() {
-                let mut result: Value = serde_json::from_slice(&std::fs::read(&file)?).with_context(|| file.clone())?;
-                let first = first_commit.get_or_insert_with(|| result["commit"].clone());
-                result["has_other_commit"] = (result["commit"] != *first).into();
+                let result: Value = serde_json::from_slice(&std::fs::read(&file)?).with_context(|| file.clone())?;
                 page::write(part.name, part.label, part.columns, part.plot, &result)?;
             }
         }

@@ -33,9 +33,6 @@ pub(crate) fn write(
     }
     let [command, machine] = ["command", "machine"].map(|field| cell(&result[field]));
     text += &format!("\n`cargo xtask bench all {command}` on {machine}.\n");
-    if result["has_other_commit"] == true {
-        text += "This table was measured on another commit than [that of the calls](#calls).\n";
-    }
     for skipped in result["skipped"].as_array().into_iter().flatten() {
         text += &format!("{} was not installed.\n", cell(skipped));
     }
