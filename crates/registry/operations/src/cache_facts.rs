@@ -43,10 +43,10 @@ impl CacheFacts<'_> {
         let all_confirmed_at = self.all_confirmed_at(subscribers);
         let present = subscribers.iter().filter(|it| self.may_cache(it));
         let present = present.map(|it| (self.cache_of(it, all_confirmed_at), it));
-        // Their registrations are not known any more.
+        // Their registrations are gone. Taking them for Spring would slow Dubbo's drains whenever one of its callers restarts.
         let departed = departed
             .iter()
-            .filter(|it| self.audience.may_cache(&it.info.agent, || true));
+            .filter(|it| self.audience.may_cache(&it.info.agent, || false));
         let departed = departed.map(|it| (self.cache_of_departed(it, all_confirmed_at), it));
         let caches = present.chain(departed);
         DrainCaches {

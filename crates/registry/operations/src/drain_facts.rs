@@ -78,10 +78,16 @@ impl Observation {
 
         let withdrawn = self.list.withdrawal.map(|it| it.at);
         let is_recent = |time: Instant, margin| withdrawn.is_some_and(|at| time + margin >= at);
-        self.facts.has_unknown = departures
+        // Only a caller with a cache matters if it has left before the withdrawal.
+        let departures_matter_for = match self.audience {
+            Audience::Anybody => OUTAGE,
+            Audience::DubboInterface | Audience::DubboApplication => Duration::ZERO,
+        };
+        let lacks_departures = departures
             .forgotten_until
-            .is_some_and(|at| is_recent(at, Duration::ZERO))
-            || pollers.missed_at.is_some_and(|at| is_recent(at, POLL));
+            .is_some_and(|at| is_recent(at, departures_matter_for));
+        let lacks_pollers = pollers.missed_at.is_some_and(|at| is_recent(at, POLL));
+        self.facts.has_unknown = lacks_departures || lacks_pollers;
 
         let (mut clients, mut newcomers) = (Vec::new(), Vec::new());
         for subscriber in &subscribers {

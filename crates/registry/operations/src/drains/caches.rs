@@ -14,10 +14,11 @@
 
 use super::clients::{self, POLL_MS, Times};
 use crate::caching_callers::may_be_java;
+use crate::drain_times::RECONNECT;
 use crate::proto::{CachingCaller, DrainClient, DrainClientKind as ClientKind, DrainFacts};
 use muster_admin_model::drains::{Blocker, Kind, Reason};
 use muster_model::MemberId;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 /// Returns a blocker for each cache that has not expired. `cache_ms` is the time for which a cache is used.
 pub(super) fn blockers(members: &[(MemberId, &DrainFacts)], times: Times, cache_ms: u64) -> Vec<Blocker> {
@@ -27,7 +28,7 @@ pub(super) fn blockers(members: &[(MemberId, &DrainFacts)], times: Times, cache_
     // A member whose records are lost may have answered with the old list until then.
     let last_old_list_ago = times.changed_ago.min(times.lost_ago.unwrap_or(u64::MAX));
     let after_round = |lag_ms: u64| (POLL_MS + lag_ms + cache_ms).saturating_sub(last_old_list_ago);
-    let departures = Departures::of(members, times);
+    let departures = Departures::of(members, times, cache_ms);
 
     let mut found = Vec::new();
     for &(id, facts) in members {
@@ -85,26 +86,39 @@ fn cached_at(kind: Kind, client: &DrainClient) -> Blocker {
 
 /// Who has lost a connection while it had the old list.
 ///
-/// A new subscriber counts only if it can be one of those. Otherwise callers that start all the time would never let a drain end.
+/// A new subscriber counts only if it can be one of those, and has come back while the drain waited for it. Otherwise callers that start
+/// all the time would never let a drain end.
 struct Departures<'a> {
-    programs: BTreeSet<(&'a str, &'a str, &'a str)>,
+    /// For each program, when the wait for its return has begun.
+    awaited_since: BTreeMap<(&'a str, &'a str, &'a str), u64>,
+    /// How long that wait lasts.
+    wait_ms: u64,
     /// When a member has last lost its records, and with them the names of its subscribers.
     lost_ago: Option<u64>,
 }
 
 impl<'a> Departures<'a> {
-    fn of(members: &[(MemberId, &'a DrainFacts)], times: Times) -> Self {
+    fn of(members: &[(MemberId, &'a DrainFacts)], times: Times, cache_ms: u64) -> Self {
+        let mut awaited_since = BTreeMap::new();
         let clients = members.iter().flat_map(|(_, facts)| &facts.clients);
-        let left = clients.filter(|client| client.kind() == ClientKind::Left);
+        for left in clients.filter(|client| client.kind() == ClientKind::Left) {
+            let since_ago = awaited_since.entry(clients::program(left)).or_insert(times.changed_ago);
+            *since_ago = left.seen_ms_ago.min(*since_ago);
+        }
         Self {
-            programs: left.map(clients::program).collect(),
+            awaited_since,
+            wait_ms: RECONNECT.as_millis() as u64 + cache_ms,
             lost_ago: times.lost_ago,
         }
     }
 
     fn may_have_returned(&self, caller: &CachingCaller, client: &'a DrainClient) -> bool {
-        // The clients of a lost member are back after one round. They can be back before the other members notice the loss.
-        let has_come_in_time = |lost_ago: u64| lost_ago <= caller.subscribed_ms_ago.saturating_add(POLL_MS);
-        self.programs.contains(&clients::program(client)) || self.lost_ago.is_some_and(has_come_in_time)
+        // This also holds for a subscription before that moment: clients can be back before the members notice that they have left.
+        let has_come_within = |ms: u64, since_ago: u64| since_ago <= caller.subscribed_ms_ago.saturating_add(ms);
+        let awaited_since = self.awaited_since.get(&clients::program(client));
+        let is_awaited = awaited_since.is_some_and(|since_ago| has_come_within(self.wait_ms, *since_ago));
+        // The clients of a lost member are back after one round.
+        let may_be_lost_client = self.lost_ago.is_some_and(|lost_ago| has_come_within(POLL_MS, lost_ago));
+        is_awaited || may_be_lost_client
     }
 }

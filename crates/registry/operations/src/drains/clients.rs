@@ -7,7 +7,7 @@ use crate::proto::{DrainClient, DrainClientKind as ClientKind, DrainFacts};
 use muster_admin_model::drains::{Blocker, Kind, Reason, WATCH_APP};
 use muster_model::MemberId;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 const ANSWER_MS: u64 = ANSWER.as_millis() as u64;
 pub(super) const POLL_MS: u64 = POLL.as_millis() as u64;
@@ -127,48 +127,54 @@ fn last_polls<'a>(members: &[(MemberId, &'a DrainFacts)], times: Times) -> Vec<R
 /// The subscribers that have lost their connections with an old list, and are not back.
 ///
 /// A client has another port when it is back. So each new subscription of the same program stands for one subscriber that has left.
-fn departed(left: &[Record<'_>], connected: &[Record<'_>], times: Times) -> Vec<Standing> {
+fn departed<'a>(left: &[Record<'a>], connected: &[Record<'a>], times: Times) -> Vec<Standing> {
     let Some(begun_ago) = times.begun_ago else {
         return Vec::new();
     };
     let reconnect_ms = RECONNECT.as_millis() as u64;
-    let is_during_drain = |ago: u64| ago <= begun_ago;
     // A program that has left earlier has probably ended.
-    let is_recent = |ago: u64| ago <= begun_ago.saturating_add(reconnect_ms);
-
-    // The ages of each program's recent subscriptions, the oldest first.
-    let mut subscriptions = BTreeMap::<_, BTreeSet<(Reverse<u64>, usize)>>::new();
-    for (at, record) in connected.iter().enumerate() {
-        // Members up to 0.3.0 do not tell the age.
-        let age = record.client.asked_ms_ago.first();
-        if let Some(&ago) = age.filter(|ago| is_recent(**ago)) {
-            subscriptions
-                .entry(program(record.client))
-                .or_default()
-                .insert((Reverse(ago), at));
-        }
-    }
-    // The latest departure takes the latest subscription, because an older one is less likely to be its return.
-    let mut left: Vec<_> = left.iter().filter(|it| is_recent(it.client.seen_ms_ago)).collect();
+    let recent_ago = begun_ago.saturating_add(reconnect_ms);
+    let mut left: Vec<_> = left.iter().filter(|it| it.client.seen_ms_ago <= recent_ago).collect();
+    // The latest departure chooses first, because it has the fewest subscriptions that can be its return.
     left.sort_by_key(|it| it.client.seen_ms_ago);
+
+    let mut subscriptions = Subscriptions::of(connected);
     let mut missing = Vec::new();
     for record in left {
         let left_ago = record.client.seen_ms_ago;
-        let of_program = subscriptions.entry(program(record.client)).or_default();
         // A subscription from before the drain cannot be the return of a subscriber that has left during it.
-        let can_be_its_return = |ago: u64| is_during_drain(ago) || !is_during_drain(left_ago);
-        if of_program
-            .last()
-            .is_some_and(|(Reverse(ago), _)| can_be_its_return(*ago))
-        {
-            of_program.pop_last();
-            continue;
+        let oldest_return_ago = if left_ago <= begun_ago { begun_ago } else { recent_ago };
+        if !subscriptions.take_latest(record.client, oldest_return_ago) {
+            let text = format!("subscriber {} has left without confirming", record.client.address);
+            let back_in = reconnect_ms.saturating_sub(left_ago);
+            missing.push(record.awaited(Kind::Subscriber, Reason::Left, text, Some(back_in)));
         }
-        let back_in = reconnect_ms.saturating_sub(left_ago);
-        let text = format!("subscriber {} has left without confirming", record.client.address);
-        missing.push(record.awaited(Kind::Subscriber, Reason::Left, text, Some(back_in)));
     }
     missing
+}
+
+/// The ages of the subscriptions of each [`program`], the latest one last.
+struct Subscriptions<'a>(BTreeMap<(&'a str, &'a str, &'a str), Vec<u64>>);
+
+impl<'a> Subscriptions<'a> {
+    fn of(connected: &[Record<'a>]) -> Self {
+        let mut by_program = BTreeMap::<_, Vec<u64>>::new();
+        for record in connected {
+            // Members up to 0.3.0 do not tell the age.
+            let age = record.client.asked_ms_ago.first();
+            by_program.entry(program(record.client)).or_default().extend(age);
+        }
+        for ages in by_program.values_mut() {
+            ages.sort_unstable_by_key(|ago| Reverse(*ago));
+        }
+        Self(by_program)
+    }
+
+    /// Removes the latest subscription of this client's program, unless it is older than `oldest_ago`. Returns whether there was one.
+    fn take_latest(&mut self, client: &'a DrainClient, oldest_ago: u64) -> bool {
+        let ages = self.0.entry(program(client)).or_default();
+        ages.pop_if(|ago| *ago <= oldest_ago).is_some()
+    }
 }
 
 /// A subscriber that polls any member, and gets datagrams from each that it has polled. The ack or the answer of one member is enough.

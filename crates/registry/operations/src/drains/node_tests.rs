@@ -194,6 +194,19 @@ async fn the_cache_of_a_caller_that_has_lost_its_connection_counts_from_its_retu
 }
 
 #[tokio::test(start_paused = true)]
+async fn jobs_that_start_on_the_host_of_a_departed_caller_do_not_block_a_drain_for_ever() {
+    let node = Node::start(&[]).await;
+    node.subscribe(1, 1, JAVA);
+    node.bed.naming.push().end(ConnectionId(1));
+    let job = |second: u64| {
+        if second % 20 == 2 {
+            node.subscribe(second, 1, JAVA);
+        }
+    };
+    assert!((78..=79).contains(&node.drain(0, job).await));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_caller_of_a_dubbo_application_has_a_cache_only_if_it_registers_as_spring_cloud() {
     for (source, seconds) in [("SPRING_CLOUD", 36), ("other", 5)] {
         let node = Node::start(&[("dubbo.metadata.storage-type", "local")]).await;
