@@ -67,7 +67,7 @@ impl Node {
     }
 
     pub(crate) async fn answer_claim(&self, from: MemberId, claim: Claim) -> Outcome {
-        if claim.cluster_id != self.transport.gate().affiliation().id() {
+        if claim.cluster_id != self.cluster_id().id() {
             return Outcome::NotDone(());
         }
         match self.check_place(from, claim.process, &claim.peer_address).await {

@@ -94,7 +94,7 @@ impl Consensus {
 
     /// Returns the id of the cluster, if the data folder has one.
     pub fn cluster_id(&self) -> Option<u64> {
-        self.node.transport.gate().affiliation().id()
+        self.node.cluster_id().id()
     }
 
     /// Waits until this member has applied everything that was committed before the call, and returns the index. A read

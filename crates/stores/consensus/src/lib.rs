@@ -50,8 +50,8 @@
 //! given. It asks the leader to remove it and to add it again. See `bootstrap.rs` for the cases. A member whose log is
 //! damaged sets it aside and does the same (`files.rs`).
 //!
-//! The founders choose a random id for the cluster, which the transport checks on every call. An older cluster gets its id with a
-//! feature level (`unnamed.rs`). No process takes the place of a member that still answers (`claim.rs`).
+//! The founders choose a random id for the cluster, which the transport checks on every call (`cluster_id.rs`). An older cluster
+//! gets its id with a feature level (`unnamed.rs`). No process takes the place of a member that still answers (`claim.rs`).
 //!
 //! # Partial failures
 //!
@@ -70,6 +70,7 @@ mod applier;
 mod batcher;
 mod bootstrap;
 mod claim;
+mod cluster_id;
 mod config;
 mod disk_space;
 mod disk_task;
@@ -80,6 +81,7 @@ mod error;
 mod fatal;
 mod fault;
 mod files;
+mod founding;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod handle;

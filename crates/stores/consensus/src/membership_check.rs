@@ -27,8 +27,7 @@ impl Node {
         let is_unclaimed = self.monitor.lock().foreign.is_unclaimed;
         if is_unclaimed {
             // The network may have come up late. If this is a copy of the leader, only the followers can say so.
-            self.claim(self.transport.gate().affiliation().id(), others.clone())
-                .await;
+            self.claim(self.cluster_id().id(), others.clone()).await;
         }
         for other in others.filter(|id| *id != local) {
             let deadline = self.clock.now() + ANSWER_WITHIN;
@@ -42,7 +41,7 @@ impl Node {
                 Outcome::Member(_) => {
                     self.is_removed.store(false, Ordering::Release);
                     // The leader may send its entries to another process.
-                    return self.claim(self.transport.gate().affiliation().id(), [other]).await;
+                    return self.claim(self.cluster_id().id(), [other]).await;
                 }
                 _ => {}
             }

@@ -2,6 +2,7 @@
 
 use crate::applied_index::AppliedIndex;
 use crate::batcher::{Proposal, ask};
+use crate::cluster_id::ClusterId;
 use crate::config::Config;
 use crate::disk_space::DiskSpace;
 use crate::doubt::VoteGuard;
@@ -56,6 +57,8 @@ pub(crate) struct Node {
     pub(crate) status: watch::Sender<Status>,
     /// Founders that knew of no group at some time since this member started, with the markers of their folders.
     pub(crate) uninitialized: Mutex<BTreeMap<u64, u64>>,
+    /// Only [`Node::set_cluster_id`] changes it.
+    pub(crate) cluster_id: Mutex<ClusterId>,
     /// See [`Identity::marker`](muster_storage::Identity::marker).
     pub(crate) marker: u64,
     /// A random number for each start. It tells two processes apart that run as the same member.
@@ -92,6 +95,16 @@ pub(crate) struct Node {
 impl Node {
     pub(crate) fn local(&self) -> MemberId {
         self.config.local.id
+    }
+
+    pub(crate) fn cluster_id(&self) -> ClusterId {
+        *self.cluster_id.lock()
+    }
+
+    /// Makes the transport and the answers of this member show `cluster`.
+    pub(crate) fn set_cluster_id(&self, cluster: ClusterId) {
+        *self.cluster_id.lock() = cluster;
+        self.transport.gate().set(cluster.affiliation());
     }
 
     pub(crate) fn current_status(&self) -> Status {

@@ -186,7 +186,9 @@ impl Node {
     }
 
     pub(crate) fn hello(&self) -> HelloResponse {
-        let (log, cluster) = (self.log.state(), self.transport.gate().affiliation());
+        // The log is read first. A member records its cluster before it writes an entry, so an answer with a log has the id too.
+        let log = self.log.state();
+        let cluster = self.cluster_id();
         // The bootstrap writes entry 0 in term 0. Only an elected leader writes more.
         let has_history = self.lost_log
             || self
@@ -202,7 +204,7 @@ impl Node {
             log_end: self.votes.log_end(&current(&self.raft)),
             known_level: self.levels.known().0,
             cluster_id: cluster.id(),
-            is_strict: cluster.is_strict(),
+            is_strict: cluster.is_settled(),
             marker: self.marker,
             process: self.process,
             peer_address: self.config.local.peer_address.clone(),

@@ -2,6 +2,7 @@
 
 use crate::applier::Applier;
 use crate::batcher::{Batcher, Proposal};
+use crate::cluster_id::ClusterId;
 use crate::config::{Config, StartError};
 use crate::disk_space::DiskSpace;
 use crate::doubt::VoteGuard;
@@ -15,7 +16,7 @@ use crate::network::Network;
 use crate::node::Node;
 use crate::raft::{Raft, current};
 use crate::requests::RequestHandler;
-use crate::start_mode::{Found, StartMode, affiliation};
+use crate::start_mode::{Found, StartMode};
 use crate::state_guard::StateGuard;
 use crate::state_machine::StateMachine;
 use crate::status::Status;
@@ -166,6 +167,7 @@ impl Consensus {
             membership_lock: tokio::sync::Mutex::new(()),
             status,
             uninitialized: Mutex::default(),
+            cluster_id: Mutex::new(ClusterId::Unknown),
             marker: identity.marker,
             process: random_id(),
             levels,
@@ -193,7 +195,7 @@ impl Consensus {
         if mode != StartMode::Join {
             node.claim_at_start(identity.cluster).await;
         }
-        node.transport.gate().set(affiliation(mode, &identity));
+        node.set_cluster_id(ClusterId::at_start(mode, &identity));
         let handler = Arc::new(RequestHandler(Arc::downgrade(&node)));
         node.transport.serve(Route::RaftForward, handler);
         spawn_batcher(&node, waiting, tasks);

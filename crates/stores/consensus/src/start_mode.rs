@@ -1,8 +1,5 @@
 //! Decides how a member starts, from what it finds in its folder and in its settings.
 
-use muster_storage::Identity;
-use muster_transport::Affiliation;
-
 /// What a member finds.
 pub(crate) struct Found {
     pub(crate) local: u64,
@@ -11,11 +8,11 @@ pub(crate) struct Found {
     /// The voters that the log names at its end.
     pub(crate) voters: Vec<u64>,
     pub(crate) last_leader: Option<u64>,
-    /// See [`Identity::gets_data`].
+    /// See [`Identity::gets_data`](muster_storage::Identity::gets_data).
     pub(crate) gets_data: bool,
     /// The log has certainly lost its end.
     pub(crate) is_log_short: bool,
-    /// See [`Identity::note_growth`].
+    /// See [`Identity::note_growth`](muster_storage::Identity::note_growth).
     pub(crate) has_grown: bool,
     /// The settings name other members.
     pub(crate) has_peers: bool,
@@ -52,16 +49,6 @@ impl StartMode {
         } else {
             Self::Follow
         }
-    }
-}
-
-/// Returns the cluster of a member. A folder that has never held a log belongs to none, even if a cluster had admitted it.
-pub(crate) fn affiliation(mode: StartMode, identity: &Identity) -> Affiliation {
-    let is_strict = identity.is_strict;
-    match identity.cluster {
-        Some(id) if mode != StartMode::Join || identity.lost_log => Affiliation::Named { id, is_strict },
-        _ if mode == StartMode::Join => Affiliation::Pending,
-        _ => Affiliation::Unnamed,
     }
 }
 

@@ -6,28 +6,28 @@
 //! 2. When all members have the id, it becomes strict, and refuses those too.
 
 use crate::bootstrap::say_hello;
+use crate::cluster_id::ClusterId;
 use crate::node::Node;
 use crate::status::Status;
 use crate::wire::{Operation, Outcome};
 use muster_model::MemberId;
-use muster_transport::Affiliation;
 use std::time::Duration;
 
 /// Timeout for the answer of a leader.
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 
 impl Node {
-    /// Returns the id of the cluster and whether it is strict, if this member can take one of the two steps.
-    pub(crate) async fn next_naming_step(&self, status: &Status) -> Option<(u64, bool)> {
-        match self.transport.gate().affiliation() {
-            Affiliation::Unnamed => Some((self.levels.cluster_id()?, false)),
+    /// Returns the next state of the id, if this member can take one of the two steps.
+    pub(crate) async fn next_naming_step(&self, status: &Status) -> Option<ClusterId> {
+        match self.cluster_id() {
+            ClusterId::Absent => self.levels.cluster_id().map(ClusterId::Spreading),
             // Only a member that has applied the id knows all members that have joined before.
-            Affiliation::Named { id, is_strict: false } if self.levels.cluster_id().is_some() => {
+            ClusterId::Spreading(id) if self.levels.cluster_id().is_some() => {
                 let members = status.members.iter().map(|known| known.member.id);
                 let others: Vec<_> = members.filter(|other| *other != self.local()).collect();
                 let answers = say_hello(self, &others, 0).await;
                 let named = answers.iter().filter(|(_, answer)| answer.cluster_id == Some(id));
-                (named.count() == others.len()).then_some((id, true))
+                (named.count() == others.len()).then_some(ClusterId::Settled(id))
             }
             _ => None,
         }
