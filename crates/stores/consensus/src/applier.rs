@@ -271,3 +271,53 @@ async fn write_snapshot(snapshots: Arc<Snapshots>, frozen: Box<dyn Frozen>) -> i
     tracing::info!(file = %file.path().display(), bytes = file.length(), "snapshot written");
     Ok(file)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fatal::FatalError;
+    use crate::testing::Journal;
+    use crate::types::{Entry, log_id};
+    use futures_util::{FutureExt, stream};
+    use muster_storage::testing::FaultyDisk;
+    use openraft::entry::RaftEntry;
+    use std::ops::RangeInclusive;
+
+    async fn applier() -> (Applier, Journal) {
+        let disk = Arc::new(FaultyDisk::new(1));
+        let snapshots = Arc::new(Snapshots::open(disk.clone(), "/snapshots".into()).unwrap());
+        let journal = Journal::new();
+        let machine = Arc::new(journal.clone());
+        let guard = StateGuard::open(machine.clone(), disk, "/".into(), FatalError::default()).await;
+        (Applier::new(machine, snapshots, guard).unwrap(), journal)
+    }
+
+    fn commands(indexes: RangeInclusive<u64>) -> impl Stream<Item = io::Result<EntryResponder<Types>>> + Unpin + Send {
+        let entry = |index| Entry::new_normal(log_id(1, 1, index), Command("a".into()));
+        stream::iter(indexes.map(move |index| Ok((entry(index), None))))
+    }
+
+    #[tokio::test]
+    async fn other_tasks_run_between_two_quick_batches() {
+        let (mut applier, journal) = applier().await;
+        let batch = APPLY_ENTRIES_MAX as u64;
+        // A batch without commands is quick.
+        let backlog = (1..=2 * batch).map(|index| Ok((Entry::new_blank(log_id(1, 1, index)), None)));
+        let mut applying = Box::pin(applier.apply(stream::iter(backlog)));
+        assert!((&mut applying).now_or_never().is_none());
+        assert_eq!(journal.applied().unwrap().position.index, batch);
+        applying.await.unwrap();
+        assert_eq!(journal.applied().unwrap().position.index, 2 * batch);
+    }
+
+    #[tokio::test]
+    async fn a_panic_of_the_state_machine_is_an_error_for_quick_and_for_slow_batches() {
+        for last in [1, 2] {
+            let (mut applier, journal) = applier().await;
+            applier.apply(commands(1..=last)).await.unwrap();
+            // The journal panics if it gets entries again.
+            applier.apply(commands(1..=last)).await.unwrap_err();
+            assert_eq!(journal.commands().len() as u64, last);
+        }
+    }
+}
