@@ -14,13 +14,13 @@
 //! - **A group exists without this member**: wait until somebody adds it. With [`Config::joins`](crate::Config::joins), the
 //!   leader adds it as in the case before: first as a learner, and as a voter only when it has caught up.
 //!
-//! The founders derive the id of the cluster from the random markers of their folders. Every other member takes the id of the
+//! The founders agree on the id of the cluster before they write the first entry (`founding.rs`). Every other member takes the id of the
 //! members that admit it (`cluster_id.rs`).
 //!
 //! The same task later corrects the addresses of this member in the group, and checks whether the group has removed it.
 
 use crate::cluster_id::ClusterId;
-use crate::founding::{Answers, Next, PeerAnswers, cluster_of, decide, group_exists};
+use crate::founding::{Agreement, Answers, Next, PeerAnswers, agree, cluster_of, decide, derive_id, proposal_of};
 use crate::level::Level;
 use crate::node::Node;
 use crate::raft::current;
@@ -96,6 +96,9 @@ pub(crate) async fn run(node: Arc<Node>, snapshots: Arc<Snapshots>, mut identity
 async fn join(node: &Node, identity: &mut Identity, server: RaftServer) -> Result<(), Stopped> {
     match find_entrance(node, identity).await? {
         Entrance::Founder(cluster) => {
+            if let Some(level) = node.level_of_founders() {
+                node.founding_level.get_or_init(|| level);
+            }
             record_cluster(node, identity, cluster)?;
             server.serve(&*node.transport);
             initialize(node).await;
@@ -122,12 +125,18 @@ async fn find_entrance(node: &Node, identity: &mut Identity) -> Result<Entrance,
     let mut logged_at = node.clock.now();
     loop {
         let answers = say_hello(node, &others, node.config.founders_hash()).await;
-        let known = gather(node, &answers);
+        let known = gather(node, identity, &answers);
         let next = decide(&known, &answers);
         match next {
-            Next::Bootstrap if !identity.rejoining && !identity.lost_log => {
-                node.choose_founding_level();
-                return Ok(Entrance::Founder(founding_id(node, &known, &answers)));
+            Next::Bootstrap => match agree(&known, &answers, node.cluster_id().proposal(), derived_id(node, &known)) {
+                Agreement::Propose(id) => node.set_cluster_id(node.cluster_id().proposing(id)),
+                // It only lets the others found a group, whose leader then admits it.
+                Agreement::Take(_) if known.has_met_group => {}
+                Agreement::Take(cluster) => return Ok(Entrance::Founder(cluster)),
+                Agreement::Wait => {}
+            },
+            Next::AskFounders if known.is_founder => {
+                node.set_cluster_id(node.cluster_id().proposing(proposal_of(&answers)));
             }
             Next::ListsDiffer(other) if !identity.rejoining => {
                 node.fatal.set(format!(
@@ -140,50 +149,55 @@ async fn find_entrance(node: &Node, identity: &mut Identity) -> Result<Entrance,
                     return Ok(entrance);
                 }
             }
-            Next::Bootstrap | Next::ListsDiffer(_) | Next::ClustersDiffer | Next::AskFounders => {}
+            Next::ListsDiffer(_) | Next::ClustersDiffer | Next::AskFounders => {}
         }
         if node.waited(logged_at) >= LOG_EVERY {
             logged_at = node.clock.now();
-            log_waiting(next, &others, &known);
+            log_waiting(next, &others, &answers);
         }
         tokio::time::sleep(PAUSE_PER_FOUNDER * others.len().max(2) as u32).await;
     }
 }
 
-fn gather(node: &Node, answers: &Answers) -> PeerAnswers {
+fn gather(node: &Node, identity: &Identity, answers: &Answers) -> PeerAnswers {
     let founders = &node.config.founders;
     PeerAnswers {
         is_founder: founders.iter().any(|member| member.id == node.local()),
         joins: node.config.joins,
+        has_met_group: identity.rejoining || identity.lost_log,
         founders_hash: node.config.founders_hash(),
         founders: founders.len(),
         uninitialized: record_uninitialized(node, answers),
     }
 }
 
-/// Returns the id with which this member founds the group.
-fn founding_id(node: &Node, known: &PeerAnswers, answers: &Answers) -> ClusterId {
-    let theirs = cluster_of(answers);
-    if theirs.id().is_some() {
-        return theirs;
-    }
-    if group_exists(answers) || node.founding_level.get() < Some(&Level::FIFTH) {
-        return ClusterId::Absent;
-    }
-    ClusterId::Settled(known.uninitialized.values().fold(node.marker, |id, marker| id ^ marker))
+/// Returns the id for a cluster of the founders that this member has heard. `None` if one of them does not know ids.
+fn derived_id(node: &Node, known: &PeerAnswers) -> Option<u64> {
+    let knows_ids = node.level_of_founders() >= Some(Level::FIFTH);
+    knows_ids.then(|| derive_id(known, node.marker))
 }
 
-fn log_waiting(next: Next, others: &[MemberId], known: &PeerAnswers) {
+fn log_waiting(next: Next, others: &[MemberId], answers: &Answers) {
     if next == Next::ClustersDiffer {
         tracing::error!("the nodes in the setting members belong to different clusters; correct it");
         return;
     }
-    let missing = others.iter().filter(|id| !known.uninitialized.contains_key(&id.0));
-    tracing::warn!(
-        founders = ?missing.map(|id| id.0).collect::<Vec<_>>(),
-        "waiting for these founders; start them. In a new cluster you can also remove a founder from the list on \
-         all members, and add it later. Never do that in an existing cluster: it may hold the only copy of the data"
-    );
+    let others = others.iter().map(|id| id.0);
+    let silent: Vec<_> = others
+        .filter(|id| answers.iter().all(|(answered, _)| answered != id))
+        .collect();
+    match (silent.is_empty(), next) {
+        (true, Next::AskLeader) => tracing::warn!("waiting for the leader of the cluster to admit this member"),
+        (true, _) => tracing::warn!(
+            "all founders answer, but have not agreed on a cluster; check that they reach each other, and have the same addresses \
+             in the setting members"
+        ),
+        (false, _) => tracing::warn!(
+            founders = ?silent,
+            "waiting for these founders; start them. In a new cluster you can also remove a founder from the list on \
+             all members, and add it later. Never do that in an existing cluster: it may hold the only copy of the data"
+        ),
+    }
 }
 
 /// Sends `request` to the leader of the members that have answered. Returns `None` if it must be sent again.

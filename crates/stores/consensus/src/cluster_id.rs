@@ -1,8 +1,9 @@
 //! The life of the cluster's id at one member (docs/adr/032-cluster-id.md).
 //!
 //! ```text
-//! Unknown ─┬─ founds or joins a cluster ─────────────────────────────────────────────────> Settled
-//!          └─ founds or joins one below level 5 ─> Absent ─ level 5 ─> Spreading ─ all have it ─┘
+//! Unknown ──> Proposed ──> Settled       a founder
+//! Unknown ───────────────> Settled       a member that the leader admits
+//! Unknown ──> Absent ──> Spreading ──> Settled       a member of a cluster that begins below feature level 5
 //! ```
 //!
 //! Invariant: an id that a member has recorded beside a log never changes.
@@ -20,6 +21,8 @@ use muster_transport::Affiliation;
 pub(crate) enum ClusterId {
     /// The member has an empty folder, and belongs to no cluster yet.
     Unknown,
+    /// As `Unknown`, but the member would found the cluster with this id. It is only in memory, and can still change.
+    Proposed(u64),
     /// The member belongs to a cluster below feature level 5, which has no id.
     Absent,
     /// The member has recorded the id. Other members may not have it yet, so nodes without an id are still accepted.
@@ -50,7 +53,7 @@ impl ClusterId {
         if answer.has_history || !answer.is_empty {
             return Self::Absent;
         }
-        Self::Unknown
+        answer.proposed_id.map_or(Self::Unknown, Self::Proposed)
     }
 
     fn recorded(id: Option<u64>, is_strict: bool) -> Option<Self> {
@@ -61,7 +64,22 @@ impl ClusterId {
     pub(crate) fn id(self) -> Option<u64> {
         match self {
             Self::Spreading(id) | Self::Settled(id) => Some(id),
-            Self::Unknown | Self::Absent => None,
+            Self::Unknown | Self::Proposed(_) | Self::Absent => None,
+        }
+    }
+
+    pub(crate) fn proposal(self) -> Option<u64> {
+        match self {
+            Self::Proposed(id) => Some(id),
+            _ => None,
+        }
+    }
+
+    /// Returns the state after the member has changed its proposal. A member that belongs to a cluster proposes nothing.
+    pub(crate) fn proposing(self, id: Option<u64>) -> Self {
+        match self {
+            Self::Unknown | Self::Proposed(_) => id.map_or(Self::Unknown, Self::Proposed),
+            Self::Absent | Self::Spreading(_) | Self::Settled(_) => self,
         }
     }
 
@@ -82,7 +100,7 @@ impl ClusterId {
     /// Returns what the transport checks on each call.
     pub(crate) fn affiliation(self) -> Affiliation {
         match self {
-            Self::Unknown => Affiliation::Pending,
+            Self::Unknown | Self::Proposed(_) => Affiliation::Pending,
             Self::Absent => Affiliation::Unnamed,
             Self::Spreading(id) => Affiliation::Named { id, is_strict: false },
             Self::Settled(id) => Affiliation::Named { id, is_strict: true },

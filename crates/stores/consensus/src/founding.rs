@@ -1,4 +1,16 @@
 //! Decides what a member with an empty folder does next, from the answers of the founders. `bootstrap.rs` lists the cases, asks and acts.
+//!
+//! # How the founders agree on the id
+//!
+//! Each founder derives an id from the markers of all folders. A folder can be replaced meanwhile, so two founders can derive different
+//! ids. Therefore a founder first only proposes its id, and asks the others again. It takes the id if it has proposed it during that whole
+//! round, and
+//!
+//! - all other founders have answered with the same proposal, or
+//! - one of them has taken that id already.
+//!
+//! Invariant: no two folders take different ids. From the start of its last round, a founder answers with its id and never with another
+//! one. So the founder whose last round begins later cannot hear its own, different id from all. The same holds for "no id".
 
 use crate::cluster_id::ClusterId;
 use crate::wire::HelloResponse;
@@ -24,6 +36,8 @@ pub(crate) enum Next {
 pub(crate) struct PeerAnswers {
     pub(crate) is_founder: bool,
     pub(crate) joins: bool,
+    /// Whether the folder shows that a group has existed. Then this member founds none.
+    pub(crate) has_met_group: bool,
     pub(crate) founders_hash: u64,
     /// Number of founders.
     pub(crate) founders: usize,
@@ -51,7 +65,7 @@ pub(crate) fn decide(known: &PeerAnswers, answers: &Answers) -> Next {
     }
 }
 
-pub(crate) fn group_exists(answers: &Answers) -> bool {
+fn group_exists(answers: &Answers) -> bool {
     answers.iter().any(|(_, answer)| answer.has_history)
 }
 
@@ -78,7 +92,7 @@ fn beside_group(known: &PeerAnswers, answers: &Answers) -> Next {
     let was_empty = |member: u64, answer: &HelloResponse| known.uninitialized.get(&member) == Some(&answer.marker);
     let mut in_group = answers.iter().filter(|(_, answer)| answer.has_history);
     let is_group_new = in_group.all(|(member, answer)| was_empty(*member, answer));
-    if !is_group_new || !known.is_founder {
+    if !is_group_new || !known.is_founder || known.has_met_group {
         return Next::AskLeader;
     }
     // The list of a member that joins may be longer than that of the group, and a majority of it may be new members.
@@ -93,6 +107,45 @@ fn beside_group(known: &PeerAnswers, answers: &Answers) -> Next {
     Next::Bootstrap
 }
 
+/// What a founder does about the id after a round.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Agreement {
+    /// Answer with this id from now on, and ask again. `None`: the cluster gets no id.
+    Propose(Option<u64>),
+    Wait,
+    Take(ClusterId),
+}
+
+/// Returns the id of a cluster whose founders are those of `known`, and this member with its `marker`.
+pub(crate) fn derive_id(known: &PeerAnswers, marker: u64) -> u64 {
+    known.uninitialized.values().fold(marker, |id, marker| id ^ marker)
+}
+
+/// Decides for a founder that may bootstrap. It has answered with `proposed` during the round, and has now `derived` this id.
+pub(crate) fn agree(known: &PeerAnswers, answers: &Answers, proposed: Option<u64>, derived: Option<u64>) -> Agreement {
+    let taken = cluster_of(answers);
+    let is_taken = taken != ClusterId::Unknown;
+    let wanted = if is_taken { taken.id() } else { derived };
+    // The only founder has nobody to tell.
+    if proposed != wanted && known.founders > 1 {
+        return Agreement::Propose(wanted);
+    }
+    if is_taken {
+        return Agreement::Take(taken);
+    }
+    // Only answers of this round count. A founder that is silent now may have taken another id.
+    let agreeing = answers.iter().filter(|(_, answer)| answer.proposed_id == wanted);
+    if agreeing.count() + 1 < known.founders {
+        return Agreement::Wait;
+    }
+    Agreement::Take(wanted.map_or(ClusterId::Absent, ClusterId::Settled))
+}
+
+/// Returns the proposal of another founder. One that has not heard all founders repeats it, so that a cut link does not stop the others.
+pub(crate) fn proposal_of(answers: &Answers) -> Option<u64> {
+    answers.iter().find_map(|(_, answer)| answer.proposed_id)
+}
+
 /// Returns the cluster that the answering members belong to. `Unknown` if none of them belongs to one.
 pub(crate) fn cluster_of(answers: &Answers) -> ClusterId {
     let mut found = ClusterId::Unknown;
@@ -101,7 +154,7 @@ pub(crate) fn cluster_of(answers: &Answers) -> ClusterId {
             named @ (ClusterId::Spreading(_) | ClusterId::Settled(_)) => return named,
             // Another member may have applied the id already.
             ClusterId::Absent => found = ClusterId::Absent,
-            ClusterId::Unknown => {}
+            ClusterId::Unknown | ClusterId::Proposed(_) => {}
         }
     }
     found
@@ -125,6 +178,7 @@ mod tests {
         PeerAnswers {
             is_founder: true,
             joins: false,
+            has_met_group: false,
             founders_hash: 9,
             founders,
             uninitialized: uninitialized.iter().map(|id| (*id, 0)).collect(),
@@ -211,5 +265,46 @@ mod tests {
         let mut other = says(2, false);
         other.1.founders_hash = 8;
         assert_eq!(decide(&known(3, &[]), &[other]), Next::ListsDiffer(2));
+    }
+
+    #[test]
+    fn a_member_that_has_met_a_group_asks_the_leader_of_a_new_one() {
+        let rejoining = PeerAnswers {
+            has_met_group: true,
+            ..known(3, &[2, 3])
+        };
+        assert_eq!(decide(&rejoining, &[says(2, true), says(3, true)]), Next::AskLeader);
+    }
+
+    #[test]
+    fn a_founder_takes_only_an_id_that_it_has_proposed_and_the_others_confirm() {
+        use Agreement::{Propose, Take, Wait};
+        use ClusterId::{Absent, Proposed, Settled, Unknown};
+        let answer = |state: ClusterId| HelloResponse {
+            cluster_id: state.id(),
+            is_strict: state.is_settled(),
+            proposed_id: state.proposal(),
+            is_empty: matches!(state, Unknown | Proposed(_)),
+            ..HelloResponse::default()
+        };
+        for (proposed, derived, others, expected) in [
+            (None, Some(7), &[Proposed(7), Proposed(7)][..], Propose(Some(7))),
+            (Some(7), Some(7), &[Proposed(7), Proposed(7)], Take(Settled(7))),
+            (Some(7), Some(7), &[Proposed(7), Proposed(8)], Wait),
+            (Some(7), Some(7), &[Proposed(7), Unknown], Wait),
+            (Some(7), Some(7), &[Proposed(7)], Wait),
+            (Some(7), Some(8), &[Proposed(7), Proposed(7)], Propose(Some(8))),
+            // A founder of version 0.4.0 proposes nothing, and the others follow it.
+            (Some(7), Some(7), &[Settled(8)], Propose(Some(8))),
+            (Some(8), Some(7), &[Settled(8)], Take(Settled(8))),
+            (None, None, &[Unknown, Unknown], Take(Absent)),
+            (None, None, &[Unknown, Proposed(7)], Wait),
+            (Some(7), Some(7), &[Absent, Unknown], Propose(None)),
+            (None, Some(7), &[Absent, Unknown], Take(Absent)),
+        ] {
+            let answers: Vec<_> = (2..).zip(others.iter().copied().map(answer)).collect();
+            let decided = agree(&known(3, &[2, 3]), &answers, proposed, derived);
+            assert_eq!(decided, expected, "{proposed:?} {derived:?} {others:?}");
+        }
     }
 }

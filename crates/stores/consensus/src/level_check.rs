@@ -32,14 +32,12 @@ impl Node {
         }
     }
 
-    /// Records the highest level that all founders know, if all have reported theirs. Called at the bootstrap.
-    pub(crate) fn choose_founding_level(&self) {
+    /// Returns the highest level that all founders know, if all have reported theirs.
+    pub(crate) fn level_of_founders(&self) -> Option<Level> {
         self.founder_knows(self.local(), self.levels.known().0);
         let reported = self.founder_levels.lock();
         let levels = self.config.founders.iter().map(|member| reported.get(&member.id));
-        if let Some(Some(lowest)) = levels.min() {
-            self.founding_level.get_or_init(|| *lowest);
-        }
+        levels.min().flatten().copied()
     }
 
     /// As the leader: refuses a member that asks to join, if it does not know the level of the cluster.

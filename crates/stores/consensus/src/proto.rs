@@ -408,6 +408,9 @@ pub(crate) struct HelloResponse {
     /// The log is empty.
     #[prost(bool, tag = "55")]
     pub is_empty: bool,
+    /// The id with which this member would found the cluster. Since 0.5.0.
+    #[prost(fixed64, optional, tag = "70")]
+    pub proposed_id: ::core::option::Option<u64>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct LogEnd {

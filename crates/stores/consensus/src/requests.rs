@@ -204,6 +204,7 @@ impl Node {
             log_end: self.votes.log_end(&current(&self.raft)),
             known_level: self.levels.known().0,
             cluster_id: cluster.id(),
+            proposed_id: cluster.proposal(),
             is_strict: cluster.is_settled(),
             marker: self.marker,
             process: self.process,

@@ -6,6 +6,7 @@ mod cluster;
 mod damaged_logs;
 mod disks;
 mod divergence;
+mod founding;
 mod hostile;
 mod leaders;
 mod levels;

@@ -77,6 +77,12 @@ async fn a_follower_of_a_busy_leader_learns_of_a_commit_with_the_next_request() 
 async fn a_follower_collects_commands_while_the_leader_has_not_answered_but_only_for_a_moment() {
     let cluster = Cluster::started(3).await;
     let leader = cluster.leader().await;
+    // A founder that has written its first entry last may not have heard the leader yet.
+    cluster
+        .node(cluster.follower_of(leader))
+        .read_barrier(cluster.soon())
+        .await
+        .unwrap();
     let (begun, calls) = (Instant::now(), Arc::new(Mutex::new(Vec::new())));
     let noted = calls.clone();
     let silent = move |_: MemberId, body: Bytes| {
