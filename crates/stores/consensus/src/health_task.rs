@@ -15,6 +15,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use muster_model::MemberId;
 use muster_transport::{Error, HandlerError, Route};
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -22,6 +23,10 @@ use tokio::time::MissedTickBehavior;
 
 /// About twice a second. It is no multiple of 100 ms, the period of a CPU limit, so that the timer meets each part of that period.
 const PROBE_EVERY: Duration = Duration::from_millis(487);
+/// The period of the timer that notices pauses of this process. It is shorter than a pause that makes a probe late.
+const WATCH_EVERY: Duration = Duration::from_millis(100);
+/// The period of that timer while the links are examined, and so the shortest time between two probes of a link.
+const EXAMINE_EVERY: Duration = Duration::from_millis(20);
 const PROBE_WITHIN: Duration = Duration::from_secs(2);
 /// How long a follower tries to apply what the leader has committed. Later, it would be behind all the same.
 const APPLIED_WITHIN: Duration = Duration::from_secs(5);
@@ -36,9 +41,18 @@ pub(crate) async fn run(node: Arc<Node>) {
     rounds.set_missed_tick_behavior(MissedTickBehavior::Skip);
     let mut under_way: FuturesUnordered<BoxFuture<'_, ()>> = FuturesUnordered::new();
     let mut published = Health::default();
+    let mut watch = pin!(tokio::time::sleep(WATCH_EVERY));
     loop {
         let due = tokio::select! {
             due = rounds.tick() => due,
+            () = &mut watch => {
+                let (members, period) = node.watch(watch.deadline().elapsed());
+                for member in members {
+                    under_way.push(Box::pin(node.examine(member)));
+                }
+                watch.set(tokio::time::sleep(period));
+                continue;
+            }
             Some(()) = under_way.next() => continue,
             () = node.ending.begun() => return,
         };
@@ -139,6 +153,24 @@ impl Node {
         }
     }
 
+    /// Handles the timer between the rounds. Returns the members to examine, and the time until the next call.
+    fn watch(&self, late_by: Duration) -> (Vec<MemberId>, Duration) {
+        let now = self.clock.now();
+        let mut monitor = self.monitor.lock();
+        monitor.timer_fired(late_by, now);
+        let period = if monitor.is_examining(now) {
+            EXAMINE_EVERY
+        } else {
+            WATCH_EVERY
+        };
+        (monitor.examine(now), period)
+    }
+
+    async fn examine(&self, member: MemberId) {
+        self.send_probe(member, Size::Large).await;
+        self.monitor.lock().examined(member);
+    }
+
     /// Returns the report of this member, as a probe or as the answer to one.
     fn report(&self, to: MemberId, size: Size) -> Bytes {
         let group = self.group();
@@ -163,7 +195,7 @@ impl Node {
         let is_answered = matches!(answer, Ok(_) | Err(Error::NotReady(_) | Error::Failed { .. }));
         self.monitor
             .lock()
-            .probed(to, size, is_answered.then(|| self.waited(sent)));
+            .probed(to, size, sent, self.clock.now(), is_answered);
         let served = match answer.map(wire::decode::<Probe>) {
             Ok(Ok(report)) => {
                 let served = report.committed.map(|committed| (report.term, committed));

@@ -193,6 +193,12 @@ pub(crate) struct Probe {
     /// The time since a majority last worked, as the sender has heard from any member. Since 0.4.0.
     #[prost(uint64, optional, tag = "51")]
     pub majority_worked_ms_ago: ::core::option::Option<u64>,
+    /// The time since the sender last had to wait for the CPU. Since 0.5.0.
+    #[prost(uint64, optional, tag = "70")]
+    pub paused_ms_ago: ::core::option::Option<u64>,
+    /// A probe of the sender to the leader was late, and the sender finds out whether that link loses packets. Since 0.5.0.
+    #[prost(bool, tag = "71")]
+    pub examines_leader: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct Request {

@@ -1,10 +1,13 @@
 //! Names the fault of the link to another member, from the outcomes of the probes.
+//!
+//! A probe is late if a packet is lost, but also if one of the two processes waits for the CPU. Both make a leader bad, so both count for
+//! a hand-over. But the network is blamed only for late probes during which both processes ran on time.
 
 use crate::fault::LinkFault;
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-/// The number of probes that are remembered: those of 20 s.
+/// The number of probes that are remembered: those of 20 s, or of a shorter time while the link is examined.
 const PROBES_KEPT: usize = 40;
 /// A link does not work after this many probes in a row have failed.
 const FAILURES_MIN: u32 = 4;
@@ -14,6 +17,12 @@ const SMALL_ANSWERS_MIN: u32 = 8;
 const LATE_AFTER: Duration = Duration::from_millis(180);
 /// A link loses packets if it had this many runs of late probes. One pause of a process is one run.
 const LATE_RUNS_MIN: usize = 4;
+/// A link is worse than another one if it has this many runs more than twice those of the other one.
+const WORSE_RUNS_MIN: usize = 3;
+/// With this many runs, further probes would show nothing new.
+const CERTAIN_RUNS: usize = 6;
+/// A pause of a process explains the probes that were under way up to this time before or after it was noticed.
+const PAUSE_EXPLAINS: Duration = Duration::from_millis(300);
 /// A member is far away if each of the last [`FAR_PROBES`] probes took this long.
 const FAR_AFTER: Duration = Duration::from_millis(100);
 const FAR_PROBES: usize = 6;
@@ -22,11 +31,41 @@ const SILENT_AFTER: Duration = Duration::from_millis(2_500);
 /// How long a member must answer without calling before that is a fault.
 const NO_CALLS_AFTER: Duration = Duration::from_secs(6);
 
+/// One large probe.
+struct Sample {
+    sent: Instant,
+    ended: Instant,
+    is_answered: bool,
+    /// Whether one of the two processes has paused at that time.
+    has_pause: bool,
+}
+
+impl Sample {
+    fn round_trip(&self) -> Option<Duration> {
+        self.is_answered
+            .then(|| self.ended.saturating_duration_since(self.sent))
+    }
+
+    fn note_pause(&mut self, at: Instant) {
+        self.has_pause |= self.sent <= at + PAUSE_EXPLAINS && at <= self.ended + PAUSE_EXPLAINS;
+    }
+}
+
+/// The numbers of runs of probes that were late or have failed.
+#[derive(Default)]
+struct LateRuns {
+    all: usize,
+    /// Those that no pause of a process explains.
+    of_network: usize,
+}
+
 /// The latest probes between this member and another one.
 #[derive(Default)]
 pub(super) struct Link {
-    /// The round trips of the large probes, the newest one last. `None` for one that has failed.
-    round_trips: VecDeque<Option<Duration>>,
+    /// The newest one last.
+    samples: VecDeque<Sample>,
+    /// The last known pause of one of the two processes.
+    paused_at: Option<Instant>,
     /// Large probes that have failed in a row.
     failures: u32,
     /// Small probes that were answered in a row since the large ones fail.
@@ -38,14 +77,34 @@ pub(super) struct Link {
 
 impl Link {
     /// Records the outcome of a large probe.
-    pub(super) fn probed(&mut self, round_trip: Option<Duration>) {
-        if self.round_trips.len() == PROBES_KEPT {
-            self.round_trips.pop_front();
+    pub(super) fn probed(&mut self, sent: Instant, ended: Instant, is_answered: bool) {
+        if self.samples.len() == PROBES_KEPT {
+            self.samples.pop_front();
         }
-        self.round_trips.push_back(round_trip);
-        match round_trip {
-            Some(_) => (self.failures, self.small_answers) = (0, 0),
-            None => (self.failures, self.uncalled) = (self.failures.saturating_add(1), None),
+        let mut sample = Sample {
+            sent,
+            ended,
+            is_answered,
+            has_pause: false,
+        };
+        if let Some(at) = self.paused_at {
+            sample.note_pause(at);
+        }
+        self.samples.push_back(sample);
+        if is_answered {
+            self.failures = 0;
+            self.small_answers = 0;
+        } else {
+            self.failures = self.failures.saturating_add(1);
+            self.uncalled = None;
+        }
+    }
+
+    /// Records that one of the two processes has waited for the CPU. The news can come before or after the probes that it has delayed.
+    pub(super) fn paused(&mut self, at: Instant) {
+        self.paused_at = self.paused_at.max(Some(at));
+        for sample in &mut self.samples {
+            sample.note_pause(at);
         }
     }
 
@@ -78,7 +137,16 @@ impl Link {
 
     /// Whether the link needs a probe in each round, because something may be wrong with it.
     pub(super) fn is_suspect(&self, now: Instant) -> bool {
-        self.is_silent(now) || self.late_runs() > 0
+        self.is_silent(now) || self.has_late_probes()
+    }
+
+    pub(super) fn has_late_probes(&self) -> bool {
+        self.late_runs().all > 0
+    }
+
+    /// Whether further probes can show if the link loses packets.
+    pub(super) fn is_undecided(&self) -> bool {
+        self.works() && self.late_runs().all < CERTAIN_RUNS
     }
 
     fn is_silent(&self, now: Instant) -> bool {
@@ -95,17 +163,17 @@ impl Link {
     }
 
     fn is_lossy(&self) -> bool {
-        self.late_runs() >= LATE_RUNS_MIN
+        self.late_runs().of_network >= LATE_RUNS_MIN
     }
 
     /// Whether a leader could replicate over this link, even if slowly.
     pub(super) fn works(&self) -> bool {
-        !self.round_trips.is_empty() && !self.is_failing()
+        !self.samples.is_empty() && !self.is_failing()
     }
 
-    /// Whether this link loses packets, and at least twice as often as `other`. On a busy machine all links seem to lose some.
+    /// Whether probes are late on this link far more often than on `other`. On a busy machine they are late on all links.
     pub(super) fn is_worse_than(&self, other: &Self) -> bool {
-        self.is_lossy() && self.late_runs() >= other.late_runs() * 2
+        self.late_runs().all >= other.late_runs().all * 2 + WORSE_RUNS_MIN
     }
 
     pub(super) fn fault(&self) -> Option<LinkFault> {
@@ -125,22 +193,38 @@ impl Link {
         if self.is_lossy() {
             return Some(LinkFault::Lossy);
         }
-        let latest = || self.round_trips.iter().rev().flatten().take(FAR_PROBES);
+        let latest = || {
+            self.samples
+                .iter()
+                .rev()
+                .filter_map(Sample::round_trip)
+                .take(FAR_PROBES)
+        };
         let fastest = latest().min().filter(|_| latest().count() == FAR_PROBES)?;
-        (*fastest >= FAR_AFTER).then(|| LinkFault::Far {
+        (fastest >= FAR_AFTER).then(|| LinkFault::Far {
             round_trip_ms: fastest.as_millis() as u64 / 10 * 10,
         })
     }
 
-    /// Counts the runs of probes that were late or have failed.
-    fn late_runs(&self) -> usize {
-        let fastest = self.round_trips.iter().flatten().min().copied().unwrap_or_default();
-        let late = self.round_trips.iter();
-        let late = late.map(|took| took.is_none_or(|took| took >= fastest + LATE_AFTER));
-        let before = std::iter::once(false).chain(late.clone());
-        late.zip(before)
-            .filter(|(is_late, was_late)| *is_late && !was_late)
-            .count()
+    fn late_runs(&self) -> LateRuns {
+        let fastest = self
+            .samples
+            .iter()
+            .filter_map(Sample::round_trip)
+            .min()
+            .unwrap_or_default();
+        let is_late = |sample: &&Sample| sample.round_trip().is_none_or(|took| took >= fastest + LATE_AFTER);
+        let mut runs = LateRuns::default();
+        let mut samples = self.samples.iter().peekable();
+        while let Some(first) = samples.find(is_late) {
+            let mut has_pause = first.has_pause;
+            while let Some(next) = samples.next_if(is_late) {
+                has_pause |= next.has_pause;
+            }
+            runs.all += 1;
+            runs.of_network += usize::from(!has_pause);
+        }
+        runs
     }
 }
 
@@ -149,18 +233,36 @@ mod tests {
     use super::*;
     use muster_runtime::Clock;
 
-    /// Each character is one round: `.` a quick probe, `l` one of 300 ms, `x` both probes fail, `s` only the small one passes.
-    fn fault(rounds: &str) -> Option<LinkFault> {
-        let mut link = Link::default();
+    /// Each character is one round: `.` a quick probe, `l` one of 300 ms, `x` both probes fail, `s` only the small one passes. `p` and `P`
+    /// are as `l`, with a pause of a process that becomes known before or after the answer.
+    fn link(rounds: &str) -> Link {
+        let (mut link, mut sent) = (Link::default(), Clock::system().now());
         for round in rounds.chars() {
-            link.probed(match round {
-                '.' => Some(Duration::from_millis(2)),
-                'l' => Some(Duration::from_millis(304)),
-                _ => None,
-            });
+            sent += Duration::from_millis(500);
+            let ended = sent + Duration::from_millis(if round == '.' { 2 } else { 304 });
+            if round == 'p' {
+                link.paused(ended);
+            }
+            link.probed(sent, ended, !matches!(round, 'x' | 's'));
             link.probed_small(round != 'x');
+            if round == 'P' {
+                link.paused(ended);
+            }
         }
-        link.fault()
+        link
+    }
+
+    fn fault(rounds: &str) -> Option<LinkFault> {
+        link(rounds).fault()
+    }
+
+    #[test]
+    fn late_probes_are_no_packet_loss_if_a_process_has_paused_but_make_a_leader_bad() {
+        assert_eq!(fault("..p..p..p..p..p.."), None);
+        assert_eq!(fault("..P..llP..P..P..P.."), None);
+        assert_eq!(fault("..p..l..l..P..l..l."), Some(LinkFault::Lossy));
+        assert!(link("..p..p..p.").is_worse_than(&link("....")));
+        assert!(!link("..l..l..l..l.").is_worse_than(&link("..l.")));
     }
 
     #[test]

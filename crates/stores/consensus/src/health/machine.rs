@@ -11,7 +11,7 @@ const SLOW_SYNC: Duration = Duration::from_secs(1);
 /// A slow disk is tried again if nothing was written for this time.
 const CHECK_AFTER: Duration = Duration::from_secs(3);
 /// A timer is late after this time. A process that has used up its CPU limit waits for up to 100 ms.
-const LATE_TIMER: Duration = Duration::from_millis(50);
+pub(super) const LATE_TIMER: Duration = Duration::from_millis(50);
 /// The number of timers that are remembered: those of 10 s.
 const TIMERS_KEPT: u32 = 20;
 /// A process is starved if this many of them were late.

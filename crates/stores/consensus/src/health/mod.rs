@@ -6,6 +6,7 @@
 //!
 //! - A member that is out of step while others are in step is behind, and does not serve (`lag.rs`).
 //! - A leader that does not talk with a majority, or does not serve it, hands over the leadership (`hand_over.rs`).
+//! - After a late probe to the leader, the followers *examine* their links with many probes, to find packet loss within seconds.
 //! - Each member names the faults of its links (`link.rs`) and of its machine (`machine.rs`).
 //!
 //! The rules are pure. `health_task.rs` sends the probes.

@@ -3,7 +3,7 @@
 use super::hand_over::{HandOver, Leader, UNSERVED_AFTER};
 use super::lag::Lag;
 use super::link::Link;
-use super::machine::{STARVED_TIMERS, Timers};
+use super::machine::{LATE_TIMER, STARVED_TIMERS, Timers};
 use super::stray::Strays;
 use crate::fault::{Fault, Health, LinkFault};
 use crate::proto::{Complaint, Probe};
@@ -63,6 +63,8 @@ struct Peer {
     link: Link,
     /// Its last report, without the padding.
     report: Option<(Probe, Instant)>,
+    /// Whether a probe of an examination is under way. The next one waits for it, so that one lost packet delays only one of them.
+    is_examined: bool,
 }
 
 pub(crate) struct Monitor {
@@ -70,6 +72,10 @@ pub(crate) struct Monitor {
     pub(crate) foreign: Strays,
     peers: BTreeMap<MemberId, Peer>,
     timers: Timers,
+    /// When a timer of this process was last late.
+    paused_at: Option<Instant>,
+    /// The leader of the last round, if this member has followed one.
+    followed: Option<MemberId>,
     rounds: u64,
     /// The current term, and when it began here or its leader last served this member.
     served: (u64, Instant),
@@ -89,6 +95,8 @@ impl Monitor {
             foreign: Strays::default(),
             peers: BTreeMap::new(),
             timers: Timers::default(),
+            paused_at: None,
+            followed: None,
             rounds: 0,
             served: (0, now),
             unserved: None,
@@ -114,6 +122,8 @@ impl Monitor {
     pub(crate) fn begin_round(&mut self, group: &Group, late_by: Duration) -> Vec<(MemberId, Size)> {
         self.rounds += 1;
         self.timers.record(late_by);
+        self.timer_fired(late_by, group.now);
+        self.followed = group.status.leader.filter(|_| group.status.role == Role::Follower);
         self.peers.retain(|id, _| group.others().any(|(other, _)| other == *id));
         if self.leads_well(group) {
             self.lag.leads(group.now);
@@ -132,6 +142,63 @@ impl Monitor {
             }
         }
         probes
+    }
+
+    /// Records that a timer of this process has fired, and how late.
+    pub(crate) fn timer_fired(&mut self, late_by: Duration, now: Instant) {
+        if late_by < LATE_TIMER {
+            return;
+        }
+        self.paused_at = Some(now);
+        for peer in self.peers.values_mut() {
+            peer.link.paused(now);
+        }
+    }
+
+    /// Returns the link to the leader, if further probes can show whether it loses packets.
+    fn undecided_link_to_leader(&self) -> Option<&Link> {
+        // The probes of a starved process are late anyway, and would only add to its load.
+        if self.timers.is_starved() {
+            return None;
+        }
+        let link = &self.peers.get(&self.followed?)?.link;
+        link.is_undecided().then_some(link)
+    }
+
+    /// Whether this member probes its links as often as they answer.
+    ///
+    /// With two probes a second, it would take over 10 s to tell packet loss from chance. A hand-over needs a majority of the
+    /// followers, so all begin when one of them has seen a late probe.
+    pub(crate) fn is_examining(&self, now: Instant) -> bool {
+        let Some(link) = self.undecided_link_to_leader() else {
+            return false;
+        };
+        let mut reports = self.peers.values().filter_map(|peer| peer.report.as_ref());
+        link.has_late_probes() || reports.any(|(report, at)| report.examines_leader && now < *at + REPORT_KEPT)
+    }
+
+    /// Returns the members that get the next probe of an examination. Call [`Monitor::examined`] when it has ended.
+    ///
+    /// All links take part, because that to the leader is compared with the others. One that fails does not: quick refusals would make it
+    /// count as broken within milliseconds.
+    pub(crate) fn examine(&mut self, now: Instant) -> Vec<MemberId> {
+        let mut members = Vec::new();
+        if !self.is_examining(now) {
+            return members;
+        }
+        for (id, peer) in &mut self.peers {
+            if peer.link.works() && !peer.is_examined {
+                peer.is_examined = true;
+                members.push(*id);
+            }
+        }
+        members
+    }
+
+    pub(crate) fn examined(&mut self, member: MemberId) {
+        if let Some(peer) = self.peers.get_mut(&member) {
+            peer.is_examined = false;
+        }
     }
 
     /// Returns what this member tells the others.
@@ -154,6 +221,8 @@ impl Monitor {
             complaint: self.complaint(group).into(),
             can_take_over: !group.is_disk_slow && !group.is_disk_full && self.has_majority(group, Link::works),
             late_timers: self.timers.late(),
+            paused_ms_ago: self.paused_at.map(ms_ago),
+            examines_leader: self.undecided_link_to_leader().is_some_and(Link::has_late_probes),
             padding: bytes::Bytes::new(),
             is_for_voter: false,
         }
@@ -167,11 +236,11 @@ impl Monitor {
         self.learn(from, report, now);
     }
 
-    /// Records how long a probe of this member took. `None` if it has failed.
-    pub(crate) fn probed(&mut self, to: MemberId, size: Size, round_trip: Option<Duration>) {
+    /// Records a probe of this member that was sent at `sent`, and has ended `now`.
+    pub(crate) fn probed(&mut self, to: MemberId, size: Size, sent: Instant, now: Instant, is_answered: bool) {
         match (self.peers.get_mut(&to), size) {
-            (Some(peer), Size::Large) => peer.link.probed(round_trip),
-            (Some(peer), Size::Small) => peer.link.probed_small(round_trip.is_some()),
+            (Some(peer), Size::Large) => peer.link.probed(sent, now, is_answered),
+            (Some(peer), Size::Small) => peer.link.probed_small(is_answered),
             (None, _) => {}
         }
     }
@@ -254,6 +323,10 @@ impl Monitor {
             Some(committed) if committed > self.progress.0 => self.lag.majority_worked(now),
             Some(_) => self.lag.leader_works(),
             None => {}
+        }
+        let paused_ago = report.paused_ms_ago.map(Duration::from_millis);
+        if let Some(at) = paused_ago.and_then(|age| now.checked_sub(age)) {
+            peer.link.paused(at);
         }
         report.padding = bytes::Bytes::new();
         peer.report = Some((report, now));

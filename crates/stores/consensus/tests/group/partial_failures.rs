@@ -5,6 +5,7 @@ use crate::disks::ALMOST_FULL_BYTES;
 use bytes::Bytes;
 use muster_consensus::Fault;
 use muster_model::MemberId;
+use muster_storage::testing::Random;
 use std::time::Duration;
 
 fn others(member: u64) -> impl Iterator<Item = u64> {
@@ -141,5 +142,59 @@ async fn a_follower_with_a_full_disk_is_behind_but_serves_again_when_the_others_
         cluster.crash(id).await;
     }
     until_behind(&cluster, full, false).await;
+    cluster.stop().await;
+}
+
+/// How long TCP delays a message if `percent` of the packets are lost: each loss doubles the time until the next attempt.
+fn delay_by_loss(random: &mut Random, percent: u64) -> Duration {
+    let (mut delay, mut timeout) = (Duration::ZERO, Duration::from_millis(200));
+    while random.below(100) < percent {
+        delay += timeout;
+        timeout *= 2;
+    }
+    delay
+}
+
+/// Lets the links of `member` lose packets for the 10 s of G16. Returns whether another member has begun to lead.
+async fn loses_leadership(cluster: &Cluster, member: u64, percent: u64, random: &mut Random) -> bool {
+    let (leader, deadline) = (cluster.leader().await, cluster.clock.now() + Duration::from_secs(10));
+    while cluster.clock.now() < deadline {
+        for other in others(member) {
+            for (from, to) in [(member, other), (other, member)] {
+                let delay = delay_by_loss(random, percent);
+                cluster.network.delay(MemberId(from), MemberId(to), delay);
+            }
+        }
+        tokio::time::sleep(Duration::from_millis(10)).await;
+        if others(leader).any(|other| cluster.status(other).leader == Some(MemberId(other))) {
+            return true;
+        }
+    }
+    false
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_that_loses_packets_hands_over_within_ten_seconds() {
+    for (seed, percent) in (0..).zip([15, 15, 20, 20, 30, 40]) {
+        let cluster = Cluster::started(3).await;
+        tokio::time::sleep(SILENCE).await;
+        let leader = cluster.leader().await;
+        let has_handed_over = loses_leadership(&cluster, leader, percent, &mut Random::new(seed)).await;
+        assert!(has_handed_over, "{percent} % with seed {seed}");
+        cluster.stop().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_that_loses_packets_changes_no_leader_and_names_the_loss() {
+    let cluster = Cluster::started(3).await;
+    let (leader, follower) = (cluster.leader().await, cluster.follower().await);
+    let (mut random, mut is_named) = (Random::new(1), false);
+    for _ in 0..3 {
+        assert!(!loses_leadership(&cluster, follower, 15, &mut random).await);
+        let is_loss = |fault: &Fault| fault.cause() == "packet_loss" && fault.peer() == Some(MemberId(leader));
+        is_named |= cluster.status(follower).health.faults.iter().any(is_loss);
+    }
+    assert!(is_named);
     cluster.stop().await;
 }
