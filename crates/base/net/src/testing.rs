@@ -54,6 +54,14 @@ impl Authority {
         self.sign(&params)
     }
 
+    /// The certificate of a server, from the beginning of one year until that of another one.
+    pub fn server_between(&self, from: i32, until: i32) -> Issued {
+        let mut params = CertificateParams::new(vec!["127.0.0.1".to_owned()]).unwrap();
+        params.not_before = rcgen::date_time_ymd(from, 1, 1);
+        params.not_after = rcgen::date_time_ymd(until, 1, 1);
+        self.sign(&params)
+    }
+
     fn issue(&self, purpose: ExtendedKeyUsagePurpose) -> Issued {
         let mut params = CertificateParams::new(vec!["127.0.0.1".to_owned()]).unwrap();
         params.extended_key_usages = vec![purpose];

@@ -1,11 +1,12 @@
 //! Accepts connections in TLS and plaintext.
 
 use super::config::{Config, Protocol};
-use super::files::LoadError;
-use super::renewed::Reloadable;
+use super::files::{Files, Flaws, LoadError};
+use super::renewed::{Reloadable, Source, check};
 use crate::metrics::TLS_REFUSED;
 use muster_runtime::Tasks;
 use std::io::{self, ErrorKind};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::AsyncWriteExt;
@@ -50,16 +51,16 @@ impl Tls {
     /// # Errors
     /// A file cannot be read or has the wrong content. The error names it.
     pub fn load(config: &Config, protocol: Protocol) -> Result<Self, LoadError> {
-        let (files, plaintext_too) = (config.files(), config.plaintext_too);
-        let config = config.clone();
-        let acceptor = Reloadable::load(files, move |files| {
-            Ok(TlsAcceptor::from(Arc::new(config.rustls(files, protocol)?)))
-        })?;
         Ok(Self {
             protocol,
-            plaintext_too,
-            acceptor,
+            plaintext_too: config.plaintext_too,
+            acceptor: Reloadable::load(ListenerFiles(config.clone(), protocol))?,
         })
+    }
+
+    /// Returns why [`Tls::load`] would fail now, or why clients would refuse the certificate. Blocks.
+    pub fn check(config: &Config) -> Vec<LoadError> {
+        check(&ListenerFiles(config.clone(), Protocol::Http))
     }
 
     /// Reads the files every minute until shutdown, and uses what has changed.
@@ -70,6 +71,35 @@ impl Tls {
     #[cfg(test)]
     pub(crate) fn reload(&self) -> Result<bool, LoadError> {
         self.acceptor.reload()
+    }
+
+    #[cfg(test)]
+    pub(crate) fn reload_at(&self, now_seconds: u64) -> Result<bool, LoadError> {
+        self.acceptor.reload_at(now_seconds)
+    }
+}
+
+struct ListenerFiles(Config, Protocol);
+
+impl Source for ListenerFiles {
+    type Value = TlsAcceptor;
+
+    fn paths(&self) -> Vec<PathBuf> {
+        self.0.files()
+    }
+
+    fn make(&self, files: &Files) -> Result<TlsAcceptor, LoadError> {
+        Ok(TlsAcceptor::from(Arc::new(self.0.rustls(files, self.1)?)))
+    }
+
+    fn flaws(&self, files: &Files, now_seconds: u64) -> Flaws {
+        let config = &self.0;
+        let mut flaws = Flaws::new();
+        flaws.extend(files.flaw_of_server(&config.certificate, &config.key, now_seconds));
+        if let Some(authority) = &config.client_authority {
+            flaws.extend(files.flaw_of_authorities(authority, now_seconds));
+        }
+        flaws
     }
 }
 

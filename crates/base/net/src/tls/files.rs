@@ -1,7 +1,9 @@
 //! Reads certificates and keys.
 
 use super::validity;
-use muster_certificates::{authorities, certificates, chain_of, ends_at, private_key};
+use muster_certificates::{
+    Flaw, authorities, certificates, chain_of, ends_at, flaw_of_authorities, flaw_of_server, private_key,
+};
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -32,7 +34,29 @@ pub enum LoadError {
     Derive { path: PathBuf, source: rcgen::Error },
     #[error("{0:?} is not a DNS name")]
     Name(String),
+    /// The file can be used, but peers would refuse its certificate.
+    #[error("{path}: {flaw}")]
+    Flawed { path: PathBuf, flaw: Flaw },
 }
+
+impl LoadError {
+    /// Returns the file to repair.
+    pub fn path(&self) -> Option<&Path> {
+        match self {
+            Self::Read { path, .. }
+            | Self::Pair { certificate: path, .. }
+            | Self::ClusterKey { path, .. }
+            | Self::NoClusterKey { path }
+            | Self::Derive { path, .. }
+            | Self::Flawed { path, .. } => Some(path),
+            Self::File(error) => Some(&error.path),
+            Self::Name(_) => None,
+        }
+    }
+}
+
+/// Why peers would refuse the certificates in some files.
+pub(super) type Flaws = Vec<(PathBuf, Flaw)>;
 
 /// The contents of files.
 pub(super) struct Files(BTreeMap<PathBuf, File>);
@@ -40,6 +64,8 @@ pub(super) struct Files(BTreeMap<PathBuf, File>);
 struct File {
     contents: Vec<u8>,
     is_public: bool,
+    /// Whether a key was read from it.
+    is_secret: Cell<bool>,
     /// When its certificates end, if it has any and they were read.
     end: Cell<Option<u64>>,
 }
@@ -50,6 +76,7 @@ impl Files {
             let file = File {
                 contents: fs::read(path)?,
                 is_public: muster_runtime::system::is_public(&fs::metadata(path)?),
+                is_secret: Cell::new(false),
                 end: Cell::new(None),
             };
             Ok((path.clone(), file))
@@ -70,11 +97,15 @@ impl Files {
         hasher.finish()
     }
 
-    /// Shows in the metrics when the certificates end. Called when the files are used, because new ones can be refused.
-    pub(super) fn note_ends(&self) {
+    /// Shows in the metrics when the certificates end, and warns of keys that every user of the machine can read. Called when the files
+    /// are used, because new ones can be refused.
+    pub(super) fn note_use(&self) {
         for (path, file) in &self.0 {
             if let Some(end) = file.end.get() {
                 validity::note(path, end);
+            }
+            if file.is_secret.get() && file.is_public {
+                tracing::warn!(file = %path.display(), "every user of this machine can read this key; run chmod 600");
             }
         }
     }
@@ -84,10 +115,10 @@ impl Files {
         self.0.get(path).map_or(&[], |file| &file.contents)
     }
 
-    /// As [`Files::contents`], and warns if every user of the machine can read the file.
+    /// As [`Files::contents`], for a file with a key.
     pub(super) fn secret(&self, path: &Path) -> &[u8] {
-        if self.0.get(path).is_some_and(|file| file.is_public) {
-            tracing::warn!(file = %path.display(), "every user of this machine can read this key; run chmod 600");
+        if let Some(file) = self.0.get(path) {
+            file.is_secret.set(true);
         }
         self.contents(path)
     }
@@ -116,6 +147,18 @@ impl Files {
         let found = certificates(path, self.contents(path))?;
         self.set_end(path, ends(&found).max());
         Ok(authorities(path, &found)?)
+    }
+
+    /// Returns the flaw of the certificate of a server. `None` also if the files cannot be used at all.
+    pub(super) fn flaw_of_server(&self, path: &Path, key_path: &Path, now_seconds: u64) -> Option<(PathBuf, Flaw)> {
+        let (chain, _) = self.chain_and_key(path, key_path).ok()?;
+        Some((path.to_owned(), flaw_of_server(&chain, now_seconds)?))
+    }
+
+    /// As [`Files::flaw_of_server`], for the trusted authorities.
+    pub(super) fn flaw_of_authorities(&self, path: &Path, now_seconds: u64) -> Option<(PathBuf, Flaw)> {
+        let found = certificates(path, self.contents(path)).ok()?;
+        Some((path.to_owned(), flaw_of_authorities(&found, now_seconds)?))
     }
 }
 

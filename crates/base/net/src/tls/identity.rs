@@ -2,10 +2,12 @@
 
 use super::config::{Protocol, server_config};
 use std::sync::Arc;
-use tokio_rustls::rustls::client::Resumption;
+use std::time::Duration;
+use tokio_rustls::rustls::client::danger::ServerCertVerifier;
+use tokio_rustls::rustls::client::{Resumption, WebPkiServerVerifier};
 use tokio_rustls::rustls::crypto::ring;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use tokio_rustls::rustls::server::NoServerSessionStorage;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use tokio_rustls::rustls::server::{NoServerSessionStorage, VerifierBuilderError, WebPkiClientVerifier};
 use tokio_rustls::rustls::{self, ClientConfig, RootCertStore};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
@@ -27,6 +29,21 @@ pub(super) struct Endpoints {
 }
 
 impl Identity {
+    /// Checks the certificate of this member as another member would, at both ends of a connection.
+    pub(super) fn verify_own(self, name: &ServerName<'_>, now_seconds: u64) -> Result<(), rustls::Error> {
+        let (own, issuers) = self.chain.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
+        let now = UnixTime::since_unix_epoch(Duration::from_secs(now_seconds));
+        let (authorities, provider) = (Arc::new(self.authorities), Arc::new(ring::default_provider()));
+        let unbuilt = |error: VerifierBuilderError| rustls::Error::General(error.to_string());
+        let of_servers = WebPkiServerVerifier::builder_with_provider(authorities.clone(), provider.clone()).build();
+        of_servers
+            .map_err(unbuilt)?
+            .verify_server_cert(own, issuers, name, &[], now)?;
+        let of_clients = WebPkiClientVerifier::builder_with_provider(authorities, provider).build();
+        of_clients.map_err(unbuilt)?.verify_client_cert(own, issuers, now)?;
+        Ok(())
+    }
+
     pub(super) fn ends(self) -> Result<Endpoints, rustls::Error> {
         let (chain, key) = (self.chain.clone(), self.key.clone_key());
         let mut server = server_config(chain, key, Some(self.authorities.clone()), Protocol::Grpc)?;

@@ -7,10 +7,11 @@
 use super::acceptor::{Stream, accept_with};
 use super::cluster_key;
 use super::config::Protocol;
-use super::files::{Files, LoadError};
+use super::files::{Files, Flaws, LoadError};
 use super::identity::{Endpoints, Identity, MEMBER_NAME};
 use super::refusals::Refusals;
-use super::renewed::Reloadable;
+use super::renewed::{Reloadable, Source, check};
+use muster_certificates::{Flaw, explain};
 use muster_runtime::Tasks;
 use muster_transport::Boxed;
 use muster_transport::grpc::{Connection, Handshake, connect_tcp};
@@ -68,7 +69,45 @@ struct Inner {
 }
 
 impl Proof {
-    fn files(&self) -> Vec<PathBuf> {
+    fn name(&self) -> Result<ServerName<'static>, LoadError> {
+        let name = match self {
+            Proof::ClusterKey(_) => MEMBER_NAME,
+            Proof::Certificate { name, .. } => name,
+        };
+        ServerName::try_from(name.to_owned()).map_err(|_| LoadError::Name(name.to_owned()))
+    }
+
+    fn identity(&self, files: &Files) -> Result<Identity, LoadError> {
+        match self {
+            Proof::ClusterKey(path) => cluster_key::identity(files, path),
+            Proof::Certificate {
+                certificate,
+                key,
+                authority,
+                ..
+            } => {
+                let (chain, key) = files.chain_and_key(certificate, key)?;
+                let authorities = files.authorities(authority)?;
+                Ok(Identity {
+                    chain,
+                    key,
+                    authorities,
+                })
+            }
+        }
+    }
+
+    /// Returns why a member with the same files would refuse this one.
+    fn refusal(&self, files: &Files, now_seconds: u64) -> Option<rustls::Error> {
+        let (identity, name) = (self.identity(files).ok()?, self.name().ok()?);
+        identity.verify_own(&name, now_seconds).err()
+    }
+}
+
+impl Source for Proof {
+    type Value = Endpoints;
+
+    fn paths(&self) -> Vec<PathBuf> {
         match self {
             Proof::ClusterKey(path) => vec![path.clone()],
             Proof::Certificate {
@@ -80,38 +119,38 @@ impl Proof {
         }
     }
 
-    fn name(&self) -> Result<ServerName<'static>, LoadError> {
-        let name = match self {
-            Proof::ClusterKey(_) => MEMBER_NAME,
-            Proof::Certificate { name, .. } => name,
-        };
-        ServerName::try_from(name.to_owned()).map_err(|_| LoadError::Name(name.to_owned()))
-    }
-
-    fn ends(&self, files: &Files) -> Result<Endpoints, LoadError> {
-        let identity = match self {
-            Proof::ClusterKey(path) => cluster_key::identity(files, path)?,
-            Proof::Certificate {
-                certificate,
-                key,
-                authority,
-                ..
-            } => {
-                let (chain, key) = files.chain_and_key(certificate, key)?;
-                let authorities = files.authorities(authority)?;
-                Identity {
-                    chain,
-                    key,
-                    authorities,
-                }
-            }
-        };
-        let files = self.files();
-        identity.ends().map_err(|source| LoadError::Pair {
-            certificate: files[0].clone(),
-            key: files[files.len().min(2) - 1].clone(),
+    fn make(&self, files: &Files) -> Result<Endpoints, LoadError> {
+        let paths = self.paths();
+        self.identity(files)?.ends().map_err(|source| LoadError::Pair {
+            certificate: paths[0].clone(),
+            key: paths[paths.len().min(2) - 1].clone(),
             source,
         })
+    }
+
+    fn flaws(&self, files: &Files, now_seconds: u64) -> Flaws {
+        let mut flaws = Flaws::new();
+        let Proof::Certificate {
+            certificate,
+            key,
+            authority,
+            ..
+        } = self
+        else {
+            return flaws;
+        };
+        if let Some(flaw) = files.flaw_of_server(certificate, key, now_seconds) {
+            flaws.push(flaw);
+        } else if let Some(error) = self.refusal(files, now_seconds) {
+            let reason = format!(
+                "members that trust {} would refuse it: {}",
+                authority.display(),
+                explain(&error)
+            );
+            flaws.push((certificate.clone(), Flaw::Unfit(reason)));
+        }
+        flaws.extend(files.flaw_of_authorities(authority, now_seconds));
+        flaws
     }
 }
 
@@ -129,9 +168,14 @@ impl Members {
                 Proof::Certificate { .. } => "check the certificates and the authority for members on both nodes",
             },
             plaintext_too,
-            ends: Reloadable::load(proof.files(), move |files| proof.ends(files))?,
+            ends: Reloadable::load(proof)?,
             refusals: Mutex::new(Refusals::new(Instant::now())),
         })))
+    }
+
+    /// Returns why [`Members::load`] would fail now, or why other members would refuse this one. Blocks.
+    pub fn check(config: &MembersConfig) -> Vec<LoadError> {
+        check(&config.proof)
     }
 
     /// Reads the files every minute until shutdown, and uses what has changed.

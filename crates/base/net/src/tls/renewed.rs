@@ -1,10 +1,14 @@
 //! Values that are made from files, and made again when the files change.
+//!
+//! Invariant: new files never make a node worse. They replace the ones in use only if they can be read, and bring no new flaw.
 
-use super::files::{Files, LoadError};
+use super::files::{Files, Flaws, LoadError};
 use crate::metrics::TLS_RENEWALS;
+use muster_certificates::Flaw;
 use muster_runtime::system::ReloadSignals;
-use muster_runtime::{TaskKind, Tasks};
+use muster_runtime::{Clock, TaskKind, Tasks};
 use parking_lot::Mutex;
+use std::mem::discriminant;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,15 +19,57 @@ const RELOAD_INTERVAL: Duration = Duration::from_secs(60);
 /// A value that is made from the newest usable contents of some files. Cheap to clone.
 pub(super) struct Reloadable<T>(Arc<Inner<T>>);
 
-/// Makes the value from the contents of the files.
-type Make<T> = dyn Fn(&Files) -> Result<T, LoadError> + Send + Sync;
+/// Names some files, and makes a value from their contents.
+pub(super) trait Source: Send + Sync + 'static {
+    type Value;
+
+    fn paths(&self) -> Vec<PathBuf>;
+
+    fn make(&self, files: &Files) -> Result<Self::Value, LoadError>;
+
+    /// Returns why peers would refuse the value at this time.
+    fn flaws(&self, files: &Files, now_seconds: u64) -> Flaws;
+}
 
 struct Inner<T> {
-    paths: Vec<PathBuf>,
-    make: Box<Make<T>>,
+    source: Box<dyn Source<Value = T>>,
     current: Mutex<T>,
-    /// The fingerprint of the contents that were read last, usable or not. Only `reload` uses it.
-    fingerprint: Mutex<u64>,
+    /// Only `reload` uses it.
+    seen: Mutex<Seen>,
+}
+
+struct Seen {
+    in_use: Files,
+    /// The fingerprint of the contents that were refused last, so that they are an error only once.
+    refused: Option<u64>,
+}
+
+fn now_seconds() -> u64 {
+    Clock::system().wall_ms() / 1_000
+}
+
+/// Returns what is wrong with the files of `source` now, without using them.
+pub(super) fn check(source: &impl Source) -> Vec<LoadError> {
+    let paths = source.paths();
+    // One by one, so that each missing file is named.
+    let unreadable: Vec<_> = paths.chunks(1).filter_map(|path| Files::read(path).err()).collect();
+    let Ok(files) = Files::read(&paths) else {
+        return unreadable;
+    };
+    if let Err(error) = source.make(&files) {
+        return vec![error];
+    }
+    let flaws = source.flaws(&files, now_seconds()).into_iter();
+    flaws.map(|(path, flaw)| LoadError::Flawed { path, flaw }).collect()
+}
+
+/// Returns a flaw of the `new` files that makes them worse than those `in_use`.
+fn new_flaw(in_use: &Flaws, new: Flaws) -> Option<(PathBuf, Flaw)> {
+    new.into_iter().find(|(path, flaw)| {
+        let mut of_file = in_use.iter().filter(|(old_path, _)| old_path == path);
+        // Nothing is worse than an expired certificate. A flaw that the node has worked with so far may not matter to its peers.
+        !of_file.any(|(_, old)| matches!(old, Flaw::Expired(_)) || discriminant(old) == discriminant(flaw))
+    })
 }
 
 impl<T> Clone for Reloadable<T> {
@@ -33,19 +79,18 @@ impl<T> Clone for Reloadable<T> {
 }
 
 impl<T: Clone + Send + 'static> Reloadable<T> {
-    /// Reads the files.
-    pub(super) fn load(
-        paths: Vec<PathBuf>,
-        make: impl Fn(&Files) -> Result<T, LoadError> + Send + Sync + 'static,
-    ) -> Result<Self, LoadError> {
-        let files = Files::read(&paths)?;
-        let current = make(&files)?;
-        files.note_ends();
+    /// Reads the files. It accepts flaws, because a start has no better files.
+    pub(super) fn load(source: impl Source<Value = T>) -> Result<Self, LoadError> {
+        let files = Files::read(&source.paths())?;
+        let current = source.make(&files)?;
+        files.note_use();
         Ok(Self(Arc::new(Inner {
+            source: Box::new(source),
             current: Mutex::new(current),
-            fingerprint: Mutex::new(files.fingerprint()),
-            make: Box::new(make),
-            paths,
+            seen: Mutex::new(Seen {
+                in_use: files,
+                refused: None,
+            }),
         })))
     }
 
@@ -72,7 +117,8 @@ impl<T: Clone + Send + 'static> Reloadable<T> {
     }
 
     fn reload_and_log(&self) {
-        let files = self.0.paths[0].display();
+        let paths = self.0.source.paths();
+        let files = paths[0].display();
         match self.reload() {
             Ok(false) => {}
             Ok(true) => {
@@ -86,22 +132,41 @@ impl<T: Clone + Send + 'static> Reloadable<T> {
         }
     }
 
-    /// Uses the contents of the files if they have changed, and returns whether they have. Unusable contents are an error only
+    /// Uses the contents of the files if they have changed, and returns whether they have. Refused contents are an error only
     /// once, until they change again.
     pub(super) fn reload(&self) -> Result<bool, LoadError> {
-        let inner = &*self.0;
-        let files = Files::read(&inner.paths);
-        let mut seen = inner.fingerprint.lock();
+        self.reload_at(now_seconds())
+    }
+
+    pub(super) fn reload_at(&self, now_seconds: u64) -> Result<bool, LoadError> {
+        let files = Files::read(&self.0.source.paths());
         // A missing file is an error only once, too.
         let fingerprint = files.as_ref().map_or(0, Files::fingerprint);
-        if fingerprint == *seen {
+        let mut seen = self.0.seen.lock();
+        let refused_before = seen.refused.take();
+        if fingerprint == seen.in_use.fingerprint() {
             return Ok(false);
         }
-        *seen = fingerprint;
-        let files = files?;
-        let renewed = (inner.make)(&files)?;
-        files.note_ends();
-        *inner.current.lock() = renewed;
-        Ok(true)
+        // Refused contents are tried again, because a certificate can become valid.
+        let Err(error) = files.and_then(|files| self.replace(&mut seen.in_use, files, now_seconds)) else {
+            return Ok(true);
+        };
+        seen.refused = Some(fingerprint);
+        if refused_before == Some(fingerprint) {
+            return Ok(false);
+        }
+        Err(error)
+    }
+
+    fn replace(&self, in_use: &mut Files, new: Files, now_seconds: u64) -> Result<(), LoadError> {
+        let source = &self.0.source;
+        let renewed = source.make(&new)?;
+        if let Some((path, flaw)) = new_flaw(&source.flaws(in_use, now_seconds), source.flaws(&new, now_seconds)) {
+            return Err(LoadError::Flawed { path, flaw });
+        }
+        new.note_use();
+        *self.0.current.lock() = renewed;
+        *in_use = new;
+        Ok(())
     }
 }

@@ -259,3 +259,23 @@ async fn a_name_that_has_led_to_another_member_is_resolved_again_with_and_withou
     let key = new_cluster_key().unwrap();
     follows_a_corrected_name(|| knowing(&[&key])).await;
 }
+
+#[tokio::test]
+async fn files_with_which_a_member_would_be_a_stranger_do_not_replace_those_in_use() {
+    let (authority, foreign) = (Authority::generate(), Authority::generate());
+    let folder = Folder::new();
+    let members = Members::load(folder.certified(&authority.member(NAME), &authority)).unwrap();
+    for (issued, trusted) in [
+        (authority.expired_member(NAME), &authority),
+        (authority.member("shop.example"), &authority),
+        (foreign.member(NAME), &authority),
+        (authority.member(NAME), &foreign),
+    ] {
+        let config = folder.certified(&issued, trusted);
+        members.reload().unwrap_err();
+        assert_eq!(Members::check(&config).len(), 1);
+        belong_together(members.clone(), certified(&authority.member(NAME), &authority)).await;
+    }
+    let config = folder.certified(&foreign.member(NAME), &foreign);
+    assert!(members.reload().unwrap() && Members::check(&config).is_empty());
+}

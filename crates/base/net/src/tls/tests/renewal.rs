@@ -1,7 +1,7 @@
 //! Certificates that are replaced while the port is open.
 
 use crate::testing::{Authority, Folder, Port, TlsClient};
-use crate::tls::Protocol;
+use crate::tls::{LoadError, Protocol, Tls};
 use muster_runtime::{Shutdown, Tasks};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -75,4 +75,44 @@ async fn the_files_are_checked_every_minute_until_shutdown() {
     assert!(port.meet(&TlsClient::trusting(&after)).await.0.is_ok());
     tasks.shutdown().begin();
     assert!(tasks.ended_within(Duration::from_secs(1)).await);
+}
+
+#[tokio::test]
+async fn a_certificate_that_clients_would_refuse_does_not_replace_a_valid_one() {
+    let authority = Authority::generate();
+    let folder = Folder::with(&authority.server());
+    let port = Port::open(&folder.config(), Protocol::Http).await;
+    assert!(Tls::check(&folder.config()).is_empty());
+    let (expired, early) = (
+        authority.server_between(2010, 2020),
+        authority.server_between(3000, 3001),
+    );
+    for flawed in [expired, early, authority.client()] {
+        folder.put(&flawed);
+        assert!(matches!(port.tls.reload(), Err(LoadError::Flawed { .. })));
+        assert!(!port.tls.reload().unwrap(), "said twice");
+        assert!(port.meet(&TlsClient::trusting(&authority)).await.1.is_ok());
+        let found = Tls::check(&folder.config());
+        assert_eq!(found[0].path(), Some(&*folder.path("tls.crt")));
+    }
+}
+
+#[test]
+fn a_certificate_that_has_come_early_is_used_when_it_is_valid() {
+    const YEAR_2030: u64 = 1_893_456_000;
+    let authority = Authority::generate();
+    let folder = Folder::with(&authority.server());
+    let tls = Tls::load(&folder.config(), Protocol::Http).unwrap();
+    folder.put(&authority.server_between(2030, 2031));
+    tls.reload_at(YEAR_2030 - 1).unwrap_err();
+    assert!(tls.reload_at(YEAR_2030).unwrap());
+}
+
+#[test]
+fn an_expired_certificate_is_replaced_also_by_one_that_is_not_valid_yet() {
+    let authority = Authority::generate();
+    let folder = Folder::with(&authority.server_between(2010, 2020));
+    let tls = Tls::load(&folder.config(), Protocol::Http).unwrap();
+    folder.put(&authority.server_between(3000, 3001));
+    assert!(tls.reload().unwrap());
 }
