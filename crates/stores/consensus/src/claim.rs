@@ -85,7 +85,10 @@ impl Node {
             return Ok(());
         };
         let now = self.clock.now();
-        self.monitor.lock().foreign.refused_duplicate(member, second, now);
+        self.monitor
+            .lock()
+            .foreign
+            .refused_duplicate(member, second, &address, now);
         Err(Outcome::Taken(address))
     }
 

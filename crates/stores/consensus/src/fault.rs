@@ -33,6 +33,8 @@ pub enum Fault {
     RefusedDuplicate {
         member: MemberId,
         address: String,
+        /// Where the member itself runs. A copy with the same settings tells the same address.
+        original: String,
     },
     /// Calls to `member` fail for a reason that is known, and is no fault of the network.
     Refused {
@@ -108,23 +110,33 @@ impl fmt::Display for Fault {
             Fault::SecondCluster { member } => {
                 return write!(
                     f,
-                    "this node has started a cluster of its own, but member {member} of another cluster calls it as a member. To join \
-                     that cluster, stop this node, move its data folder away, and start it with its id and the setting members. If that \
-                     cluster is given up, stop its nodes"
+                    "this node has started a cluster of its own, but member {member} of another cluster calls it as a member. If this node \
+                     is meant to be alone, leave it running, and correct the address in the other cluster. If it is meant to be a member \
+                     there, start it with that member's data folder and the setting members. Only if that folder is lost, start it with a \
+                     new, empty folder, and keep the present one"
                 );
             }
             Fault::Duplicate { address } => {
                 return write!(
                     f,
-                    "a member with the id of this node already runs at {address}, so this node takes part in no cluster: stop it, and \
-                     check its data folder and the settings id and members"
+                    "a member with the id of this node already runs at {address}, so this node takes part in no cluster: leave that member \
+                     running. Check the settings id, members and data_dir of this node, and keep its data folder"
                 );
             }
-            Fault::RefusedDuplicate { member, address } => {
+            Fault::RefusedDuplicate {
+                member,
+                address,
+                original,
+            } => {
+                let place = if address == original {
+                    "with the same address"
+                } else {
+                    &format!("at {address}")
+                };
                 return write!(
                     f,
-                    "in the last ten minutes, a second node with the id of member {member} has started at {address}, and was refused: \
-                     stop it, and check its data folder and its settings id and members"
+                    "in the last ten minutes, a second node with the id of member {member} has started {place}, and was refused: \
+                     check its settings id, members and data_dir. Leave the member at {original} running"
                 );
             }
             Fault::Refused {

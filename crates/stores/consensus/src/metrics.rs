@@ -45,6 +45,11 @@ metric!(pub FAULTS: IntGaugeVec = register_int_gauge_vec!(
     "1 for each fault of this member's machine, or of its link to the member `peer`.",
     &["cause", "peer"]
 ));
+metric!(pub CLUSTER_INFO: IntGaugeVec = register_int_gauge_vec!(
+    "muster_raft_cluster_info",
+    "1 with the id of this node's cluster as the label, once the node has one.",
+    &["id"]
+));
 metric!(pub DIVERGED_STATES: IntGauge = register_int_gauge!(
     "muster_raft_diverged_states",
     "Files in raft/diverged: states that this member has kept aside because they differed from that of the cluster."
@@ -97,6 +102,7 @@ pub fn register() {
     for fault in [Fault::DiskFull, Fault::SlowDisk, Fault::Starved] {
         FAULTS.with_label_values(&[fault.cause(), ""]);
     }
+    CLUSTER_INFO.with_label_values(&[""]);
     for outcome in ["confirmed", "unknown", "different"] {
         STATE_CHECKS.with_label_values(&[outcome]);
     }

@@ -12,6 +12,7 @@ use crate::health::{Monitor, SyncTimer};
 use crate::leader_tracker::LeaderTracker;
 use crate::level::Level;
 use crate::level_guard::LevelGuard;
+use crate::metrics::CLUSTER_INFO;
 use crate::raft::{Raft, current};
 use crate::state_guard::StateGuard;
 use crate::status::{Role, Status};
@@ -105,6 +106,9 @@ impl Node {
     pub(crate) fn set_cluster_id(&self, cluster: ClusterId) {
         *self.cluster_id.lock() = cluster;
         self.transport.gate().set(cluster.affiliation());
+        if let Some(id) = cluster.id() {
+            CLUSTER_INFO.with_label_values(&[&format!("{id:016x}")]).set(1);
+        }
     }
 
     pub(crate) fn current_status(&self) -> Status {

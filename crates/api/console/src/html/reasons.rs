@@ -119,15 +119,15 @@ const REASONS: &[(&str, &str)] = &[
     ),
     (
         "a cluster of its own",
-        "该节点自建了集群，但其他节点仍视其为成员。如需加入，请停止该节点，移走数据目录，并设置 members",
+        "该节点自建了集群，但其他节点仍视其为成员。若该节点本应独立运行，请更正另一集群中的地址；否则请使用该成员原有的数据目录并设置 members 后启动。仅当该目录丢失时才改用新的空目录，并保留现有目录",
     ),
     (
         "a second node with the id of member",
-        "最近十分钟内有一个 ID 重复的节点启动并被拒绝，请停止该节点，并检查其数据目录以及 id 和 members 设置",
+        "最近十分钟内有一个 ID 重复的节点启动并被拒绝，请检查其 id、members 和 data_dir 设置，并让原有成员继续运行",
     ),
     (
         "the id of this node already runs",
-        "已有相同 ID 的成员在运行，请停止该节点，并检查数据目录以及 id 和 members 设置",
+        "已有相同 ID 的成员在运行，请让该成员继续运行；检查本节点的 id、members 和 data_dir 设置，并保留其数据目录",
     ),
     (
         "this node cannot use member",

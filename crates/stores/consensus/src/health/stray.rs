@@ -33,6 +33,15 @@ pub(crate) struct Strays {
     duplicate: Option<(Fault, Instant)>,
 }
 
+/// Whether the member has left the address at which it ran when a second process was refused. That process may be the member now.
+fn has_moved(duplicate: &Fault, status: &Status) -> bool {
+    let Fault::RefusedDuplicate { member, original, .. } = duplicate else {
+        return false;
+    };
+    let mut members = status.members.iter().map(|known| &known.member);
+    members.any(|known| known.id == *member && known.peer_address != *original)
+}
+
 impl Strays {
     /// Looks whether another cluster has probed this member.
     pub(crate) fn look(&mut self, gate: &Gate, status: &Status, now: Instant) {
@@ -42,13 +51,18 @@ impl Strays {
         self.foreign_probe = probe
             .or(self.foreign_probe)
             .filter(|(_, at)| is_alone && now < *at + PROBE_KEPT);
-        self.duplicate.take_if(|(_, at)| now >= *at + DUPLICATE_KEPT);
+        self.duplicate
+            .take_if(|(fault, at)| now >= *at + DUPLICATE_KEPT || has_moved(fault, status));
     }
 
-    /// Records that a process at `address` has asked for the place of `member`, which runs elsewhere.
-    pub(crate) fn refused_duplicate(&mut self, member: MemberId, address: &str, now: Instant) {
-        let address = address.chars().take(ADDRESS_CHARS_MAX).collect();
-        self.duplicate = Some((Fault::RefusedDuplicate { member, address }, now));
+    /// Records that a process at `address` has asked for the place of `member`, which runs at `original`.
+    pub(crate) fn refused_duplicate(&mut self, member: MemberId, address: &str, original: &str, now: Instant) {
+        let fault = Fault::RefusedDuplicate {
+            member,
+            address: address.chars().take(ADDRESS_CHARS_MAX).collect(),
+            original: original.to_owned(),
+        };
+        self.duplicate = Some((fault, now));
     }
 
     pub(crate) fn duplicate(&self) -> Option<Fault> {
@@ -82,5 +96,35 @@ impl Strays {
             }),
             None => Some(Fault::Link { member, address, fault }),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::status::RaftMember;
+    use muster_model::Member;
+    use muster_runtime::Clock;
+
+    #[test]
+    fn a_refused_second_process_is_forgotten_when_the_member_has_moved() {
+        let with_member_at = |address: &str| Status {
+            members: vec![RaftMember {
+                member: Member {
+                    id: MemberId(2),
+                    client_address: String::new(),
+                    peer_address: address.to_owned(),
+                },
+                voter: true,
+                matched_index: None,
+            }],
+            ..Status::new(&crate::types::Metrics::new_initial(1), None, None)
+        };
+        let (mut strays, now) = (Strays::default(), Clock::system().now());
+        strays.refused_duplicate(MemberId(2), "new:1", "old:1", now);
+        strays.look(&Gate::default(), &with_member_at("old:1"), now);
+        assert!(strays.duplicate().is_some());
+        strays.look(&Gate::default(), &with_member_at("new:1"), now);
+        assert_eq!(strays.duplicate(), None);
     }
 }
